@@ -9,7 +9,7 @@ import struct
 import subprocess
 from pathlib import Path
 
-from trials import LOG4J, free_port, wait_for
+from trials import free_port, java_command, wait_for
 
 START_LIMIT = 120
 
@@ -27,14 +27,6 @@ share.coordinator.state.topic.min.isr=1
 transaction.state.log.replication.factor=1
 transaction.state.log.min.isr=1
 log.cleaner.backoff.ms=500
-"""
-
-# For Kafka 3.
-LOG4J_1 = """\
-log4j.rootLogger=INFO, out
-log4j.appender.out=org.apache.log4j.ConsoleAppender
-log4j.appender.out.layout=org.apache.log4j.PatternLayout
-log4j.appender.out.layout.ConversionPattern=%d{HH:mm:ss,SSS} %p %m (%c{1})%n
 """
 
 # Lines of every start and stop of Kafka, and of a start on a slow machine.
@@ -56,13 +48,10 @@ class Node:
         voters = f"voters=1@127.0.0.1:{controller}" if has_static_voters else f"bootstrap.servers=127.0.0.1:{controller}"
         self.config.write_text(PROPERTIES.format(client=client, controller=controller, voters=voters, data=self.home / "data"))
         self.voters = [] if has_static_voters else ["--standalone"]
-        (self.home / "log4j2.properties").write_text(LOG4J)
-        (self.home / "log4j.properties").write_text(LOG4J_1)
         self.process, self.kind, self.release, self.starts = None, None, None, 0
 
     def java(self, *words):
-        return ["java", "-Xmx512m", "-XX:+UseSerialGC", f"-Dlog4j2.configurationFile={self.home}/log4j2.properties",
-                f"-Dlog4j.configuration=file:{self.home}/log4j.properties", "-cp", f"{self.jars}/*", *words]
+        return java_command(self.home, self.jars, "-Xmx512m", "-XX:+UseSerialGC", *words)
 
     def format(self):
         subprocess.run(self.java("kafka.tools.StorageTool", "format", *self.voters, "-t", "MkU3OEVBNTcwNTJENDM2Qg",

@@ -3,10 +3,12 @@
 
     scripts/cluster-faults.py [--brokers ringlog,ringlog,kafka] [--faults N] [--seed N]
 
-The controllers are those of Apache Kafka. Idempotent producers write with acks=all, and consumers read, while brokers and
-controllers are killed, stopped, frozen and cut off from each other. A transactional producer writes to several partitions at
-once, and each transaction must be in all of them or in none. Each fault prints a line with the longest time that a
-partition was without an answer. The next fault often begins before all replicas are in sync again.
+The controllers are those of Apache Kafka. Idempotent producers of librdkafka and Java write with acks=all, and consumers read,
+while brokers and controllers are killed, stopped, frozen and cut off from each other.
+
+A transactional producer writes to several partitions at once, and each transaction must be in all of them or in none. Each
+fault prints a line with the longest time that a partition was without an answer. The next fault often begins before
+all replicas are in sync again.
 
 With "replace", a broker stops, and one of the other make continues with its id and its data directory. This moves a whole
 cluster from Kafka to Ringlog and back:
@@ -26,209 +28,36 @@ import logging
 import os
 import random
 import signal
-import subprocess
 import sys
 import tempfile
 import threading
 import time
 import zlib
-from pathlib import Path
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient, NewTopic
-from kafka import TopicPartition as Place
-from kafka.admin import KafkaAdminClient
-from kafka.errors import KafkaError
+from confluent_kafka.admin import NewTopic
 
-from namespaces import Network, enter, run
-from trials import CLIENT_LIMIT, LOG4J, PARTITIONS, ROOT, Group, Writer, quick, read_all, wait_for
+from clusters import HEAL_LIMIT, Cluster, PatientWriter
+from namespaces import enter
+from trials import CLIENT_LIMIT, PARTITIONS, ROOT, Group, JavaGroup, JavaWriter, quick, read_all, wait_for
 
-CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"
-PORT = 9092
-# The time limit for a cluster to be complete after a fault. Followers that are late leave the ISR after 30 s.
-HEAL_LIMIT = 180
 TOPICS = {"zstd": {"compression_type": "zstd"}, "plain": {}, "lz4": {"compression_type": "lz4"}}
 # The topic of the transactional producer.
 TRANSACTIONS = "transactions"
-ALL_TOPICS = [*TOPICS, TRANSACTIONS]
+# The topic of Kafka's own producer and consumer.
+JAVA = "java"
+ALL_TOPICS = [*TOPICS, JAVA, TRANSACTIONS]
 # Each fault with its weight.
 FAULTS = {"kill": 4, "stop": 3, "freeze": 3, "cut": 2, "isolate": 3, "kill two": 1, "kill all": 1, "move": 2, "replace": 2,
           "kill controller": 1, "freeze controller": 2, "isolate controller": 2}
 
 # Snapshots replace the metadata log so often that a broker that was away must read one.
-PROPERTIES = """\
-process.roles={role}
-node.id={id}
-controller.quorum.bootstrap.servers={controllers}
-controller.listener.names=CONTROLLER
-listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT
-listeners={listener}://{host}:{port}
-log.dirs={home}/data,{home}/more
+SETTINGS = """\
 broker.session.timeout.ms=6000
-initial.broker.registration.timeout.ms={patience_ms}
-offsets.topic.num.partitions=6
-transaction.state.log.num.partitions=6
-transaction.state.log.replication.factor={replicas}
-transaction.state.log.min.isr={replicas_min}
 metadata.log.max.snapshot.interval.ms=5000
 metadata.log.segment.ms=5000
 metadata.max.retention.ms=10000
 """
-
-
-class Node:
-    """A broker or a controller."""
-
-    def __init__(self, cluster, number, kind):
-        self.number, self.kind, self.process = number, kind, None
-        self.host = cluster.network.host(number)
-        self.home = cluster.home / f"{kind}-{number}"
-        self.home.mkdir()
-        self.log, self.config = self.home / "log", self.home / "server.properties"
-        is_controller = kind == "controller"
-        self.config.write_text(PROPERTIES.format(
-            role="controller" if is_controller else "broker", id=number, home=self.home, host=self.host, port=PORT,
-            patience_ms=HEAL_LIMIT * 1000, replicas=cluster.replicas, replicas_min=max(1, cluster.replicas - 1),
-            controllers=cluster.controller_addresses, listener="CONTROLLER" if is_controller else "PLAINTEXT"))
-        inside = cluster.network.add(number)
-        ringlog = [cluster.ringlog, "serve", "--config", str(self.config), "--admin", "127.0.0.1:0", "--cores", "1"]
-        kafka = cluster.java("kafka.Kafka", str(self.config))
-        self.commands = {"ringlog": [*inside, *ringlog], "kafka": [*inside, *kafka], "controller": [*inside, *kafka]}
-        if kind != "ringlog":
-            voters = ["--initial-controllers", cluster.voters] if is_controller else ["--no-initial-controllers"]
-            run(*cluster.java("kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", str(self.config)), *voters)
-
-    def __str__(self):
-        return f"{self.kind} {self.number}"
-
-    def start(self):
-        with open(self.log, "a") as log:
-            log.write(f"-- {time.strftime('%H:%M:%S')} start of {self.kind}\n")
-            log.flush()
-            self.process = subprocess.Popen(self.commands[self.kind], stdout=log, stderr=subprocess.STDOUT)
-
-    def check_alive(self):
-        if self.process.poll() is not None:
-            raise SystemExit(f"{self} has ended by itself:\n{self.log.read_text(errors='replace')[-3000:]}")
-
-    def send(self, number):
-        self.check_alive()
-        self.process.send_signal(number)
-
-    def end(self, number=signal.SIGKILL):
-        self.send(number)
-        self.process.wait(CLIENT_LIMIT)
-
-
-class Cluster:
-    def __init__(self, home, ringlog, jars, kinds, controllers):
-        self.home, self.ringlog, self.jars, self.replicas = Path(home), ringlog, jars, min(3, len(kinds))
-        (self.home / "log4j2.properties").write_text(LOG4J)
-        self.network = Network()
-        numbers = [100 + number for number in range(controllers)]
-        addresses = [f"{self.network.host(number)}:{PORT}" for number in numbers]
-        self.controller_addresses = ",".join(addresses)
-        ids = [f"{'A' * 18}{number}A" for number in numbers]
-        self.voters = ",".join(f"{number}@{address}:{id}" for number, address, id in zip(numbers, addresses, ids))
-        self.controllers = [Node(self, number, "controller") for number in numbers]
-        self.brokers = [Node(self, number, kind) for number, kind in enumerate(kinds, 1)]
-        self.nodes = [*self.controllers, *self.brokers]
-        self.address = ",".join(f"{broker.host}:{PORT}" for broker in self.brokers)
-        for node in self.nodes:
-            node.start()
-        self.admin = AdminClient(quick(self.address))
-
-    def java(self, *words):
-        return ["java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-                f"-Dlog4j2.configurationFile={self.home}/log4j2.properties", "-cp", f"{self.jars}/*", *words]
-
-    def check_alive(self):
-        for node in self.nodes:
-            node.check_alive()
-
-    def has_all_brokers(self):
-        self.check_alive()
-        try:
-            return len(self.admin.list_topics(timeout=5).brokers) == len(self.brokers)
-        except KafkaException:
-            return False
-
-    def partitions(self):
-        """The metadata of all partitions, by topic and number."""
-        try:
-            topics = self.admin.list_topics(timeout=5).topics
-        except KafkaException:
-            return {}
-        return {(name, number): partition for name, topic in topics.items() for number, partition in topic.partitions.items()}
-
-    def is_complete(self):
-        """True if all replicas are in sync."""
-        self.check_alive()
-        partitions = self.partitions()
-        return partitions and all(len(it.isrs) == len(it.replicas) and it.leader > 0 for it in partitions.values())
-
-    def tool(self):
-        return KafkaAdminClient(bootstrap_servers=self.address.split(","), request_timeout_ms=30_000)
-
-    def active_controller(self):
-        while True:
-            try:
-                quorum = self.tool().describe_metadata_quorum()
-                leader = quorum["topics"][0]["partitions"][0]["leader_id"]
-                return next(node for node in self.controllers if node.number == leader)
-            except (KafkaError, StopIteration):
-                time.sleep(0.2)
-
-    def move(self, chance):
-        """Gives each partition other replicas, in any order. They arrive while the next faults happen."""
-        numbers = [broker.number for broker in self.brokers]
-        places = [Place(topic, partition) for topic in ALL_TOPICS for partition in range(PARTITIONS)]
-        wanted = {place: chance.sample(numbers, min(3, len(numbers))) for place in places}
-        wait_for("new replicas", HEAL_LIMIT, lambda: self.reassign(wanted))
-
-    def reassign(self, wanted):
-        """False if the controller must be asked again."""
-        try:
-            tool = self.tool()
-            refused = [why for why in tool.alter_partition_reassignments(wanted).values() if why]
-            tool.close()
-        except KafkaError:
-            return False
-        return not refused
-
-    def lead(self, turn):
-        """Moves each partition to another one of its replicas."""
-        before = {place: sorted(it.replicas) for place, it in self.partitions().items() if place[0] in ALL_TOPICS}
-        wanted = {place: replicas[turn:] + replicas[:turn] for place, replicas in before.items()}
-        self.reassign({Place(*place): replicas for place, replicas in wanted.items()})
-        wait_for("a new order of replicas", HEAL_LIMIT, lambda: all(
-            it.replicas == wanted.get(place, it.replicas) for place, it in self.partitions().items()))
-        tool = self.tool()
-        tool.elect_leaders(0, {topic: list(range(PARTITIONS)) for topic in ALL_TOPICS})
-        wait_for("the new leaders", HEAL_LIMIT, lambda: self.is_complete() and all(
-            it.leader == wanted.get(place, [it.leader])[0] for place, it in self.partitions().items()))
-        tool.close()
-
-
-class PatientWriter(Writer):
-    """Writes slowly, and notes how long each partition was without an answer."""
-
-    def __init__(self, *words, **settings):
-        super().__init__(*words, enable_idempotence=True, socket_timeout_ms=10_000, **settings)
-        self.last, self.gap = {}, 0
-
-    def serve(self):
-        time.sleep(0.05)
-        self.producer.poll(0)
-
-    def note(self, number, partition, offset, error=None):
-        super().note(number, partition, offset, error)
-        now = time.monotonic()
-        self.gap = max(self.gap, now - self.last.get(partition, now))
-        self.last[partition] = now
-
-    def has_answers_since(self, moment):
-        return len(self.last) == PARTITIONS and min(self.last.values()) > moment
 
 
 class Transactions(threading.Thread):
@@ -302,7 +131,7 @@ class Reader(threading.Thread):
 
     def run(self):
         consumer = Consumer(quick(self.address, group_id="none", enable_auto_commit=False, auto_offset_reset="error"))
-        consumer.assign([TopicPartition(topic, partition, 0) for topic in TOPICS for partition in range(PARTITIONS)])
+        consumer.assign([TopicPartition(topic, partition, 0) for topic in [*TOPICS, JAVA] for partition in range(PARTITIONS)])
         while not self.stopping:
             for message in consumer.consume(500, 0.1):
                 place = message.topic(), message.partition()
@@ -312,11 +141,18 @@ class Reader(threading.Thread):
                     self.seen[place][message.offset()] = zlib.crc32(message.value())
         consumer.close()
 
+    def stop(self):
+        self.stopping = True
+        self.join()
+
 
 class Trial:
-    def __init__(self, cluster, seed, kinds):
-        self.cluster, self.kinds, self.chance = cluster, kinds, random.Random(seed)
-        self.faults, self.gaps, self.replaced = [], [], 0
+    def __init__(self, cluster, seed, kinds, longest):
+        self.cluster, self.kinds, self.longest, self.chance = cluster, kinds, longest, random.Random(seed)
+        self.faults, self.gaps, self.replaced, self.java = [], [], 0, []
+
+    def begin(self):
+        cluster = self.cluster
         wait_for("all brokers", HEAL_LIMIT, cluster.has_all_brokers)
         size = cluster.replicas
         settings = {"min.insync.replicas": str(min(2, size)), "segment.bytes": str(1 << 20)}
@@ -327,9 +163,11 @@ class Trial:
         self.writers = [PatientWriter(cluster.address, name, **settings) for name, settings in TOPICS.items()]
         self.group, self.reader = Group(cluster, "group", list(TOPICS)), Reader(cluster.address)
         self.transactions = Transactions(cluster.address)
-        for client in [*self.writers, self.group, self.reader, self.transactions]:
+        self.java = [JavaWriter(cluster, JAVA), JavaGroup(cluster, JAVA, [JAVA])]
+        for client in [*self.writers, *self.java, self.group, self.reader, self.transactions]:
             client.start()
         wait_for("all partitions to answer", HEAL_LIMIT, lambda: self.answers_since(0))
+        wait_for("Java's clients", HEAL_LIMIT, lambda: len(self.java[1].committed) > 0)
 
     def answers_since(self, moment):
         return all(writer.has_answers_since(moment) for writer in self.writers)
@@ -340,8 +178,8 @@ class Trial:
         names = [name for name in self.kinds if network.can_cut or not name.startswith(("cut", "isolate"))]
         fault, = self.chance.choices(names, [FAULTS[name] for name in names])
         victims = self.chance.sample(brokers, {"kill two": 2, "kill all": len(brokers)}.get(fault, 1))
-        # From 5 to 60 s, more often short.
-        seconds = 5 * 12 ** self.chance.random()
+        # More often short than long.
+        seconds = self.longest / 12 * 12 ** self.chance.random()
         begun = time.monotonic()
         for writer in self.writers:
             writer.gap = 0
@@ -358,7 +196,7 @@ class Trial:
             time.sleep(seconds)
             victims[0].send(signal.SIGCONT)
         elif fault == "move":
-            self.cluster.move(self.chance)
+            self.cluster.move(ALL_TOPICS, self.chance)
         elif fault.startswith(("cut", "isolate")):
             # Without its controllers, a broker still follows and leads. Isolated, it can do neither.
             others = self.cluster.controllers if fault == "cut" else self.cluster.nodes
@@ -386,20 +224,22 @@ class Trial:
         """Lets the clients finish, and compares all replicas."""
         wait_for("all replicas", HEAL_LIMIT, self.cluster.is_complete)
         self.transactions.stop()
+        java_writer, java_group = self.java
+        self.writers.append(java_writer)
         for writer in self.writers:
             writer.stop()
             self.faults += writer.fatal_errors + [f"{writer.topic}: {error}" for error in set(writer.failed.values())]
         ends = {(writer.topic, partition): offset + 1 for writer in self.writers
                 for partition, offset in sorted(place for place in writer.acknowledged.values() if place[1] is not None)}
-        wait_for("the group to read everything", CLIENT_LIMIT,
-                 lambda: all(self.group.committed[place] >= end for place, end in ends.items()))
+        for group in (self.group, java_group):
+            wait_for("the groups to read everything", CLIENT_LIMIT,
+                     lambda: all(group.committed[place] >= end for place, end in ends.items() if place[0] in group.topics))
         wait_for("the reader", CLIENT_LIMIT, lambda: all(end - 1 in self.reader.seen[place] for place, end in ends.items()))
-        for client in (self.group, self.reader):
-            client.stopping = True
-            client.join()
+        for client in (self.group, java_group, self.reader):
+            client.stop()
             self.faults += client.faults
         for turn in range(self.cluster.replicas):
-            self.cluster.lead(turn)
+            self.cluster.lead(ALL_TOPICS, turn)
             self.compare(turn, ends)
 
     def compare(self, turn, ends):
@@ -408,7 +248,8 @@ class Trial:
               f"{len(self.transactions.doubtful)} without an answer")
         for writer in self.writers:
             # A new leader learns the last high watermark from its followers.
-            has_all = lambda records: all(records[part] and records[part][-1].offset + 1 >= ends[writer.topic, part] for part in records)
+            has_all = lambda records: all(
+                (read[-1].offset + 1 if read else 0) >= ends.get((writer.topic, part), 0) for part, read in records.items())
             for _ in range(10):
                 records = read_all(self.cluster.address, writer.topic)
                 if has_all(records):
@@ -431,9 +272,12 @@ def main():
     parser.add_argument("--controllers", type=int, default=3, help="the number of controllers [%(default)s]")
     parser.add_argument("--faults", type=int, default=20, help="the number of faults [%(default)s]")
     parser.add_argument("--kinds", nargs="+", choices=FAULTS, default=list(FAULTS), help="only these kinds of faults")
+    parser.add_argument("--longest", type=float, default=60, help="the seconds of the longest fault [%(default)s]")
     parser.add_argument("--seed", type=int, default=random.randrange(10_000))
     parser.add_argument("--ringlog", default=str(ROOT / "target/debug/ringlog"))
-    parser.add_argument("--kafka", default=os.environ.get("KAFKA_JARS", ROOT / ".test-deps/kafka-4.4.0"), help="Kafka's jars")
+    parser.add_argument("--cores", type=int, default=1, help="the cores of each Ringlog broker [%(default)s]")
+    jars = os.environ.get("KAFKA_JARS", ROOT / ".test-deps/kafka-4.4.0")
+    parser.add_argument("--kafka", nargs="+", default=[jars], help="directories with the jars of releases, the oldest first")
     parser.add_argument("--home", help="keep data and logs in this new directory")
     options = parser.parse_args()
     enter([sys.executable, *sys.argv, "--seed", str(options.seed)])
@@ -443,16 +287,18 @@ def main():
         if options.home:
             home = options.home
             os.makedirs(home)
-        cluster = Cluster(home, options.ringlog, options.kafka, options.brokers.split(","), options.controllers)
+        cluster = Cluster(home, options.ringlog, options.kafka, options.brokers.split(","), options.controllers, SETTINGS, options.cores)
+        trial = Trial(cluster, options.seed, options.kinds, options.longest)
         try:
-            trial = Trial(cluster, options.seed, options.kinds)
+            trial.begin()
             for number in range(1, options.faults + 1):
                 trial.inject(number)
             trial.finish()
         finally:
-            for node in cluster.nodes:
-                node.process.kill()
-                node.process.wait()
+            cluster.kill()
+            for client in trial.java:
+                if client.process:
+                    client.process.kill()
     for fault in FAULTS:
         gaps = [gap for name, gap in trial.gaps if name == fault]
         if gaps:

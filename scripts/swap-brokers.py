@@ -16,13 +16,11 @@ It needs the clients that scripts/test.sh installs: run it with .test-deps/pytho
 import argparse
 import collections
 import itertools
-import json
 import logging
 import os
 import random
 import statistics
 import struct
-import subprocess
 import sys
 import tempfile
 import time
@@ -34,7 +32,7 @@ from kafka.errors import KafkaError as KafkaPythonError
 from kafka.structs import OffsetAndMetadata
 
 from brokers import Node, call, text
-from trials import CLIENT_LIMIT, PARTITIONS, ROOT, Group, Writer, has_lost_broker, quick, read_all, wait_for
+from trials import CLIENT_LIMIT, PARTITIONS, ROOT, Group, JavaGroup, JavaWriter, Writer, has_lost_broker, quick, read_all, wait_for
 
 # How Kafka and Ringlog end in the first four rounds. Then the list repeats.
 ENDS = [("stopped", "stopped"), ("killed", "killed"), ("stopped", "killed"), ("killed", "stopped")]
@@ -55,30 +53,6 @@ class PythonWriter(Writer):
 
     def serve(self):
         time.sleep(0.05)
-
-
-class JavaWriter(Writer):
-    """A writer with Kafka's own client, in its tool for tests. The values are only numbers."""
-
-    def __init__(self, node, topic):
-        super().__init__(node.address, topic)
-        config = node.home / "producer.properties"
-        config.write_text("retries=2147483647\ndelivery.timeout.ms=300000\nlinger.ms=5\nreconnect.backoff.max.ms=50\n")
-        command = node.java("org.apache.kafka.tools.VerifiableProducer", "--bootstrap-server", node.address, "--topic", topic,
-                            "--throughput", "200", "--producer.config", str(config))
-        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-
-    def run(self):
-        for line in self.process.stdout:
-            event = json.loads(line) if line.startswith("{") else {}
-            if event.get("name") == "producer_send_success":
-                self.note(int(event["value"]), event["partition"], event["offset"])
-            if event.get("name") == "producer_send_error":
-                self.note(int(event["value"]), None, None, event["message"])
-
-    def stop(self):
-        self.process.terminate()
-        self.join()
 
 
 class PythonGroup(Group):
@@ -103,32 +77,6 @@ class PythonGroup(Group):
                 self.note((place.topic, place.partition), end.offset)
             ends.clear()
         consumer.close()
-
-
-class JavaGroup(Group):
-    """A member with Kafka's own client, in its tool for tests."""
-
-    process = None
-
-    def run(self):
-        config = self.node.home / "consumer.properties"
-        config.write_text("reconnect.backoff.max.ms=50\n")
-        topic, = self.topics
-        command = self.node.java("org.apache.kafka.tools.VerifiableConsumer", "--bootstrap-server", self.node.address, "--topic",
-                                 topic, "--group-id", self.name, "--consumer.config", str(config))
-        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        for line in self.process.stdout:
-            event = json.loads(line) if line.startswith("{") else {}
-            if event.get("name") == "records_consumed":
-                for read in event["partitions"]:
-                    self.read((topic, read["partition"]), read["minOffset"], read["maxOffset"])
-            if event.get("name") == "offsets_committed" and event["success"]:
-                for done in event["offsets"]:
-                    self.note((topic, done["partition"]), done["offset"])
-
-    def stop(self):
-        self.process.terminate()
-        self.join()
 
 
 class Cluster:

@@ -2,8 +2,10 @@
 
 import collections
 import itertools
+import json
 import random
 import socket
+import subprocess
 import threading
 import time
 import zlib
@@ -27,6 +29,23 @@ appender.out.layout.type=PatternLayout
 appender.out.layout.pattern=%d{HH:mm:ss,SSS} %p %m (%c{1})%n
 """
 
+# For Kafka 3.
+LOG4J_1 = """\
+log4j.rootLogger=INFO, out
+log4j.appender.out=org.apache.log4j.ConsoleAppender
+log4j.appender.out.layout=org.apache.log4j.PatternLayout
+log4j.appender.out.layout.ConversionPattern=%d{HH:mm:ss,SSS} %p %m (%c{1})%n
+"""
+
+
+def java_command(home, jars, *words):
+    """The command for a class of Kafka, which logs to its standard output. The settings for that are put into `home`."""
+    for name, settings in (("log4j2.properties", LOG4J), ("log4j.properties", LOG4J_1)):
+        if not (home / name).exists():
+            (home / name).write_text(settings)
+    return ["java", f"-Dlog4j2.configurationFile={home}/log4j2.properties", f"-Dlog4j.configuration=file:{home}/log4j.properties",
+            "-cp", f"{jars}/*", *words]
+
 
 def free_port():
     """A free port below the range for outgoing connections, which a client that retries could use."""
@@ -43,6 +62,18 @@ def wait_for(event, seconds, has_happened):
         if time.monotonic() - begun > seconds:
             raise SystemExit(f"waited {seconds} s for {event}")
         time.sleep(0.01)
+
+
+def bench(ringlog, address, mode, **options):
+    """The figures of `ringlog bench`. An option with the value True has none on the command line."""
+    words = [f"--{name.replace('_', '-')}{'' if value is True else f'={value}'}" for name, value in options.items()]
+    done = subprocess.run([ringlog, "bench", mode, "--bootstrap-server", address, "--json", *words], capture_output=True, text=True)
+    if not done.stdout:
+        raise SystemExit(f"ringlog bench {mode}: {done.stderr[-1000:]}")
+    result = json.loads(done.stdout)
+    if result["errors"]:
+        print(f"ringlog bench {mode} had errors: {result['errors']}", flush=True)
+    return result["totals"]
 
 
 def quick(address, **settings):
@@ -172,6 +203,30 @@ class Writer(threading.Thread):
         return faults
 
 
+class JavaWriter(Writer):
+    """A writer with Kafka's own client, in its tool for tests. The values are only numbers."""
+
+    def __init__(self, node, topic):
+        super().__init__(node.address, topic)
+        config = node.home / "producer.properties"
+        config.write_text("retries=2147483647\ndelivery.timeout.ms=300000\nlinger.ms=5\nreconnect.backoff.max.ms=50\n")
+        command = node.java("org.apache.kafka.tools.VerifiableProducer", "--bootstrap-server", node.address, "--topic", topic,
+                            "--throughput", "200", "--producer.config", str(config))
+        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+
+    def run(self):
+        for line in self.process.stdout:
+            event = json.loads(line) if line.startswith("{") else {}
+            if event.get("name") == "producer_send_success":
+                self.note(int(event["value"]), event["partition"], event["offset"])
+            if event.get("name") == "producer_send_error":
+                self.note(int(event["value"]), None, None, event["message"])
+
+    def stop(self):
+        self.process.terminate()
+        self.join()
+
+
 class Group(threading.Thread):
     """A member of a consumer group, which commits everything that it has read. This one uses librdkafka."""
 
@@ -221,6 +276,32 @@ class Group(threading.Thread):
 
     def stop(self):
         self.stopping = True
+        self.join()
+
+
+class JavaGroup(Group):
+    """A member with Kafka's own client, in its tool for tests."""
+
+    process = None
+
+    def run(self):
+        config = self.node.home / "consumer.properties"
+        config.write_text("reconnect.backoff.max.ms=50\n")
+        topic, = self.topics
+        command = self.node.java("org.apache.kafka.tools.VerifiableConsumer", "--bootstrap-server", self.node.address, "--topic",
+                                 topic, "--group-id", self.name, "--consumer.config", str(config))
+        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+        for line in self.process.stdout:
+            event = json.loads(line) if line.startswith("{") else {}
+            if event.get("name") == "records_consumed":
+                for read in event["partitions"]:
+                    self.read((topic, read["partition"]), read["minOffset"], read["maxOffset"])
+            if event.get("name") == "offsets_committed" and event["success"]:
+                for done in event["offsets"]:
+                    self.note((topic, done["partition"]), done["offset"])
+
+    def stop(self):
+        self.process.terminate()
         self.join()
 
 
