@@ -85,7 +85,7 @@ struct Follower {
     /// The last time at which it had all records.
     caught_up: Option<MonoMs>,
     /// The last fetch, and the end of the leader's log then.
-    last_fetch: (MonoMs, Offset),
+    last_fetch: Option<(MonoMs, Offset)>,
     /// It has fetched since the last change of the partition. Otherwise it may have left on purpose, and copies nothing.
     has_fetched: bool,
 }
@@ -134,7 +134,7 @@ impl Leader {
                 log_end: Offset::ZERO,
                 safe_end: Offset::ZERO,
                 caught_up: replica.in_sync.then_some(now),
-                last_fetch: (now, Offset::ZERO),
+                last_fetch: None,
                 has_fetched: false,
             });
             follower.replica = *replica;
@@ -177,13 +177,14 @@ impl Leader {
         follower.log_start = fetch.log_start;
         follower.log_end = fetch.log_end;
         follower.safe_end = synced.unwrap_or(fetch.log_end).min(fetch.log_end);
-        let (before, end_before) = follower.last_fetch;
         if fetch.log_end >= log_end {
             follower.caught_up = Some(now);
-        } else if fetch.log_end >= end_before {
+        } else if let Some((before, end_before)) = follower.last_fetch
+            && fetch.log_end >= end_before
+        {
             follower.caught_up = follower.caught_up.max(Some(before));
         }
-        follower.last_fetch = (now, log_end);
+        follower.last_fetch = Some((now, log_end));
         follower.has_fetched = true;
         follower.is_joining = follower.is_eligible() && follower.is_near(now, log_end, lag_ms_max);
         true

@@ -153,6 +153,16 @@ fn a_follower_that_has_left_joins_again_by_a_fetch() {
 }
 
 #[test]
+fn nobody_waits_for_a_new_replica_that_is_far_behind() {
+    let (mut leader, end) = (leader([true, false], 1), Offset(20));
+    leader.fetched(MonoMs(1), &fetched(1, 20, 20), end);
+    for offset in [0, 5] {
+        leader.fetched(MonoMs(1), &fetched(2, offset, offset), end);
+        assert_eq!(leader.committed(end), Some(end));
+    }
+}
+
+#[test]
 fn a_refused_proposal_is_forgotten() {
     let mut leader = leader([true, false], 1);
     leader.fetched(MonoMs(1), &fetched(1, 20, 20), Offset(20));
