@@ -352,6 +352,17 @@ pub const COMPACTION_STEP_BYTES: u64 = 1 << 20;
 /// another file, and a disk may serve nobody else during a sync, which takes about 2 ms for each MB.
 pub const COMPACTION_UNSYNCED_BYTES_MAX: u64 = 1 << 20;
 
+/// While clients write, a compaction rests this many times as long as it works. Disks in clouds have a budget of bytes, and
+/// serve nobody for a tenth of a second once it is used up.
+pub const COMPACTION_REST_TIMES: u32 = 19;
+
+/// The longest of these pauses. Steps are also long if all cores are busy, and the compaction must still end.
+pub const COMPACTION_REST_MS_MAX: u64 = 100;
+
+/// A compaction rests only while it handles this many times the bytes that compacted topics get. With the default dirty ratio,
+/// it reads three bytes and writes up to two for each new one.
+pub const COMPACTION_LEAD: u64 = 8;
+
 /// The least memory for the keys of a log, whatever `log.cleaner.dedupe.buffer.size` is. With less, a compaction would read
 /// the whole log for a few keys.
 pub const COMPACTION_KEYS_BYTES_MIN: usize = 1 << 20;

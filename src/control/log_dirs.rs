@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::checkpoints::{Checkpoints, PartitionCheckpoint};
-use super::turns::Turns;
+use super::turns::{Inflows, Turns};
 use crate::base::{ShardId, TopicId, TopicPartition};
 use crate::log::files::{LOG_START_OFFSETS, future_directory};
 use crate::metadata::is_named;
@@ -94,6 +94,7 @@ pub struct LogDirs {
     all: Vec<Arc<LogDir>>,
     /// The cores that wait to compact a log.
     pub compactions: Turns,
+    pub inflows: Inflows,
 }
 
 impl LogDirs {
@@ -102,6 +103,7 @@ impl LogDirs {
         LogDirs {
             all: directories.into_iter().map(Arc::new).collect(),
             compactions: Turns::default(),
+            inflows: Inflows::default(),
         }
     }
 

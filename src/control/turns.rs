@@ -1,9 +1,10 @@
 //! Which core may compact a log. One log at a time is compacted in the whole broker, and the cores take turns.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::base::ShardId;
+use crate::log::compaction::Inflow;
 
 /// The cores that have something to compact, in the order in which they came.
 #[derive(Debug, Default)]
@@ -25,6 +26,28 @@ impl Turns {
     }
 
     fn line(&self) -> MutexGuard<'_, VecDeque<ShardId>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The appends of each core, which share the disks with the compaction.
+#[derive(Debug, Default)]
+pub struct Inflows(Mutex<BTreeMap<ShardId, Inflow>>);
+
+impl Inflows {
+    pub fn report(&self, shard: ShardId, inflow: Inflow) {
+        self.by_shard().insert(shard, inflow);
+    }
+
+    pub fn total(&self) -> Inflow {
+        let all = self.by_shard();
+        Inflow {
+            compacted: all.values().map(|it| it.compacted).sum(),
+            others: all.values().map(|it| it.others).sum(),
+        }
+    }
+
+    fn by_shard(&self) -> MutexGuard<'_, BTreeMap<ShardId, Inflow>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -11,6 +11,7 @@ use crate::base::limits::{
 };
 use crate::io::executor::yield_to_io;
 use crate::io::{blocking, clock, memory};
+use crate::log::compaction::Inflow;
 use crate::partition::Effects;
 use crate::shard::Shard;
 use crate::shard::partitions::Partitions;
@@ -60,7 +61,7 @@ pub async fn run_periodic(shard: Rc<Shard>) {
             retention: retention.is_due(now.mono),
             expire_producers: producers.is_due(now.mono),
         };
-        look_after_partitions(&shard.partitions, tasks).await;
+        look_after_partitions(&shard, tasks).await;
         // A shutdown reports the closed partitions. No later report may replace that.
         if checkpoints.is_due(now.mono) && !shard.draining.get() {
             write_checkpoints(&shard).await;
@@ -110,28 +111,56 @@ struct Tasks {
 }
 
 /// One pass over the partitions, in steps. Other tasks of the core run in between.
-async fn look_after_partitions(partitions: &Rc<Partitions>, tasks: Tasks) {
+async fn look_after_partitions(shard: &Shard, tasks: Tasks) {
     const STEP: usize = 64;
+    let partitions = &shard.partitions;
     let all = partitions.all();
-    let mut tail_bytes = 0;
-    let (mut poisoned, mut damaged) = (0, 0);
+    let mut census = Census::default();
     for step in all.chunks(STEP) {
         for hosted in step {
             look_after(partitions, hosted, tasks);
             hosted.count_unwritten(partitions); // The partition may be offline after a disk error.
             hosted.free_if_ended();
-            tail_bytes += hosted.tail_bytes();
-            let state = hosted.state.borrow();
-            poisoned += u64::from(state.writes().is_poisoned());
-            hosted.damages.forget_below(state.log().log_start_offset());
-            damaged += u64::from(hosted.damages.first().is_some());
+            let log_start = hosted.state.borrow().log().log_start_offset();
+            hosted.damages.forget_below(log_start);
+            census.count(hosted);
         }
         yield_to_io().await;
     }
     partitions.apply_acks();
-    partitions.metrics.tail_bytes.set(tail_bytes as u64);
-    partitions.metrics.poisoned_partitions.set(poisoned);
-    partitions.metrics.damaged_partitions.set(damaged);
+    census.publish(shard);
+}
+
+/// Sums over the partitions of a shard.
+#[derive(Default)]
+struct Census {
+    tail_bytes: u64,
+    poisoned: u64,
+    damaged: u64,
+    inflow: Inflow,
+}
+
+impl Census {
+    fn count(&mut self, hosted: &Hosted) {
+        let state = hosted.state.borrow();
+        self.tail_bytes += hosted.tail_bytes() as u64;
+        self.poisoned += u64::from(state.writes().is_poisoned());
+        self.damaged += u64::from(hosted.damages.first().is_some());
+        let per_second = hosted.new_bytes.take() as u64 * 1000 / UPKEEP_INTERVAL_MS;
+        match hosted.topic.borrow().config.cleanup_compact {
+            true => self.inflow.compacted += per_second,
+            false => self.inflow.others += per_second,
+        }
+    }
+
+    fn publish(&self, shard: &Shard) {
+        let metrics = &shard.metrics;
+        metrics.tail_bytes.set(self.tail_bytes);
+        metrics.poisoned_partitions.set(self.poisoned);
+        metrics.damaged_partitions.set(self.damaged);
+        let inflows = &shard.partitions.log_dirs.inflows;
+        inflows.report(shard.id, self.inflow);
+    }
 }
 
 fn look_after(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>, tasks: Tasks) {

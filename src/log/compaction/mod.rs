@@ -11,6 +11,7 @@
 
 mod choice;
 mod key_map;
+mod pace;
 mod replace;
 mod sieve;
 mod sources;
@@ -20,6 +21,7 @@ mod transactions;
 
 pub use choice::{CompactionRules, Dirt};
 pub use key_map::KeyMap;
+pub use pace::Inflow;
 pub use replace::Compacted;
 pub use sieve::{LastOfProducer, Sieve, SiftError};
 pub use sources::Source;

@@ -58,6 +58,8 @@ pub struct Hosted {
     unwritten_bytes: Cell<u64>,
     /// The time of the last append.
     pub last_append: Cell<MonoMs>,
+    /// The bytes that were appended since the last upkeep.
+    pub new_bytes: Cell<usize>,
     /// True if the leader epochs have changed since they were last written.
     pub epochs_stale: Cell<bool>,
     /// True if the leader epochs are queued for writing.
@@ -153,6 +155,7 @@ impl Hosted {
             changes: Cell::default(),
             fresh: RefCell::default(),
             compacted: Cell::default(),
+            new_bytes: Cell::default(),
             is_uncleanable: Cell::default(),
             damages: Damages::default(),
             is_resting: Cell::default(),
@@ -316,6 +319,8 @@ impl Hosted {
         };
         let at = tail.buffer.append(pieces);
         assert_eq!(at, u64::from(position), "the tail mirrors the segment");
+        let bytes: usize = pieces.iter().map(|piece| piece.len()).sum();
+        self.new_bytes.update(|before| before + bytes);
     }
 
     /// The pages to write.

@@ -270,8 +270,16 @@ impl Partitions {
         })
     }
 
-    /// Waits as long as `log.cleaner.io.max.bytes.per.second` demands after a step.
+    /// Waits after a step, as long as `log.cleaner.io.max.bytes.per.second` demands. Without that limit, the producers set the
+    /// pace.
     async fn keep_pace(&self, hosted: &Hosted, begun: MonoMs, bytes: u64) -> Result<(), Halt> {
+        if self.config().log_cleaner_io_max_bytes_per_second == f64::MAX {
+            let took = Duration::from_millis(self.now().mono.0.saturating_sub(begun.0));
+            let rest = self.log_dirs.inflows.total().rest_after(bytes, took);
+            if !rest.is_zero() {
+                sleep(rest).await;
+            }
+        }
         loop {
             if !self.may_compact(hosted) {
                 return Err(Halt::Interrupted);
