@@ -29,6 +29,21 @@ const GAUGES: &[Row] = &[
     }),
     ("ringlog_partitions", "Partitions owned", |m| &m.partitions),
     (
+        "ringlog_leader_partitions",
+        "Partitions that this broker leads",
+        |m| &m.leader_partitions,
+    ),
+    (
+        "ringlog_under_replicated_partitions",
+        "Led partitions with a replica that is not in sync",
+        |m| &m.under_replicated_partitions,
+    ),
+    (
+        "ringlog_under_min_isr_partitions",
+        "Led partitions that refuse acks=all, because too few replicas are in sync",
+        |m| &m.under_min_isr_partitions,
+    ),
+    (
         "ringlog_poisoned_partitions",
         "Partitions that are offline after a disk error",
         |m| &m.poisoned_partitions,

@@ -129,6 +129,12 @@ pub struct ShardMetrics {
     pub tail_bytes: Cell,
     /// Partitions that the shard owns.
     pub partitions: Cell,
+    /// Partitions that this broker leads.
+    pub leader_partitions: Cell,
+    /// Led partitions with a replica that is not in sync.
+    pub under_replicated_partitions: Cell,
+    /// Led partitions that refuse acks=all, because too few replicas are in sync.
+    pub under_min_isr_partitions: Cell,
     /// Partitions that cannot be compacted, because a segment is damaged.
     pub uncleanable_partitions: Cell,
     /// The largest share of a log that was never compacted, in percent.

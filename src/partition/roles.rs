@@ -131,6 +131,11 @@ impl Partition {
         self.role.leader().is_some()
     }
 
+    /// The followers, if this replica leads the partition.
+    pub fn as_leader(&self) -> Option<&Leader> {
+        self.role.leader()
+    }
+
     /// Takes the partition's other replicas from the metadata. Call it before [`lead`](Self::lead) if both have changed.
     pub fn set_replicas(&mut self, now: Now, replicas: Replicas, out: &mut Effects) {
         // Without other replicas, all of this replica's records are committed. After a start, it may have fewer or more

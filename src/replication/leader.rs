@@ -223,6 +223,10 @@ impl Leader {
         starts.fold(own_start, Offset::min)
     }
 
+    pub fn are_all_in_sync(&self) -> bool {
+        self.followers.iter().all(|it| it.replica.in_sync)
+    }
+
     /// True if the ISR is large enough for `acks=all`. Else the batch is refused with NOT_ENOUGH_REPLICAS.
     pub fn accepts_all(&self) -> bool {
         self.are_enough(|follower| follower.replica.in_sync)

@@ -137,6 +137,9 @@ struct Census {
     tail_bytes: u64,
     poisoned: u64,
     damaged: u64,
+    led: u64,
+    under_replicated: u64,
+    under_min_isr: u64,
     inflow: Inflow,
 }
 
@@ -146,6 +149,11 @@ impl Census {
         self.tail_bytes += hosted.tail_bytes() as u64;
         self.poisoned += u64::from(state.writes().is_poisoned());
         self.damaged += u64::from(hosted.damages.first().is_some());
+        if let Some(leader) = state.as_leader() {
+            self.led += 1;
+            self.under_replicated += u64::from(!leader.are_all_in_sync());
+            self.under_min_isr += u64::from(!leader.accepts_all());
+        }
         let per_second = hosted.new_bytes.take() as u64 * 1000 / UPKEEP_INTERVAL_MS;
         match hosted.topic.borrow().config.cleanup_compact {
             true => self.inflow.compacted += per_second,
@@ -158,6 +166,11 @@ impl Census {
         metrics.tail_bytes.set(self.tail_bytes);
         metrics.poisoned_partitions.set(self.poisoned);
         metrics.damaged_partitions.set(self.damaged);
+        metrics.leader_partitions.set(self.led);
+        metrics
+            .under_replicated_partitions
+            .set(self.under_replicated);
+        metrics.under_min_isr_partitions.set(self.under_min_isr);
         let inflows = &shard.partitions.log_dirs.inflows;
         inflows.report(shard.id, self.inflow);
     }
