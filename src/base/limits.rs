@@ -461,13 +461,10 @@ pub const IDLE_LINKS_MAX: usize = 4;
 /// A response of another broker. A fetch may exceed [`FOLLOWER_FETCH_BYTES_MAX`] by one batch of any size.
 pub const PEER_RESPONSE_BYTES_MAX: usize = 1 << 30;
 
-/// Records in one fetch of a follower: Kafka's default of `replica.fetch.response.max.bytes`.
-pub const FOLLOWER_FETCH_BYTES_MAX: i32 = 10 << 20;
+/// Records in one fetch of a follower, whatever `replica.fetch.response.max.bytes` is. Each core has one for each leader.
+pub const FOLLOWER_FETCH_BYTES_MAX: i32 = 64 << 20;
 
-/// Records of one partition in such a fetch: Kafka's default of `replica.fetch.max.bytes`.
-pub const FOLLOWER_PARTITION_BYTES_MAX: i32 = 1 << 20;
-
-/// How long a leader waits for new records: Kafka's default of `replica.fetch.wait.max.ms`.
+/// How long a leader waits for new records, whatever `replica.fetch.wait.max.ms` is. This is its default.
 pub const FOLLOWER_WAIT_MS_MAX: i32 = 500;
 
 /// The pause after a fetch that the leader has refused. After an election, the leader may need a moment.
@@ -510,10 +507,7 @@ pub const CONTROLLER_CHECK_MS: u64 = 200;
 /// How long a client's request may wait for the active controller. Clients give up after 30 s.
 pub const CONTROLLER_ANSWER_MS_MAX: u64 = 25_000;
 
-/// The time between heartbeats to the controller: Kafka's default of `broker.heartbeat.interval.ms`.
-pub const HEARTBEAT_MS: u64 = 2_000;
-
-/// The same while the broker starts or shuts down, and waits for the controller.
+/// The time between heartbeats while the broker starts or shuts down, and waits for the controller.
 pub const HEARTBEAT_MS_IN_CHANGE: u64 = 50;
 
 /// A snapshot of the cluster's metadata, which is in memory while it arrives. 100,000 partitions have 20 MB.

@@ -26,6 +26,7 @@ pub struct Cluster {
     pub id: String,
     /// The addresses to ask first, as `host:port`.
     pub bootstrap: Vec<String>,
+    pub heartbeat_interval: Duration,
     account: Option<Account>,
     active: Mutex<Option<String>>,
     broker_epoch: AtomicI64,
@@ -40,6 +41,7 @@ impl Cluster {
             node: config.node_id,
             id: id.to_owned(),
             bootstrap: config.bootstrap_controllers.clone(),
+            heartbeat_interval: config.heartbeat_interval(),
             account: config.accounts().at_controllers.clone(),
             active: Mutex::default(),
             broker_epoch: AtomicI64::new(-1),

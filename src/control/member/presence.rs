@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::link::{Cluster, Link};
 use super::{MemberError, News};
 use crate::base::TopicId;
-use crate::base::limits::{HEARTBEAT_MS, HEARTBEAT_MS_IN_CHANGE};
+use crate::base::limits::HEARTBEAT_MS_IN_CHANGE;
 use crate::control::log_dirs::LogDirs;
 use crate::kraft::supported_features;
 use crate::metadata::Broker;
@@ -160,10 +160,10 @@ fn beat(
     let (mut is_settled, mut is_broken) = (false, false);
     loop {
         let pause = match is_settled && *wish != Wish::Leave {
-            true => HEARTBEAT_MS,
-            false => HEARTBEAT_MS_IN_CHANGE,
+            true => cluster.heartbeat_interval,
+            false => Duration::from_millis(HEARTBEAT_MS_IN_CHANGE),
         };
-        match wishes.recv_timeout(Duration::from_millis(pause)) {
+        match wishes.recv_timeout(pause) {
             Ok(new) => *wish = new,
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return Ended::Left,

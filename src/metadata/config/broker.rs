@@ -410,22 +410,6 @@ impl BrokerConfig {
         })
     }
 
-    /// Checks what a broker needs that joins a cluster.
-    fn check_cluster(&self) -> Result<(), String> {
-        if self.is_controller() {
-            return Ok(());
-        }
-        if self.bootstrap_controllers.is_empty() {
-            return Err("process.roles=broker needs the addresses of the cluster's controllers: set \
-                 controller.quorum.bootstrap.servers, or add the role controller for a cluster of one node"
-                .to_owned());
-        }
-        if self.advertise_per_core {
-            return Err("ringlog.advertise=per-core works only without a cluster".to_owned());
-        }
-        Ok(())
-    }
-
     /// Checks the rules for several settings together (`KafkaConfig.validateValues`).
     fn check_together(&self) -> Result<(), String> {
         self.check_cluster()?;

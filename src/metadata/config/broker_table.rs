@@ -16,6 +16,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("Decides who may do what. Ringlog has Kafka's StandardAuthorizer. Without it, everyone may do everything.");
     boolean "auto.create.topics.enable" = "true",
         in_effect("Creates a topic when a client first asks for its metadata.");
+    int "broker.heartbeat.interval.ms" = "2000",
+        in_effect("The time between two heartbeats to the controller.");
     int "broker.id" = "-1",
         in_effect("The older name of node.id. If both are set, they must be equal.");
     string "broker.rack",
@@ -220,6 +222,12 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The windows of quotas: a client can save up what it did not use in all but one of them.");
     int "quota.window.size.seconds" = "1", at_least(1),
         in_effect("The length of a quota's window: a new client can use its quota for so long at once.");
+    int "replica.fetch.max.bytes" = "1048576", at_least(0),
+        in_effect("The most bytes of one partition that a follower fetches at once.");
+    int "replica.fetch.response.max.bytes" = "10485760", at_least(0),
+        in_effect("The most bytes of all partitions that a follower fetches at once.");
+    int "replica.fetch.wait.max.ms" = "500",
+        in_effect("How long the fetch of a follower waits for new records, at most 500.");
     long "replica.lag.time.max.ms" = "30000",
         in_effect("A follower that lags behind for longer leaves the ISR.");
     string "replica.selector.class", one_of(&["org.apache.kafka.common.replica.RackAwareReplicaSelector"]),

@@ -7,6 +7,7 @@
 mod authorizer;
 mod broker;
 mod broker_table;
+mod cluster;
 mod copies;
 mod def;
 mod describe;
@@ -27,6 +28,7 @@ mod tests;
 
 pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy, broker_config_def};
 pub use broker_table::run_time_config_def;
+pub use cluster::FetchLimits;
 pub use def::{Check, ConfigDef, ConfigProblem, ConfigType, InvalidValue, Status, Value};
 pub(super) use describe::describe_created_topic;
 pub use describe::{

@@ -10,7 +10,6 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     class "alter.config.policy.class.name";
     boolean "auto.leader.rebalance.enable" = "true";
     int "background.threads" = "10", at_least(1), dynamic;
-    int "broker.heartbeat.interval.ms" = "2000";
     int "broker.session.timeout.ms" = "9000";
     class "client.quota.callback.class";
     int "compression.lz4.level" = "9", between(1, 17), dynamic;
@@ -150,10 +149,7 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     string "remote.log.storage.manager.impl.prefix" = "rsm.config.", check(Check::NonEmpty);
     boolean "remote.log.storage.system.enable" = "false";
     int "replica.fetch.backoff.ms" = "1000", at_least(0);
-    int "replica.fetch.max.bytes" = "1048576", at_least(0);
     int "replica.fetch.min.bytes" = "1";
-    int "replica.fetch.response.max.bytes" = "10485760", at_least(0);
-    int "replica.fetch.wait.max.ms" = "500";
     long "replica.high.watermark.checkpoint.interval.ms" = "5000";
     int "replica.socket.receive.buffer.bytes" = "65536";
     int "replica.socket.timeout.ms" = "30000";

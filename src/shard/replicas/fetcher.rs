@@ -8,10 +8,7 @@ use std::ops::Bound;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::limits::{
-    FOLLOWER_FETCH_BYTES_MAX, FOLLOWER_PARTITION_BYTES_MAX, FOLLOWER_RETRY_MS,
-    FOLLOWER_SAFE_MS_MAX, FOLLOWER_WAIT_MS_MAX,
-};
+use crate::base::limits::{FOLLOWER_RETRY_MS, FOLLOWER_SAFE_MS_MAX};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset, TopicPartition};
 use crate::io::executor::yield_to_io;
 use crate::kraft::{follower_fetch_version, follower_list_offsets_version};
@@ -179,15 +176,11 @@ impl Leader {
             }
         };
         let version = follower_fetch_version(partitions.image().metadata_version());
+        let mut request = request(partitions, version, session, asked);
         // Some may wait for their disk, and should be fetched as soon as it has answered.
-        let max_wait_ms = match asked.len() < self.followed.borrow().len() {
-            true => FOLLOWER_RETRY_MS as i32,
-            false => FOLLOWER_WAIT_MS_MAX,
-        };
-        let request = FetchRequest {
-            max_wait_ms,
-            ..request(partitions, version, session, asked)
-        };
+        if asked.len() < self.followed.borrow().len() {
+            request.max_wait_ms = request.max_wait_ms.min(FOLLOWER_RETRY_MS as i32);
+        }
         let answer = link.call(version, &request).await?;
         drop(request);
         let response: FetchResponse<'_> = answer.read()?;
@@ -288,6 +281,7 @@ fn request(
 ) -> FetchRequest<'static> {
     let image = partitions.image();
     let me = image.settings().node_id.get();
+    let limits = image.settings().follower_limits();
     let wanted = asked.iter().map(|asked| {
         let state = asked.hosted.state.borrow();
         let partition = FetchPartition {
@@ -296,7 +290,7 @@ fn request(
             fetch_offset: asked.offset.get(),
             last_fetched_epoch: state.last_epoch().map_or(-1, |epoch| epoch.get()),
             log_start_offset: state.log().log_start_offset().get(),
-            partition_max_bytes: FOLLOWER_PARTITION_BYTES_MAX,
+            partition_max_bytes: limits.partition_bytes_max,
             ..FetchPartition::default()
         };
         (asked.id.topic, partition)
@@ -316,7 +310,8 @@ fn request(
         replica_id,
         replica_state,
         min_bytes: 1,
-        max_bytes: FOLLOWER_FETCH_BYTES_MAX,
+        max_bytes: limits.bytes_max,
+        max_wait_ms: limits.wait_ms_max,
         ..session.request(wanted)
     }
 }

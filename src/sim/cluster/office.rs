@@ -16,7 +16,7 @@ use tokio::sync::{oneshot, watch};
 use super::CONTROLLER;
 use super::controller::Controller;
 use crate::base::limits::{
-    CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, HEARTBEAT_MS, HEARTBEAT_MS_IN_CHANGE,
+    CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, HEARTBEAT_MS_IN_CHANGE,
 };
 use crate::base::{TopicId, TopicPartition};
 use crate::calls::control::{ControlCall, ControlReply, IsrAltered, IsrChange};
@@ -150,7 +150,7 @@ impl Office {
         let mut is_settled = false;
         loop {
             let steps = match is_settled {
-                true => HEARTBEAT_MS / HEARTBEAT_MS_IN_CHANGE,
+                true => cluster.heartbeat_interval.as_millis() as u64 / HEARTBEAT_MS_IN_CHANGE,
                 false => 1,
             };
             for _ in 0..steps {

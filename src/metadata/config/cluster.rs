@@ -1,0 +1,76 @@
+//! The settings of a broker in a cluster.
+
+use std::time::Duration;
+
+use super::broker::BrokerConfig;
+use crate::base::limits::{FOLLOWER_FETCH_BYTES_MAX, FOLLOWER_WAIT_MS_MAX, HEARTBEAT_MS_IN_CHANGE};
+
+/// The limits in the fetch of a follower.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct FetchLimits {
+    pub bytes_max: i32,
+    pub partition_bytes_max: i32,
+    pub wait_ms_max: i32,
+}
+
+impl BrokerConfig {
+    /// The time between two heartbeats to the controller.
+    pub fn heartbeat_interval(&self) -> Duration {
+        let ms = self.within("broker.heartbeat.interval.ms", i32::MAX);
+        Duration::from_millis(HEARTBEAT_MS_IN_CHANGE.max(ms as u64))
+    }
+
+    pub fn follower_limits(&self) -> FetchLimits {
+        FetchLimits {
+            bytes_max: self.within("replica.fetch.response.max.bytes", FOLLOWER_FETCH_BYTES_MAX),
+            partition_bytes_max: self.within("replica.fetch.max.bytes", FOLLOWER_FETCH_BYTES_MAX),
+            wait_ms_max: self.within("replica.fetch.wait.max.ms", FOLLOWER_WAIT_MS_MAX),
+        }
+    }
+
+    /// The value of a setting, but from 1 to `max`.
+    fn within(&self, name: &str, max: i32) -> i32 {
+        self.number(name)
+            .map_or(max, |it| it.clamp(1, max.into()) as i32)
+    }
+
+    /// Checks what a broker needs that joins a cluster.
+    pub(super) fn check_cluster(&self) -> Result<(), String> {
+        if self.is_controller() {
+            return Ok(());
+        }
+        if self.bootstrap_controllers.is_empty() {
+            return Err("process.roles=broker needs the addresses of the cluster's controllers: set \
+                 controller.quorum.bootstrap.servers, or add the role controller for a cluster of one node"
+                .to_owned());
+        }
+        if self.advertise_per_core {
+            return Err("ringlog.advertise=per-core works only without a cluster".to_owned());
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn followers_and_heartbeats_follow_their_settings_within_bounds() {
+        let (config, warnings) = BrokerConfig::parse(&[
+            ("broker.heartbeat.interval.ms", "500"),
+            ("replica.fetch.max.bytes", "5000000"),
+            ("replica.fetch.response.max.bytes", "2000000000"),
+            ("replica.fetch.wait.max.ms", "0"),
+        ])
+        .unwrap();
+        assert_eq!(warnings, []);
+        assert_eq!(config.heartbeat_interval(), Duration::from_millis(500));
+        let expected = FetchLimits {
+            bytes_max: FOLLOWER_FETCH_BYTES_MAX,
+            partition_bytes_max: 5_000_000,
+            wait_ms_max: 1,
+        };
+        assert_eq!(config.follower_limits(), expected);
+    }
+}
