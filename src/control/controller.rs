@@ -90,11 +90,10 @@ impl Controller {
         &self.image
     }
 
-    /// Restricts new partitions to these data directories.
-    pub fn use_log_dirs(&mut self, log_dirs: Vec<TopicId>) {
-        if self.image.log_dirs() != log_dirs {
-            let image = ClusterImage::clone(&self.image);
-            self.image = Arc::new(image.with_log_dirs(log_dirs));
+    /// Keeps new partitions out of these data directories.
+    pub fn avoid_log_dirs(&mut self, log_dirs: Vec<TopicId>) {
+        if let Some(image) = self.image.avoiding(log_dirs) {
+            self.image = Arc::new(image);
         }
     }
 

@@ -9,7 +9,7 @@ use super::checkpoints::{Checkpoints, PartitionCheckpoint};
 use super::turns::{Inflows, Turns};
 use crate::base::{ShardId, TopicId, TopicPartition};
 use crate::log::files::{LOG_START_OFFSETS, future_directory};
-use crate::metadata::is_named;
+use crate::metadata::{ClusterImage, is_named};
 
 /// A data directory with its checkpoint files.
 #[derive(Debug)]
@@ -56,6 +56,11 @@ impl LogDir {
         let unique = u128::from_be_bytes(id.topic.0);
         self.path
             .join(future_directory(topic, id.partition, unique))
+    }
+
+    /// True if it gets no new partitions (KIP-1066).
+    pub fn is_cordoned(&self, image: &ClusterImage) -> bool {
+        image.settings().cordons(&self.path) || image.makes_way_for_share_groups()
     }
 
     /// Remembers a failed write or sync. New partitions then go to other directories.
@@ -134,11 +139,21 @@ impl LogDirs {
         is_named(id) && self.all.iter().all(|log_dir| log_dir.id != id)
     }
 
-    /// The ids of the directories for new partitions: all without a failure, or all if each has failed.
-    pub fn usable(&self) -> Vec<TopicId> {
-        let all_failed = self.all.iter().all(|log_dir| log_dir.has_failed());
-        let usable = self.all.iter().filter(|it| all_failed || !it.has_failed());
-        usable.map(|log_dir| log_dir.id).collect()
+    /// The ids of the directories that get no new partitions: those that have failed or are cordoned, as long as one is left.
+    pub fn avoided(&self, image: &ClusterImage) -> Vec<TopicId> {
+        let unwanted = self
+            .all
+            .iter()
+            .filter(|it| it.has_failed() || it.is_cordoned(image));
+        let mut choices = [unwanted.map(|it| it.id).collect(), self.failed()].into_iter();
+        choices
+            .find(|ids| ids.len() < self.all.len())
+            .unwrap_or_default()
+    }
+
+    pub fn cordoned(&self, image: &ClusterImage) -> Vec<TopicId> {
+        let cordoned = self.all.iter().filter(|it| it.is_cordoned(image));
+        cordoned.map(|log_dir| log_dir.id).collect()
     }
 
     /// The ids of the directories with a failure.
@@ -187,9 +202,10 @@ mod tests {
             all.map(|(id, path)| LogDir::read(*id, path, true))
                 .collect(),
         );
-        assert_eq!(log_dirs.usable(), IDS);
+        let image = crate::metadata::testing::empty_image(1);
+        assert_eq!(log_dirs.avoided(&image), []);
         log_dirs.get(IDS[1]).note_failure();
-        assert_eq!(log_dirs.usable(), [IDS[0], IDS[2]]);
+        assert_eq!(log_dirs.avoided(&image), [IDS[1]]);
         assert_eq!(log_dirs.failed(), [IDS[1]]);
 
         log_dirs.get(IDS[1]).leave_open();
@@ -200,6 +216,6 @@ mod tests {
         assert_eq!(paths.each_ref().map(is_clean), [false, false, true]);
 
         IDS.iter().for_each(|id| log_dirs.get(*id).note_failure());
-        assert_eq!(log_dirs.usable(), IDS);
+        assert_eq!(log_dirs.avoided(&image), []);
     }
 }

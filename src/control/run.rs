@@ -284,6 +284,7 @@ impl Control {
 
     /// Waits until the cluster lets this broker lead partitions.
     pub(crate) async fn join_cluster(&mut self) -> Result<(), ControlError> {
+        self.choose_log_dirs();
         let Source::Cluster(member) = &self.source else {
             return Ok(());
         };
@@ -409,7 +410,7 @@ impl Control {
                 _ => debug_assert!(false, "a message of the shards came to the control thread"),
             }
         }
-        self.controller.use_log_dirs(self.log_dirs.usable());
+        self.choose_log_dirs();
         match &self.source {
             Source::Own(_) => self.controller.on_requests(requests, &mut effects),
             Source::Cluster(member) => {
@@ -420,6 +421,23 @@ impl Control {
             }
         }
         self.carry_out(effects);
+    }
+
+    /// Decides which data directories get new partitions.
+    fn choose_log_dirs(&mut self) {
+        let image = self.controller.image();
+        if let Source::Cluster(member) = &self.source
+            && image.has_cordons()
+            && member.cordon(self.log_dirs.cordoned(image))
+            && image.makes_way_for_share_groups()
+        {
+            tracing::warn!(
+                "the cluster has share groups, which Ringlog cannot serve, so this broker gets no new partitions: to take \
+                 them anyway, set cordoned.log.dirs to an empty value"
+            );
+        }
+        let avoided = self.log_dirs.avoided(image);
+        self.controller.avoid_log_dirs(avoided);
     }
 
     /// Handles an event of the cluster.

@@ -4,12 +4,16 @@ use std::collections::HashMap;
 
 use super::image::ClusterImage;
 use super::partition_record::moved;
+use super::topic_name::SHARE_GROUP_STATE;
 use crate::base::{PartitionIndex, TopicId, TopicPartition};
 use crate::kraft::Record;
 use crate::protocol::messages::metadata_records::BrokerRegistrationChangeRecord;
 
 /// The first `metadata.version` whose records name directories.
 const NAMED_SINCE: i16 = 17;
+
+/// The first `metadata.version` in which brokers report cordoned directories.
+const CORDONED_SINCE: i16 = 30;
 
 /// The data directory of each partition with files.
 pub type Places = HashMap<TopicPartition, TopicId>;
@@ -29,7 +33,7 @@ impl Directories {
     }
 
     fn without_partitions(image: &ClusterImage) -> Directories {
-        Directories(image.log_dirs.iter().map(|id| (*id, 0)).collect())
+        Directories(image.open_log_dirs().map(|id| (id, 0)).collect())
     }
 
     fn add(&mut self, directory: TopicId) {
@@ -48,6 +52,34 @@ impl Directories {
 }
 
 impl ClusterImage {
+    /// The same state, in which these data directories get no new partitions. `None` if that is no change.
+    pub fn avoiding(&self, avoided_log_dirs: Vec<TopicId>) -> Option<ClusterImage> {
+        (avoided_log_dirs != self.avoided_log_dirs).then(|| ClusterImage {
+            avoided_log_dirs,
+            ..self.clone()
+        })
+    }
+
+    /// The data directories for new partitions.
+    pub(super) fn open_log_dirs(&self) -> impl Iterator<Item = TopicId> {
+        let all = self.log_dirs.iter().copied();
+        all.filter(|id| !self.avoided_log_dirs.contains(id))
+    }
+
+    /// True if the controllers know cordoned directories (KIP-1066).
+    pub fn has_cordons(&self) -> bool {
+        self.metadata_version() >= CORDONED_SINCE
+    }
+
+    /// True if this broker takes no partitions, because other brokers serve share groups and it could not. If it has their
+    /// state, the administrator has already chosen to do without them.
+    pub fn makes_way_for_share_groups(&self) -> bool {
+        let state = self.topic(SHARE_GROUP_STATE);
+        state.is_some_and(|it| !it.partitions.iter().any(|info| self.is_here(info)))
+            && self.has_cordons()
+            && !self.settings.has_cordon_setting()
+    }
+
     /// True if the metadata log does not know all data directories of this node: one is new, or has a new id. It replaces
     /// the missing ones.
     pub fn has_new_log_dir(&self) -> bool {
@@ -246,5 +278,8 @@ mod tests {
         let mut directories = Directories::of(&image);
         let next: Vec<_> = (0..5).map(|_| directories.next()).collect();
         assert_eq!(next, [c, b, c, b, c]);
+        let mut directories = Directories::of(&image.avoiding(vec![c]).unwrap());
+        let next: Vec<_> = (0..3).map(|_| directories.next()).collect();
+        assert_eq!(next, [b, b, a]);
     }
 }

@@ -89,8 +89,10 @@ pub struct ClusterImage {
     pub(super) settings: Arc<BrokerConfig>,
     /// The id of the data directory with the metadata log.
     pub(super) directory: TopicId,
-    /// The ids of this node's data directories for new partitions.
+    /// The ids of this node's data directories.
     pub(super) log_dirs: Vec<TopicId>,
+    /// Those of them that get no new partitions, because they have failed or are cordoned. Never all.
+    pub(super) avoided_log_dirs: Vec<TopicId>,
     /// The epoch in which this node leads the metadata log.
     pub(super) epoch: LeaderEpoch,
     /// The id of its data directory as a voter, if the metadata log names it.
@@ -118,6 +120,7 @@ impl ClusterImage {
             settings,
             directory: TopicId::ZERO,
             log_dirs: vec![TopicId::ZERO],
+            avoided_log_dirs: Vec::new(),
             epoch: LeaderEpoch(0),
             voter_directory: TopicId::ZERO,
             spread: Spread::over(1),
@@ -141,7 +144,7 @@ impl ClusterImage {
         self
     }
 
-    /// The same state with other data directories for new partitions.
+    /// The same state with other data directories.
     pub fn with_log_dirs(mut self, log_dirs: Vec<TopicId>) -> ClusterImage {
         self.log_dirs = log_dirs;
         self
@@ -174,11 +177,6 @@ impl ClusterImage {
     /// The id of the data directory with the metadata log.
     pub fn directory(&self) -> TopicId {
         self.directory
-    }
-
-    /// The ids of this node's data directories for new partitions.
-    pub fn log_dirs(&self) -> &[TopicId] {
-        &self.log_dirs
     }
 
     /// The offset in the metadata log after the last record of this image.

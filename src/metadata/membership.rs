@@ -60,6 +60,7 @@ impl ClusterImage {
             cluster_id: self.cluster_id.clone(),
             directory: self.directory,
             log_dirs: self.log_dirs.clone(),
+            avoided_log_dirs: self.avoided_log_dirs.clone(),
             spread: Spread::over(self.spread.shards()),
             ..empty
         }
@@ -110,7 +111,8 @@ impl ClusterImage {
         // The same choice each time, because a snapshot does not contain the last one.
         let number = u128::from_be_bytes(id.topic.0) as usize;
         let turn = number.wrapping_add(id.partition.get() as usize);
-        info.directory = self.log_dirs[turn % self.log_dirs.len()];
+        let open: Vec<TopicId> = self.open_log_dirs().collect();
+        info.directory = open[turn % open.len()];
     }
 
     /// The replicas of this node by data directory, for the controller. Those of the earlier image are left out.

@@ -2,7 +2,7 @@
 
 use std::io;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::sleep;
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::connection::{Answer, Connection};
 use super::{MemberError, News, client_name};
 use crate::base::limits::{CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, PEER_RESPONSE_MS_MAX};
-use crate::base::{NodeId, Offset};
+use crate::base::{NodeId, Offset, TopicId};
 use crate::metadata::config::BrokerConfig;
 use crate::protocol::Message;
 use crate::protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
@@ -29,6 +29,7 @@ pub struct Cluster {
     pub heartbeat_interval: Duration,
     account: Option<Account>,
     active: Mutex<Option<String>>,
+    cordoned: Mutex<Option<Vec<TopicId>>>,
     broker_epoch: AtomicI64,
     /// The offset after the last record that the broker has applied.
     applied: AtomicI64,
@@ -44,6 +45,7 @@ impl Cluster {
             heartbeat_interval: config.heartbeat_interval(),
             account: config.accounts().at_controllers.clone(),
             active: Mutex::default(),
+            cordoned: Mutex::default(),
             broker_epoch: AtomicI64::new(-1),
             applied: AtomicI64::new(0),
             news,
@@ -64,6 +66,11 @@ impl Cluster {
     pub fn set_active(&self, address: Option<String>) {
         let mut active = self.active.lock().unwrap_or_else(PoisonError::into_inner);
         *active = address;
+    }
+
+    /// The data directories that get no new partitions. `None` until that is known, and for controllers that are too old.
+    pub fn cordoned(&self) -> MutexGuard<'_, Option<Vec<TopicId>>> {
+        self.cordoned.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The epoch of this broker's registration, or -1.

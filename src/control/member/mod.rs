@@ -204,6 +204,11 @@ impl Member {
         self.wish(Wish::Unfence);
     }
 
+    /// Reports these directories as cordoned with the next heartbeats. Returns true if that is a change.
+    pub fn cordon(&self, log_dirs: Vec<TopicId>) -> bool {
+        self.cluster.cordoned().replace(log_dirs.clone()) != Some(log_dirs)
+    }
+
     /// Has the controller move all leaders to other brokers. [`News::MayStop`] follows.
     pub fn leave(&self) {
         self.wish(Wish::Leave);

@@ -217,7 +217,7 @@ fn heartbeat(
         want_shut_down: wish == Wish::Leave,
         // Other brokers take over the partitions there.
         offline_log_dirs: log_dirs.failed(),
-        ..BrokerHeartbeatRequest::default()
+        cordoned_log_dirs: cluster.cordoned().clone(),
     };
     link.call(cluster, &request)?.read()
 }

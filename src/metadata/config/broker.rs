@@ -413,6 +413,7 @@ impl BrokerConfig {
     /// Checks the rules for several settings together (`KafkaConfig.validateValues`).
     fn check_together(&self) -> Result<(), String> {
         self.check_cluster()?;
+        self.check_cordoned()?;
         let topic_ms = |name| match self.topic_default(name) {
             Some(Value::Number(n)) => *n,
             other => unreachable!("{name} is a number, not {other:?}"),

@@ -44,6 +44,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("With controller.quota.window.size.seconds: how long a client can save up its controller_mutation_rate.");
     int "controller.quota.window.size.seconds" = "1", at_least(1),
         in_effect("With controller.quota.window.num: how long a client can save up its controller_mutation_rate.");
+    list "cordoned.log.dirs" = "", distinct, dynamic,
+        in_effect("The data directories that get no new partitions, or * for all.");
     int "default.replication.factor" = "1", at_least(1),
         in_effect("The default number of replicas of a new topic.");
     boolean "delete.topic.enable" = "true",

@@ -9,6 +9,7 @@ mod broker;
 mod broker_table;
 mod cluster;
 mod copies;
+mod cordon;
 mod def;
 mod describe;
 mod dynamic;

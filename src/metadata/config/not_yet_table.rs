@@ -27,7 +27,6 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     int "controller.quorum.request.timeout.ms" = "2000", at_least(0);
     int "controller.quorum.retry.backoff.ms" = "20", at_least(0);
     int "controller.socket.timeout.ms" = "30000";
-    list "cordoned.log.dirs" = "", distinct, dynamic;
     class "create.topic.policy.class.name";
     long "delegation.token.expiry.check.interval.ms" = "3600000", at_least(1);
     long "delegation.token.expiry.time.ms" = "86400000", at_least(1);

@@ -54,7 +54,7 @@ pub(super) fn place_replicas(
             ));
         }
     };
-    if brokers.is_empty() {
+    if brokers.is_empty() || image.settings().cordons_all() {
         let why = "All brokers are currently fenced, or have all their log directories cordoned.";
         return Err(why.to_owned());
     }

@@ -4,6 +4,7 @@
 //!   DescribeLogDirs shows the copy with `is_future_key` until it takes over.
 //! - A move to the directory with the replica ends the move to another one.
 //! - An unknown directory is LOG_DIR_NOT_FOUND, and one with a failed disk KAFKA_STORAGE_ERROR.
+//! - A cordoned directory is INVALID_REPLICA_ASSIGNMENT (KIP-1066).
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -80,6 +81,9 @@ fn check(
     let log_dir = log_dir.ok_or(ErrorCode::LogDirNotFound)?;
     if log_dir.has_failed() {
         return Err(ErrorCode::KafkaStorageError);
+    }
+    if log_dir.is_cordoned(&shard.image()) {
+        return Err(ErrorCode::InvalidReplicaAssignment);
     }
     let (owner, topic) = shard.image().replica(topic, partition)?;
     let partition = TopicPartition { topic, partition };

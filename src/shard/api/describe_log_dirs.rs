@@ -93,7 +93,10 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     };
     let results = volumes.iter().map(|(id, path, volume)| {
         let topics = by_directory.remove(id).unwrap_or_default();
-        result(path, topics, volume)
+        DescribeLogDirsResult {
+            is_cordoned: shard.partitions.log_dirs.get(*id).is_cordoned(&image),
+            ..result(path, topics, volume)
+        }
     });
     let response = DescribeLogDirsResponse {
         error_code: error.code(),

@@ -1,0 +1,64 @@
+//! Data directories that get no new partitions (KIP-1066).
+
+use std::path::Path;
+
+use super::broker::BrokerConfig;
+use super::def::Value;
+
+const SETTING: &str = "cordoned.log.dirs";
+const ALL: &str = "*";
+
+impl BrokerConfig {
+    /// True if this directory of `log.dirs` is cordoned.
+    pub fn cordons(&self, log_dir: &Path) -> bool {
+        let mut named = self.cordoned().iter();
+        named.any(|it| it == ALL || Path::new(it) == log_dir)
+    }
+
+    pub fn cordons_all(&self) -> bool {
+        self.log_dirs.iter().all(|it| self.cordons(Path::new(it)))
+    }
+
+    /// True if the administrator has said which directories are cordoned, even if none is.
+    pub fn has_cordon_setting(&self) -> bool {
+        self.is_given(SETTING) || self.dynamic.own.contains_key(SETTING)
+    }
+
+    pub(super) fn check_cordoned(&self) -> Result<(), String> {
+        let named = self.cordoned();
+        match named.iter().find(|it| !self.log_dirs.contains(it)) {
+            Some(unknown) if named != [ALL] => Err(format!(
+                "{SETTING}: {unknown} is not in log.dirs: name some of these directories, or only {ALL} for all"
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    fn cordoned(&self) -> &[String] {
+        match self.values.get(SETTING) {
+            Some(Some(Value::List(items))) => items,
+            _ => &[],
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_data_directories_can_be_cordoned() {
+        for (text, expected) in [
+            ("", Some([false, false])),
+            ("/b", Some([false, true])),
+            ("*", Some([true, true])),
+            ("*,/a", None),
+            ("/c", None),
+        ] {
+            let parsed = BrokerConfig::parse(&[("log.dirs", "/a,/b"), (SETTING, text)]).ok();
+            let paths = ["/a", "/b"].map(Path::new);
+            let found = parsed.map(|(config, _)| paths.map(|it| config.cordons(it)));
+            assert_eq!(found, expected, "{text}");
+        }
+    }
+}
