@@ -35,6 +35,7 @@ struct Cluster {
     home: tempfile::TempDir,
     port: u16,
     has_logins: bool,
+    kcat_settings: Vec<String>,
 }
 
 impl Cluster {
@@ -54,6 +55,7 @@ impl Cluster {
             home: tempfile::tempdir().expect("a temporary directory"),
             port: free_ports(),
             has_logins: settings.contains("sasl"),
+            kcat_settings: Vec::new(),
         };
         std::fs::write(cluster.home.path().join("settings"), settings).expect("writable");
         cluster
@@ -135,6 +137,7 @@ impl Cluster {
     fn kcat(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new("kcat");
         command.args(["-b", &self.bootstrap()]).args(arguments);
+        command.args(&self.kcat_settings);
         command
     }
 
@@ -316,6 +319,36 @@ fn brokers_log_in_at_each_other_and_at_the_controller() {
          listener.name.plaintext.plain.sasl.jaas.config={account}\n"
     ));
     cluster.create_topic();
+}
+
+/// All nodes ask for certificates. `acks=all` proves that the followers reach their leader.
+#[test]
+fn nodes_encrypt_their_connections() {
+    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
+        let test = "nodes_encrypt_their_connections";
+        return deps::skip(test, "Java with Kafka's jars, and kcat");
+    }
+    let folder = deps::root().join("tests/certificates");
+    let folder = folder.display();
+    let mut cluster = Cluster::with_settings(&format!(
+        "listener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:SSL\n\
+         ssl.client.auth=required\n\
+         ssl.keystore.location={folder}/broker.p12\n\
+         ssl.keystore.password=secret\n\
+         ssl.truststore.location={folder}/authority.p12\n\
+         ssl.truststore.password=secret\n\
+         default.replication.factor=3\n\
+         min.insync.replicas=3\n"
+    ));
+    cluster.kcat_settings = vec![
+        "-Xsecurity.protocol=SSL".to_owned(),
+        format!("-Xssl.ca.location={folder}/authority.pem"),
+        format!("-Xssl.certificate.location={folder}/client.pem"),
+        format!("-Xssl.key.location={folder}/client.pem"),
+    ];
+    cluster.write(0..100_000);
+    assert_eq!(cluster.read(), (0..100_000).collect::<Vec<_>>());
+    assert!((1..=3).all(|broker| cluster.data_dir(broker).join("t-0").exists()));
 }
 
 /// DeleteRecords can move the start of a log into a batch.

@@ -21,5 +21,6 @@ pub(crate) mod member;
 pub mod metadata_log;
 pub mod metrics;
 pub mod run;
+pub mod tls;
 pub mod turns;
 pub mod web;

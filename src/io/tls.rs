@@ -2,12 +2,13 @@
 //!
 //! The core itself encrypts and decrypts. Records in files are read from the page cache for that.
 
+use std::future::poll_fn;
 use std::io::{self, BufRead, Write};
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 
 use rustls::pki_types::CertificateDer;
-use rustls::{ServerConfig, ServerConnection};
+use rustls::{ClientConnection, Connection, ServerConfig, ServerConnection};
 
 use super::executor::give_way;
 use super::recv_buffer::RecvBuffer;
@@ -20,7 +21,7 @@ const CHUNK_BYTES: usize = 64 * 1024;
 /// The bytes that one connection encrypts before others get their turn. That takes about half a millisecond.
 const TURN_BYTES: usize = 512 * 1024;
 
-/// The connection of a client, with or without TLS.
+/// A connection, with or without TLS.
 pub enum Channel {
     Plain(Socket),
     Tls(Box<TlsSocket>),
@@ -34,9 +35,30 @@ impl Channel {
         };
         Ok(Channel::Tls(Box::new(TlsSocket {
             socket,
-            session: ServerConnection::new(config).map_err(io::Error::other)?,
+            session: ServerConnection::new(config)
+                .map_err(io::Error::other)?
+                .into(),
             unsent: SendQueue::new(),
         })))
+    }
+
+    /// Completes the handshake with a server.
+    pub async fn to_server(socket: Socket, session: ClientConnection) -> io::Result<Channel> {
+        let mut tls = Box::new(TlsSocket {
+            socket,
+            session: session.into(),
+            unsent: SendQueue::new(),
+        });
+        while tls.session.is_handshaking() {
+            poll_fn(|cx| tls.poll_unsent(cx)).await?;
+            let mut received = RecvBuffer::new();
+            if tls.socket.recv(&mut received).await? == 0 {
+                return Err(io::ErrorKind::UnexpectedEof.into());
+            }
+            // A server sends no data before the first request.
+            tls.decrypt(received.bytes(), &mut RecvBuffer::new())?;
+        }
+        Ok(Channel::Tls(tls))
     }
 
     /// True until both sides have agreed on keys.
@@ -119,7 +141,7 @@ impl Channel {
 
 pub struct TlsSocket {
     socket: Socket,
-    session: ServerConnection,
+    session: Connection,
     /// Encrypted bytes that the socket has not taken yet.
     unsent: SendQueue,
 }

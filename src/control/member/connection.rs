@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, Read, Write};
-use std::net::TcpStream;
 use std::time::{Duration, Instant};
+
+use rustls::StreamOwned;
 
 use crate::base::limits::{
     CONTROLLER_CHECK_MS, CONTROLLER_SILENCE_MS_MAX, PEER_RESPONSE_BYTES_MAX,
 };
+use crate::control::tls::client_session;
 use crate::io::dial::dial;
 use crate::io::random;
+use crate::metadata::config::PeerSecurity;
 use crate::protocol::frame::LENGTH_BYTES;
 use crate::protocol::messages::{
     ApiVersionsRequest, ApiVersionsResponse, SaslAuthenticateRequest, SaslAuthenticateResponse,
@@ -18,8 +21,13 @@ use crate::protocol::messages::{
 use crate::protocol::{Message, Reader, decode_header_for, encode_request};
 use crate::sasl::client::{Account, Visit};
 
+/// A socket, with or without TLS.
+trait Stream: Read + Write {}
+
+impl<S: Read + Write> Stream for S {}
+
 pub struct Connection {
-    stream: TcpStream,
+    stream: Box<dyn Stream>,
     /// The lowest and the highest version of each API.
     versions: BTreeMap<i16, (i16, i16)>,
     /// The client id for the controller's logs.
@@ -43,14 +51,9 @@ impl Answer {
 
 impl Connection {
     /// Connects to `host:port`, and asks for the versions of the APIs there.
-    pub fn open(address: &str, name: &str, account: Option<&Account>) -> io::Result<Connection> {
-        let timeout = Duration::from_millis(CONTROLLER_SILENCE_MS_MAX);
-        let stream = dial(address, timeout)?;
-        stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(Duration::from_millis(CONTROLLER_CHECK_MS)))?;
-        stream.set_write_timeout(Some(timeout))?;
+    pub fn open(address: &str, name: &str, security: &PeerSecurity) -> io::Result<Connection> {
         let mut connection = Connection {
-            stream,
+            stream: open_stream(address, security)?,
             versions: BTreeMap::new(),
             name: name.to_owned(),
             last_id: 0,
@@ -62,7 +65,7 @@ impl Connection {
         connection.versions = versions
             .map(|it| (it.api_key, (it.min_version, it.max_version)))
             .collect();
-        if let Some(account) = account {
+        if let Some(account) = &security.account {
             connection.log_in(account)?;
         }
         Ok(connection)
@@ -139,6 +142,7 @@ impl Connection {
         let encoded = encode_request(self.last_id, Some(&self.name), version, request);
         self.stream
             .write_all(&encoded.map_err(io::Error::other)?.buf)?;
+        self.stream.flush()?;
         let length = self.read(LENGTH_BYTES, patience)?;
         let length = length.try_into().map(i32::from_be_bytes).unwrap_or(-1);
         let len = usize::try_from(length).ok();
@@ -159,11 +163,11 @@ impl Connection {
     }
 
     /// Reads so many bytes. The stream's own time limit is short, and only lets this function check its patience.
-    fn read(&self, len: usize, patience: &Patience<'_>) -> io::Result<Vec<u8>> {
+    fn read(&mut self, len: usize, patience: &Patience<'_>) -> io::Result<Vec<u8>> {
         let (mut bytes, mut heard) = (Vec::new(), Instant::now());
         while bytes.len() < len {
             let before = bytes.len();
-            match (&self.stream)
+            match (&mut self.stream)
                 .take((len - before) as u64)
                 .read_to_end(&mut bytes)
             {
@@ -182,6 +186,26 @@ impl Connection {
         }
         Ok(bytes)
     }
+}
+
+fn open_stream(address: &str, security: &PeerSecurity) -> io::Result<Box<dyn Stream>> {
+    let timeout = Duration::from_millis(CONTROLLER_SILENCE_MS_MAX);
+    let mut socket = dial(address, timeout)?;
+    socket.set_nodelay(true)?;
+    socket.set_read_timeout(Some(Duration::from_millis(CONTROLLER_CHECK_MS)))?;
+    socket.set_write_timeout(Some(timeout))?;
+    let Some(tls) = &security.tls else {
+        return Ok(Box::new(socket));
+    };
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    let (mut session, begun) = (client_session(tls, host)?, Instant::now());
+    while session.is_handshaking() {
+        match session.complete_io(&mut socket) {
+            Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error),
+            _ => SOON.check(begun)?,
+        }
+    }
+    Ok(Box::new(StreamOwned::new(session, socket)))
 }
 
 /// How long to wait for a response.
@@ -228,7 +252,7 @@ mod tests {
         let frozen = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = frozen.local_addr().unwrap().to_string();
         let begun = Instant::now();
-        let opened = Connection::open(&address, "broker-1", None);
+        let opened = Connection::open(&address, "broker-1", &PeerSecurity::default());
         assert_eq!(opened.err().unwrap().kind(), ErrorKind::TimedOut);
         assert!(begun.elapsed() < Duration::from_millis(PEER_RESPONSE_MS_MAX / 2));
     }
@@ -236,14 +260,13 @@ mod tests {
     #[test]
     fn nobody_waits_for_a_controller_that_was_replaced() {
         let frozen = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = frozen.local_addr().unwrap().to_string();
         let mut connection = Connection {
-            stream: TcpStream::connect(frozen.local_addr().unwrap()).unwrap(),
+            stream: open_stream(&address, &PeerSecurity::default()).unwrap(),
             versions: BTreeMap::from([(18, (0, 4))]),
             name: String::new(),
             last_id: 0,
         };
-        let check = Duration::from_millis(CONTROLLER_CHECK_MS);
-        connection.stream.set_read_timeout(Some(check)).unwrap();
         let begun = Instant::now();
         let request = ApiVersionsRequest::default();
         let replaced = connection.call_while(&request, PEER_RESPONSE_MS_MAX, &|| false);

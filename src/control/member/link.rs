@@ -12,10 +12,9 @@ use super::connection::{Answer, Connection};
 use super::{MemberError, News, client_name};
 use crate::base::limits::{CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, PEER_RESPONSE_MS_MAX};
 use crate::base::{NodeId, Offset, TopicId};
-use crate::metadata::config::BrokerConfig;
+use crate::metadata::config::{BrokerConfig, PeerSecurity};
 use crate::protocol::Message;
 use crate::protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
-use crate::sasl::client::Account;
 
 /// The endpoint type of controllers in DescribeCluster.
 const CONTROLLERS: i8 = 2;
@@ -27,7 +26,7 @@ pub struct Cluster {
     /// The addresses to ask first, as `host:port`.
     pub bootstrap: Vec<String>,
     pub heartbeat_interval: Duration,
-    account: Option<Account>,
+    security: PeerSecurity,
     active: Mutex<Option<String>>,
     cordoned: Mutex<Option<Vec<TopicId>>>,
     broker_epoch: AtomicI64,
@@ -43,7 +42,7 @@ impl Cluster {
             id: id.to_owned(),
             bootstrap: config.bootstrap_controllers.clone(),
             heartbeat_interval: config.heartbeat_interval(),
-            account: config.accounts().at_controllers.clone(),
+            security: config.peers().controllers.clone(),
             active: Mutex::default(),
             cordoned: Mutex::default(),
             broker_epoch: AtomicI64::new(-1),
@@ -54,7 +53,7 @@ impl Cluster {
 
     /// Connects to a controller.
     pub fn connect(&self, address: &str) -> io::Result<Connection> {
-        Connection::open(address, &client_name(self.node), self.account.as_ref())
+        Connection::open(address, &client_name(self.node), &self.security)
     }
 
     /// The address of the active controller, if it is known.
@@ -185,8 +184,8 @@ pub fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberError> {
 }
 
 fn cluster_id(address: &str, config: &BrokerConfig) -> io::Result<String> {
-    let account = config.accounts().at_controllers.as_ref();
-    let mut connection = Connection::open(address, &client_name(config.node_id), account)?;
+    let security = &config.peers().controllers;
+    let mut connection = Connection::open(address, &client_name(config.node_id), security)?;
     let answer = connection.call(&DescribeClusterRequest {
         endpoint_type: CONTROLLERS,
         ..DescribeClusterRequest::default()

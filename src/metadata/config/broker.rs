@@ -10,7 +10,7 @@ use super::def::{ConfigDef, ConfigProblem, InvalidValue, Status, Value};
 use super::dynamic::{DynamicConfigs, family};
 use super::listener::{self, Listener};
 use super::not_yet_table::{GONE, PREFIXES};
-use super::peers::{self, Accounts};
+use super::peers::{self, Peers};
 use super::security::OF_LISTENER;
 use super::security::{self, ListenerSecurity};
 use super::topic_table::{TOPIC_CONFIGS, Unit, synonyms};
@@ -72,7 +72,7 @@ pub struct BrokerConfig {
     pub advertised_listeners: Vec<Listener>,
     /// The protection of each listener, by its name.
     security: BTreeMap<String, Arc<ListenerSecurity>>,
-    accounts: Accounts,
+    peers: Peers,
     /// The settings of the start for single listeners, as text.
     of_listeners: BTreeMap<String, String>,
     /// The controllers that `controller.quorum.voters` names.
@@ -210,8 +210,8 @@ impl BrokerConfig {
                 &config.inter_broker_listener,
                 &config.controller_listener.name,
             );
-            let accounts = peers::accounts(brokers, controllers, &protocols, pairs);
-            config.accounts = accounts.map_err(|problem| vec![problem])?;
+            let peers = peers::read(brokers, controllers, &protocols, pairs);
+            config.peers = peers.map_err(|problem| vec![problem])?;
         }
         let of_listeners = pairs
             .iter()
@@ -289,9 +289,9 @@ impl BrokerConfig {
         }
     }
 
-    /// How the broker logs in at other nodes.
-    pub fn accounts(&self) -> &Accounts {
-        &self.accounts
+    /// How the broker protects its connections to other nodes.
+    pub fn peers(&self) -> &Peers {
+        &self.peers
     }
 
     /// The protection of the listener with this name, in capitals.
@@ -321,7 +321,7 @@ impl BrokerConfig {
             listeners,
             advertised_listeners,
             security: BTreeMap::new(),
-            accounts: Accounts::default(),
+            peers: Peers::default(),
             of_listeners: BTreeMap::new(),
             controllers: listener::voters(v.items("controller.quorum.voters"))?,
             bootstrap_controllers: listener::bootstrap(

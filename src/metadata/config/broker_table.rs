@@ -264,6 +264,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("Whether clients show a certificate: none, requested or required.");
     list "ssl.enabled.protocols" = "TLSv1.2,TLSv1.3", distinct, dynamic,
         in_effect("The versions of TLS that clients may use.");
+    string "ssl.endpoint.identification.algorithm" = "https", dynamic,
+        in_effect("Empty: the certificates of other nodes need not name their hosts.");
     password "ssl.key.password", dynamic,
         in_effect("The password of the private key. Default: that of the keystore.");
     password "ssl.keystore.certificate.chain", dynamic,

@@ -219,7 +219,6 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     long "socket.connection.setup.timeout.ms" = "10000";
     boolean "ssl.allow.dn.changes" = "false";
     boolean "ssl.allow.san.changes" = "false";
-    string "ssl.endpoint.identification.algorithm" = "https", dynamic;
     class "ssl.engine.factory.class", dynamic;
     string "ssl.keymanager.algorithm" = "SunX509", dynamic;
     string "ssl.protocol" = "TLSv1.3", dynamic;

@@ -1,44 +1,49 @@
-//! How this broker logs in at the other nodes of its cluster.
+//! How this broker protects its connections to the other nodes of its cluster.
 
 use super::def::{ConfigProblem, Value};
 use super::listener::security_protocol;
 use super::security::{JAAS, SecurityProtocol, Settings};
+use super::tls::PeerTls;
 use crate::sasl::client::Account;
 use crate::sasl::jaas::Entry;
 use crate::sasl::{Mechanism, Secret};
 
-/// The users as whom the broker logs in. `None` if the others want no login.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Accounts {
-    pub at_brokers: Option<Account>,
-    pub at_controllers: Option<Account>,
+pub struct Peers {
+    pub brokers: PeerSecurity,
+    pub controllers: PeerSecurity,
 }
 
-/// Reads the accounts for the listeners of brokers and of controllers.
-pub(super) fn accounts(
+/// The protection of connections to one kind of node.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct PeerSecurity {
+    /// `None` if they are not encrypted.
+    pub tls: Option<PeerTls>,
+    /// The user as whom the broker logs in. `None` if the others want no login.
+    pub account: Option<Account>,
+}
+
+/// Reads the settings for the listeners of brokers and of controllers.
+pub(super) fn read(
     brokers: &str,
     controllers: &str,
     protocols: &str,
     pairs: &[(&str, &str)],
-) -> Result<Accounts, ConfigProblem> {
-    let account = |listener: &str, setting: &str| {
+) -> Result<Peers, ConfigProblem> {
+    let security = |listener: &str, mechanism: &str| {
         let settings = Settings { listener, pairs };
-        match SecurityProtocol::by_name(security_protocol(protocols, listener)) {
-            None | Some(SecurityProtocol::Plaintext) => Ok(None),
-            Some(SecurityProtocol::SaslPlaintext) => settings.account(setting).map(Some),
-            Some(protocol) => Err(ConfigProblem {
-                pair: None,
-                message: format!(
-                    "the listener {listener} is for connections between nodes, which Ringlog cannot open with {} yet: use \
-                     SASL_PLAINTEXT or PLAINTEXT for it, in a network of their own",
-                    protocol.name()
-                ),
-            }),
-        }
+        let protocol = SecurityProtocol::by_name(security_protocol(protocols, listener));
+        let protocol = protocol.unwrap_or(SecurityProtocol::Plaintext);
+        let tls = protocol.has_tls().then(|| settings.peer_tls());
+        let account = protocol.has_logins().then(|| settings.account(mechanism));
+        Ok(PeerSecurity {
+            tls: tls.transpose()?,
+            account: account.transpose()?,
+        })
     };
-    Ok(Accounts {
-        at_brokers: account(brokers, "sasl.mechanism.inter.broker.protocol")?,
-        at_controllers: account(controllers, "sasl.mechanism.controller.protocol")?,
+    Ok(Peers {
+        brokers: security(brokers, "sasl.mechanism.inter.broker.protocol")?,
+        controllers: security(controllers, "sasl.mechanism.controller.protocol")?,
     })
 }
 
@@ -102,8 +107,8 @@ mod tests {
         let jaas = "listener.name.controller.scram-sha-256.sasl.jaas.config";
         let account = "a.ScramLoginModule required username=\"one\" password=\"secret\";";
         let (config, _) = joined(&[secured, scram, (jaas, account)]).unwrap();
-        assert_eq!(config.accounts().at_brokers, None);
-        let found = config.accounts().at_controllers.as_ref().unwrap();
+        assert_eq!(config.peers().brokers.account, None);
+        let found = config.peers().controllers.account.as_ref().unwrap();
         assert_eq!((&*found.user, &*found.password.0), ("one", "secret"));
         assert!(!format!("{found:?}").contains("secret"));
         for (settings, part) in [
@@ -118,7 +123,7 @@ mod tests {
             ),
             (
                 &[map("PLAINTEXT:PLAINTEXT,CONTROLLER:SSL")],
-                "cannot open with SSL yet",
+                "set ssl.truststore.location",
             ),
         ] {
             let error = joined(settings).map(drop).unwrap_err();

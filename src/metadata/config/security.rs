@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::def::{ConfigProblem, Value};
 use super::listener::{Listener, security_protocol};
-use super::tls::{ClientCertificates, Keystore, Place, Tls};
+use super::tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
 use super::values::all_defs;
 use crate::sasl::jaas::Entry;
 use crate::sasl::{Mechanism, Passwords, Secret};
@@ -246,25 +246,14 @@ impl Settings<'_> {
 
     fn tls(&self, protocol: SecurityProtocol) -> Result<Tls, ConfigProblem> {
         let listener = self.listener;
-        let identity = match (
-            self.text("ssl.keystore.key"),
-            self.text("ssl.keystore.certificate.chain"),
-        ) {
-            (Some(key), Some(chain)) => Some(Place::Text(Secret(format!("{key}\n{chain}")))),
-            _ => self.text("ssl.keystore.location").map(Place::File),
-        };
-        let identity = identity.ok_or_else(|| {
+        let identity = self.identity().ok_or_else(|| {
             let why = format!(
                 "the listener {listener} needs a certificate and its private key: set ssl.keystore.location, or \
                  ssl.keystore.key and ssl.keystore.certificate.chain"
             );
             self.problem("listeners", why)
         })?;
-        let authorities = match self.text("ssl.truststore.certificates") {
-            Some(text) => Some(Place::Text(Secret(text))),
-            None => self.text("ssl.truststore.location").map(Place::File),
-        };
-        let secret = |name| self.text(name).map(Secret);
+        let authorities = self.authorities();
         let client_certificates = self.client_certificates(protocol)?;
         if client_certificates != ClientCertificates::Ignored && authorities.is_none() {
             let why = format!(
@@ -274,22 +263,59 @@ impl Settings<'_> {
             return Err(self.problem("ssl.client.auth", why));
         }
         Ok(Tls {
-            identity: Keystore {
-                place: identity,
-                password: secret("ssl.keystore.password").unwrap_or_default(),
-                key_password: secret("ssl.key.password"),
-            },
-            authorities: authorities.map(|place| Keystore {
-                place,
-                password: secret("ssl.truststore.password").unwrap_or_default(),
-                key_password: None,
-            }),
+            identity,
+            authorities,
             client_certificates,
             rules: self
                 .text("ssl.principal.mapping.rules")
                 .unwrap_or_else(|| "DEFAULT".to_owned()),
             versions: self.items("ssl.enabled.protocols")?,
             suites: self.items("ssl.cipher.suites")?,
+        })
+    }
+
+    /// The settings for connections to this listener on other nodes.
+    pub(super) fn peer_tls(&self) -> Result<PeerTls, ConfigProblem> {
+        let authorities = self.authorities().ok_or_else(|| {
+            let why = format!(
+                "connections to the listener {} of other nodes need the certificates of those who sign theirs: set \
+                 ssl.truststore.location or ssl.truststore.certificates",
+                self.listener
+            );
+            self.problem("listener.security.protocol.map", why)
+        })?;
+        let algorithm = self.value(None, "ssl.endpoint.identification.algorithm")?;
+        Ok(PeerTls {
+            identity: self.identity(),
+            authorities,
+            checks_host: algorithm != Value::Text(String::new()),
+            versions: self.items("ssl.enabled.protocols")?,
+            suites: self.items("ssl.cipher.suites")?,
+        })
+    }
+
+    fn identity(&self) -> Option<Keystore> {
+        let chain = self.text("ssl.keystore.certificate.chain");
+        let place = match self.text("ssl.keystore.key").zip(chain) {
+            Some((key, chain)) => Place::Text(Secret(format!("{key}\n{chain}"))),
+            None => Place::File(self.text("ssl.keystore.location")?),
+        };
+        Some(Keystore {
+            place,
+            password: Secret(self.text("ssl.keystore.password").unwrap_or_default()),
+            key_password: self.text("ssl.key.password").map(Secret),
+        })
+    }
+
+    fn authorities(&self) -> Option<Keystore> {
+        let place = match self.text("ssl.truststore.certificates") {
+            Some(text) => Place::Text(Secret(text)),
+            None => Place::File(self.text("ssl.truststore.location")?),
+        };
+        Some(Keystore {
+            place,
+            password: Secret(self.text("ssl.truststore.password").unwrap_or_default()),
+            key_password: None,
         })
     }
 

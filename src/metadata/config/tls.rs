@@ -18,6 +18,19 @@ pub struct Tls {
     pub suites: Vec<String>,
 }
 
+/// The settings for TLS of connections to other nodes.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct PeerTls {
+    /// The certificate for nodes that ask for one, and its private key.
+    pub identity: Option<Keystore>,
+    /// The certificates of those who sign the certificates of other nodes.
+    pub authorities: Keystore,
+    /// True if a certificate must name its host (`ssl.endpoint.identification.algorithm`).
+    pub checks_host: bool,
+    pub versions: Vec<String>,
+    pub suites: Vec<String>,
+}
+
 /// Whether clients show certificates.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ClientCertificates {

@@ -10,12 +10,15 @@ use bytes::Bytes;
 
 use crate::base::NodeId;
 use crate::base::limits::{PEER_CONNECT_MS_MAX, PEER_RESPONSE_BYTES_MAX, PEER_RESPONSE_MS_MAX};
+use crate::control::tls::client_session;
 use crate::io::blocking;
 use crate::io::connect::connect;
 use crate::io::random;
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Piece, SendQueue};
 use crate::io::socket::Socket;
+use crate::io::tls::Channel;
+use crate::metadata::config::PeerTls;
 use crate::metadata::{ClusterImage, Endpoint};
 use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES};
 use crate::protocol::messages::{
@@ -27,7 +30,7 @@ use crate::shard::clients::connection::frame_len;
 use crate::shard::timer::sleep;
 
 pub struct Link {
-    socket: Socket,
+    channel: Channel,
     received: RecvBuffer,
     /// The client id for the other broker's logs.
     name: String,
@@ -59,18 +62,28 @@ impl Link {
             ))
         })?;
         let name = format!("broker-{}-{role}", image.settings().node_id);
-        let mut link = Link::open(endpoint, name).await?;
-        if let Some(account) = &image.settings().accounts().at_brokers {
+        let security = &image.settings().peers().brokers;
+        let mut link = Link::open(endpoint, name, security.tls.clone()).await?;
+        if let Some(account) = &security.account {
             link.log_in(account).await?;
         }
         Ok(link)
     }
 
-    async fn open(endpoint: &Endpoint, name: String) -> io::Result<Link> {
+    async fn open(endpoint: &Endpoint, name: String, tls: Option<PeerTls>) -> io::Result<Link> {
         let timeout = Duration::from_millis(PEER_CONNECT_MS_MAX);
         let connection = connect(&endpoint.host, endpoint.port, timeout).await?;
+        let socket = Socket::adopt(connection);
+        let channel = match tls {
+            None => Channel::Plain(socket),
+            Some(tls) => {
+                let host = endpoint.host.clone();
+                let session = blocking::run(move || client_session(&tls, &host)).await?;
+                within(PEER_CONNECT_MS_MAX, Channel::to_server(socket, session)).await?
+            }
+        };
         Ok(Link {
-            socket: Socket::adopt(connection),
+            channel,
             received: RecvBuffer::new(),
             name,
             last_id: 0,
@@ -125,7 +138,7 @@ impl Link {
         let mut queue = SendQueue::new();
         queue.push(Piece::Vec(encoded.map_err(io::Error::other)?.buf));
         let answered = async {
-            self.socket.send(&mut queue).await?;
+            poll_fn(|cx| self.channel.poll_send(cx, &mut queue)).await?;
             self.receive().await
         };
         let frame = within(PEER_RESPONSE_MS_MAX, answered).await?;
@@ -140,7 +153,7 @@ impl Link {
 
     /// True if the other broker has closed the connection.
     pub async fn has_ended(&mut self) -> bool {
-        let ended = poll_fn(|cx| self.socket.poll_end(cx));
+        let ended = poll_fn(|cx| self.channel.poll_end(cx));
         futures_lite::future::poll_once(ended).await.is_some()
     }
 
@@ -151,7 +164,7 @@ impl Link {
             if let Some(frame) = frame.map_err(io::Error::other)? {
                 return Ok(frame.slice(LENGTH_BYTES..));
             }
-            if self.socket.recv(&mut self.received).await? == 0 {
+            if poll_fn(|cx| self.channel.poll_recv(cx, &mut self.received)).await? == 0 {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
         }

@@ -1,0 +1,263 @@
+//! Turns the settings `ssl.*` into those of rustls, for listeners and for connections to other nodes. This reads files.
+
+use std::sync::Arc;
+use std::{fs, io};
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::verify_server_cert_signed_by_trust_anchor;
+use rustls::crypto::{
+    CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
+};
+use rustls::pki_types::{
+    CertificateDer, PrivateKeyDer, PrivatePkcs1KeyDer, PrivatePkcs8KeyDer, PrivateSec1KeyDer,
+    ServerName, UnixTime,
+};
+use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier};
+use rustls::{
+    ClientConfig, ClientConnection, DigitallySignedStruct, RootCertStore, ServerConfig,
+    SignatureScheme, SupportedProtocolVersion,
+};
+
+use crate::certificates::{self, KeyFormat, PrivateKey, Store};
+use crate::metadata::config::{ClientCertificates, Keystore, PeerTls, Place, Tls};
+
+pub fn server_config(settings: &Tls) -> Result<ServerConfig, String> {
+    let (chain, key) = identity(&settings.identity)?;
+    let provider = provider(&settings.suites);
+    let builder = ServerConfig::builder_with_provider(provider.clone());
+    let builder = builder.with_protocol_versions(&versions(&settings.versions)?);
+    let builder = builder.map_err(nothing_left)?;
+    let is_wanted = settings.client_certificates != ClientCertificates::Ignored;
+    let builder = match settings.authorities.as_ref().filter(|_| is_wanted) {
+        None => builder.with_no_client_auth(),
+        Some(store) => {
+            let roots = Arc::new(authorities(store)?);
+            let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider);
+            let verifier = match settings.client_certificates {
+                ClientCertificates::Required => verifier,
+                _ => verifier.allow_unauthenticated(),
+            };
+            let verifier = verifier
+                .build()
+                .map_err(|why| format!("ssl.truststore: {why}"))?;
+            builder.with_client_cert_verifier(verifier)
+        }
+    };
+    let config = builder.with_single_cert(chain, key);
+    let mut config = config.map_err(|why| format!("ssl.keystore: {why}"))?;
+    // Clients stay connected, so a short second handshake is not worth a table that all cores share.
+    config.session_storage = Arc::new(NoServerSessionStorage {});
+    config.send_tls13_tickets = 0;
+    Ok(config)
+}
+
+/// A session with another node. Such connections are few and last long, so each one reads the newest files.
+pub fn client_session(settings: &PeerTls, host: &str) -> io::Result<ClientConnection> {
+    let config = client_config(settings).map_err(io::Error::other)?;
+    let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned());
+    let name = name.map_err(io::Error::other)?;
+    ClientConnection::new(Arc::new(config), name).map_err(io::Error::other)
+}
+
+pub fn client_config(settings: &PeerTls) -> Result<ClientConfig, String> {
+    let provider = provider(&settings.suites);
+    let algorithms = provider.signature_verification_algorithms;
+    let builder = ClientConfig::builder_with_provider(provider);
+    let builder = builder.with_protocol_versions(&versions(&settings.versions)?);
+    let builder = builder.map_err(nothing_left)?;
+    let roots = authorities(&settings.authorities)?;
+    let builder = match settings.checks_host {
+        true => builder.with_root_certificates(roots),
+        false => {
+            let verifier = Arc::new(AnyHost { roots, algorithms });
+            builder
+                .dangerous()
+                .with_custom_certificate_verifier(verifier)
+        }
+    };
+    let Some(store) = &settings.identity else {
+        return Ok(builder.with_no_client_auth());
+    };
+    let (chain, key) = identity(store)?;
+    let config = builder.with_client_auth_cert(chain, key);
+    config.map_err(|why| format!("ssl.keystore: {why}"))
+}
+
+/// Accepts each certificate of a trusted authority, whichever host it names.
+#[derive(Debug)]
+struct AnyHost {
+    roots: RootCertStore,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl ServerCertVerifier for AnyHost {
+    fn verify_server_cert(
+        &self,
+        certificate: &CertificateDer<'_>,
+        signers: &[CertificateDer<'_>],
+        _host: &ServerName<'_>,
+        _revocation: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        let (parsed, all) = (
+            ParsedCertificate::try_from(certificate)?,
+            self.algorithms.all,
+        );
+        verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, signers, now, all)?;
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        verify_tls12_signature(message, certificate, signed, &self.algorithms)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        verify_tls13_signature(message, certificate, signed, &self.algorithms)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.algorithms.supported_schemes()
+    }
+}
+
+fn read(store: &Keystore) -> Result<Store, String> {
+    let key_password = store.key_password.as_ref().map(|it| it.0.as_str());
+    let read = |bytes: &[u8]| certificates::read(bytes, &store.password.0, key_password);
+    match &store.place {
+        Place::File(path) => {
+            let bytes = fs::read(path).map_err(|why| format!("cannot read {path}: {why}"))?;
+            read(&bytes).map_err(|why| format!("{path}: {why}"))
+        }
+        Place::Text(text) => {
+            read(text.0.as_bytes()).map_err(|why| format!("the PEM in the settings: {why}"))
+        }
+    }
+}
+
+fn identity(
+    store: &Keystore,
+) -> Result<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>), String> {
+    let identity = read(store)?;
+    let key = identity.key.ok_or("ssl.keystore has no private key")?;
+    let chain = identity.certificates.into_iter().map(CertificateDer::from);
+    Ok((chain.collect(), private_key(key)))
+}
+
+fn nothing_left(why: rustls::Error) -> String {
+    format!("ssl.cipher.suites and ssl.enabled.protocols leave nothing: {why}")
+}
+
+#[allow(
+    deprecated,
+    reason = "ring has no post-quantum algorithms, but the alternatives take minutes to build"
+)]
+fn provider(suites: &[String]) -> Arc<CryptoProvider> {
+    let mut provider = rustls::crypto::ring::default_provider();
+    provider.cipher_suites.retain(|suite| {
+        // Java's names are the registered ones.
+        let name = format!("{:?}", suite.suite()).replace("TLS13_", "TLS_");
+        suites.is_empty() || suites.contains(&name)
+    });
+    Arc::new(provider)
+}
+
+fn versions(names: &[String]) -> Result<Vec<&'static SupportedProtocolVersion>, String> {
+    let version = |name: &String| match name.as_str() {
+        "TLSv1.2" => Ok(&rustls::version::TLS12),
+        "TLSv1.3" => Ok(&rustls::version::TLS13),
+        other => Err(format!(
+            "ssl.enabled.protocols has {other}: choose from TLSv1.2 and TLSv1.3"
+        )),
+    };
+    names.iter().map(version).collect()
+}
+
+fn authorities(store: &Keystore) -> Result<RootCertStore, String> {
+    let mut roots = RootCertStore::empty();
+    for certificate in read(store)?.certificates {
+        let added = roots.add(CertificateDer::from(certificate));
+        added.map_err(|why| format!("ssl.truststore: {why}"))?;
+    }
+    Ok(roots)
+}
+
+fn private_key(key: PrivateKey) -> PrivateKeyDer<'static> {
+    match key.format {
+        KeyFormat::Pkcs8 => PrivatePkcs8KeyDer::from(key.der).into(),
+        KeyFormat::Pkcs1 => PrivatePkcs1KeyDer::from(key.der).into(),
+        KeyFormat::Sec1 => PrivateSec1KeyDer::from(key.der).into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustls::{Connection, ServerConnection};
+
+    use super::*;
+
+    fn store(name: &str) -> Keystore {
+        let root = env!("CARGO_MANIFEST_DIR");
+        Keystore {
+            place: Place::File(format!("{root}/tests/certificates/{name}.pem")),
+            password: Default::default(),
+            key_password: None,
+        }
+    }
+
+    fn shake_hands(mut from: Connection, mut to: Connection) -> Result<(), rustls::Error> {
+        while from.is_handshaking() || to.is_handshaking() {
+            while from.wants_write() {
+                let mut bytes = Vec::new();
+                from.write_tls(&mut bytes).unwrap();
+                to.read_tls(&mut &bytes[..]).unwrap();
+                to.process_new_packets()?;
+            }
+            std::mem::swap(&mut from, &mut to);
+        }
+        Ok(())
+    }
+
+    #[test]
+    fn other_nodes_need_a_trusted_certificate_for_their_host() {
+        let versions = vec!["TLSv1.3".to_owned()];
+        let server = server_config(&Tls {
+            identity: store("broker"),
+            authorities: None,
+            client_certificates: ClientCertificates::Ignored,
+            rules: String::new(),
+            versions: versions.clone(),
+            suites: Vec::new(),
+        });
+        let server = Arc::new(server.unwrap());
+        for (trusted, host, checks_host, is_accepted) in [
+            ("authority", "localhost", true, true),
+            ("authority", "127.0.0.1", true, true),
+            ("authority", "other", true, false),
+            ("authority", "other", false, true),
+            ("client", "localhost", true, false),
+            ("client", "localhost", false, false),
+        ] {
+            let settings = PeerTls {
+                identity: None,
+                authorities: store(trusted),
+                checks_host,
+                versions: versions.clone(),
+                suites: Vec::new(),
+            };
+            let client = client_session(&settings, host).unwrap();
+            let server = ServerConnection::new(server.clone()).unwrap();
+            let result = shake_hands(client.into(), server.into());
+            assert_eq!(result.is_ok(), is_accepted, "{trusted} {host}: {result:?}");
+        }
+    }
+}
