@@ -156,9 +156,8 @@ class Trial:
         wait_for("all brokers", HEAL_LIMIT, cluster.has_all_brokers)
         size = cluster.replicas
         settings = {"min.insync.replicas": str(min(2, size)), "segment.bytes": str(1 << 20)}
-        topics = [NewTopic(name, PARTITIONS, size, config=settings) for name in ALL_TOPICS]
-        for made in cluster.admin.create_topics(topics).values():
-            made.result()
+        for name in ALL_TOPICS:
+            cluster.create(NewTopic(name, PARTITIONS, size, config=settings))
         wait_for("the replicas", HEAL_LIMIT, cluster.is_complete)
         self.writers = [PatientWriter(cluster.address, name, **settings) for name, settings in TOPICS.items()]
         self.group, self.reader = Group(cluster, "group", list(TOPICS)), Reader(cluster.address)

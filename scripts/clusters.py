@@ -122,8 +122,22 @@ class Cluster:
         except KafkaException:
             return False
 
+    def create(self, topic):
+        """librdkafka gives a request up if another broker does not know its receiver yet, so this may need several attempts."""
+        def exists():
+            try:
+                self.admin.create_topics([topic], request_timeout=HEAL_LIMIT)[topic.topic].result()
+                return True
+            except KafkaException as failure:
+                print(f"creating {topic.topic}: {failure}", flush=True)
+                time.sleep(1)
+                return failure.args[0].name() == "TOPIC_ALREADY_EXISTS"
+
+        wait_for(f"the topic {topic.topic}", HEAL_LIMIT, exists)
+
     def partitions(self):
         """The metadata of all partitions, by topic and number."""
+        time.sleep(0.1)  # Callers ask in a loop, and the brokers need the cores.
         try:
             topics = self.admin.list_topics(timeout=5).topics
         except KafkaException:
