@@ -12,7 +12,7 @@ use crate::base::{
 };
 use crate::group;
 use crate::io::send_queue::Piece;
-use crate::log::JoiningProducer;
+use crate::log::{JoiningProducer, Ticket};
 use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_producers::ProducerState;
@@ -71,8 +71,8 @@ pub enum Reply {
     Markers(Vec<ErrorCode>),
     /// For [`Call::Producers`].
     Producers(Vec<Result<Vec<ProducerState>, ErrorCode>>),
-    /// For [`Call::Joins`]: true if the batch will be the first one of its transaction.
-    Joins(Vec<Result<bool, ErrorCode>>),
+    /// For [`Call::Joins`]: a ticket if the batch will be the first one of its transaction.
+    Joins(Vec<Result<Option<Ticket>, ErrorCode>>),
     /// For [`Call::Transaction`].
     Transaction(Box<Result<transaction::Response, ErrorCode>>),
     /// For [`Call::Group`].
@@ -90,7 +90,7 @@ questions! { Call => Reply;
     Vec<MoveReplica>: Moves -> Vec<ErrorCode>;
     Vec<TxnMarker>: Markers -> Vec<ErrorCode>;
     Vec<ProducersQuery>: Producers -> Vec<Result<Vec<ProducerState>, ErrorCode>>;
-    Vec<JoinTransaction>: Joins -> Vec<Result<bool, ErrorCode>>;
+    Vec<JoinTransaction>: Joins -> Vec<Result<Option<Ticket>, ErrorCode>>;
     Box<TransactionJob>: Transaction -> Box<Result<transaction::Response, ErrorCode>>;
     Box<GroupJob>: Group -> Box<Result<group::Response, ErrorCode>>;
 }
@@ -111,8 +111,9 @@ pub struct TransactionJob {
 #[derive(Clone, Copy)]
 pub struct JoinTransaction {
     pub partition: TopicPartition,
-    pub producer: ProducerId,
-    pub joining: JoiningProducer,
+    pub producer: JoiningProducer,
+    /// The ticket of an earlier answer, once the coordinator has agreed.
+    pub confirmed: Option<Ticket>,
 }
 
 /// Batches to append.

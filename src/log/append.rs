@@ -2,13 +2,14 @@
 
 use thiserror::Error;
 
-use super::producer_state::{JoiningProducer, ProducerError};
+use super::joining::{JoiningProducer, Ticket};
+use super::producer_state::ProducerError;
 use super::recent::RecentBatch;
 use super::roll::RollPlan;
 use super::transactions::AbortedTxn;
 use super::{BatchInfo, Log};
 use crate::base::defects::{Defect, has};
-use crate::base::{LeaderEpoch, Now, Offset, ProducerId, TimestampMs};
+use crate::base::{LeaderEpoch, Now, Offset, TimestampMs};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchView, EndTxnMarker, TimestampType};
 
@@ -100,10 +101,17 @@ impl Log {
         Ok(Append::Planned(plan))
     }
 
-    /// Notes that a producer wants to begin a transaction here. Its first batch is accepted unless a marker is written
-    /// before. Returns false if the transaction has begun already.
-    pub fn join_transaction(&mut self, id: ProducerId, joining: JoiningProducer) -> bool {
-        self.producers.join_transaction(id, joining)
+    /// Notes that a producer wants to begin a transaction here. `None` if the transaction has begun already.
+    pub fn join_transaction(&mut self, producer: JoiningProducer) -> Option<Ticket> {
+        let is_open = self.producers.open_epoch(producer.id) == Some(producer.epoch);
+        let fresh = Ticket(self.log_end_offset);
+        (!is_open).then(|| self.producers.joining.begin(producer, fresh))
+    }
+
+    /// The coordinator has this partition in the transaction. The first batch is accepted, unless a marker is newer than the
+    /// ticket.
+    pub fn confirm_transaction(&mut self, producer: JoiningProducer, ticket: Ticket) {
+        self.producers.joining.confirm(producer, ticket);
     }
 
     /// Appends a batch of the leader as it is, with the leader's offsets and epoch. Its log may have gaps between offsets.

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use thiserror::Error;
 
 use super::BatchInfo;
+use super::joining::Joining;
 use super::transactions::AbortedTxn;
 use crate::base::limits::PRODUCERS_MAX;
 use crate::base::{Offset, ProducerEpoch, ProducerId, TimestampMs};
@@ -159,21 +160,12 @@ impl ProducerError {
     }
 }
 
-/// A producer that may begin a transaction in the partition.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct JoiningProducer {
-    pub epoch: ProducerEpoch,
-    /// True if each transaction has an epoch of its own (KIP-890). Then the marker of the transaction before has this
-    /// epoch, and may still arrive.
-    pub is_only_epoch: bool,
-}
-
 /// The producers of one partition.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Producers {
     entries: BTreeMap<ProducerId, ProducerEntry>,
     /// Producers that may begin a transaction with their next batch (Kafka's `VerificationStateEntry`).
-    joining: BTreeMap<ProducerId, JoiningProducer>,
+    pub(super) joining: Joining,
     /// The open transactions by their first offsets, because each marker asks for the oldest one.
     open: BTreeSet<(Offset, ProducerId)>,
 }
@@ -215,33 +207,21 @@ impl Producers {
         not_fenced(batch, self.get(batch.producer_id))
     }
 
-    /// See [`Log::join_transaction`](super::Log::join_transaction).
-    pub(super) fn join_transaction(&mut self, id: ProducerId, joining: JoiningProducer) -> bool {
-        if self.has_open_transaction(id, joining.epoch) {
-            return false;
-        }
-        if self.joining.len() >= PRODUCERS_MAX {
-            self.joining.clear(); // These producers have to try again.
-        }
-        self.joining.insert(id, joining);
-        true
-    }
-
-    fn has_open_transaction(&self, id: ProducerId, epoch: ProducerEpoch) -> bool {
+    /// The epoch of the producer's open transaction.
+    pub(super) fn open_epoch(&self, id: ProducerId) -> Option<ProducerEpoch> {
         if self.open.is_empty() {
-            return false; // Most logs have no transactions.
+            return None; // Most logs have no transactions.
         }
-        let entry = self.get(id).filter(|entry| entry.epoch == epoch);
-        entry.is_some_and(|entry| entry.txn_first_offset.is_some())
+        let entry = self.get(id)?;
+        entry.txn_first_offset.map(|_| entry.epoch)
     }
 
     /// True if a transactional batch belongs to a transaction, and any other batch to none.
     pub(super) fn fits_transaction(&self, batch: &BatchInfo) -> bool {
-        let (id, epoch) = (batch.producer_id, batch.producer_epoch);
-        let is_open = self.has_open_transaction(id, epoch);
+        let open = self.open_epoch(batch.producer_id);
         match batch.transactional {
-            true => is_open || self.joining.get(&id).is_some_and(|it| it.epoch == epoch),
-            false => !is_open,
+            true => open == Some(batch.producer_epoch) || self.joining.is_confirmed(batch),
+            false => open.is_none(),
         }
     }
 
@@ -250,10 +230,18 @@ impl Producers {
     pub fn check(&self, batch: &BatchInfo) -> Result<(), ProducerError> {
         let entry = self.get(batch.producer_id);
         not_fenced(batch, entry)?;
-        let Some(entry) = entry else {
-            return Ok(());
-        };
         let (producer_id, sequence) = (batch.producer_id, batch.base_sequence);
+        let out_of_order = |last_sequence| ProducerError::OutOfOrder {
+            producer_id,
+            sequence,
+            last_sequence,
+        };
+        let Some(entry) = entry else {
+            return match self.joining.overtakes(batch) {
+                true => Err(out_of_order(NO_SEQUENCE)),
+                false => Ok(()),
+            };
+        };
         if sequence == NO_SEQUENCE {
             return Ok(()); // A coordinator has written it.
         }
@@ -272,11 +260,7 @@ impl Producers {
         if entry.epoch == NO_EPOCH || follows(last_sequence, sequence) {
             return Ok(());
         }
-        Err(ProducerError::OutOfOrder {
-            producer_id,
-            sequence,
-            last_sequence,
-        })
+        Err(out_of_order(last_sequence))
     }
 
     /// Checks that a marker may end the producer's transaction. With `needs_new_epoch`, its epoch must be newer than that of
@@ -331,7 +315,7 @@ impl Producers {
         if batch.transactional && entry.txn_first_offset.is_none() {
             entry.txn_first_offset = Some(base_offset);
             self.open.insert((base_offset, batch.producer_id));
-            self.joining.remove(&batch.producer_id);
+            self.joining.finish(batch);
         }
     }
 
@@ -345,10 +329,7 @@ impl Producers {
         if !batch.has_producer() {
             return None;
         }
-        let joining = self.joining.get(&batch.producer_id);
-        if joining.is_some_and(|it| !it.is_only_epoch || it.epoch < batch.producer_epoch) {
-            self.joining.remove(&batch.producer_id);
-        }
+        self.joining.cancel(batch);
         let entry = self.entry(batch.producer_id);
         let first_offset = entry.end_transaction(batch, marker.coordinator_epoch)?;
         self.open.remove(&(first_offset, batch.producer_id));

@@ -4,8 +4,10 @@ use thiserror::Error;
 
 use super::{Effect, Effects, Partition};
 use crate::base::defects::{Defect, has};
-use crate::base::{Now, Offset, ProducerId};
-use crate::log::{self, Append, AppendPlan, BatchInfo, Duplicate, Durability, JoiningProducer};
+use crate::base::{Now, Offset};
+use crate::log::{
+    self, Append, AppendPlan, BatchInfo, Duplicate, Durability, JoiningProducer, Ticket,
+};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::EndTxnMarker;
 use crate::replication::Leader;
@@ -108,8 +110,13 @@ impl Partition {
     }
 
     /// See [`Log::join_transaction`](log::Log::join_transaction).
-    pub fn join_transaction(&mut self, id: ProducerId, joining: JoiningProducer) -> bool {
-        self.log.join_transaction(id, joining)
+    pub fn join_transaction(&mut self, producer: JoiningProducer) -> Option<Ticket> {
+        self.log.join_transaction(producer)
+    }
+
+    /// See [`Log::confirm_transaction`](log::Log::confirm_transaction).
+    pub fn confirm_transaction(&mut self, producer: JoiningProducer, ticket: Ticket) {
+        self.log.confirm_transaction(producer, ticket);
     }
 
     /// Appends the marker that ends a producer's transaction. `token` gets its [`Effect::Ack`] once the marker is committed.

@@ -265,30 +265,75 @@ fn transactions_begin_only_where_they_are_expected() {
         };
         let refused = log.append(at(0), &batch, LeaderEpoch(0));
         assert_eq!(refused, Err(AppendError::NoTransaction));
-        let joining = JoiningProducer {
-            epoch: ProducerEpoch(1),
-            is_only_epoch,
-        };
-        assert!(log.join_transaction(ProducerId(7), joining));
+        let producer = joining(1, 0, is_only_epoch);
+        let ticket = log.join_transaction(producer).unwrap();
+        log.confirm_transaction(producer, ticket);
         if let Some(epoch) = marker_epoch {
-            let marker = BatchInfo {
-                transactional: true,
-                control: true,
-                ..produced(7, epoch, NO_SEQUENCE, 1)
-            };
-            let end = EndTxnMarker {
-                committed: true,
-                coordinator_epoch: 0,
-            };
-            let written = log.append_marker(at(0), &marker, end, false, LeaderEpoch(0));
-            assert!(written.is_ok());
+            assert!(commit(&mut log, epoch, false));
         }
+        // Neither another attempt nor a late confirmation brings the ticket back.
+        log.join_transaction(producer);
+        log.confirm_transaction(producer, ticket);
         let appended = log.append(at(0), &batch, LeaderEpoch(0));
         assert_eq!(
             appended.is_ok(),
             is_accepted,
             "{is_only_epoch} {marker_epoch:?}"
         );
-        assert_eq!(log.join_transaction(ProducerId(7), joining), !is_accepted);
+        assert_eq!(log.join_transaction(producer).is_none(), is_accepted);
     }
+}
+
+fn joining(epoch: i16, sequence: i32, is_only_epoch: bool) -> JoiningProducer {
+    JoiningProducer {
+        id: ProducerId(7),
+        epoch: ProducerEpoch(epoch),
+        sequence,
+        is_only_epoch,
+    }
+}
+
+fn commit(log: &mut Log, epoch: i16, needs_new_epoch: bool) -> bool {
+    let marker = BatchInfo {
+        transactional: true,
+        control: true,
+        ..produced(7, epoch, NO_SEQUENCE, 1)
+    };
+    let end = EndTxnMarker {
+        committed: true,
+        coordinator_epoch: 0,
+    };
+    let written = log.append_marker(at(0), &marker, end, needs_new_epoch, LeaderEpoch(0));
+    written.is_ok()
+}
+
+/// Appends the first batch of a transaction, while a fenced producer tries the same.
+fn begin(log: &mut Log, producer: JoiningProducer) -> bool {
+    let ticket = log.join_transaction(producer).unwrap();
+    log.join_transaction(joining(0, 0, true));
+    log.confirm_transaction(producer, ticket);
+    let batch = BatchInfo {
+        transactional: true,
+        ..produced(7, producer.epoch.get(), producer.sequence, 1)
+    };
+    log.append(at(0), &batch, LeaderEpoch(0)).is_ok()
+}
+
+#[test]
+fn no_batch_overtakes_a_first_one_that_the_coordinator_has_delayed() {
+    for is_only_epoch in [false, true] {
+        let mut log = log_with(LogConfig::default());
+        log.join_transaction(joining(1, 0, is_only_epoch));
+        assert!(!begin(&mut log, joining(1, 1, is_only_epoch)));
+        assert!(begin(&mut log, joining(1, 0, is_only_epoch)));
+    }
+}
+
+#[test]
+fn no_plain_batch_takes_the_epoch_of_a_marker() {
+    let mut log = log_with(LogConfig::default());
+    assert!(begin(&mut log, joining(1, 0, true)));
+    let plain = log.append(at(0), &produced(7, 2, 0, 1), LeaderEpoch(0));
+    assert_eq!(plain, Err(AppendError::NoTransaction));
+    assert!(commit(&mut log, 2, true));
 }

@@ -41,10 +41,13 @@ impl Bench {
         let mut bench = Bench::new(LogConfig::default());
         bench.reserved();
         let joining = JoiningProducer {
+            id: PRODUCER,
+            sequence: 0,
             epoch: ProducerEpoch(0),
             is_only_epoch: true,
         };
-        assert!(bench.partition.join_transaction(PRODUCER, joining));
+        let ticket = bench.partition.join_transaction(joining).unwrap();
+        bench.partition.confirm_transaction(joining, ticket);
         let (first, out) = (batch(0, false), &mut bench.out);
         let appended = bench.partition.append(now(), &first, Acks::None, 0, out);
         assert!(appended.is_ok());

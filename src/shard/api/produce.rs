@@ -20,7 +20,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::access::Operation;
-use crate::base::{PartitionIndex, ProducerEpoch, ProducerId, ShardId, TopicId};
+use crate::base::{PartitionIndex, ShardId, TopicId};
 use crate::calls::shard::{ProduceItem, ProduceJob, ProduceResult};
 use crate::metadata::{ClusterImage, Route, Topic};
 use crate::protocol::ErrorCode;
@@ -33,7 +33,7 @@ use crate::shard::Shard;
 use crate::shard::api::named::check_named;
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
-use crate::shard::coordinators::joining::{ClientTransaction, join};
+use crate::shard::coordinators::joining::{Arrival, ClientTransaction, join};
 use crate::shard::coordinators::route::owned;
 use crate::shard::partitions::opening::{open_ahead, opens_batches};
 
@@ -236,13 +236,17 @@ impl Plan {
         let image = shard.image();
         for job in &self.jobs {
             for (item, place) in job.job.items.iter().zip(&job.places) {
-                if let Some(producer) = transaction_of(&item.records)
+                if let Some(header) = transactional_header(&item.records)
                     && let Some(topic) = image.topic_by_id(item.partition.topic)
                 {
-                    producers.insert(producer);
+                    producers.insert((header.producer_id, header.producer_epoch));
                     places.push(*place);
-                    let name = (topic.name.clone(), item.partition.partition);
-                    asked.push((job.owner, item.partition, name));
+                    asked.push(Arrival {
+                        owner: job.owner,
+                        partition: item.partition,
+                        name: (topic.name.clone(), item.partition.partition),
+                        sequence: header.base_sequence,
+                    });
                 }
             }
         }
@@ -393,14 +397,13 @@ fn has_transactional_records(produce: &ProduceRequest<'_>) -> bool {
         .iter()
         .flat_map(|topic| &topic.partition_data);
     let mut records = partitions.map(partition_records);
-    records.any(|records| transaction_of(records).is_some())
+    records.any(|records| transactional_header(records).is_some())
 }
 
-/// The producer whose transaction a batch belongs to.
-fn transaction_of(records: &[u8]) -> Option<(ProducerId, ProducerEpoch)> {
+/// The header of a batch that belongs to a transaction.
+fn transactional_header(records: &[u8]) -> Option<BatchHeader> {
     let header = BatchHeader::parse(records).ok()?;
-    let is_transactional = header.attributes.is_transactional();
-    is_transactional.then_some((header.producer_id, header.producer_epoch))
+    header.attributes.is_transactional().then_some(header)
 }
 
 /// The answer for a partition that does not belong to the transaction, with an error that the client knows. Old clients retry

@@ -21,11 +21,12 @@ use crate::protocol::messages::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestTopic, TxnOffsetCommitResponse,
     TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
 };
+use crate::protocol::records::NO_SEQUENCE;
 use crate::shard::Shard;
 use crate::shard::api::offset_commit::{TopicAnswer, fail, merge, refuse, split};
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::coordinators::joining::{ClientTransaction, join};
+use crate::shard::coordinators::joining::{Arrival, ClientTransaction, join};
 use crate::shard::coordinators::route::{ask_at, coordinator_of};
 
 /// The first version with topic ids.
@@ -87,8 +88,13 @@ async fn commit_to(
     }
     let coordinator = coordinator_of(shard, &commit.group_id)?;
     let partition = coordinator.partition;
-    let name = (Arc::from(CONSUMER_OFFSETS), partition.partition);
-    let joined = join(shard, &joining, vec![(coordinator.owner, partition, name)]).await;
+    let batch = Arrival {
+        owner: coordinator.owner,
+        partition,
+        name: (Arc::from(CONSUMER_OFFSETS), partition.partition),
+        sequence: NO_SEQUENCE,
+    };
+    let joined = join(shard, &joining, vec![batch]).await;
     match joined.first() {
         Some(ErrorCode::None) => {}
         error => return Err(not_in_transaction(version, error.copied())),

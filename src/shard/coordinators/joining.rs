@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use crate::base::{NodeId, ProducerEpoch, ProducerId, ShardId, TopicPartition};
 use crate::calls::shard::JoinTransaction;
-use crate::log;
+use crate::log::{JoiningProducer, Ticket};
 use crate::metadata::Elsewhere;
 use crate::metadata::topic_name::TRANSACTION_STATE;
 use crate::protocol::ErrorCode;
@@ -43,44 +43,61 @@ pub struct ClientTransaction {
     pub adds: bool,
 }
 
-/// The place of a partition, and its name for the coordinator.
-pub type Place = (ShardId, TopicPartition, Named);
+/// A batch that may be the first one of the transaction in its partition.
+pub struct Arrival {
+    pub owner: ShardId,
+    pub partition: TopicPartition,
+    /// The partition as the coordinator knows it.
+    pub name: Named,
+    pub sequence: i32,
+}
 
 /// Returns an error for each partition that does not belong to the transaction.
 pub async fn join(
     shard: &Rc<Shard>,
     joining: &ClientTransaction,
-    places: Vec<Place>,
+    batches: Vec<Arrival>,
 ) -> Vec<ErrorCode> {
-    let (producer, epoch) = joining.producer;
-    let mut scatter = Scatter::default();
-    for (owner, partition, _) in &places {
-        let question = JoinTransaction {
-            partition: *partition,
-            producer,
-            joining: log::JoiningProducer {
-                epoch,
-                is_only_epoch: joining.adds,
-            },
+    let question = |batch: &Arrival, confirmed| {
+        let producer = JoiningProducer {
+            id: joining.producer.0,
+            epoch: joining.producer.1,
+            sequence: batch.sequence,
+            is_only_epoch: joining.adds,
         };
-        scatter.push(Ok((*owner, question)));
-    }
-    let begins: Vec<Result<bool, ErrorCode>> = scatter.gather(shard, Err).await;
-    let asks = joining.adds || shard.config().transaction_partition_verification_enable;
-    let is_new = |begins: &Result<bool, ErrorCode>| asks && *begins == Ok(true);
-    let new = places.into_iter().zip(&begins);
-    let new = new.filter(|(_, begins)| is_new(begins));
-    let new: Vec<Named> = new.map(|((_, _, name), _)| name).collect();
-    let answers = match new.is_empty() {
-        true => Vec::new(),
-        false => ask(shard, joining, new).await,
+        let partition = batch.partition;
+        (
+            batch.owner,
+            JoinTransaction {
+                partition,
+                producer,
+                confirmed,
+            },
+        )
     };
-    let mut answers = answers.into_iter();
-    let errors = begins.iter().map(|begins| match begins {
-        Err(error) => *error,
-        Ok(_) if is_new(begins) => answers.next().unwrap_or(ErrorCode::NotCoordinator),
-        Ok(_) => ErrorCode::None,
-    });
+    let mut scatter = Scatter::default();
+    for batch in &batches {
+        scatter.push(Ok(question(batch, None)));
+    }
+    let mut tickets: Vec<Result<Option<Ticket>, ErrorCode>> = scatter.gather(shard, Err).await;
+    let first = batches.iter().zip(&mut tickets);
+    let first: Vec<_> = first.filter(|(_, it)| matches!(it, Ok(Some(_)))).collect();
+    let asks = joining.adds || shard.config().transaction_partition_verification_enable;
+    let names = first.iter().map(|(batch, _)| batch.name.clone());
+    let answers = match asks && !first.is_empty() {
+        true => ask(shard, joining, names.collect()).await,
+        false => vec![ErrorCode::None; first.len()],
+    };
+    let mut scatter = Scatter::default();
+    for ((batch, ticket), answer) in first.into_iter().zip(answers) {
+        match answer {
+            ErrorCode::None => scatter.push(ticket.map(|ticket| question(batch, ticket))),
+            error => *ticket = Err(error),
+        }
+    }
+    // If a partition has left meanwhile, its append reports that.
+    scatter.gather(shard, Err).await;
+    let errors = tickets.iter().map(|it| it.err().unwrap_or(ErrorCode::None));
     errors.collect()
 }
 
@@ -176,8 +193,11 @@ async fn ask_peer(
         let partitions = topic.results_by_partition.iter();
         partitions.map(|it| ((topic.name, it.partition_index), it.partition_error_code))
     });
-    let errors = in_order(partitions, answered.collect(), response.error_code);
-    Ok(errors)
+    let missing = match response.error_code {
+        0 => ErrorCode::UnknownServerError.code(),
+        code => code,
+    };
+    Ok(in_order(partitions, answered.collect(), missing))
 }
 
 /// The answers of another broker, in the order of `partitions`. Those without an answer get the code `missing`.

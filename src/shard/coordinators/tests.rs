@@ -138,14 +138,17 @@ fn join() -> Request {
 /// Commits an offset in a transaction.
 async fn commit_in_transaction(shard: &Rc<Shard>, producer: ProducerId, offset: i32) {
     let epoch = ProducerEpoch(0);
-    let joining = JoinTransaction {
+    let mut joining = JoinTransaction {
         partition: PARTITION,
-        producer,
-        joining: JoiningProducer {
+        producer: JoiningProducer {
+            id: producer,
             epoch,
+            sequence: -1,
             is_only_epoch: false,
         },
+        confirmed: None,
     };
+    joining.confirmed = shard.ask(ShardId(0), vec![joining]).await.unwrap()[0].unwrap();
     shard.ask(ShardId(0), vec![joining]).await;
     let Request::OffsetCommit(commit) = commit(offset) else {
         unreachable!("a commit")

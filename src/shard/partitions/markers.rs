@@ -25,13 +25,17 @@ struct Written {
     committed: Receiver<Result<(), ErrorCode>>,
 }
 
-/// Prepares the first batches of transactions. Returns false for partitions in which the transaction has begun.
+/// Prepares the first batches of transactions. Returns a ticket where the coordinator must be asked.
 pub fn join(partitions: &Partitions, asked: &[JoinTransaction]) -> Reply {
     let joined = asked.iter().map(|asked| {
         let hosted = partitions.get(asked.partition);
         let hosted = hosted.ok_or_else(|| partitions.not_hosted(asked.partition))?;
         let mut state = hosted.state.borrow_mut();
-        Ok(state.join_transaction(asked.producer, asked.joining))
+        let Some(ticket) = asked.confirmed else {
+            return Ok(state.join_transaction(asked.producer));
+        };
+        state.confirm_transaction(asked.producer, ticket);
+        Ok(None)
     });
     Reply::Joins(joined.collect())
 }
