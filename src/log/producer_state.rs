@@ -276,7 +276,8 @@ impl Producers {
         let Some(entry) = entry else {
             return Ok(());
         };
-        if needs_new_epoch && batch.producer_epoch == entry.epoch {
+        // No epoch is newer than the largest one.
+        if needs_new_epoch && entry.epoch.get() < i16::MAX && batch.producer_epoch == entry.epoch {
             return Err(ProducerError::Fenced {
                 producer_id: batch.producer_id,
                 epoch: batch.producer_epoch,

@@ -78,6 +78,9 @@ impl Coordinator {
         };
         match decision {
             Decision::Refuse(error) => return out.push(refuse(token, error)),
+            Decision::HasEnded if has_next_epoch && current.epoch > LAST_EPOCH => {
+                return self.replace_producer_id(&id, request.fresh, token, out);
+            }
             Decision::HasEnded => {
                 let response = Response::EndTransaction(current.assigned());
                 return out.push(Effect::reply(token, response));
@@ -101,6 +104,27 @@ impl Coordinator {
         self.change(&id, next, Then::End(Some(reply)), out);
     }
 
+    /// A timeout has used the epoch that no producer may have, so this one goes on with another id.
+    fn replace_producer_id(
+        &mut self,
+        id: &Arc<str>,
+        fresh: Option<ProducerId>,
+        token: ReplyToken,
+        out: &mut Effects,
+    ) {
+        let Some(producer_id) = fresh else {
+            let response = Response::EndTransaction(Assigned::NeedsProducerId);
+            return out.push(Effect::reply(token, response));
+        };
+        let next = Transaction {
+            producer_id,
+            epoch: ProducerEpoch(0),
+            ..self.ids[id].now.clone()
+        };
+        let response = Response::EndTransaction(next.assigned());
+        self.change(id, next, Then::Reply(token, response), out);
+    }
+
     /// Aborts an ongoing transaction, and fences its producer by the next epoch. Without an epoch for each transaction, the end
     /// itself does not change the epoch.
     pub(super) fn fence(
@@ -113,9 +137,9 @@ impl Coordinator {
         let mut fenced = self.ids[id].now.clone();
         if self.version < EPOCH_PER_TRANSACTION {
             fenced.epoch = epoch_after(fenced.epoch);
+            fenced.last_epoch = NO_EPOCH;
         }
-        let mut next = fenced.ending(false, self.version, ProducerId::NONE, now.wall);
-        next.last_epoch = NO_EPOCH;
+        let next = fenced.ending(false, self.version, ProducerId::NONE, now.wall);
         self.change(id, next, Then::End(reply), out);
     }
 

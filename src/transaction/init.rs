@@ -88,8 +88,9 @@ fn next(
     let (id, epoch) = (current.producer_id, current.epoch);
     let known = request.known.map(|(_, epoch)| epoch);
     let begun = |producer, last| current.begun(producer, last, request.timeout_ms, now.wall);
-    if current.is_exhausted() && known.is_none_or(|known| known == epoch) {
-        let last = known.map_or(NO_EPOCH, |_| epoch);
+    let is_its_own = |known| known == epoch || (epoch > LAST_EPOCH && known == current.last_epoch);
+    if current.is_exhausted() && known.is_none_or(is_its_own) {
+        let last = known.unwrap_or(NO_EPOCH);
         let fresh = request.fresh.filter(|fresh| *fresh != id);
         return Ok(fresh.map(|fresh| begun((fresh, ProducerEpoch(0)), last)));
     }
@@ -98,7 +99,7 @@ fn next(
         Some(known) if epoch == NO_EPOCH || known == epoch => {
             Ok(Some(begun((id, epoch_after(epoch)), epoch)))
         }
-        // The answer to an earlier attempt was lost.
+        // The answer to an earlier attempt was lost, or the coordinator has aborted its transaction.
         Some(known) if known == current.last_epoch => {
             Ok(Some(begun((id, epoch), current.last_epoch)))
         }

@@ -256,8 +256,8 @@ fn a_new_producer_aborts_the_transaction_of_the_old_one() {
     assert_eq!(desk.end(old, true, 2), busy);
     let ending = desk.write_markers();
     assert!(!ending.committed && ending.epoch.get() > old.1);
-    assert_eq!(desk.init(Some(old)), Err(ErrorCode::ProducerFenced));
     assert_eq!(desk.init(None), Ok((old.0, old.1 + 2)));
+    assert_eq!(desk.init(Some(old)), Err(ErrorCode::ProducerFenced));
     assert_eq!(desk.end(old, true, 2), Err(ErrorCode::ProducerFenced));
 }
 
@@ -298,6 +298,30 @@ fn after_the_last_epoch_comes_another_producer_id() {
         assert_eq!(desk.end((P.0, last), true, version), Ok(next));
         let epoch = if version == 0 { 0 } else { 1 };
         assert_eq!(desk.init(None), Ok((ProducerId(P.0.0 + 1), epoch)));
+    }
+}
+
+#[test]
+fn a_producer_goes_on_after_a_timeout() {
+    let other = (ProducerId(P.0.0 + 1), 0);
+    for (epoch, next) in [(3, (P.0, 4)), (i16::MAX - 1, other)] {
+        for aborts in [false, true] {
+            let mut desk = Desk::new();
+            desk.init(None).expect("a producer");
+            let mut used = desk.coordinator.ids["t"].now.clone();
+            used.epoch = ProducerEpoch(epoch);
+            desk.coordinator.set(&Arc::from("t"), used);
+            assert_eq!(desk.add((P.0, epoch), 0), Ok(()));
+            desk.pass(71_000);
+            desk.write_markers();
+            for _attempt in 0..2 {
+                let answer = match aborts {
+                    true => desk.end((P.0, epoch), false, 2),
+                    false => desk.init(Some((P.0, epoch))),
+                };
+                assert_eq!(answer, Ok(next), "{epoch} {aborts}");
+            }
+        }
     }
 }
 
