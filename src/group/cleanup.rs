@@ -146,6 +146,7 @@ impl Coordinator {
             };
             found.collect(topic, partitions, is_doomed, |partition| {
                 self.appends.is_changing(group.id(), partition)
+                    || self.pending.has(group.id(), partition)
             });
         }
         found

@@ -14,14 +14,15 @@ use crate::protocol::ErrorCode;
 /// The memory of a pending offset, without its metadata and the group id.
 const PENDING_BYTES: usize = 400;
 
-type ByProducer = BTreeMap<ProducerId, (AppendId, CommittedOffset)>;
+/// A request of a producer. Its offsets do not replace earlier ones before the end, because its append may fail.
+type Commit = (ProducerId, AppendId);
 
 /// The offsets of open transactions.
 #[derive(Debug)]
 pub(super) struct Pending {
-    groups: BTreeMap<Arc<str>, BTreeMap<Named, ByProducer>>,
-    /// The same offsets, by producer.
-    producers: BTreeMap<ProducerId, BTreeSet<(Arc<str>, Named)>>,
+    groups: BTreeMap<Arc<str>, BTreeMap<Named, BTreeMap<Commit, CommittedOffset>>>,
+    /// The same offsets, by request.
+    commits: BTreeMap<Commit, BTreeSet<(Arc<str>, Named)>>,
     held: CountedBytes,
 }
 
@@ -29,7 +30,7 @@ impl Pending {
     pub(super) fn new(memory: &Memory) -> Pending {
         Pending {
             groups: BTreeMap::new(),
-            producers: BTreeMap::new(),
+            commits: BTreeMap::new(),
             held: memory.hold_offsets(),
         }
     }
@@ -40,82 +41,83 @@ impl Pending {
         let Some(value) = change.value else {
             return;
         };
-        self.remove(producer, &group, &partition);
+        let commit = (producer, append);
+        self.remove(commit, &group, &partition);
         let bytes = self.held.bytes() + bytes(&group, &value);
         self.held.set(bytes);
         let offsets = self.groups.entry(Arc::clone(&group)).or_default();
-        let by_producer = offsets.entry(partition.clone()).or_default();
-        by_producer.insert(producer, (append, value));
-        let known = self.producers.entry(producer).or_default();
+        let by_commit = offsets.entry(partition.clone()).or_default();
+        by_commit.insert(commit, value);
+        let known = self.commits.entry(commit).or_default();
         known.insert((group, partition));
     }
 
     fn remove(
         &mut self,
-        producer: ProducerId,
+        commit: Commit,
         group: &Arc<str>,
         partition: &Named,
-    ) -> Option<(AppendId, CommittedOffset)> {
+    ) -> Option<CommittedOffset> {
         let offsets = self.groups.get_mut(group)?;
-        let by_producer = offsets.get_mut(partition)?;
-        let removed = by_producer.remove(&producer)?;
-        if by_producer.is_empty() {
+        let by_commit = offsets.get_mut(partition)?;
+        let removed = by_commit.remove(&commit)?;
+        if by_commit.is_empty() {
             offsets.remove(partition);
         }
         if offsets.is_empty() {
             self.groups.remove(group);
         }
-        if let Some(known) = self.producers.get_mut(&producer) {
+        if let Some(known) = self.commits.get_mut(&commit) {
             known.remove(&(Arc::clone(group), partition.clone()));
             if known.is_empty() {
-                self.producers.remove(&producer);
+                self.commits.remove(&commit);
             }
         }
-        self.held.set(self.held.bytes() - bytes(group, &removed.1));
+        self.held.set(self.held.bytes() - bytes(group, &removed));
         Some(removed)
     }
 
     /// Removes the offsets of an append that has failed.
     pub(super) fn forget(&mut self, producer: ProducerId, append: AppendId) {
-        let known = self.producers.get(&producer).cloned().unwrap_or_default();
-        for (group, partition) in known {
-            let offsets = self.groups.get(&group);
-            let by_producer = offsets.and_then(|offsets| offsets.get(&partition));
-            let pending = by_producer.and_then(|it| it.get(&producer));
-            if pending.is_some_and(|(written_by, _)| *written_by == append) {
-                self.remove(producer, &group, &partition);
-            }
+        let commit = (producer, append);
+        for (group, partition) in self.commits.remove(&commit).unwrap_or_default() {
+            self.remove(commit, &group, &partition);
         }
     }
 
     /// Removes the pending offsets that another commit or a tombstone has replaced, because it was written later.
     pub(super) fn supersede(&mut self, group: &Arc<str>, partition: &Named, append: AppendId) {
         let offsets = self.groups.get(group);
-        let Some(by_producer) = offsets.and_then(|offsets| offsets.get(partition)) else {
+        let Some(by_commit) = offsets.and_then(|offsets| offsets.get(partition)) else {
             return;
         };
-        let older = by_producer.iter().filter(|(_, (it, _))| *it <= append);
-        let older: Vec<_> = older.map(|(producer, _)| *producer).collect();
-        for producer in older {
-            self.remove(producer, group, partition);
+        let older = by_commit.keys().filter(|(_, it)| *it <= append);
+        for commit in older.copied().collect::<Vec<_>>() {
+            self.remove(commit, group, partition);
         }
     }
 
-    /// Takes the offsets of a producer whose transaction has ended, with the appends that have written them.
+    /// Takes the offsets of a producer whose transaction has ended, in the order of the appends that have written them.
     pub(super) fn take(&mut self, producer: ProducerId) -> Vec<(AppendId, OffsetChange)> {
-        let known = self.producers.get(&producer).cloned().unwrap_or_default();
-        let taken = known.into_iter().filter_map(|(group, partition)| {
-            let (append, value) = self.remove(producer, &group, &partition)?;
-            let (topic, partition) = partition;
-            let change = OffsetChange {
-                group,
-                topic,
-                partition,
-                value: Some(value),
-            };
-            Some((append, change))
-        });
-        taken.collect()
+        let all = (producer, AppendId(0))..=(producer, AppendId(u64::MAX));
+        let commits: Vec<_> = self.commits.extract_if(all, |_, _| true).collect();
+        let mut taken = Vec::new();
+        for (commit, partitions) in commits {
+            for (group, partition) in partitions {
+                let value = self.remove(commit, &group, &partition);
+                let (topic, partition) = partition;
+                taken.push((
+                    commit.1,
+                    OffsetChange {
+                        group,
+                        topic,
+                        partition,
+                        value,
+                    },
+                ));
+            }
+        }
+        taken
     }
 
     /// True if a transaction may change this offset.
@@ -156,16 +158,16 @@ impl Pending {
         let mut counted = 0;
         let mut offsets = 0;
         for (group, partitions) in &self.groups {
-            for (partition, by_producer) in partitions {
-                for (producer, (_, value)) in by_producer {
-                    let known = &self.producers[producer];
+            for (partition, by_commit) in partitions {
+                for (commit, value) in by_commit {
+                    let known = &self.commits[commit];
                     assert!(known.contains(&(Arc::clone(group), partition.clone())));
                     counted += bytes(group, value);
                     offsets += 1;
                 }
             }
         }
-        let known: usize = self.producers.values().map(BTreeSet::len).sum();
+        let known: usize = self.commits.values().map(BTreeSet::len).sum();
         assert_eq!((self.held.bytes(), known), (counted, offsets));
     }
 }

@@ -16,7 +16,7 @@ use crate::base::{Now, ProducerEpoch, ProducerId};
 use crate::coordinator::{Effect, ReplyToken};
 use crate::protocol::ErrorCode;
 
-/// The first version in which clients know STALE_MEMBER_EPOCH.
+/// The first version in which clients know STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND.
 const VERSION_MEMBER_EPOCH: i16 = 6;
 
 #[derive(Clone, Debug)]
@@ -87,6 +87,9 @@ impl Coordinator {
             // In Kafka, the first offsets create the group before the transaction ends.
             None if self.pending.has_group(&request.group_id) => {
                 return Err(ErrorCode::UnknownMemberId);
+            }
+            None if request.api_version >= VERSION_MEMBER_EPOCH => {
+                return Err(ErrorCode::GroupIdNotFound);
             }
             None => return Err(ErrorCode::IllegalGeneration),
         }

@@ -379,3 +379,21 @@ fn the_last_offset_of_overlapping_transactions_wins() {
         assert_eq!(desk.offset("g", "t"), 20);
     }
 }
+
+#[test]
+fn neither_a_failed_commit_nor_expiry_removes_a_pending_offset() {
+    let (mut desk, producer) = (Desk::new(), ProducerId(7));
+    desk.commit(commit("g", "", -1, "t", 5));
+    let request = |offset| TxnOffsetCommit {
+        producer: (producer, ProducerEpoch(0)),
+        commit: commit("g", "", -1, "t", offset),
+    };
+    desk.ask(|c, now, token, out| c.commit_in_transaction(now, request(10), token, out));
+    desk.is_prompt = false;
+    desk.ask(|c, now, token, out| c.commit_in_transaction(now, request(11), token, out));
+    desk.fail(ErrorCode::MessageTooLarge);
+    desk.is_prompt = true;
+    desk.wait(8 * 24 * 3_600_000);
+    desk.coordinator.replay_end(producer, true);
+    assert_eq!(desk.offset("g", "t"), 10);
+}

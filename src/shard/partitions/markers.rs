@@ -6,13 +6,14 @@ use std::rc::Rc;
 
 use crate::base::ProducerId;
 use crate::calls::shard::{JoinTransaction, Reply, TxnMarker};
+use crate::io::executor;
 use crate::log::BatchInfo;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchView, HEADER_BYTES};
 use crate::shard::Shard;
-use crate::shard::calls::oneshot::{Receiver, oneshot};
+use crate::shard::calls::oneshot::{Receiver, join_all, oneshot};
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::append::{AckSink, put};
 use crate::shard::partitions::hosted::Hosted;
@@ -48,14 +49,17 @@ pub fn write(shard: &Rc<Shard>, markers: &[TxnMarker]) -> Pin<Box<dyn Future<Out
     shard.partitions.apply_acks();
     let (shard_then, (sender, receiver)) = (shard.clone(), oneshot());
     shard.spawn(async move {
-        let mut errors = Vec::with_capacity(written.len());
-        for written in written {
-            errors.push(match written {
-                Ok(written) => written.ended(&shard_then).await,
-                Err(error) => error,
-            });
-        }
-        sender.send(errors);
+        // None waits for another partition. Its producer could be in the next transaction by then.
+        let ended = written.into_iter().map(|written| {
+            let shard = shard_then.clone();
+            executor::spawn(async move {
+                match written {
+                    Ok(written) => written.ended(&shard).await,
+                    Err(error) => error,
+                }
+            })
+        });
+        sender.send(join_all(ended).await);
     });
     Box::pin(async move { Reply::Markers(receiver.await.unwrap_or_default()) })
 }
