@@ -89,6 +89,12 @@ impl Partition {
         if let Some(roll) = roll {
             self.rolled(*roll);
         }
+        if !deleted.is_empty() {
+            let first = self.log.first_base();
+            self.transactions
+                .aborted
+                .retain(|it| it.last_offset >= first);
+        }
         for segment in deleted {
             if self.writes.is_unsealed(segment.segment) {
                 self.doomed.push(segment);

@@ -1,5 +1,6 @@
 //! DescribeTransactions and ListTransactions (KIP-664).
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use super::coordinator::{Coordinator, refuse};
@@ -20,7 +21,7 @@ pub type Described = Box<Transaction>;
 #[derive(Clone, Debug, Default)]
 pub struct ListTransactions {
     pub states: Option<Vec<State>>,
-    pub producer_ids: Vec<ProducerId>,
+    pub producer_ids: Arc<HashSet<ProducerId>>,
     /// Only transactions that have lasted longer than this, unless it is negative.
     pub duration_ms: i64,
 }

@@ -391,7 +391,7 @@ fn transactions_are_listed_by_state_and_age() {
     desk.now.wall.0 += 500;
     let of = |states: Option<Vec<State>>, ids: &[i64], duration_ms| ListTransactions {
         states,
-        producer_ids: ids.iter().copied().map(ProducerId).collect(),
+        producer_ids: Arc::new(ids.iter().copied().map(ProducerId).collect()),
         duration_ms,
     };
     for (filter, count) in [

@@ -2,6 +2,7 @@
 //!
 //! - Returns the state of transactional ids whose coordinator is this broker (KIP-664). An unknown id is
 //!   TRANSACTIONAL_ID_NOT_FOUND, and an empty one INVALID_REQUEST.
+//! - A duplicate id is answered once.
 
 use std::rc::Rc;
 
@@ -15,6 +16,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::ask_transaction;
+use crate::shard::coordinators::spread::once_each;
 use crate::transaction::{DescribeTransaction, Described};
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
@@ -22,9 +24,9 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),
     };
-    let ids = asked.transactional_ids.iter();
-    let described = join_all(ids.map(|id| describe(&shard, &request.access, id))).await;
-    let states = asked.transactional_ids.iter().zip(&described);
+    let ids = once_each(&asked.transactional_ids);
+    let described = join_all(ids.iter().map(|id| describe(&shard, &request.access, id))).await;
+    let states = ids.iter().zip(&described);
     let response = DescribeTransactionsResponse {
         transaction_states: states
             .map(|(id, described)| encode(id, described))

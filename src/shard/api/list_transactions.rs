@@ -5,6 +5,7 @@
 //!   (KIP-1152). Unknown states are returned.
 
 use std::rc::Rc;
+use std::sync::Arc;
 
 use crate::access::{Operation, ResourceType};
 use crate::base::limits::PATTERN_STEPS_MAX;
@@ -30,15 +31,12 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     };
     let of_this_core = request.peer.port == Port::OfThisCore;
     let state = |name: &str| State::ALL.iter().find(|state| state.name() == name);
-    let known = asked.state_filters.iter().filter_map(|name| state(name));
+    let known = State::ALL.iter();
+    let known = known.filter(|it| asked.state_filters.contains(&it.name()));
+    let producers = asked.producer_id_filters.iter().copied();
     let filter = ListTransactions {
         states: (!asked.state_filters.is_empty()).then(|| known.copied().collect()),
-        producer_ids: asked
-            .producer_id_filters
-            .iter()
-            .copied()
-            .map(ProducerId)
-            .collect(),
+        producer_ids: Arc::new(producers.map(ProducerId).collect()),
         duration_ms: asked.duration_filter,
     };
     let pattern = asked
