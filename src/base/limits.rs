@@ -185,6 +185,12 @@ pub const GROUP_CLEANUP_STEP: usize = 5_000;
 /// The shortest time between the clean-ups that follow deletions of topics, so that many deletions share one.
 pub const GROUP_CLEANUP_INTERVAL_MS: i64 = 1_000;
 
+/// The topics and subtopologies of a Streams application. Large ones have some hundreds, and each heartbeat visits them.
+pub const STREAMS_TOPICS_MAX: usize = 10_000;
+
+/// The tasks of a Streams application. To assign them takes the core about 50 ms.
+pub const STREAMS_TASKS_MAX: i64 = 20_000;
+
 /// Transactional ids in one partition of `__transaction_state`. They stay for a week, and take about 500 bytes each.
 pub const TRANSACTIONAL_IDS_MAX: usize = 100_000;
 

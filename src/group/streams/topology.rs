@@ -1,10 +1,11 @@
 //! The topology of an application: its subtopologies with their topics. From the topics that exist follow the number of tasks
 //! and the internal topics that must be created.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use crate::metadata::ClusterImage;
+use crate::base::limits::{STREAMS_TASKS_MAX, STREAMS_TOPICS_MAX};
+use crate::metadata::{ClusterImage, topic_name};
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Topology {
@@ -69,6 +70,33 @@ pub(crate) struct Configured {
 type Counts = BTreeMap<Arc<str>, i32>;
 
 impl Topology {
+    /// Checks what does not depend on the topics that exist.
+    pub fn check(&self) -> Result<(), String> {
+        let all = || self.subtopologies.values();
+        let named = all().map(|it| 1 + it.inputs().count() + it.sinks.len() + it.changelogs.len());
+        if named.sum::<usize>() > STREAMS_TOPICS_MAX {
+            return Err(format!(
+                "The topology has more than {STREAMS_TOPICS_MAX} topics and subtopologies."
+            ));
+        }
+        let sinks: BTreeSet<&Arc<str>> = all().flat_map(|it| &it.sinks).collect();
+        let is_wrong =
+            |name: &str| topic_name::is_internal(name) || topic_name::validate(name).is_err();
+        if let Some(name) = self.topics().union(&sinks).find(|name| is_wrong(name)) {
+            return Err(format!(
+                "An application cannot use a topic with the name {name}."
+            ));
+        }
+        let mut read = all().flat_map(|it| &it.repartition_sources);
+        match read.find(|it| it.partitions == 0 && !sinks.contains(&it.name)) {
+            Some(topic) => Err(format!(
+                "No subtopology writes the repartition topic {}.",
+                topic.name
+            )),
+            None => Ok(()),
+        }
+    }
+
     /// All topics of the application.
     pub(crate) fn topics(&self) -> BTreeSet<&Arc<str>> {
         let subtopologies = self.subtopologies.values();
@@ -120,6 +148,12 @@ impl Topology {
             let tasks = it.inputs().filter_map(|topic| counts.get(topic)).max();
             (Arc::clone(id), tasks.copied().unwrap_or(0))
         });
+        let all: i64 = tasks.clone().map(|(_, it)| i64::from(it.max(0))).sum();
+        if all > STREAMS_TASKS_MAX {
+            return failed(incorrect(format!(
+                "The topology has {all} tasks, but at most {STREAMS_TASKS_MAX} are allowed."
+            )));
+        }
         let names = missing.iter().map(|topic| &*topic.name);
         let problem = (!missing.is_empty()).then(|| Status {
             code: MISSING_INTERNAL_TOPICS,
@@ -179,23 +213,7 @@ impl Topology {
         for topic in repartition.clone().filter(|topic| topic.partitions != 0) {
             counts.insert(Arc::clone(&topic.name), topic.partitions);
         }
-        // A repartition topic has as many partitions as the largest input of the subtopology that writes it, which may be
-        // another repartition topic.
-        for _ in 0..=self.subtopologies.len() {
-            for it in self.subtopologies.values() {
-                let Some(most) = it
-                    .inputs()
-                    .filter_map(|topic| counts.get(topic))
-                    .max()
-                    .copied()
-                else {
-                    continue;
-                };
-                for sink in &it.sinks {
-                    counts.entry(Arc::clone(sink)).or_insert(most);
-                }
-            }
-        }
+        self.pass_on(&mut counts);
         if let Some(topic) = repartition
             .clone()
             .find(|it| !counts.contains_key(&it.name))
@@ -219,6 +237,32 @@ impl Topology {
             }
         }
         Ok(counts)
+    }
+
+    /// A repartition topic has as many partitions as the largest input of the subtopology that writes it, which may be
+    /// another repartition topic.
+    fn pass_on(&self, counts: &mut Counts) {
+        let all: Vec<&Subtopology> = self.subtopologies.values().collect();
+        // The subtopologies that read only topics without a number yet, by those topics.
+        let mut waiting: BTreeMap<&Arc<str>, Vec<usize>> = BTreeMap::new();
+        let (mut next, mut is_done) = (VecDeque::from_iter(0..all.len()), vec![false; all.len()]);
+        while let Some(place) = next.pop_front() {
+            if is_done[place] {
+                continue;
+            }
+            let known = all[place].inputs().filter_map(|topic| counts.get(topic));
+            let Some(&most) = known.max() else {
+                for topic in all[place].inputs() {
+                    waiting.entry(topic).or_default().push(place);
+                }
+                continue;
+            };
+            is_done[place] = true;
+            for sink in &all[place].sinks {
+                counts.entry(Arc::clone(sink)).or_insert(most);
+                next.extend(waiting.remove(sink).unwrap_or_default());
+            }
+        }
     }
 }
 
@@ -278,5 +322,60 @@ fn summary(names: Vec<&str>) -> String {
     match names.len() {
         0..=3 => shown,
         all => format!("{shown} and {} additional topics", all - 3),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::TopicId;
+    use crate::metadata::testing::{empty_image, partition, topic};
+
+    /// Each subtopology writes the input of the one before it, and the last one reads the source.
+    fn chain(len: usize, source: &str) -> Topology {
+        let name = |place: usize| Arc::from(format!("{place:05}"));
+        let link = |place: usize| {
+            let mut it = Subtopology::default();
+            it.sinks.extend(place.checked_sub(1).map(name));
+            match place + 1 == len {
+                true => it.sources.push(source.into()),
+                false => it.repartition_sources.push(InternalTopic {
+                    name: name(place),
+                    ..InternalTopic::default()
+                }),
+            }
+            (name(place), it)
+        };
+        Topology {
+            epoch: 0,
+            subtopologies: (0..len).map(link).collect(),
+        }
+    }
+
+    #[test]
+    fn topologies_are_checked_and_bounded() {
+        assert_eq!(chain(3_000, "t").check(), Ok(()));
+        let mut unwritten = chain(3, "t");
+        unwritten.subtopologies.pop_last();
+        for wrong in [
+            chain(4_000, "t"),
+            chain(1, "a b"),
+            chain(1, "__consumer_offsets"),
+            unwritten,
+        ] {
+            assert!(wrong.check().is_err());
+        }
+        let id = TopicId([1; 16]);
+        let mut records = vec![topic(id, "t")];
+        records.extend((0..10).map(|index| partition(id, index, 0)));
+        let image = empty_image(1).apply(&records).unwrap();
+        let tasks = |len| {
+            chain(len, "t")
+                .configure(&image)
+                .tasks
+                .values()
+                .sum::<i32>()
+        };
+        assert_eq!((tasks(2_000), tasks(2_001)), (20_000, 0));
     }
 }

@@ -49,6 +49,9 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         return refuse(&request, error, Some(&message));
     }
     let heartbeat = owned_request(&request, &asked);
+    if let Some(Err(why)) = heartbeat.topology.as_ref().map(Topology::check) {
+        return refuse(&request, ErrorCode::StreamsInvalidTopology, Some(&why));
+    }
     match ask(&shard, asked.group_id, heartbeat).await {
         Ok(Ok(heard)) => {
             if !heard.missing.is_empty() {
