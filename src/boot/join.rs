@@ -6,7 +6,7 @@ use super::data_dir::read_meta;
 use super::data_dirs::{DataDirs, DataPaths};
 use super::recover::groups::note_placed;
 use super::recover::places;
-use super::{BootError, Loaded, load_partitions, warn_of_indirect, warn_of_lost};
+use super::{BootError, Loaded, check_settings, load_partitions, warn_of_indirect, warn_of_lost};
 use crate::control::draft::fresh_id;
 use crate::control::log_dirs::LogDirs;
 use crate::control::member::{Member, MemberError, Registration, ask_for_cluster, find_cluster};
@@ -68,6 +68,7 @@ impl Joining {
 
     /// Finds the replicas on the disks. The registration says whether they are complete.
     pub fn take_stock(&self, image: &ClusterImage) -> Result<(Places, Registration), BootError> {
+        check_settings(image)?;
         let paths = self.log_dirs.iter().map(|it| (it.id, &*it.path));
         let places = places::find(paths, image)?;
         let is_emptied = warn_of_lost(&self.log_dirs, image, &places);

@@ -78,6 +78,9 @@ pub enum BootError {
     /// A listener cannot use TLS.
     #[error("{0}")]
     Certificates(String),
+    /// The cluster has stored settings that ask for other protection.
+    #[error("{0}")]
+    Protection(String),
     #[error(transparent)]
     Address(#[from] AddressError),
     /// A data directory cannot be used.
@@ -319,6 +322,7 @@ fn open_metadata(
     let empty = empty.with_log_dirs(log_dirs.iter().map(|it| it.id).collect());
     let now = clock::now().wall;
     let loaded = MetadataLog::load(&directory, empty, now)?;
+    check_settings(loaded.image())?;
     let paths = log_dirs.iter().map(|it| (it.id, &*it.path));
     let places = places::find(paths, loaded.image())?;
     let is_emptied = warn_of_lost(log_dirs, loaded.image(), &places);
@@ -332,6 +336,12 @@ fn open_metadata(
     let batches = records.chunks(PARTITIONS_PER_REQUEST_MAX);
     log.append(&batches.map(<[_]>::to_vec).collect::<Vec<_>>(), now)?;
     Ok((log, Arc::new(image)))
+}
+
+/// Checks the settings that were changed at run time.
+fn check_settings(image: &ClusterImage) -> Result<(), BootError> {
+    let checked = image.settings().check_stored_protection();
+    checked.map_err(BootError::Protection)
 }
 
 /// Says which partitions have no files any more. Returns true if some of them begin empty.
@@ -359,8 +369,11 @@ fn warn_of_lost(log_dirs: &LogDirs, image: &ClusterImage, places: &Places) -> bo
     !emptied.is_empty() || is_replaced && !lost.is_empty()
 }
 
-/// Logs the topics whose settings would now be refused for a new topic.
+/// Logs stored settings without effect, and the topics whose settings would now be refused for a new topic.
 fn warn_of_misfits(image: &ClusterImage) {
+    if let Some(line) = image.settings().stored_without_effect() {
+        tracing::warn!("{line}");
+    }
     let mut misfits = image.misfits();
     for (topic, why) in misfits.by_ref().take(TOPICS_NAMED_MAX) {
         tracing::warn!(

@@ -11,7 +11,7 @@ use super::checks::{self, HostError};
 use super::data_dir::{self, DataDirError};
 use super::data_dirs::DataPaths;
 use super::recover::{METADATA_DIRECTORY, places};
-use super::{BootConfig, BootError, join, listen_options};
+use super::{BootConfig, BootError, check_settings, join, listen_options};
 use crate::control::draft::fresh_id;
 use crate::control::metadata_log::MetadataLog;
 use crate::kraft::METADATA_VERSIONS;
@@ -40,7 +40,7 @@ pub struct Preview {
     /// Partitions that would be offline, because their data directory is not in `log.dirs`.
     pub offline: Vec<String>,
     /// Features that the cluster's clients may use, and that do not work in Ringlog.
-    pub missing_features: Vec<&'static str>,
+    pub missing_features: Vec<String>,
 }
 
 /// Runs all checks that [`run`](super::run) does before it creates anything.
@@ -117,12 +117,13 @@ fn read(config: &BootConfig) -> Result<Option<(ClusterImage, Places)>, BootError
     }
     let empty = empty.with_log_dirs(log_dirs.iter().map(|(id, _)| *id).collect());
     let image = MetadataLog::preview(&path.join(METADATA_DIRECTORY), empty)?;
+    check_settings(&image)?;
     let places = places::find(log_dirs, &image)?;
     Ok(Some((image, places)))
 }
 
 /// Judges by the internal topics, which a feature creates when it is first used.
-fn missing_features(image: &ClusterImage) -> Vec<&'static str> {
+fn missing_features(image: &ClusterImage) -> Vec<String> {
     let features = [(
         SHARE_GROUP_STATE,
         "share groups do not work. Their state stays, and Kafka continues with it",
@@ -130,7 +131,10 @@ fn missing_features(image: &ClusterImage) -> Vec<&'static str> {
     let used = features
         .into_iter()
         .filter(|(topic, _)| image.topic(topic).is_some());
-    used.map(|(_, text)| text).collect()
+    let texts = used.map(|(_, text)| text.to_owned());
+    texts
+        .chain(image.settings().stored_without_effect())
+        .collect()
 }
 
 fn is_locked(error: &BootError) -> bool {

@@ -55,9 +55,8 @@ impl Report {
             differences: config
                 .warnings
                 .iter()
-                .map(String::as_str)
-                .chain(seen.missing_features.iter().copied())
-                .map(str::to_owned)
+                .chain(&seen.missing_features)
+                .cloned()
                 .collect(),
             data: seen.metadata_version.map(|version| {
                 let directories = config.broker.log_dirs.join(",");

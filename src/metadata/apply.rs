@@ -141,17 +141,11 @@ impl Draft {
         if dynamic == *image.settings.dynamic() {
             return Ok(());
         }
-        image.settings = match image.static_settings.with_dynamic(dynamic) {
-            Ok(settings) => Arc::new(settings),
-            Err(why) => {
-                tracing::error!(
-                    %why,
-                    "the broker's settings that were changed at run time do not fit those of server.properties: they are \
-                     ignored until one of them is changed"
-                );
-                image.static_settings.clone()
-            }
-        };
+        let (settings, wrong) = image.static_settings.with_stored(dynamic);
+        image.settings = Arc::new(settings);
+        for (name, why) in wrong {
+            tracing::error!(name, %why, "a setting that was changed at run time is ignored: correct it with kafka-configs.sh");
+        }
         let all: Vec<TopicId> = self.image.topics().map(|topic| topic.id).collect();
         for id in all {
             self.topic(id)?;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use super::authorizer::{self, OF_AUTHORIZER};
 use super::broker_table::run_time_config_def;
-use super::def::{ConfigDef, ConfigProblem, InvalidValue, Status, Value};
-use super::dynamic::{DynamicConfigs, family};
+use super::def::{ConfigDef, ConfigProblem, Status, Value};
+use super::dynamic::DynamicConfigs;
 use super::listener::{self, Listener};
 use super::not_yet_table::{GONE, PREFIXES};
 use super::peers::{self, Peers};
@@ -74,7 +74,7 @@ pub struct BrokerConfig {
     security: BTreeMap<String, Arc<ListenerSecurity>>,
     peers: Peers,
     /// The settings of the start for single listeners, as text.
-    of_listeners: BTreeMap<String, String>,
+    pub(super) of_listeners: BTreeMap<String, String>,
     /// The controllers that `controller.quorum.voters` names.
     pub controllers: Vec<NodeId>,
     /// The addresses at which this broker asks for the cluster's controllers, as `host:port`.
@@ -235,42 +235,6 @@ impl BrokerConfig {
             given.warnings.retain(|warning| !is_met(warning));
         }
         Ok((config, given.warnings))
-    }
-
-    /// The settings of the start, with these changes. A changed setting also replaces the settings for the same value
-    /// in other units.
-    pub fn with_dynamic(&self, dynamic: DynamicConfigs) -> Result<BrokerConfig, InvalidValue> {
-        let mut texts = self.given.clone();
-        for (name, text) in dynamic.of_all.iter().chain(&dynamic.own) {
-            if let Some(def) = broker_config_def(name).filter(|def| def.dynamic) {
-                for replaced in family(def.name) {
-                    texts.remove(replaced);
-                }
-                texts.insert(def.name, text.clone());
-            }
-        }
-        let of_listeners = self.of_listeners.iter();
-        let of_listeners = of_listeners.map(|(name, text)| (&**name, &**text));
-        let pairs = texts.iter().map(|(name, text)| (*name, &**text));
-        let pairs: Vec<(&str, &str)> = pairs.chain(of_listeners).collect();
-        let (config, _) = BrokerConfig::parse(&pairs).map_err(|problems| {
-            let messages: Vec<String> = problems
-                .into_iter()
-                .map(|problem| problem.message)
-                .collect();
-            InvalidValue(messages.join("; "))
-        })?;
-        Ok(BrokerConfig {
-            given: self.given.clone(),
-            authorizer: self.authorizer.clone(),
-            dynamic,
-            ..config
-        })
-    }
-
-    /// The settings that were changed at run time.
-    pub fn dynamic(&self) -> &DynamicConfigs {
-        &self.dynamic
     }
 
     /// The value in effect of a setting that is a number.

@@ -10,6 +10,13 @@ pub struct DynamicConfigs {
     pub of_all: BTreeMap<String, String>,
 }
 
+impl DynamicConfigs {
+    /// The settings that count for this broker.
+    pub(super) fn merged(&self) -> BTreeMap<&String, &String> {
+        self.of_all.iter().chain(&self.own).collect()
+    }
+}
+
 /// The settings that can provide the value of `name`, the strongest first (`DynamicBrokerConfig.brokerConfigSynonyms`).
 pub(super) fn family(name: &'static str) -> Vec<&'static str> {
     match name {

@@ -7,6 +7,7 @@
 mod authorizer;
 mod broker;
 mod broker_table;
+mod changed;
 mod cluster;
 mod copies;
 mod cordon;
@@ -29,6 +30,7 @@ mod tests;
 
 pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy, broker_config_def};
 pub use broker_table::run_time_config_def;
+pub use changed::READ_AT_START;
 pub use cluster::FetchLimits;
 pub use def::{Check, ConfigDef, ConfigProblem, ConfigType, InvalidValue, Status, Value};
 pub(super) use describe::describe_created_topic;

@@ -11,17 +11,14 @@ use crate::base::NodeId;
 use crate::base::limits::SUBSCRIPTIONS_MAX;
 use crate::kraft::Record;
 use crate::metadata::config::{
-    ConfigDef, ConfigType, DynamicConfigs, InvalidValue, TopicConfig, broker_config_def,
-    run_time_config_def, topic_config_def,
+    ConfigDef, ConfigType, DynamicConfigs, InvalidValue, READ_AT_START, TopicConfig,
+    broker_config_def, run_time_config_def, topic_config_def,
 };
 use crate::metadata::image::ClusterImage;
 use crate::metadata::snapshot::{broker_config, config, topic_config};
 use crate::metadata::topic_name;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::incremental_alter_configs::AlterConfigsResource;
-
-/// Settings that Kafka can change at run time, but Ringlog reads only at the start.
-const READ_AT_START: [&str; 2] = ["listener.security.protocol.map", "listeners"];
 
 /// The first words of settings of logins and protection, most of which Kafka changes for one broker only.
 const OF_SECURITY: [&str; 2] = ["sasl.", "ssl."];
@@ -304,12 +301,7 @@ fn check_dynamic(configs: &Configs, broker: Option<NodeId>) -> Result<(), ApiErr
             "Cannot update these configs at default cluster level, broker id must be specified: {names}"
         ));
     }
-    match names(&|def| READ_AT_START.contains(&def.name)) {
-        None => Ok(()),
-        Some(names) => invalid_request(format!(
-            "Ringlog reads these configs at the start only: {names}. Change server.properties and restart the broker."
-        )),
-    }
+    Ok(())
 }
 
 /// True if Kafka changes the setting for one broker only, not for all of them.
@@ -320,11 +312,15 @@ fn is_of_one_broker(def: &ConfigDef) -> bool {
         || (begins_with(&OF_SECURITY) && !begins_with(&OF_LISTENERS))
 }
 
-/// Refuses new protection of listeners. It would be shown, but protect nothing. Settings that Kafka has stored may stay.
+/// Refuses new listeners, and new protection of them. It would be shown, but protect nothing. Settings that Kafka has stored may stay.
 fn check_protection(before: &Configs, after: &Configs) -> Result<(), ApiError> {
     let set = differences(before, after).filter_map(|(name, value)| value.map(|_| name));
     let names: Vec<String> = set
-        .filter(|name| name.starts_with("ssl.") || name.starts_with("listener.name."))
+        .filter(|name| {
+            name.starts_with("ssl.")
+                || name.starts_with("listener.name.")
+                || READ_AT_START.contains(&name.as_str())
+        })
         .collect();
     match names.is_empty() {
         true => Ok(()),

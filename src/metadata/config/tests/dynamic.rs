@@ -69,3 +69,38 @@ fn replication_limits_are_set_at_run_time() {
     assert_eq!(limit("", "500"), Some(500.0));
     assert_eq!(limit("20", "500"), Some(20.0));
 }
+
+fn stored(pairs: &[(&str, &str)]) -> DynamicConfigs {
+    DynamicConfigs {
+        own: overrides(pairs),
+        ..DynamicConfigs::default()
+    }
+}
+
+#[test]
+fn a_wrong_stored_setting_leaves_the_others_in_effect() {
+    let changes = stored(&[("log.retention.ms", "-1"), ("message.max.bytes", "10MB")]);
+    let (config, wrong) = BrokerConfig::default().with_stored(changes);
+    assert_eq!(config.number("log.retention.ms"), Some(-1));
+    assert!(wrong.keys().eq(["message.max.bytes"]));
+}
+
+#[test]
+fn stored_listeners_take_no_protection_away() {
+    let file = broker(&[("listeners", "SSL://:1"), ("ssl.keystore.location", "old")]);
+    for (name, text, is_accepted) in [
+        ("listeners", "PLAINTEXT://:2", false),
+        ("listeners", "SSL://:1", true),
+        ("listener.name.ssl.ssl.keystore.location", "new", false),
+        ("listener.name.ssl.ssl.keystore.location", "old", true),
+        ("listener.name.ssl.max.connections", "5", true),
+    ] {
+        let (config, _) = file.with_stored(stored(&[(name, text)]));
+        assert_eq!(config.security("SSL"), file.security("SSL"));
+        assert_eq!(
+            config.check_stored_protection().is_ok(),
+            is_accepted,
+            "{name}={text}"
+        );
+    }
+}

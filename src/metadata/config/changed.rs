@@ -1,0 +1,116 @@
+//! Combines the settings of the start with those that were changed at run time.
+
+use std::collections::BTreeMap;
+
+use super::broker::{BrokerConfig, broker_config_def};
+use super::def::{ConfigDef, InvalidValue, Status};
+use super::dynamic::{DynamicConfigs, family};
+use super::security::without_prefixes;
+
+/// Settings that Kafka can change at run time, but Ringlog reads only at the start.
+pub const READ_AT_START: [&str; 2] = ["listener.security.protocol.map", "listeners"];
+
+impl BrokerConfig {
+    /// The settings of the start, with these changes. A changed setting also replaces the settings for the same value
+    /// in other units.
+    pub fn with_dynamic(&self, dynamic: DynamicConfigs) -> Result<BrokerConfig, InvalidValue> {
+        let mut texts = self.given.clone();
+        for (name, text) in dynamic.of_all.iter().chain(&dynamic.own) {
+            if let Some(def) = broker_config_def(name).filter(|def| changes_here(def)) {
+                for replaced in family(def.name) {
+                    texts.remove(replaced);
+                }
+                texts.insert(def.name, text.clone());
+            }
+        }
+        let of_listeners = self.of_listeners.iter();
+        let of_listeners = of_listeners.map(|(name, text)| (&**name, &**text));
+        let pairs = texts.iter().map(|(name, text)| (*name, &**text));
+        let pairs: Vec<(&str, &str)> = pairs.chain(of_listeners).collect();
+        let (mut config, _) = BrokerConfig::parse(&pairs).map_err(|problems| {
+            let messages: Vec<String> = problems
+                .into_iter()
+                .map(|problem| problem.message)
+                .collect();
+            InvalidValue(messages.join("; "))
+        })?;
+        config.given.clone_from(&self.given);
+        config.authorizer.clone_from(&self.authorizer);
+        config.dynamic = dynamic;
+        Ok(config)
+    }
+
+    /// The settings that were changed at run time.
+    pub fn dynamic(&self) -> &DynamicConfigs {
+        &self.dynamic
+    }
+
+    /// Like [`with_dynamic`](Self::with_dynamic), for changes that the cluster has stored already. A wrong one is left out, and
+    /// returned with the reason. The others must stay: without its retention, the broker would delete records.
+    pub fn with_stored(
+        &self,
+        stored: DynamicConfigs,
+    ) -> (BrokerConfig, BTreeMap<String, InvalidValue>) {
+        let mut wrong = BTreeMap::new();
+        if let Ok(config) = self.with_dynamic(stored.clone()) {
+            return (config, wrong);
+        }
+        let mut config = self.clone();
+        let all = stored.of_all.iter().chain(&stored.own);
+        let known = all.filter(|(name, _)| broker_config_def(name).is_some());
+        // A setting may fit only with a later one.
+        for (name, text) in known.clone().chain(known) {
+            let mut more = config.dynamic.clone();
+            more.own.insert(name.clone(), text.clone());
+            wrong.remove(name);
+            match self.with_dynamic(more) {
+                Ok(next) => config = next,
+                Err(why) => drop(wrong.insert(name.clone(), why)),
+            }
+        }
+        config.dynamic = stored;
+        (config, wrong)
+    }
+
+    /// Fails if Kafka has stored other listeners, or another protection of them, than the settings of the start have.
+    pub fn check_stored_protection(&self) -> Result<(), String> {
+        let differs = |(name, text): &(&String, &String)| {
+            let at_start = match without_prefixes(name).and_then(broker_config_def) {
+                Some(def) if protects(def) => {
+                    self.of_listeners.get(*name).or(self.given.get(def.name))
+                }
+                None if READ_AT_START.contains(&name.as_str()) => self.given.get(name.as_str()),
+                _ => return false,
+            };
+            at_start != Some(*text)
+        };
+        let different = self.dynamic.merged().into_iter().filter(differs);
+        let names: Vec<&str> = different.map(|(name, _)| name.as_str()).collect();
+        if names.is_empty() {
+            return Ok(());
+        }
+        Err(format!(
+            "these settings were changed while Kafka ran, but Ringlog reads them only from server.properties: write the same \
+             values there, or remove them with kafka-configs.sh while Kafka runs: {}",
+            names.join(", ")
+        ))
+    }
+
+    /// A line about the stored settings that have no effect, if there are any.
+    pub fn stored_without_effect(&self) -> Option<String> {
+        let stored = self.dynamic.merged().into_keys();
+        let idle = stored
+            .filter_map(|name| broker_config_def(name).filter(|def| def.status == Status::NotYet));
+        let names = idle.map(|def| def.name).collect::<Vec<_>>().join(", ");
+        (!names.is_empty())
+            .then(|| format!("changed at run time, but without effect in Ringlog: {names}"))
+    }
+}
+
+fn changes_here(def: &ConfigDef) -> bool {
+    def.dynamic && !READ_AT_START.contains(&def.name)
+}
+
+fn protects(def: &ConfigDef) -> bool {
+    def.status == Status::InEffect && ["ssl.", "sasl."].iter().any(|it| def.name.starts_with(it))
+}
