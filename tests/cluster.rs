@@ -396,20 +396,24 @@ fn a_new_replica_copies_no_faster_than_its_quota() {
     // More than one fetch can copy.
     cluster.write(0..400_000);
     let mut connection = cluster.connect(1);
-    for (side, brokers) in [("leader", ["1", "2"]), ("follower", ["3", "3"])] {
+    for (side, brokers) in [("leader", [1, 2]), ("follower", [3, 3])] {
         let (replicas, rate) = (
             format!("{side}.replication.throttled.replicas"),
             format!("{side}.replication.throttled.rate"),
         );
         connection.configure(TOPIC, "t", &replicas, Some("*"));
         for broker in brokers {
-            connection.configure(BROKER, broker, &rate, Some("1000"));
+            cluster
+                .connect(broker)
+                .configure(BROKER, &broker.to_string(), &rate, Some("1000"));
         }
         cluster.reassign(&[1, 2, 3]);
         std::thread::sleep(Duration::from_secs(3));
         assert_eq!(cluster.partition(1).1, 2, "{side}");
         for broker in brokers {
-            connection.configure(BROKER, broker, &rate, None);
+            cluster
+                .connect(broker)
+                .configure(BROKER, &broker.to_string(), &rate, None);
         }
         cluster.wait_for_isr(3);
         cluster.reassign(&[1, 2]);

@@ -9,7 +9,7 @@
 use super::{Unanswered, alter_allowed, error_fields};
 use crate::calls::control::ForwardedRequest;
 use crate::control::draft::Draft;
-use crate::metadata::controller::{AlterConfig, AlterResource, operation};
+use crate::metadata::controller::{AlterResource, replace_resource};
 use crate::protocol::messages::alter_configs::{
     AlterConfigsRequest, AlterConfigsResource, AlterConfigsResourceResponse, AlterConfigsResponse,
 };
@@ -18,7 +18,7 @@ use crate::protocol::{Encoded, LossyStrings};
 pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
     let lossy = LossyStrings::default();
     let asked: AlterConfigsRequest<'_> = request.decode(&lossy)?;
-    let resources: Vec<AlterResource> = asked.resources.iter().map(resource).collect();
+    let resources: Vec<AlterResource> = asked.resources.iter().map(replace_resource).collect();
     let outcome = alter_allowed(draft, request, resources, true, asked.validate_only);
     let results = outcome.result.into_iter().map(|result| draft.told(result));
     let results: Vec<_> = results.collect();
@@ -39,17 +39,4 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
     let frame = request.encode(&response)?;
     draft.change(outcome.records)?;
     Ok(frame)
-}
-
-fn resource(asked: &AlterConfigsResource<'_>) -> AlterResource {
-    let configs = asked.configs.iter().map(|config| AlterConfig {
-        name: config.name.to_owned(),
-        operation: operation::SET,
-        value: config.value.map(str::to_owned),
-    });
-    AlterResource {
-        kind: asked.resource_type,
-        name: asked.resource_name.to_owned(),
-        configs: configs.collect(),
-    }
 }

@@ -181,15 +181,13 @@ impl Asker<'_> {
         let frame = self.ask(&envelope, |answer| {
             let response: EnvelopeResponse<'_> = answer.read()?;
             let frame = response.response_data.map(framed);
-            Ok((response.error_code, frame))
+            Ok((response.error_code, frame.ok_or(known(response.error_code))))
         });
-        match frame.flatten() {
-            Some(frame) => Ok(ForwardedResponse {
-                frame,
-                mutations: request.mutations,
-            }),
-            None => Err(ForwardError::Failed(ErrorCode::RequestTimedOut)),
-        }
+        let frame = frame.unwrap_or(Err(ErrorCode::RequestTimedOut));
+        Ok(ForwardedResponse {
+            frame: frame.map_err(ForwardError::Failed)?,
+            mutations: request.mutations,
+        })
     }
 
     fn create(&mut self, topics: Vec<CreatableTopic<'_>>) -> Vec<(String, ErrorCode)> {

@@ -18,6 +18,7 @@ use crate::metadata::image::ClusterImage;
 use crate::metadata::snapshot::{broker_config, config, topic_config};
 use crate::metadata::topic_name;
 use crate::protocol::ErrorCode;
+use crate::protocol::messages::alter_configs::AlterConfigsResource as ReplacedResource;
 use crate::protocol::messages::incremental_alter_configs::AlterConfigsResource;
 
 /// The first words of settings of logins and protection, most of which Kafka changes for one broker only.
@@ -55,6 +56,20 @@ pub fn alter_resource(asked: &AlterConfigsResource<'_>) -> AlterResource {
     let configs = asked.configs.iter().map(|config| AlterConfig {
         name: config.name.to_owned(),
         operation: config.config_operation,
+        value: config.value.map(str::to_owned),
+    });
+    AlterResource {
+        kind: asked.resource_type,
+        name: asked.resource_name.to_owned(),
+        configs: configs.collect(),
+    }
+}
+
+/// The resource of the older request, which has all its settings.
+pub fn replace_resource(asked: &ReplacedResource<'_>) -> AlterResource {
+    let configs = asked.configs.iter().map(|config| AlterConfig {
+        name: config.name.to_owned(),
+        operation: operation::SET,
         value: config.value.map(str::to_owned),
     });
     AlterResource {
@@ -105,6 +120,18 @@ pub fn alter_configs(
     match validate_only {
         true => Outcome::unchanged(result),
         false => Outcome { result, records },
+    }
+}
+
+/// The checks that the controllers of a cluster leave to the broker, because they depend on its settings.
+pub fn check_for_controller(
+    image: &ClusterImage,
+    resource: &AlterResource,
+    replace: bool,
+) -> Result<(), ApiError> {
+    match resource.kind {
+        resource::TOPIC | resource::CLIENT_METRICS => check_form(resource),
+        _ => alter(image, resource, replace).map(drop),
     }
 }
 

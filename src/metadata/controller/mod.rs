@@ -28,7 +28,10 @@ mod tests;
 
 pub use acls::{create_acls, delete_acls};
 pub use alter_client_quotas::{AlterQuotas, alter_client_quotas};
-pub use alter_configs::{AlterConfig, AlterResource, alter_configs, alter_resource, operation};
+pub use alter_configs::{
+    AlterConfig, AlterResource, alter_configs, alter_resource, check_for_controller, operation,
+    replace_resource,
+};
 pub use alter_scram_credentials::{AlterCredential, NewCredential, alter_scram_credentials};
 pub use create_partitions::{CreatePartitions, create_partitions};
 pub use create_topics::{CreateTopic, CreatedTopic, ReplicaAssignment, create_topics};

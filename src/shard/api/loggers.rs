@@ -14,9 +14,9 @@ use crate::protocol::messages::incremental_alter_configs::{
     IncrementalAlterConfigsResponse,
 };
 use crate::shard::Shard;
+use crate::shard::api::config_changes;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::api::to_control;
 
 /// The resource type of loggers.
 const BROKER_LOGGER: i8 = 8;
@@ -32,7 +32,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     };
     match response {
         Some(response) => response,
-        None => to_control::handle(shard, request).await,
+        None => config_changes::alter(shard, request).await,
     }
 }
 

@@ -6,6 +6,7 @@ pub(crate) mod add_partitions_to_txn;
 pub(crate) mod alter_partition_reassignments;
 pub(crate) mod alter_replica_log_dirs;
 pub(crate) mod api_versions;
+mod config_changes;
 pub(crate) mod consumer_group_describe;
 pub(crate) mod consumer_group_heartbeat;
 pub(crate) mod create_acls;
@@ -144,6 +145,7 @@ fn answer(shard: Rc<Shard>, request: Request) -> Answer {
             Box::pin(get_telemetry_subscriptions::handle(shard, request))
         }
         ApiKey::PushTelemetry => Box::pin(push_telemetry::handle(shard, request)),
+        ApiKey::AlterConfigs => Box::pin(config_changes::replace(shard, request)),
         ApiKey::IncrementalAlterConfigs => Box::pin(loggers::handle(shard, request)),
         ApiKey::ListConfigResources => Box::pin(list_config_resources::handle(shard, request)),
         ApiKey::AddPartitionsToTxn => Box::pin(add_partitions_to_txn::handle(shard, request)),
@@ -154,7 +156,6 @@ fn answer(shard: Rc<Shard>, request: Request) -> Answer {
         ApiKey::CreateTopics
         | ApiKey::DeleteTopics
         | ApiKey::CreatePartitions
-        | ApiKey::AlterConfigs
         | ApiKey::UpdateFeatures
         | ApiKey::AlterClientQuotas
         | ApiKey::AlterUserScramCredentials => Box::pin(to_control::handle(shard, request)),

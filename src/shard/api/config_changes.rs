@@ -1,0 +1,78 @@
+//! Passes changes of settings on. The controllers of a cluster store any value for a broker, so the broker checks them first.
+
+use std::collections::HashMap;
+use std::rc::Rc;
+
+use crate::metadata::controller::{alter_resource, check_for_controller, replace_resource};
+use crate::protocol::frame::LENGTH_BYTES;
+use crate::protocol::messages::{alter_configs, incremental_alter_configs};
+use crate::protocol::{DecodeError, ErrorCode, Message, Reader, decode_header_for};
+use crate::shard::Shard;
+use crate::shard::api::request::Request;
+use crate::shard::api::response::Response;
+use crate::shard::api::to_control;
+
+/// Both APIs have the same fields, but their own types.
+macro_rules! handler {
+    ($name:ident, $api:ident::{$Request:ident, $Response:ident}, $resource:ident, replace: $replace:literal) => {
+        pub async fn $name(shard: Rc<Shard>, request: Request) -> Response {
+            let (image, version) = (shard.image(), request.header.api_version);
+            if image.is_alone() {
+                return to_control::handle(shard, request).await;
+            }
+            let mut asked = match request.decode::<$api::$Request<'_>>() {
+                Ok(asked) => asked,
+                Err(error) => return Response::malformed(error),
+            };
+            let mut checked = Vec::new();
+            asked.resources.retain(|it| {
+                let refusal = check_for_controller(&image, &$resource(it), $replace).err();
+                let passes = refusal.is_none();
+                checked.push(((it.resource_type, it.resource_name), refusal));
+                passes
+            });
+            let Ok(body) = asked.to_bytes(version) else {
+                return Response::close("a name in the request is too long".to_owned());
+            };
+            let answer = match to_control::forward(&shard, &request, body.into()).await {
+                Ok(answer) => answer,
+                Err(close) => return close,
+            };
+            let Ok(mut response) = read::<$api::$Response<'_>>(&answer.frame.buf, version) else {
+                return Response::close("the controller's response is malformed".to_owned());
+            };
+            let decided = response.responses.iter().map(|it| {
+                let result = (it.error_code, it.error_message);
+                ((it.resource_type, it.resource_name), result)
+            });
+            let decided: HashMap<_, _> = decided.collect();
+            let results = checked.iter().map(|(key, refusal)| {
+                let (error_code, error_message) = match (refusal, decided.get(key)) {
+                    (Some(error), _) => (error.code.code(), error.message.as_deref()),
+                    (None, Some(result)) => *result,
+                    (None, None) => (ErrorCode::UnknownServerError.code(), None),
+                };
+                $api::AlterConfigsResourceResponse {
+                    error_code,
+                    error_message,
+                    resource_type: key.0,
+                    resource_name: key.1,
+                }
+            });
+            response.responses = results.collect();
+            Response::encode(&request.header, &response)
+        }
+    };
+}
+
+handler!(replace, alter_configs::{AlterConfigsRequest, AlterConfigsResponse}, replace_resource, replace: true);
+handler!(
+    alter, incremental_alter_configs::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse},
+    alter_resource, replace: false
+);
+
+fn read<'a, R: Message<'a>>(frame: &'a [u8], version: i16) -> Result<R, DecodeError> {
+    let mut reader = Reader::new(frame.get(LENGTH_BYTES..).unwrap_or_default());
+    decode_header_for::<R>(&mut reader, version)?;
+    R::decode(&mut reader, version)
+}
