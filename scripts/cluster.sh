@@ -15,7 +15,7 @@
 set -euo pipefail
 
 here=$(dirname "$(realpath "$0")")
-dir=${CLUSTER_DIR:-$PWD/ringlog-cluster} port=${PORT:-9092} controllers=${CONTROLLERS:-3}
+dir=${CLUSTER_DIR:-$PWD/ringlog-cluster} port=${PORT:-9092} controllers=${CONTROLLERS:-3} replicas=3
 
 die() { echo "$*" >&2; exit 1; }
 runs() { [[ -f $1/pid ]] && kill -0 "$(< "$1/pid")" 2> /dev/null; }
@@ -83,6 +83,8 @@ start_broker() {
         echo "controller.quorum.bootstrap.servers=$(servers)"
         echo "listeners=PLAINTEXT://127.0.0.1:$((port + $1 - 1))"
         echo "log.dirs=$home/data"
+        echo "offsets.topic.replication.factor=$replicas"
+        echo "transaction.state.log.replication.factor=$replicas"
         # Each broker has a rack of its own, so that client.rack=rack-2 reads from broker 2.
         echo "broker.rack=rack-$1"
         echo "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector"
@@ -121,7 +123,8 @@ case ${1:-} in
         mkdir -p "$dir"
         [[ -d $(node controller 1) ]] || format_controllers
         for ((i = 1; i <= controllers; i++)); do start_controller "$i"; done
-        for ((i = 1; i <= ${2:-3}; i++)); do start_broker "$i"; done ;;
+        ((${2:-3} >= replicas)) || replicas=$2
+        for i in $(seq "${2:-3}") $(brokers); do start_broker "$i"; done ;;
     start) start_broker "${2:?which broker?}" ;;
     add) start_broker $(($(brokers | tail -n 1) + 1)) ;;
     stop) end_broker "${2:?which broker?}" ;;

@@ -31,6 +31,7 @@ listeners={listener}://{host}:{port}
 log.dirs={home}/data,{home}/more
 initial.broker.registration.timeout.ms={patience_ms}
 offsets.topic.num.partitions=6
+offsets.topic.replication.factor={replicas}
 transaction.state.log.num.partitions=6
 transaction.state.log.replication.factor={replicas}
 transaction.state.log.min.isr={replicas_min}

@@ -24,10 +24,12 @@ use thiserror::Error;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use crate::base::{NodeId, Offset, ShardId, TopicId, TopicPartition};
-use crate::calls::control::{ControlCall, ControlReply, ControlRequest, CoordinatorTopic};
+use crate::calls::control::{
+    ControlCall, ControlReply, ControlRequest, CoordinatorTopic, MissingTopics,
+};
 use crate::kraft::{ObserveError, Record};
 use crate::metadata::config::BrokerConfig;
-use crate::metadata::controller::internal_topic;
+use crate::metadata::controller::{internal_topic, missing_topics};
 use crate::metadata::{ApplyError, ClusterImage};
 use link::Cluster;
 pub use link::{ask_for_cluster, find_cluster};
@@ -229,7 +231,11 @@ impl Member {
             }
             ControlCall::EnsureTopic(CoordinatorTopic(name)) => {
                 let topic = internal_topic(name, image);
-                (&self.admin, Job::Create(request, topic))
+                (&self.admin, Job::Create(request, vec![topic]))
+            }
+            ControlCall::AutoCreate(MissingTopics(ref names)) => {
+                let topics = missing_topics(image, names.iter().map(String::as_str));
+                (&self.admin, Job::Create(request, topics))
             }
             _ => (&self.admin, Job::Request(request)),
         };

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
 use std::sync::mpsc::Receiver;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, Once, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::link::{Cluster, Link};
@@ -14,7 +14,7 @@ use crate::base::limits::CONTROLLER_ANSWER_MS_MAX;
 use crate::base::{NodeId, PartitionIndex, ProducerId, TopicId, TopicPartition};
 use crate::calls::control::{
     ControlCall, ControlReply, ControlRequest, ForwardError, ForwardedRequest, ForwardedResponse,
-    IsrAltered, IsrChange, MissingTopics,
+    IsrAltered, IsrChange,
 };
 use crate::metadata::controller::{CreateTopic, ProducerIdBlock};
 use crate::protocol::messages::DefaultPrincipalData;
@@ -40,8 +40,8 @@ const ASSIGNED_TOGETHER_MAX: usize = 2_000;
 /// Work for the controller.
 pub enum Job {
     Request(ControlRequest),
-    /// Create this topic, if it is missing. The request waits for that.
-    Create(ControlRequest, CreateTopic),
+    /// Create these topics, if they are missing. The request waits for that.
+    Create(ControlRequest, Vec<CreateTopic>),
     /// These replicas are in this data directory.
     Assign(TopicId, Vec<TopicPartition>),
 }
@@ -74,8 +74,12 @@ fn work(cluster: &Cluster, jobs: &Mutex<Receiver<Arrived>>) {
                 let reply = asker.answer(&request.call);
                 reply_to(cluster, &request, reply);
             }
-            Job::Create(request, topic) => {
-                let reply = asker.ensure(&topic);
+            Job::Create(request, topics) => {
+                let results = asker.create(topics.iter().map(creatable).collect());
+                let reply = match request.call {
+                    ControlCall::EnsureTopic(_) => ControlReply::EnsureTopic(ensured(&results)),
+                    _ => ControlReply::AutoCreate(results),
+                };
                 reply_to(cluster, &request, reply);
             }
             Job::Assign(directory, replicas) => {
@@ -101,11 +105,7 @@ impl Asker<'_> {
     fn answer(&mut self, call: &ControlCall) -> ControlReply {
         match call {
             ControlCall::Forward(request) => ControlReply::Forward(self.forward(request)),
-            ControlCall::AutoCreate(MissingTopics(names)) => {
-                let topics = names.iter().map(|name| by_default(name)).collect();
-                ControlReply::AutoCreate(self.create(topics))
-            }
-            ControlCall::EnsureTopic(_) => {
+            ControlCall::AutoCreate(_) | ControlCall::EnsureTopic(_) => {
                 unreachable!("its settings come with the job, see Job::Create")
             }
             ControlCall::AllocateProducerIds(_) => {
@@ -118,28 +118,6 @@ impl Asker<'_> {
             }
             ControlCall::AlterIsr(changes) => ControlReply::AlterIsr(self.alter_isr(changes)),
         }
-    }
-
-    fn ensure(&mut self, topic: &CreateTopic) -> ControlReply {
-        let configs = topic
-            .configs
-            .iter()
-            .map(|(name, value)| CreatableTopicConfig {
-                name,
-                value: value.as_deref(),
-            });
-        let created = self.create(vec![CreatableTopic {
-            name: &topic.name,
-            num_partitions: topic.num_partitions,
-            replication_factor: topic.replication_factor,
-            configs: configs.collect(),
-            ..CreatableTopic::default()
-        }]);
-        let code = created.first().map_or(ErrorCode::None, |it| it.1);
-        ControlReply::EnsureTopic(match code {
-            ErrorCode::None | ErrorCode::TopicAlreadyExists => Ok(()),
-            code => Err(code),
-        })
     }
 
     /// Calls the active controller until it answers, but not for longer than clients wait. A client that has given up may
@@ -369,13 +347,37 @@ pub fn isr_altered(response: &AlterPartitionResponse, changes: &[IsrChange]) -> 
     IsrAltered { refused, unsent }
 }
 
-/// A new topic with the cluster's defaults.
-fn by_default(name: &str) -> CreatableTopic<'_> {
-    CreatableTopic {
+fn creatable(topic: &CreateTopic) -> CreatableTopic<'_> {
+    let configs = topic.configs.iter();
+    let configs = configs.map(|(name, value)| CreatableTopicConfig {
         name,
-        num_partitions: -1,
-        replication_factor: -1,
+        value: value.as_deref(),
+    });
+    CreatableTopic {
+        name: &topic.name,
+        num_partitions: topic.num_partitions,
+        replication_factor: topic.replication_factor,
+        configs: configs.collect(),
         ..CreatableTopic::default()
+    }
+}
+
+/// The result for the topic of a coordinator.
+fn ensured(results: &[(String, ErrorCode)]) -> Result<(), ErrorCode> {
+    static WARNED: Once = Once::new();
+    match results.first() {
+        None | Some((_, ErrorCode::None | ErrorCode::TopicAlreadyExists)) => Ok(()),
+        Some((topic, error @ ErrorCode::InvalidReplicationFactor)) => {
+            WARNED.call_once(|| {
+                tracing::warn!(
+                    topic,
+                    "groups and transactions wait until the cluster has enough brokers for their topic: start more, or lower \
+                     offsets.topic.replication.factor and transaction.state.log.replication.factor"
+                );
+            });
+            Err(*error)
+        }
+        Some((_, error)) => Err(*error),
     }
 }
 

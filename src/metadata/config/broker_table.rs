@@ -211,7 +211,7 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     int "offsets.topic.num.partitions" = "50", between(1, DEFAULT_PARTITIONS_MAX as i64),
         in_effect("The partitions of __consumer_offsets when it is created.");
     short "offsets.topic.replication.factor" = "3", at_least(1),
-        in_effect("The replicas of __consumer_offsets, as far as there are brokers.");
+        in_effect("The replicas of __consumer_offsets, in a cluster.");
     int "offsets.topic.segment.bytes" = "104857600", at_least(1),
         in_effect("The segment size of __consumer_offsets.");
     list "process.roles" = "broker,controller", check(Check::Distinct { of: &["broker", "controller"], empty: false }),
@@ -299,11 +299,11 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     int "transaction.remove.expired.transaction.cleanup.interval.ms" = "3600000", at_least(1),
         in_effect("The time between two searches for unused transactional ids.");
     int "transaction.state.log.min.isr" = "2", at_least(1),
-        in_effect("min.insync.replicas of __transaction_state, as far as there are brokers.");
+        in_effect("min.insync.replicas of __transaction_state, in a cluster.");
     int "transaction.state.log.num.partitions" = "50", between(1, DEFAULT_PARTITIONS_MAX as i64),
         in_effect("The partitions of __transaction_state when it is created.");
     short "transaction.state.log.replication.factor" = "3", at_least(1),
-        in_effect("The replicas of __transaction_state, as far as there are brokers.");
+        in_effect("The replicas of __transaction_state, in a cluster.");
     int "transaction.state.log.segment.bytes" = "104857600", at_least(1),
         in_effect("The segment size of __transaction_state.");
     int "transactional.id.expiration.ms" = "604800000", at_least(1),

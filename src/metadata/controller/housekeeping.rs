@@ -21,14 +21,11 @@ pub fn auto_create(
     names: &[&str],
     ids: &[TopicId],
 ) -> Outcome<Vec<AutoCreated>> {
-    let (reserved, free): (Vec<&str>, Vec<&str>) = names
+    let reserved = names
         .iter()
-        .filter(|name| image.topic(name).is_none())
-        .partition(|name| is_reserved(name));
-    let missing: Vec<CreateTopic> = free
-        .into_iter()
-        .map(|name| topic_of_its_own(name, image))
-        .collect();
+        .copied()
+        .filter(|name| is_reserved(name) && image.topic(name).is_none());
+    let missing = missing_topics(image, names.iter().copied());
     let unlimited = &mut Mutations::unlimited();
     let Outcome { result, records } = create_topics(image, &missing, false, ids, unlimited);
     let there = names.iter().filter(|name| image.topic(name).is_some());
@@ -39,11 +36,7 @@ pub fn auto_create(
             .map(|(name, created)| (name, created.map(|_| ()))),
     );
     let refusal = ApiError::bare(ErrorCode::InvalidTopicException);
-    answers.extend(
-        reserved
-            .into_iter()
-            .map(|name| (name.to_owned(), Err(refusal.clone()))),
-    );
+    answers.extend(reserved.map(|name| (name.to_owned(), Err(refusal.clone()))));
     Outcome {
         result: answers,
         records,
@@ -58,28 +51,42 @@ fn is_reserved(name: &str) -> bool {
     )
 }
 
-fn topic_of_its_own(name: &str, image: &ClusterImage) -> CreateTopic {
-    match name {
+/// The topics to create for clients that have named them. Where this broker has no default, that of the controller counts.
+pub fn missing_topics<'a>(
+    image: &ClusterImage,
+    names: impl Iterator<Item = &'a str>,
+) -> Vec<CreateTopic> {
+    let settings = image.settings();
+    let given = |name, value| match !image.is_alone() && settings.is_given(name) {
+        true => value,
+        false => -1,
+    };
+    let replicas = given(
+        "default.replication.factor",
+        settings.default_replication_factor,
+    );
+    let topic = |name: &str| match name {
         topic_name::CONSUMER_OFFSETS => internal_topic(name, image),
         _ => CreateTopic {
             name: name.to_owned(),
-            num_partitions: -1,
-            replication_factor: -1,
+            num_partitions: given("num.partitions", settings.num_partitions),
+            replication_factor: i16::try_from(replicas).unwrap_or(i16::MAX),
             assignments: Vec::new(),
             configs: Vec::new(),
         },
-    }
+    };
+    let missing = names.filter(|name| !is_reserved(name) && image.topic(name).is_none());
+    missing.map(topic).collect()
 }
 
 /// The smallest `segment.bytes` of a topic. `offsets.topic.segment.bytes` may be smaller, and must not prevent the
 /// creation of the topic.
 const SEGMENT_BYTES_MIN: i32 = 1 << 20;
 
-/// The topic of a coordinator. By default, it has 3 replicas. With fewer nodes, Kafka refuses to create the topic, but
-/// Ringlog uses all nodes.
+/// The topic of a coordinator. A node of its own gives it one replica. In a cluster, it waits for enough brokers, because it
+/// keeps its replicas for ever.
 pub fn internal_topic(name: &str, image: &ClusterImage) -> CreateTopic {
     let settings = image.settings();
-    let brokers = i16::try_from(image.brokers().len()).unwrap_or(i16::MAX);
     let is_of_groups = name == topic_name::CONSUMER_OFFSETS;
     let (num_partitions, replicas, segment_bytes, compression) = match is_of_groups {
         true => (
@@ -95,7 +102,7 @@ pub fn internal_topic(name: &str, image: &ClusterImage) -> CreateTopic {
             "uncompressed",
         ),
     };
-    let replicas = replicas.min(brokers).max(1);
+    let replicas = if image.is_alone() { 1 } else { replicas };
     let config = |name: &str, value: String| (name.to_owned(), Some(value));
     let mut configs = vec![
         config("cleanup.policy", "compact".to_owned()),

@@ -39,7 +39,7 @@ pub use delete_topics::{DeleteTopic, DeletedTopic, delete_topics};
 pub use describe_configs::describe_configs;
 pub use housekeeping::{
     AutoCreated, ProducerIdBlock, allocate_producer_ids, auto_create, create_internal_topic,
-    internal_topic,
+    internal_topic, missing_topics,
 };
 pub use loggers::check_loggers;
 pub use mutations::Mutations;
