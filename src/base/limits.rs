@@ -462,7 +462,14 @@ pub const PEER_RESPONSE_MS_MAX: u64 = 30_000;
 
 /// The connections to another broker that a shard keeps for its next single requests. More are opened when many
 /// transactions end at the same time, and closed afterwards.
-pub const IDLE_LINKS_MAX: usize = 4;
+pub const IDLE_LINKS_MAX: usize = 32;
+
+/// How long a client in a cluster waits for a new topic or a producer id. Its later requests wait behind that one, and it asks
+/// again anyway.
+pub const CONTROLLER_WAIT_MS_MAX: u64 = 500;
+
+/// The requests that wait for one coordinator in a cluster. While too few replicas are in sync, clients add their retries.
+pub const COORDINATOR_WAITING_MAX: usize = 50_000;
 
 /// A response of another broker. A fetch may exceed [`FOLLOWER_FETCH_BYTES_MAX`] by one batch of any size.
 pub const PEER_RESPONSE_BYTES_MAX: usize = 1 << 30;

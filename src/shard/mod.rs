@@ -32,6 +32,7 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use crate::base::limits::CONTROLLER_WAIT_MS_MAX;
 use crate::base::{Now, ShardId};
 use crate::calls::control::{ControlCall, ControlReply, ControlRequest};
 use crate::calls::shard::{Call, Reply};
@@ -144,6 +145,14 @@ impl Shard {
             .await;
         self.metrics.mesh_messages.increment();
         Q::answer(receiver.await?)
+    }
+
+    /// Waits for a decision of the controller, but not for long if that is on another node.
+    pub async fn briefly<T>(&self, decision: impl Future<Output = Option<T>>) -> Option<T> {
+        match self.image().is_alone() {
+            true => decision.await,
+            false => timer::in_time(CONTROLLER_WAIT_MS_MAX, decision).await?,
+        }
     }
 
     /// Sends a message to another shard, in order. If there is no room, the message is queued, and connections are not

@@ -74,6 +74,15 @@ pub fn start() -> impl Future<Output = ()> {
     }
 }
 
+/// The output of a future, unless it takes longer than this.
+pub async fn in_time<T>(ms: u64, future: impl Future<Output = T>) -> Option<T> {
+    let late = async {
+        sleep(Duration::from_millis(ms)).await;
+        None
+    };
+    futures_lite::future::or(async { Some(future.await) }, late).await
+}
+
 /// Waits for this time, in milliseconds. Works only on a thread whose timers were [started](start).
 pub fn sleep(duration: Duration) -> Sleep {
     let timers = TIMERS.with(Own::get);

@@ -204,6 +204,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The default number of partitions of a new topic.");
     int "offset.metadata.max.bytes" = "4096",
         in_effect("The most bytes of metadata beside a committed offset.");
+    int "offsets.commit.timeout.ms" = "5000", at_least(1),
+        in_effect("How long a request to a coordinator waits for other replicas.");
     long "offsets.retention.check.interval.ms" = "600000", at_least(1),
         in_effect("The time between two checks for expired offsets.");
     int "offsets.retention.minutes" = "10080", at_least(1),

@@ -20,6 +20,11 @@ impl BrokerConfig {
         Duration::from_millis(HEARTBEAT_MS_IN_CHANGE.max(ms as u64))
     }
 
+    /// How long a request to a coordinator waits for other replicas. A node of its own waits only for its disk.
+    pub fn commit_timeout_ms(&self) -> Option<u64> {
+        (!self.is_controller()).then(|| self.within("offsets.commit.timeout.ms", i32::MAX) as u64)
+    }
+
     pub fn follower_limits(&self) -> FetchLimits {
         FetchLimits {
             bytes_max: self.within("replica.fetch.response.max.bytes", FOLLOWER_FETCH_BYTES_MAX),

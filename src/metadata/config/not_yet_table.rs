@@ -111,7 +111,6 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     int "num.recovery.threads.per.data.dir" = "2", at_least(1), dynamic;
     int "num.replica.alter.log.dirs.threads";
     int "num.replica.fetchers" = "1", at_least(1), dynamic;
-    int "offsets.commit.timeout.ms" = "5000", at_least(1);
     int "offsets.load.buffer.size" = "5242880", at_least(1);
     int "offsets.topic.compression.codec" = "0";
     class "principal.builder.class" = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", dynamic;

@@ -135,7 +135,10 @@ pub async fn ensure_topic(
     if shard.image().topic(name).is_some() {
         return Ok(name);
     }
-    match shard.ask_control(CoordinatorTopic(name)).await {
+    match shard
+        .briefly(shard.ask_control(CoordinatorTopic(name)))
+        .await
+    {
         Some(Ok(())) => Ok(name),
         Some(Err(_)) | None => Err(ErrorCode::CoordinatorNotAvailable),
     }

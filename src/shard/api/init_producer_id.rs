@@ -8,18 +8,16 @@
 //!   (KIP-98).
 //! - Before version 4, PRODUCER_FENCED is INVALID_PRODUCER_EPOCH (KIP-588).
 
-use std::cell::RefCell;
-use std::ops::Range;
 use std::rc::Rc;
 
 use crate::access::{Access, Operation};
 use crate::base::{ProducerEpoch, ProducerId};
-use crate::calls::control::NextProducerIds;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
+use crate::shard::coordinators::producer_ids::next_id;
 use crate::shard::coordinators::route::ask_transaction;
 use crate::transaction::{self, Assigned};
 
@@ -114,37 +112,5 @@ pub fn for_version(error: ErrorCode, version: i16, fenced_since: i16) -> ErrorCo
     match error {
         ErrorCode::ProducerFenced if version < fenced_since => ErrorCode::InvalidProducerEpoch,
         error => error,
-    }
-}
-
-/// The producer ids that a shard may assign.
-#[derive(Default)]
-pub struct ProducerIds {
-    block: RefCell<Range<i64>>,
-}
-
-impl ProducerIds {
-    fn take(&self) -> Option<ProducerId> {
-        self.block.borrow_mut().next().map(ProducerId)
-    }
-
-    fn refill(&self, block: Range<i64>) {
-        *self.block.borrow_mut() = block;
-    }
-}
-
-async fn next_id(shard: &Rc<Shard>) -> Result<ProducerId, ErrorCode> {
-    loop {
-        if let Some(id) = shard.coordinators.producer_ids.take() {
-            return Ok(id);
-        }
-        match shard.ask_control(NextProducerIds).await {
-            Some(Ok(block)) => {
-                let first = block.first.get();
-                let ids = &shard.coordinators.producer_ids;
-                ids.refill(first..first + block.len);
-            }
-            Some(Err(_)) | None => return Err(ErrorCode::CoordinatorLoadInProgress),
-        }
     }
 }

@@ -179,7 +179,7 @@ async fn create(shard: &Rc<Shard>, names: impl Iterator<Item = &String>) -> Hash
     if names.is_empty() {
         return missing;
     }
-    if let Some(made) = shard.ask_control(MissingTopics(names)).await {
+    if let Some(made) = shard.briefly(shard.ask_control(MissingTopics(names))).await {
         for (topic, error) in made.iter().filter(|(_, error)| !error.is_none()) {
             tracing::debug!(%topic, %error, "cannot create a topic automatically");
         }

@@ -126,7 +126,7 @@ async fn create(shard: &Rc<Shard>, request: &Request, missing: &[InternalTopic])
         access: request.access.clone(),
         mutations: Mutations::unlimited(),
     };
-    if let None | Some(Err(ForwardError::Failed(_))) = shard.ask_control(create).await {
+    if let Some(Err(ForwardError::Failed(_))) = shard.briefly(shard.ask_control(create)).await {
         tracing::warn!("cannot create the internal topics of a Kafka Streams application yet");
     }
 }

@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
+use crate::base::limits::COORDINATOR_WAITING_MAX;
 use crate::base::{MonoMs, ProducerId};
 use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Effects, Machine, ReplyToken};
 use crate::protocol::ErrorCode;
@@ -11,6 +12,7 @@ use crate::protocol::records::{BatchBuilder, NO_SEQUENCE};
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
 use crate::shard::partitions::hosted::Hosted;
+use crate::shard::timer::in_time;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Stage {
@@ -133,6 +135,38 @@ impl<M: Machine> Host<M> {
             machine.on_request(now, request, token, out)
         });
         receiver
+    }
+
+    /// Like [`ask`](Self::ask), but does not wait long for other replicas. The records may still be committed later.
+    pub fn ask_for_client(
+        self: Rc<Self>,
+        shard: &Rc<Shard>,
+        request: M::Request,
+    ) -> impl Future<Output = Option<Answer<M>>> + use<M> {
+        let timeout_ms = shard.config().commit_timeout_ms();
+        let is_full =
+            timeout_ms.is_some() && self.replies.borrow().len() >= COORDINATOR_WAITING_MAX;
+        let answer = (!is_full).then(|| self.ask(shard, request));
+        async move {
+            match (answer, timeout_ms) {
+                (None, _) => Some(Err(ErrorCode::CoordinatorNotAvailable)),
+                (Some(answer), None) => answer.await,
+                (Some(answer), Some(ms)) => self.unless_stalled(answer, ms).await,
+            }
+        }
+    }
+
+    /// Waits for an answer while the log commits its records in time. A rebalance may take much longer.
+    async fn unless_stalled(&self, mut answer: Receiver<Answer<M>>, ms: u64) -> Option<Answer<M>> {
+        loop {
+            let end = self.partition.state.borrow().log().log_end_offset();
+            if let Some(answer) = in_time(ms, &mut answer).await {
+                return answer;
+            }
+            if self.partition.state.borrow().high_watermark() < end {
+                return Some(Err(ErrorCode::CoordinatorNotAvailable));
+            }
+        }
     }
 
     /// True once requests are let in.

@@ -5,6 +5,7 @@ pub(crate) mod endings;
 pub(crate) mod host;
 pub(crate) mod joining;
 mod load;
+pub(crate) mod producer_ids;
 pub(crate) mod route;
 pub(crate) mod spread;
 
@@ -23,12 +24,12 @@ use crate::group::{self, EndOffsets, GroupRequest, Memory};
 use crate::metadata::topic_name::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
-use crate::shard::api::init_producer_id::ProducerIds;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::settings::{group_config, transaction_config};
 use crate::shard::timer::TaskBell;
 use crate::transaction;
 use host::{AnyHost, Host};
+use producer_ids::ProducerIds;
 
 type Hosts<M> = RefCell<HashMap<TopicPartition, Rc<Host<M>>>>;
 
@@ -163,7 +164,7 @@ fn ask<M: Machine>(
     request: M::Request,
 ) -> impl Future<Output = Result<M::Response, ErrorCode>> + use<M> {
     let host = hosts.borrow().get(&partition).cloned();
-    let answer = host.map(|host| host.ask(shard, request));
+    let answer = host.map(|host| host.ask_for_client(shard, request));
     async move {
         let answer = match answer {
             Some(answer) => answer.await,

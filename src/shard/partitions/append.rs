@@ -2,7 +2,7 @@
 //! in memory. Depending on `acks`, it then waits for the disk.
 
 use std::cell::{Cell, RefCell};
-use std::future::{Future, poll_fn};
+use std::future::Future;
 use std::pin::{Pin, pin};
 use std::rc::Rc;
 
@@ -22,7 +22,7 @@ use crate::protocol::records::{
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
-use crate::shard::replicas::link::within;
+use crate::shard::timer::in_time;
 
 /// The receiver of an acknowledgement.
 pub enum AckSink {
@@ -99,10 +99,9 @@ pub fn produce(
     let partitions = partitions.clone();
     Box::pin(async move {
         let mut receiver = pin!(receiver);
-        let results = poll_fn(|cx| receiver.as_mut().poll(cx).map(Ok));
-        let results = match within(job.timeout_ms, results).await {
-            Ok(results) => results,
-            Err(_) => {
+        let results = match in_time(job.timeout_ms, receiver.as_mut()).await {
+            Some(results) => results,
+            None => {
                 partitions.acks.expire(tokens);
                 receiver.await
             }

@@ -2,8 +2,6 @@
 
 use std::future::{Future, poll_fn};
 use std::io;
-use std::pin::pin;
-use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -27,7 +25,7 @@ use crate::protocol::messages::{
 use crate::protocol::{Message, Reader, decode_header_for, encode_request};
 use crate::sasl::client::{Account, Visit};
 use crate::shard::clients::connection::frame_len;
-use crate::shard::timer::sleep;
+use crate::shard::timer::in_time;
 
 pub struct Link {
     channel: Channel,
@@ -173,13 +171,6 @@ impl Link {
 
 /// The result of a future, or an error if it takes longer than this.
 pub async fn within<T>(ms: u64, future: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-    let (mut future, mut timeout) = (pin!(future), pin!(sleep(Duration::from_millis(ms))));
-    poll_fn(|cx| match future.as_mut().poll(cx) {
-        Poll::Ready(output) => Poll::Ready(output),
-        Poll::Pending => timeout
-            .as_mut()
-            .poll(cx)
-            .map(|()| Err(io::ErrorKind::TimedOut.into())),
-    })
-    .await
+    let result = in_time(ms, future).await;
+    result.unwrap_or_else(|| Err(io::ErrorKind::TimedOut.into()))
 }

@@ -1,0 +1,45 @@
+//! The producer ids that a shard may assign. It gets them from the controller, one block at a time.
+
+use std::cell::RefCell;
+use std::ops::Range;
+use std::rc::Rc;
+
+use crate::base::ProducerId;
+use crate::calls::control::NextProducerIds;
+use crate::protocol::ErrorCode;
+use crate::shard::Shard;
+use crate::shard::calls::oneshot::{Sender, oneshot};
+
+#[derive(Default)]
+pub struct ProducerIds {
+    block: RefCell<Range<i64>>,
+    /// The requests that wait for the next block. The first one has asked for it.
+    waiting: RefCell<Vec<Sender<()>>>,
+}
+
+pub async fn next_id(shard: &Rc<Shard>) -> Result<ProducerId, ErrorCode> {
+    let ids = &shard.coordinators.producer_ids;
+    loop {
+        if let Some(id) = ids.block.borrow_mut().next() {
+            return Ok(ProducerId(id));
+        }
+        let (sender, refilled) = oneshot();
+        ids.waiting.borrow_mut().push(sender);
+        if ids.waiting.borrow().len() == 1 {
+            shard.spawn(refill(shard.clone()));
+        }
+        let refilled = shard.briefly(refilled).await;
+        refilled.ok_or(ErrorCode::CoordinatorLoadInProgress)?;
+    }
+}
+
+async fn refill(shard: Rc<Shard>) {
+    let answer = shard.ask_control(NextProducerIds).await;
+    let ids = &shard.coordinators.producer_ids;
+    let waiting = ids.waiting.take();
+    if let Some(Ok(block)) = answer {
+        let first = block.first.get();
+        ids.block.replace(first..first + block.len);
+        waiting.into_iter().for_each(|sender| sender.send(()));
+    }
+}
