@@ -19,7 +19,7 @@ use super::draft::{Draft, fresh_id, fresh_ids};
 use super::handlers;
 use super::metadata_log::MetadataLogError;
 use crate::base::limits::TOPICS_NAMED_MAX;
-use crate::base::{Offset, ShardId, TopicId};
+use crate::base::{Offset, ShardId};
 use crate::calls::control::{ControlCall, ControlReply, ControlRequest, IsrAltered};
 use crate::kraft::Record;
 use crate::metadata::controller::{
@@ -90,9 +90,9 @@ impl Controller {
         &self.image
     }
 
-    /// Keeps new partitions out of these data directories.
-    pub fn avoid_log_dirs(&mut self, log_dirs: Vec<TopicId>) {
-        if let Some(image) = self.image.avoiding(log_dirs) {
+    /// Changes facts that are not in the metadata log. The shards learn of them with the next image.
+    pub fn amend(&mut self, change: impl FnOnce(&ClusterImage) -> Option<ClusterImage>) {
+        if let Some(image) = change(&self.image) {
             self.image = Arc::new(image);
         }
     }

@@ -437,12 +437,17 @@ impl Control {
             );
         }
         let avoided = self.log_dirs.avoided(image);
-        self.controller.avoid_log_dirs(avoided);
+        self.controller.amend(|image| image.avoiding(avoided));
     }
 
     /// Handles an event of the cluster.
     fn take_news(&mut self, news: News) -> Result<(), ControlError> {
         let mut effects = Vec::new();
+        if let Source::Cluster(member) = &self.source {
+            let versions = member.controller_versions();
+            self.controller
+                .amend(|image| image.with_controller_versions(versions));
+        }
         let earlier = self.controller.image().clone();
         match news {
             News::Records { records, end, .. } => {
@@ -476,12 +481,19 @@ impl Control {
         };
         let image = self.controller.image();
         member.applied(Offset(image.version()));
+        if changes
+            .is_some_and(|(_, earlier)| image.names_directories() && !earlier.names_directories())
+        {
+            member.register_again();
+        }
         let replicas = match changes {
-            Some((changes, earlier)) => {
+            _ if !image.names_directories() => return,
+            // Otherwise the cluster has just learned which directories this broker has.
+            Some((changes, earlier)) if !earlier.has_new_log_dir() || image.has_new_log_dir() => {
                 let topics = changes.created.iter().chain(&changes.changed);
                 image.replicas_by_directory(topics, Some(earlier))
             }
-            None => image.replicas_by_directory(image.topics(), None),
+            _ => image.replicas_by_directory(image.topics(), None),
         };
         for (directory, replicas) in replicas {
             member.assign(directory, replicas);

@@ -9,6 +9,7 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData, ReplicaState,
 };
+use crate::protocol::messages::metadata_records::FeatureLevelRecord;
 use crate::protocol::records::Batches;
 
 /// The id of the topic `__cluster_metadata` in every cluster.
@@ -68,6 +69,8 @@ pub struct Observer {
     /// The epoch of the quorum's leader.
     epoch: LeaderEpoch,
     replay: Replay,
+    /// The `kraft.version` of the records that were taken.
+    kraft_version: i16,
 }
 
 impl Observer {
@@ -80,6 +83,7 @@ impl Observer {
             last_epoch: LeaderEpoch(0),
             epoch: LeaderEpoch(0),
             replay: Replay::default(),
+            kraft_version: 0,
         }
     }
 
@@ -174,7 +178,7 @@ impl Observer {
             (self.next, self.last_epoch) = (header.next_offset(), header.leader_epoch);
         }
         Ok(Heard::Records {
-            records: self.replay.take(),
+            records: self.take_records(),
             end: self.next,
             // A new leader does not know at first what is committed, and says -1.
             is_current: committed > Offset::ZERO && self.next >= committed,
@@ -198,7 +202,21 @@ impl Observer {
         }
         (self.next, self.last_epoch) = (name.end, name.epoch);
         self.replay = replay;
-        Ok(self.replay.take())
+        self.kraft_version = 0;
+        Ok(self.take_records())
+    }
+
+    /// The new records. The quorum keeps its own version apart, but clients see it as a feature.
+    fn take_records(&mut self) -> Vec<Record> {
+        let (mut records, feature_level) = (self.replay.take(), self.replay.quorum.version);
+        if std::mem::replace(&mut self.kraft_version, feature_level) != feature_level {
+            let name = super::KRAFT_VERSION.to_owned();
+            records.push(Record::FeatureLevel(FeatureLevelRecord {
+                name,
+                feature_level,
+            }));
+        }
+        records
     }
 }
 

@@ -42,7 +42,7 @@ pub enum QuorumError {
 /// The voters that the log names.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Quorum {
-    version: i16,
+    pub(super) version: i16,
     voters: Vec<QuorumVoter>,
 }
 

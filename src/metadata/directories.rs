@@ -15,6 +15,9 @@ const NAMED_SINCE: i16 = 17;
 /// The first `metadata.version` in which brokers report cordoned directories.
 const CORDONED_SINCE: i16 = 30;
 
+/// The id of a data directory that is not online (Kafka's `DirectoryId.LOST`).
+pub const LOST: TopicId = TopicId([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2]);
+
 /// The data directory of each partition with files.
 pub type Places = HashMap<TopicPartition, TopicId>;
 

@@ -64,6 +64,9 @@ impl Endpoint {
     }
 }
 
+/// The lowest and the highest version of each API, by its key.
+pub type ApiRanges = Arc<BTreeMap<i16, (i16, i16)>>;
+
 /// The cluster's state after all records of the metadata log up to one offset.
 ///
 /// Every change makes a new image, which shares all topics that did not change.
@@ -74,6 +77,10 @@ pub struct ClusterImage {
     pub(super) newest_topic: i64,
     pub(super) cluster_id: Arc<str>,
     pub(super) brokers: BTreeMap<NodeId, Broker>,
+    /// The data directories of these brokers that have not failed, in a cluster.
+    pub(super) online_directories: BTreeMap<NodeId, Vec<TopicId>>,
+    /// The versions of the cluster's active controller.
+    pub(super) controller_versions: ApiRanges,
     pub(super) topics: Topics,
     pub(super) features: BTreeMap<String, i16>,
     pub(super) next_producer_id: ProducerId,
@@ -108,6 +115,8 @@ impl ClusterImage {
             newest_topic: 0,
             cluster_id: "".into(),
             brokers: BTreeMap::new(),
+            online_directories: BTreeMap::new(),
+            controller_versions: ApiRanges::default(),
             topics: Topics::default(),
             features: BTreeMap::new(),
             next_producer_id: ProducerId(0),

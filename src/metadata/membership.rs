@@ -3,11 +3,12 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use super::directories::Places;
-use super::image::{Broker, ClusterImage, Endpoint};
+use super::directories::{LOST, Places, is_named};
+use super::image::{ApiRanges, Broker, ClusterImage, Endpoint};
 use super::spread::{Spread, spread};
 use super::topic::{PartitionInfo, Topic};
 use crate::base::{NodeId, PartitionIndex, TopicId, TopicPartition};
+use crate::kraft::Record;
 use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
 
 impl ClusterImage {
@@ -48,9 +49,53 @@ impl ClusterImage {
         match self.carried.registration(node) {
             Some(registration) if !registration.fenced => {
                 self.brokers.insert(node, Broker::registered(registration));
+                self.online_directories
+                    .insert(node, registration.log_dirs.clone());
             }
-            _ => drop(self.brokers.remove(&node)),
+            _ => {
+                self.brokers.remove(&node);
+                self.online_directories.remove(&node);
+            }
         }
+    }
+
+    /// True if this data directory of a broker that runs has failed. Old brokers name no directories.
+    pub(super) fn has_failed(&self, node: NodeId, directory: TopicId) -> bool {
+        let online = self
+            .online_directories
+            .get(&node)
+            .filter(|it| !it.is_empty());
+        directory == LOST
+            || is_named(directory) && online.is_some_and(|it| !it.contains(&directory))
+    }
+
+    /// The brokers that are registered, but do not run.
+    pub fn fenced_brokers(&self) -> Vec<Broker> {
+        let fenced = self.carried.records().filter_map(|record| match record {
+            Record::RegisterBroker(it) if it.fenced && !self.is_alone() => {
+                Some(Broker::registered(it))
+            }
+            _ => None,
+        });
+        fenced.collect()
+    }
+
+    /// True if a broker with this node's id runs with other data directories.
+    pub fn has_namesake(&self) -> bool {
+        let theirs = self.online_directories.get(&self.settings.node_id);
+        theirs.is_some_and(|it| !it.is_empty() && !it.iter().any(|id| self.log_dirs.contains(id)))
+    }
+
+    /// The same state with a controller that has these versions. `None` if that is no change.
+    pub fn with_controller_versions(&self, controller_versions: ApiRanges) -> Option<ClusterImage> {
+        (controller_versions != self.controller_versions).then(|| ClusterImage {
+            controller_versions,
+            ..self.clone()
+        })
+    }
+
+    pub fn controller_versions(&self) -> &ApiRanges {
+        &self.controller_versions
     }
 
     /// The image of this node before any record.

@@ -31,8 +31,8 @@ mod tests;
 
 pub use apply::ApplyError;
 pub use config::{ConsumerGroupSettings, StreamsGroupSettings};
-pub use directories::{Places, is_named, relocate, relocated};
-pub use image::{Broker, ClusterImage, Endpoint, FEATURES, Feature, PLAINTEXT};
+pub use directories::{LOST, Places, is_named, relocate, relocated};
+pub use image::{ApiRanges, Broker, ClusterImage, Endpoint, FEATURES, Feature, PLAINTEXT};
 pub use nodes::{Node, Place};
 pub use reconcile::{Change, Step, plan};
 pub use route::{Elsewhere, Route};

@@ -99,14 +99,17 @@ impl ClusterImage {
         told.collect()
     }
 
-    /// The replicas on brokers that do not run.
+    /// The replicas on brokers that do not run, or in data directories that have failed.
     pub fn offline_replicas(&self, partition: &PartitionInfo) -> Vec<i32> {
         if self.is_alone() {
             return Vec::new(); // Then only this node has replicas.
         }
-        let replicas = partition.replicas.iter();
-        let offline = replicas.filter(|id| self.broker(**id).is_none());
-        offline.map(|id| id.get()).collect()
+        let directory = |place: usize| partition.standing.as_ref()?.directories.get(place);
+        let offline = partition.replicas.iter().enumerate().filter(|(place, id)| {
+            self.broker(**id).is_none()
+                || directory(*place).is_some_and(|it| self.has_failed(**id, *it))
+        });
+        offline.map(|(_, id)| id.get()).collect()
     }
 
     /// The broker or core with this node id, if it exists.

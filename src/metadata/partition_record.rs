@@ -4,8 +4,10 @@
 //! it has are without a leader. So Kafka can start on the directory at any time, even after a crash. The image says
 //! that the node leads these partitions.
 
+use std::sync::Arc;
+
 use super::image::ClusterImage;
-use super::topic::{PartitionInfo, Topic};
+use super::topic::{PartitionInfo, Standing, Topic};
 use crate::base::{LeaderEpoch, NodeId, PartitionIndex, ShardId, TopicId, TopicPartition};
 use crate::kraft::Record;
 use crate::protocol::messages::metadata_records::{PartitionChangeRecord, PartitionRecord};
@@ -31,6 +33,7 @@ impl PartitionInfo {
             directory,
             shard: ShardId(0),
             is_pinned: false,
+            standing: None,
         }
     }
 
@@ -50,6 +53,13 @@ impl PartitionInfo {
             directory: TopicId::ZERO,
             shard: ShardId(shard.unwrap_or_default()),
             is_pinned: shard.is_some(),
+            standing: (!is_alone).then(|| {
+                Arc::new(Standing {
+                    eligible: record.eligible_leader_replicas.clone().unwrap_or_default(),
+                    last_known_eligible: record.last_known_elr.clone().unwrap_or_default(),
+                    directories: record.directories.clone(),
+                })
+            }),
         };
         info.take_directory(&record.directories, me);
         if is_alone {
@@ -68,6 +78,17 @@ impl PartitionInfo {
         }
         if let Some(directories) = &record.directories {
             self.take_directory(directories, me);
+        }
+        if let Some(standing) = self.standing.as_mut().map(Arc::make_mut) {
+            renew(
+                &mut standing.eligible,
+                record.eligible_leader_replicas.as_ref(),
+            );
+            renew(
+                &mut standing.last_known_eligible,
+                record.last_known_elr.as_ref(),
+            );
+            renew(&mut standing.directories, record.directories.as_ref());
         }
         if record.leader != SAME_LEADER {
             self.leader = NodeId(record.leader);
@@ -188,6 +209,12 @@ impl ClusterImage {
 struct Stopped {
     isr: Vec<i32>,
     eligible: Option<Vec<i32>>,
+}
+
+fn renew<T: Clone>(known: &mut T, new: Option<&T>) {
+    if let Some(new) = new {
+        known.clone_from(new);
+    }
 }
 
 fn nodes(ids: &[i32]) -> Vec<NodeId> {

@@ -25,6 +25,19 @@ pub struct PartitionInfo {
     pub shard: ShardId,
     /// True if a request has chosen the shard.
     pub is_pinned: bool,
+    /// `None` on a node of its own.
+    pub standing: Option<Arc<Standing>>,
+}
+
+/// What the controllers of a cluster know about the replicas of a partition.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Standing {
+    /// The replicas outside of the ISR that have all committed records (KIP-966).
+    pub eligible: Vec<i32>,
+    /// Those that had them before a crash.
+    pub last_known_eligible: Vec<i32>,
+    /// The data directory of each replica.
+    pub directories: Vec<TopicId>,
 }
 
 impl PartitionInfo {

@@ -3,6 +3,7 @@
 use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::base::limits::MESH_TURNS;
 use crate::calls::Message;
@@ -17,6 +18,9 @@ use crate::shard::partitions::{Partitions, moves};
 use crate::shard::replicas::{aside, isr};
 use crate::shard::start::{ShardListener, ShardStart};
 use crate::shard::{Shard, drain, timer, upkeep};
+
+/// The time between two looks of a starting broker whether its cluster has let it in.
+const UNFENCED_CHECK: Duration = Duration::from_millis(10);
 
 /// Runs a shard on the current executor until it has drained.
 pub async fn run(start: ShardStart) -> io::Result<()> {
@@ -76,6 +80,14 @@ async fn serve_mesh(shard: &Rc<Shard>, receiver: &mut Receiver<Message>) {
 
 /// Accepts connections, and gives each one to the shard with the fewest.
 async fn accept(shard: Rc<Shard>, listener: Listener, name: Arc<str>) {
+    // Clients give a broker up that does not name itself in its metadata.
+    while shard
+        .image()
+        .broker(shard.image().settings().node_id)
+        .is_none()
+    {
+        timer::sleep(UNFENCED_CHECK).await;
+    }
     loop {
         let connection = listener.accept().await;
         shard.place(connection, name.clone());

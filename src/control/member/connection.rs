@@ -29,7 +29,7 @@ impl<S: Read + Write> Stream for S {}
 pub struct Connection {
     stream: Box<dyn Stream>,
     /// The lowest and the highest version of each API.
-    versions: BTreeMap<i16, (i16, i16)>,
+    pub versions: BTreeMap<i16, (i16, i16)>,
     /// The client id for the controller's logs.
     name: String,
     last_id: i32,

@@ -1,7 +1,7 @@
 //! Finds the active controller, and keeps a connection to it.
 
 use std::io;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::sleep;
 use std::time::Duration;
@@ -12,6 +12,7 @@ use super::connection::{Answer, Connection};
 use super::{MemberError, News, client_name};
 use crate::base::limits::{CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, PEER_RESPONSE_MS_MAX};
 use crate::base::{NodeId, Offset, TopicId};
+use crate::metadata::ApiRanges;
 use crate::metadata::config::{BrokerConfig, PeerSecurity};
 use crate::protocol::Message;
 use crate::protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
@@ -29,6 +30,9 @@ pub struct Cluster {
     security: PeerSecurity,
     active: Mutex<Option<String>>,
     cordoned: Mutex<Option<Vec<TopicId>>>,
+    versions: Mutex<ApiRanges>,
+    /// True if the registration must be sent again.
+    pub is_outdated: AtomicBool,
     broker_epoch: AtomicI64,
     /// The offset after the last record that the broker has applied.
     applied: AtomicI64,
@@ -45,6 +49,8 @@ impl Cluster {
             security: config.peers().controllers.clone(),
             active: Mutex::default(),
             cordoned: Mutex::default(),
+            versions: Mutex::default(),
+            is_outdated: AtomicBool::new(false),
             broker_epoch: AtomicI64::new(-1),
             applied: AtomicI64::new(0),
             news,
@@ -65,6 +71,11 @@ impl Cluster {
     pub fn set_active(&self, address: Option<String>) {
         let mut active = self.active.lock().unwrap_or_else(PoisonError::into_inner);
         *active = address;
+    }
+
+    /// The versions of the active controller.
+    pub fn versions(&self) -> MutexGuard<'_, ApiRanges> {
+        self.versions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The data directories that get no new partitions. `None` until that is known, and for controllers that are too old.

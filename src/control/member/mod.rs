@@ -16,6 +16,7 @@ pub(crate) mod requests;
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 use std::time::Instant;
@@ -30,7 +31,7 @@ use crate::calls::control::{
 use crate::kraft::{ObserveError, Record};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::{internal_topic, missing_topics};
-use crate::metadata::{ApplyError, ClusterImage};
+use crate::metadata::{ApiRanges, ApplyError, ClusterImage};
 use link::Cluster;
 pub use link::{ask_for_cluster, find_cluster};
 pub use presence::Registration;
@@ -204,6 +205,15 @@ impl Member {
     /// The broker can lead partitions. [`News::Unfenced`] follows.
     pub fn ready(&self) {
         self.wish(Wish::Unfence);
+    }
+
+    pub fn controller_versions(&self) -> ApiRanges {
+        self.cluster.versions().clone()
+    }
+
+    /// Sends the registration again, because the cluster now keeps more of it. The broker's epoch stays.
+    pub fn register_again(&self) {
+        self.cluster.is_outdated.store(true, Ordering::Relaxed);
     }
 
     /// Reports these directories as cordoned with the next heartbeats. Returns true if that is a change.

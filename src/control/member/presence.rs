@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
@@ -45,7 +46,7 @@ pub enum Wish {
 
 /// The reason why heartbeats have ended.
 enum Ended {
-    /// The controller no longer knows the registration.
+    /// The controller no longer knows the registration, or not all of it.
     Forgotten,
     /// The broker may stop, or has stopped.
     Left,
@@ -167,6 +168,9 @@ fn beat(
             Ok(new) => *wish = new,
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return Ended::Left,
+        }
+        if cluster.is_outdated.swap(false, Ordering::Relaxed) {
+            return Ended::Forgotten;
         }
         let all_failed = log_dirs.iter().all(|log_dir| log_dir.has_failed());
         if all_failed && !std::mem::replace(&mut is_broken, true) {

@@ -12,6 +12,7 @@ use std::rc::Rc;
 
 use crate::base::limits::CLIENT_NAME_CHARS_MAX;
 use crate::base::{NodeId, ShardId};
+use crate::kraft::{ELIGIBLE_LEADERS, KRAFT_VERSION, supported_features};
 use crate::metadata::{ClusterImage, FEATURES};
 use crate::protocol::messages::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
@@ -20,6 +21,7 @@ use crate::protocol::{ApiKey, ErrorCode};
 use crate::shard::Shard;
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
+use crate::shard::api::to_control::FORWARDED;
 use crate::shard::clients::peer::{Introduced, Port};
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
@@ -92,23 +94,30 @@ fn is_sane(name: &str) -> bool {
 }
 
 fn served(image: &ClusterImage, version: i16) -> ApiVersionsResponse<'_> {
+    // The features of a cluster's controllers mean nothing on a node of its own.
+    let is_shown = |name: &str| {
+        FEATURES.iter().any(|it| it.name == name)
+            || !image.is_alone() && [ELIGIBLE_LEADERS, KRAFT_VERSION].contains(&name)
+    };
     ApiVersionsResponse {
-        api_keys: ApiKey::ALL.iter().map(|api| range(*api)).collect(),
-        supported_features: FEATURES
+        api_keys: ApiKey::ALL
             .iter()
+            .map(|api| usable(range(*api), image))
+            .collect(),
+        supported_features: supported_features()
             // Old clients refuse a response with a lowest level of 0.
-            .filter(|feature| version >= 4 || feature.min_level > 0)
-            .map(|feature| SupportedFeatureKey {
-                name: feature.name,
-                min_version: feature.min_level,
-                max_version: feature.max_level,
+            .filter(|(name, levels)| is_shown(name) && (version >= 4 || *levels.start() > 0))
+            .map(|(name, levels)| SupportedFeatureKey {
+                name,
+                min_version: *levels.start(),
+                max_version: *levels.end(),
             })
             .collect(),
         finalized_features_epoch: image.version(),
         finalized_features: image
             .features()
             .iter()
-            .filter(|(name, _)| FEATURES.iter().any(|feature| feature.name == *name))
+            .filter(|(name, _)| is_shown(name))
             .map(|(name, level)| FinalizedFeatureKey {
                 name,
                 max_version_level: *level,
@@ -126,6 +135,16 @@ fn range(api: ApiKey) -> ApiVersion {
         min_version: spec.advertised_min_version,
         max_version: spec.max_version,
     }
+}
+
+/// Leaves out the versions that the cluster's controller could not read.
+fn usable(mut range: ApiVersion, image: &ClusterImage) -> ApiVersion {
+    if let Some((_, highest)) = image.controller_versions().get(&range.api_key)
+        && FORWARDED.iter().any(|api| api.code() == range.api_key)
+    {
+        range.max_version = (*highest).clamp(range.min_version, range.max_version);
+    }
+    range
 }
 
 /// The response to a request with an unsupported version.

@@ -2,6 +2,7 @@
 //!
 //! - Endpoint type 1 means brokers. Type 2, controllers (KIP-919), is MISMATCHED_ENDPOINT_TYPE, because Ringlog has no
 //!   separate controller listener. Other types are UNSUPPORTED_ENDPOINT_TYPE.
+//! - From version 2, a client can ask for fenced brokers, too (KIP-1073).
 
 use std::rc::Rc;
 
@@ -32,17 +33,23 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         return Response::encode(&request.header, &response);
     }
     let image = shard.image();
+    let listener = &request.peer.listener;
+    let fenced = asked.include_fenced_brokers.then(|| image.fenced_brokers());
+    let fenced = fenced.iter().flatten();
+    let fenced = fenced.filter_map(|it| Some((it.node_of(shard.id, listener)?, true)));
     let response = DescribeClusterResponse {
         cluster_id: image.cluster_id(),
         controller_id: image.controller().map_or(-1, |broker| broker.id.get()),
         brokers: image
-            .nodes(&request.peer.listener)
-            .map(|node| DescribeClusterBroker {
+            .nodes(listener)
+            .map(|node| (node, false))
+            .chain(fenced)
+            .map(|(node, is_fenced)| DescribeClusterBroker {
                 broker_id: node.id.get(),
                 host: node.host,
                 port: node.port.into(),
                 rack: node.rack,
-                ..Default::default()
+                is_fenced,
             })
             .collect(),
         cluster_authorized_operations: match asked.include_cluster_authorized_operations {

@@ -87,7 +87,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             }
         }
     }
-    let (error, volumes) = match measure(&shard.partitions.log_dirs).await {
+    let (error, volumes) = match measure(&shard.partitions.log_dirs, image.is_alone()).await {
         Ok(volumes) => (ErrorCode::None, volumes),
         Err(_) => (ErrorCode::KafkaStorageError, Vec::new()),
     };
@@ -109,11 +109,15 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
 /// The id and the path of a data directory, and the size of its file system.
 type Measured = (TopicId, String, io::Result<Volume>);
 
-async fn measure(log_dirs: &Arc<LogDirs>) -> io::Result<Vec<Measured>> {
+/// A node of its own goes on with the intact partitions of a failed directory, so it still shows them.
+async fn measure(log_dirs: &Arc<LogDirs>, is_alone: bool) -> io::Result<Vec<Measured>> {
     let log_dirs = log_dirs.clone();
     let measure = move |log_dir: &Arc<LogDir>| {
         let path = log_dir.absolute_path();
-        let volume = volume_of(&path);
+        let volume = match log_dir.has_failed() && !is_alone {
+            true => Err(io::Error::other("it is offline after a disk error")),
+            false => volume_of(&path),
+        };
         (log_dir.id, path.to_string_lossy().into_owned(), volume)
     };
     blocking::read(move || Ok(log_dirs.iter().map(measure).collect())).await

@@ -185,15 +185,16 @@ fn partition(
     index: usize,
     info: &PartitionInfo,
 ) -> DescribeTopicPartitionsResponsePartition {
+    let standing = info.standing.as_ref();
     DescribeTopicPartitionsResponsePartition {
-        error_code: info.error().code(),
+        error_code: ErrorCode::None.code(),
         partition_index: index as i32,
         leader_id: image.leader_node(info).get(),
         leader_epoch: info.leader_epoch.get(),
         replica_nodes: image.replica_nodes(info, &info.replicas),
         isr_nodes: image.replica_nodes(info, &info.isr),
-        eligible_leader_replicas: Some(Vec::new()),
-        last_known_elr: Some(Vec::new()),
+        eligible_leader_replicas: Some(standing.map_or_else(Vec::new, |it| it.eligible.clone())),
+        last_known_elr: Some(standing.map_or_else(Vec::new, |it| it.last_known_eligible.clone())),
         offline_replicas: image.offline_replicas(info),
     }
 }

@@ -53,6 +53,9 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         access: &request.access,
     }
     .to(&wanted);
+    if response.brokers.len() < image.brokers().len() {
+        hide_unreachable_leaders(&mut response, version);
+    }
     if asked.include_cluster_authorized_operations {
         response.cluster_authorized_operations = request.access.cluster_operations();
     }
@@ -60,6 +63,20 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         add_operations(&request.access, &mut response.topics);
     }
     Response::encode(&request.header, &response)
+}
+
+/// Some brokers lack the client's listener, so it cannot use the partitions that they lead.
+fn hide_unreachable_leaders(response: &mut MetadataResponse<'_>, version: i16) {
+    let error = match version {
+        6.. => ErrorCode::ListenerNotFound,
+        _ => ErrorCode::LeaderNotAvailable,
+    };
+    let reachable: HashSet<i32> = response.brokers.iter().map(|it| it.node_id).collect();
+    for partition in response.topics.iter_mut().flat_map(|it| &mut it.partitions) {
+        if partition.leader_id >= 0 && !reachable.contains(&partition.leader_id) {
+            (partition.leader_id, partition.error_code) = (-1, error.code());
+        }
+    }
 }
 
 /// The topics that the client asks for by name, but may not see.

@@ -5,9 +5,29 @@ use std::rc::Rc;
 use bytes::Bytes;
 
 use crate::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
+use crate::protocol::ApiKey;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::{Frame, Response};
+
+/// The APIs that the controller of a cluster answers.
+pub const FORWARDED: &[ApiKey] = &[
+    ApiKey::AlterClientQuotas,
+    ApiKey::AlterConfigs,
+    ApiKey::AlterPartitionReassignments,
+    ApiKey::AlterUserScramCredentials,
+    ApiKey::CreateAcls,
+    ApiKey::CreatePartitions,
+    ApiKey::CreateTopics,
+    ApiKey::DeleteAcls,
+    ApiKey::DeleteTopics,
+    ApiKey::DescribeQuorum,
+    ApiKey::ElectLeaders,
+    ApiKey::IncrementalAlterConfigs,
+    ApiKey::ListPartitionReassignments,
+    ApiKey::UnregisterBroker,
+    ApiKey::UpdateFeatures,
+];
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     match forward(&shard, &request, request.frame.slice(request.body_at..)).await {

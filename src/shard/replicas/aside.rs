@@ -17,14 +17,11 @@ use crate::calls::control::MovedReplicas;
 use crate::control::log_dirs::LogDir;
 use crate::io::blocking;
 use crate::io::volume::{Volume, volume_of};
-use crate::metadata::PartitionInfo;
+use crate::metadata::{LOST, PartitionInfo};
 use crate::shard::Shard;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::timer::{TaskBell, sleep};
-
-/// The id of a data directory that is not online (Kafka's `DirectoryId.LOST`).
-const LOST: TopicId = TopicId([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2]);
 
 /// The replicas with a full disk or damaged records, until they are well again.
 #[derive(Default)]
@@ -234,6 +231,7 @@ mod tests {
                 directory: TopicId::ZERO,
                 shard: ShardId(0),
                 is_pinned: false,
+                standing: None,
             };
             let watched = Watched {
                 is_resting,
