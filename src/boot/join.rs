@@ -1,16 +1,21 @@
 //! Starts a broker whose cluster has controllers on other nodes (`process.roles=broker`).
 
 use std::sync::Arc;
+use std::sync::mpsc::channel;
+use std::thread;
+use std::time::Duration;
 
 use super::data_dir::read_meta;
 use super::data_dirs::{DataDirs, DataPaths};
 use super::recover::groups::note_placed;
 use super::recover::places;
 use super::{BootError, Loaded, check_settings, load_partitions, warn_of_indirect, warn_of_lost};
+use crate::base::limits::CONTROLLER_ANSWER_MS_MAX;
 use crate::control::draft::fresh_id;
 use crate::control::log_dirs::LogDirs;
 use crate::control::member::{Member, MemberError, Registration, ask_for_cluster, find_cluster};
 use crate::control::run::MetadataLeader;
+use crate::kraft::is_supported;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, ClusterImage, Places};
 
@@ -103,16 +108,31 @@ impl Joining {
     }
 }
 
-/// Checks whether the broker can reach its cluster, and belongs to it.
-pub fn check(config: &BrokerConfig) -> Result<(), BootError> {
+/// Reads the cluster's state without joining it, and checks that the broker could.
+pub fn preview(config: &BrokerConfig, empty: ClusterImage) -> Result<ClusterImage, BootError> {
+    let refused = |why: String| Err(MemberError::Refused(why).into());
     let cluster = ask_for_cluster(config)?;
     let known = read_meta(DataPaths::of(config).metadata())?;
-    match known.filter(|known| known.cluster_id != cluster) {
-        Some(known) => Err(MemberError::Refused(format!(
-            "it is cluster {cluster}, but the data directory belongs to cluster {}",
-            known.cluster_id
-        ))
-        .into()),
-        None => Ok(()),
+    if let Some(known) = known.map(|it| it.cluster_id).filter(|it| *it != cluster) {
+        return refused(format!(
+            "it is cluster {cluster}, but the data directory belongs to cluster {known}"
+        ));
     }
+    let (mut member, (sender, read)) = (Member::start(config, &cluster)?, channel());
+    thread::spawn(move || sender.send(member.catch_up(&empty)).ok());
+    let Ok(image) = read.recv_timeout(Duration::from_millis(CONTROLLER_ANSWER_MS_MAX)) else {
+        return refused("it sends no metadata: the controllers need a leader, and the broker needs ClusterAction".to_owned());
+    };
+    let image = image?;
+    let mut features = image.features().iter();
+    if let Some((name, level)) = features.find(|(name, level)| !is_supported(name, **level)) {
+        return refused(format!("it has {name} {level}, which this release lacks"));
+    }
+    if image.has_namesake() {
+        let id = config.node_id;
+        return refused(format!(
+            "broker {id} runs with other data directories: stop it, or choose another node.id"
+        ));
+    }
+    Ok(image)
 }

@@ -66,11 +66,7 @@ pub fn preview(config: &BootConfig) -> Preview {
         }
     }
     let is_usable = |error: &BootError| is_locked(error) || is_taken(error);
-    let is_alone = config.broker.is_controller();
-    if !is_alone {
-        refusals.extend(join::check(&config.broker).err());
-    }
-    if is_alone && refusals.iter().all(is_usable) {
+    if refusals.iter().all(is_usable) {
         match read(config) {
             Ok(Some((image, places))) => {
                 found.topics = Some(image.topics().len());
@@ -98,8 +94,10 @@ fn read(config: &BootConfig) -> Result<Option<(ClusterImage, Places)>, BootError
     let settings = &config.broker;
     let paths = DataPaths::of(settings);
     let path = paths.metadata();
-    let Some(meta) = data_dir::read_meta(path)? else {
-        return Ok(None);
+    let (cluster_id, directory) = match data_dir::read_meta(path)? {
+        Some(meta) => (meta.cluster_id, meta.directory_id),
+        None if settings.is_controller() => return Ok(None),
+        None => (String::new(), None),
     };
     // This image is not used for clients, so it needs no addresses.
     let broker = Broker {
@@ -107,16 +105,20 @@ fn read(config: &BootConfig) -> Result<Option<(ClusterImage, Places)>, BootError
         endpoints: Vec::new(),
         rack: None,
     };
-    let directory = meta.directory_id.unwrap_or_else(fresh_id);
+    let directory = directory.unwrap_or_else(fresh_id);
     let empty = ClusterImage::empty(Arc::new(settings.clone()));
-    let empty = empty.on_node(&meta.cluster_id, broker, directory, 1);
+    let empty = empty.on_node(&cluster_id, broker, directory, 1);
     let mut log_dirs = Vec::new();
     for path in paths.log_dirs() {
         let id = data_dir::read_meta(path)?.and_then(|meta| meta.directory_id);
         log_dirs.push((id.unwrap_or_else(fresh_id), &**path));
     }
     let empty = empty.with_log_dirs(log_dirs.iter().map(|(id, _)| *id).collect());
-    let image = MetadataLog::preview(&path.join(METADATA_DIRECTORY), empty)?;
+    let image = match settings.is_controller() {
+        true => MetadataLog::preview(&path.join(METADATA_DIRECTORY), empty)?,
+        false => join::preview(settings, empty)?,
+    };
+    log_dirs.retain(|(_, path)| path.exists());
     check_settings(&image)?;
     let places = places::find(log_dirs, &image)?;
     Ok(Some((image, places)))

@@ -49,6 +49,12 @@ impl BrokerConfig {
                  controller.quorum.bootstrap.servers, or add the role controller for a cluster of one node"
                 .to_owned());
         }
+        let name = &self.inter_broker_listener;
+        if self.listeners.iter().all(|it| it.name != *name) {
+            return Err(format!(
+                "other brokers need the listener {name}, which is missing: set inter.broker.listener.name to one of listeners"
+            ));
+        }
         if self.advertise_per_core {
             return Err("ringlog.advertise=per-core works only without a cluster".to_owned());
         }
