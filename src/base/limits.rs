@@ -499,6 +499,9 @@ pub const ROOM_TO_RETURN_BYTES: u64 = 1 << 30;
 /// How long a follower waits for its disk before it fetches other partitions. A working disk is always faster.
 pub const FOLLOWER_SAFE_MS_MAX: u64 = 100;
 
+/// How long a follower keeps a response while its empty log moves to the first batch. That takes several syncs.
+pub const FOLLOWER_RESTART_MS_MAX: u64 = 5_000;
+
 /// The pause before a change of the ISR is sent again.
 pub const ISR_RETRY_MS: u64 = 50;
 

@@ -113,13 +113,14 @@ pub fn remaining_part(
     {
         let last_offset = batch.header.last_offset();
         if last_offset >= target {
-            return Ok((kept, target.min(batch.header.base_offset)));
+            break;
         }
         next = last_offset.next();
         let info = BatchInfo::from(&batch.header);
         kept.push(config, segment.last_modified, &info, last_offset);
     }
-    Ok((kept, target))
+    // Compaction may have left a gap before the target. Recovery finds the end by the last batch.
+    Ok((kept, next))
 }
 
 impl Remains {

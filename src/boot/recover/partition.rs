@@ -199,7 +199,9 @@ impl History {
     fn note(&mut self, header: &BatchHeader, bytes: &[u8]) {
         let at = header.base_offset;
         // The file may have epochs whose batches were compacted away, so an older batch must not change it.
-        if self.epochs.latest() < Some(header.leader_epoch) {
+        let is_new = self.epochs.latest() < Some(header.leader_epoch);
+        // A crash soon after a truncation leaves a file with epochs that were cut off.
+        if is_new || self.epochs.epoch_for(at) > Some(header.leader_epoch) {
             self.epochs.assign(header.leader_epoch, at);
         }
         if at >= self.snapshot {

@@ -400,6 +400,15 @@ fn epochs_stay_when_compaction_has_removed_their_batches() {
 }
 
 #[test]
+fn an_epoch_that_was_cut_off_does_not_return() {
+    let bench = Bench::new();
+    bench.write(0, FileKind::Log, &batches(0, 30));
+    fs::write(bench.root.path().join(LEADER_EPOCHS), "0\n2\n0 0\n5 10\n").unwrap();
+    let log = bench.check_end(None, 30);
+    assert_eq!(log.epochs().entries().len(), 1);
+}
+
+#[test]
 fn what_a_crash_left_lying_is_swept_up() {
     let bench = Bench::new();
     bench.write(0, FileKind::Log, &batches(0, 10));

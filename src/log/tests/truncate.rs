@@ -115,7 +115,9 @@ fn what_stays_of_a_segment_is_as_if_nothing_else_had_been_there() {
                 1 => 0,
                 4 | 5 => 3,
                 7 => 6,
+                9..=12 => 8,
                 14..=16 => 13,
+                19 => 18,
                 _ => target,
             };
             assert_eq!(end, Offset(expected), "{target}");

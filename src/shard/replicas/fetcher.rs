@@ -8,7 +8,7 @@ use std::ops::Bound;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::limits::{FOLLOWER_RETRY_MS, FOLLOWER_SAFE_MS_MAX};
+use crate::base::limits::{FOLLOWER_RESTART_MS_MAX, FOLLOWER_RETRY_MS, FOLLOWER_SAFE_MS_MAX};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset, TopicPartition};
 use crate::io::executor::yield_to_io;
 use crate::kraft::{follower_fetch_version, follower_list_offsets_version};
@@ -347,7 +347,7 @@ impl Asked {
                 }
                 Ok(())
             };
-            let _ = within(FOLLOWER_SAFE_MS_MAX, moved).await;
+            let _ = within(FOLLOWER_RESTART_MS_MAX, moved).await;
         }
     }
 
