@@ -499,6 +499,10 @@ pub const ROOM_TO_RETURN_BYTES: u64 = 1 << 30;
 /// How long a follower waits for its disk before it fetches other partitions. A working disk is always faster.
 pub const FOLLOWER_SAFE_MS_MAX: u64 = 100;
 
+/// The largest gap between two batches that a follower accepts: a year of a million records a second. It needs a segment for
+/// every two billion offsets.
+pub const OFFSET_GAP_MAX: i64 = 1 << 45;
+
 /// How long a follower keeps a response while its empty log moves to the first batch. That takes several syncs.
 pub const FOLLOWER_RESTART_MS_MAX: u64 = 5_000;
 

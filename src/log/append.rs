@@ -9,9 +9,10 @@ use super::roll::RollPlan;
 use super::transactions::AbortedTxn;
 use super::{BatchInfo, Log};
 use crate::base::defects::{Defect, has};
+use crate::base::limits::OFFSET_GAP_MAX;
 use crate::base::{LeaderEpoch, Now, Offset, TimestampMs};
 use crate::protocol::ErrorCode;
-use crate::protocol::records::{BatchView, EndTxnMarker, TimestampType};
+use crate::protocol::records::{BatchBuilder, BatchHeader, BatchView, EndTxnMarker, TimestampType};
 
 /// The result of an accepted batch.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -122,7 +123,10 @@ impl Log {
         batch: &BatchView<'_>,
     ) -> Option<(AppendPlan, Option<AbortedTxn>)> {
         let (header, info) = (batch.header(), BatchInfo::from(batch.header()));
-        let fits = self.check_shape(&info).is_ok() && header.base_offset >= self.log_end_offset;
+        // The leader may have taken the batch while segments were larger.
+        let fits = info.last_offset_delta >= 0
+            && header.base_offset >= self.log_end_offset
+            && self.reaches(header);
         fits.then(|| {
             let plan = self.store(now, &info, header.base_offset, header.leader_epoch);
             if has(Defect::FollowersForgetProducers) {
@@ -131,6 +135,23 @@ impl Log {
             let aborted = self.producers.replay_batch(header, batch.bytes());
             (plan, aborted)
         })
+    }
+
+    /// A batch without records that a follower appends first, if compaction has left a gap that no segment can span.
+    pub fn bridge_to(&self, header: &BatchHeader) -> Option<Vec<u8>> {
+        let gap = header.base_offset.0.saturating_sub(self.log_end_offset.0);
+        if self.reaches(header) || !(1..=OFFSET_GAP_MAX).contains(&gap) {
+            return None;
+        }
+        let offset = self.log_end_offset.plus((gap - 1).min(i32::MAX.into()));
+        let epoch = self.epochs.latest().unwrap_or(header.leader_epoch);
+        let batch = BatchBuilder::new().base_offset(offset).leader_epoch(epoch);
+        batch.spanning_to(0).build().ok()
+    }
+
+    /// True if a segment that begins at the log's end could have this batch.
+    fn reaches(&self, header: &BatchHeader) -> bool {
+        header.last_offset() <= self.log_end_offset.plus(i32::MAX.into())
     }
 
     /// Appends the marker that ends a producer's transaction (`ProducerAppendInfo.appendEndTxnMarker`). Also returns the

@@ -1,4 +1,5 @@
 use super::*;
+use crate::protocol::records::{BatchBuilder, BatchView};
 
 /// A batch (epoch, sequence, records), and its expected offset or error code.
 type Step = ((i16, i32, i32), Result<i64, ErrorCode>);
@@ -336,4 +337,33 @@ fn no_plain_batch_takes_the_epoch_of_a_marker() {
     let plain = log.append(at(0), &produced(7, 2, 0, 1), LeaderEpoch(0));
     assert_eq!(plain, Err(AppendError::NoTransaction));
     assert!(commit(&mut log, 2, true));
+}
+
+fn of_leader(offset: i64) -> Vec<u8> {
+    let batch = BatchBuilder::new().base_offset(Offset(offset));
+    let mut batch = batch
+        .leader_epoch(LeaderEpoch(0))
+        .producer(ProducerId(7), ProducerEpoch(0), 0);
+    batch.push(at(0).wall, None, None, &[]);
+    batch.build().unwrap()
+}
+
+#[test]
+fn a_former_follower_recognizes_a_retry() {
+    let (mut log, bytes) = (log_with(LogConfig::default()), of_leader(0));
+    log.replicate(at(0), &BatchView::first(&bytes).unwrap());
+    assert!(log.has_stored(&produced(7, 0, 0, 1)));
+}
+
+#[test]
+fn a_follower_bridges_a_gap_that_no_segment_spans() {
+    let (mut log, bytes) = (log_with(LogConfig::default()), of_leader(5_000_000_000));
+    let batch = BatchView::first(&bytes).unwrap();
+    assert!(log.replicate(at(0), &batch).is_none());
+    while let Some(bridge) = log.bridge_to(batch.header()) {
+        log.replicate(at(0), &BatchView::first(&bridge).unwrap())
+            .unwrap();
+    }
+    assert!(log.replicate(at(0), &batch).is_some());
+    assert_eq!(log.segments().count(), 3);
 }

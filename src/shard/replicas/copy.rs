@@ -59,6 +59,11 @@ impl Hosted {
         batch: &BatchView<'_>,
         effects: &mut Effects,
     ) -> Result<(), AppendError> {
+        let next_bridge = || self.state.borrow().log().bridge_to(batch.header());
+        while let Some(bridge) = next_bridge() {
+            let bridge = BatchView::first(&bridge).map_err(|_| AppendError::NotNext)?;
+            self.copy_batch(partitions, &bridge, effects)?;
+        }
         let now = partitions.now();
         let plan = self.state.borrow_mut().replicate(now, batch, effects)?;
         self.copy_in(plan.segment, plan.position, &[batch.bytes()]);
