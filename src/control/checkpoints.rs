@@ -128,6 +128,25 @@ impl Checkpoints {
         Ok(())
     }
 
+    /// Forgets a log start offset above this one, durably. Otherwise it would hide the records that follow a truncation.
+    pub fn lower_log_start(
+        &self,
+        topic: &str,
+        partition: PartitionIndex,
+        to: Offset,
+    ) -> io::Result<()> {
+        let mut kept = lock(&self.kept);
+        let key = (topic.to_owned(), partition);
+        if kept.log_starts.get(&key) <= Some(&to) {
+            return Ok(());
+        }
+        let mut lowered = kept.log_starts.clone();
+        lowered.insert(key, to);
+        self.write(LOG_START_OFFSETS, &lowered)?;
+        kept.log_starts = lowered;
+        Ok(())
+    }
+
     /// The end of the last compaction of a partition.
     pub fn compacted(&self, topic: &str, partition: PartitionIndex) -> Option<Offset> {
         let key = (topic.to_owned(), partition);

@@ -76,6 +76,11 @@ async fn write_checkpoints(shard: &Shard) {
     let reported = open.map(|hosted| hosted.checkpoint(&hosted.state.borrow()));
     let log_dirs = &shard.partitions.log_dirs;
     log_dirs.report(shard.id, &reported.collect::<Vec<_>>());
+    if !shard.image().is_alone()
+        && let Err(error) = shard.partitions.write_followed_starts().await
+    {
+        tracing::debug!(%error, "cannot write the log start offsets: the next attempt writes newer ones");
+    }
     if shard.id.index() > 0 {
         return;
     }

@@ -120,6 +120,26 @@ impl Partitions {
         Ok(())
     }
 
+    /// Writes the log start offsets that followers have taken over. As in Kafka, a crash before that brings deleted records back.
+    pub async fn write_followed_starts(&self) -> io::Result<()> {
+        let moved = self.all().into_iter().filter_map(|hosted| {
+            let state = hosted.state.borrow();
+            let start = state.log().log_start_offset();
+            let is_inside =
+                state.log().first_base() < start && start <= state.writes().synced_offset();
+            let is_due = is_inside && !state.is_truncating() && !hosted.is_closed();
+            drop(state);
+            let job = is_due.then(|| hosted.begin_job())??;
+            Some(Moved {
+                hosted,
+                start,
+                _job: job,
+            })
+        });
+        let moved: Vec<Moved> = moved.collect();
+        self.write_starts(moved.iter()).await
+    }
+
     /// Writes the log start offsets, once for each data directory.
     async fn write_starts(&self, moved: impl Iterator<Item = &Moved>) -> io::Result<()> {
         let mut by_directory: HashMap<TopicId, (Arc<LogDir>, Vec<OffsetCheckpoint>)> =

@@ -87,7 +87,16 @@ impl Partitions {
         let recovery_point = hosted.state.borrow().recovery_point();
         loop {
             let (directory, truncate) = (hosted.directory().to_owned(), truncate.clone());
-            let work = move || truncate_files(&directory, &truncate, recovery_point, now);
+            let (log_dir, topic) = (hosted.log_dir(), hosted.topic.borrow().name.clone());
+            let partition = hosted.id.partition;
+            let work = move || {
+                let truncated = truncate_files(&directory, &truncate, recovery_point, now)?;
+                let end = truncated.remains.end;
+                log_dir
+                    .checkpoints
+                    .lower_log_start(&topic, partition, end)?;
+                Ok(truncated)
+            };
             match blocking::run(work).await {
                 Err(error) if is_shortage(&error) && !hosted.is_closed() => {
                     sleep(SPACE_RETRY).await;
