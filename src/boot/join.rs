@@ -75,8 +75,9 @@ impl Joining {
     pub fn take_stock(&self, image: &ClusterImage) -> Result<(Places, Registration), BootError> {
         check_settings(image)?;
         let paths = self.log_dirs.iter().map(|it| (it.id, &*it.path));
-        let places = places::find(paths, image)?;
+        let mut places = places::find(paths, image)?;
         let is_emptied = warn_of_lost(&self.log_dirs, image, &places);
+        places::note_incomplete(&self.log_dirs, image, &mut places);
         self.data_dirs.begin()?;
         let is_complete = self.data_dirs.was_clean() && !is_emptied;
         let registration = Registration {

@@ -1,9 +1,10 @@
 //! The data directories that hold partitions. All threads share them.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf, absolute};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::checkpoints::{Checkpoints, PartitionCheckpoint};
 use super::turns::{Inflows, Turns};
@@ -100,6 +101,7 @@ pub struct LogDirs {
     /// The cores that wait to compact a log.
     pub compactions: Turns,
     pub inflows: Inflows,
+    incomplete: Mutex<BTreeSet<TopicPartition>>,
 }
 
 impl LogDirs {
@@ -109,6 +111,7 @@ impl LogDirs {
             all: directories.into_iter().map(Arc::new).collect(),
             compactions: Turns::default(),
             inflows: Inflows::default(),
+            incomplete: Mutex::default(),
         }
     }
 
@@ -120,6 +123,13 @@ impl LogDirs {
 
     pub fn iter(&self) -> impl Iterator<Item = &Arc<LogDir>> {
         self.all.iter()
+    }
+
+    /// The replicas that lack records which they once had. They must not be elected before they have copied them again.
+    pub fn incomplete(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
+        self.incomplete
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The directory with this id. Old metadata logs do not name directories. Their partitions are in the first one.

@@ -24,7 +24,7 @@ use crate::base::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::base::{Offset, ShardId};
 use crate::calls::Message;
 use crate::mesh::{Address, Endpoint, Receiver, Sender};
-use crate::metadata::{ApplyError, Changes, ClusterImage};
+use crate::metadata::{ApplyError, Changes, ClusterImage, INCOMPLETE};
 use crate::telemetry::Telemetry;
 
 /// Further signals within this time belong to the first one.
@@ -285,12 +285,29 @@ impl Control {
     /// Waits until the cluster lets this broker lead partitions.
     pub(crate) async fn join_cluster(&mut self) -> Result<(), ControlError> {
         self.choose_log_dirs();
+        self.serve_until(Control::has_reported_incomplete).await?;
         let Source::Cluster(member) = &self.source else {
             return Ok(());
         };
         member.ready();
         self.assign_directories(None);
-        while !self.is_unfenced {
+        self.serve_until(|control| control.is_unfenced).await
+    }
+
+    /// True once the controller knows all replicas that it must not elect. The shards report them.
+    fn has_reported_incomplete(&self) -> bool {
+        let (image, incomplete) = (self.controller.image(), self.log_dirs.incomplete());
+        let me = image.settings().node_id;
+        let partitions = incomplete
+            .iter()
+            .filter_map(|id| image.partition(id.topic, id.partition));
+        partitions
+            .filter_map(|info| info.reported_directory(me))
+            .all(|directory| directory == INCOMPLETE)
+    }
+
+    async fn serve_until(&mut self, is_done: fn(&Control) -> bool) -> Result<(), ControlError> {
+        while !is_done(self) {
             if let Some(ShardNews::Ended(shard, result)) = self.serve_once().await? {
                 return Err(failed(shard, result));
             }
@@ -320,12 +337,7 @@ impl Control {
             return Ok(());
         };
         member.leave();
-        while !self.may_stop {
-            if let Some(ShardNews::Ended(shard, result)) = self.serve_once().await? {
-                return Err(failed(shard, result));
-            }
-        }
-        Ok(())
+        self.serve_until(|control| control.may_stop).await
     }
 
     /// Serves the shards until one of them ends. Returns the reason.
@@ -495,7 +507,8 @@ impl Control {
             }
             _ => image.replicas_by_directory(image.topics(), None),
         };
-        for (directory, replicas) in replicas {
+        for (directory, mut replicas) in replicas {
+            replicas.retain(|id| !self.log_dirs.incomplete().contains(id));
             member.assign(directory, replicas);
         }
     }

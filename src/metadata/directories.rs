@@ -18,6 +18,9 @@ const CORDONED_SINCE: i16 = 30;
 /// The id of a data directory that is not online (Kafka's `DirectoryId.LOST`).
 pub const LOST: TopicId = TopicId([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2]);
 
+/// The directory that a replica reports while it lacks records that it once had. No broker has it, so the replica is not elected.
+pub const INCOMPLETE: TopicId = TopicId(*b"ringlog:refills!");
+
 /// The data directory of each partition with files.
 pub type Places = HashMap<TopicPartition, TopicId>;
 

@@ -31,10 +31,10 @@ mod tests;
 
 pub use apply::ApplyError;
 pub use config::{ConsumerGroupSettings, StreamsGroupSettings};
-pub use directories::{LOST, Places, is_named, relocate, relocated};
+pub use directories::{INCOMPLETE, LOST, Places, is_named, relocate, relocated};
 pub use image::{ApiRanges, Broker, ClusterImage, Endpoint, FEATURES, Feature, PLAINTEXT};
 pub use nodes::{Node, Place};
 pub use reconcile::{Change, Step, plan};
 pub use route::{Elsewhere, Route};
-pub use topic::{PartitionInfo, Topic};
+pub use topic::{PartitionInfo, Standing, Topic};
 pub use update::{Changes, ImageUpdate};

@@ -104,12 +104,11 @@ impl ClusterImage {
         if self.is_alone() {
             return Vec::new(); // Then only this node has replicas.
         }
-        let directory = |place: usize| partition.standing.as_ref()?.directories.get(place);
-        let offline = partition.replicas.iter().enumerate().filter(|(place, id)| {
-            self.broker(**id).is_none()
-                || directory(*place).is_some_and(|it| self.has_failed(**id, *it))
+        let offline = partition.replicas.iter().filter(|id| {
+            let directory = partition.reported_directory(**id);
+            self.broker(**id).is_none() || directory.is_some_and(|it| self.has_failed(**id, it))
         });
-        offline.map(|(_, id)| id.get()).collect()
+        offline.map(|id| id.get()).collect()
     }
 
     /// The broker or core with this node id, if it exists.

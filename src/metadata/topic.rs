@@ -41,6 +41,17 @@ pub struct Standing {
 }
 
 impl PartitionInfo {
+    /// The data directory of a replica, as the controllers of a cluster know it.
+    pub fn reported_directory(&self, node: NodeId) -> Option<TopicId> {
+        let place = self.replicas.iter().position(|it| *it == node)?;
+        self.standing.as_ref()?.directories.get(place).copied()
+    }
+
+    /// True if the partition has a leader, and it is not this node.
+    pub fn is_led_by_another(&self, node: NodeId) -> bool {
+        self.leader.get() >= 0 && self.leader != node
+    }
+
     /// The error that clients get for the partition while it has no leader.
     pub fn error(&self) -> ErrorCode {
         match self.leader.get() < 0 {

@@ -71,7 +71,8 @@ impl Partition {
             truncating.is_under_way = true;
             out.push(Effect::Truncate(Box::new(Truncate {
                 op: self.log.plan_truncation(truncating.target),
-                is_committed: truncating.target < self.high_watermark,
+                // After a crash, the high watermark may not be known.
+                is_committed: truncating.target < self.high_watermark.max(Offset(1)),
             })));
         }
         truncating.is_under_way

@@ -43,7 +43,7 @@ use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, Now, Offset, PartitionIndex, ShardId, TopicId, TopicPartition};
 use crate::control::log_dirs::{LogDir, LogDirs};
 use crate::io::blocking::side_by_side;
-use crate::io::files::{SINGLE_SYNCS_MAX, create_directory, sync_file_system};
+use crate::io::files::{SINGLE_SYNCS_MAX, create_directory, is_shortage, sync_file_system};
 use crate::io::fs::{remove_dir_all, sync};
 use crate::log::files::{
     MOVED, is_deleted_directory, parse_future_directory, parse_partition_directory,
@@ -361,7 +361,32 @@ impl Recovery<'_> {
             }
             Err(refusal) => refusal,
         };
-        Some(self.refuse(job, &refusal))
+        (!self.gives_up(job, &refusal)).then(|| self.refuse(job, &refusal))
+    }
+
+    /// Leaves a partition to its other replicas. Returns true if one of them leads it now, and this one can begin empty.
+    fn gives_up(&self, job: &Job, refusal: &Refusal) -> bool {
+        if matches!(refusal, Refusal::Io { why, .. } if is_shortage(why)) {
+            return false; // The records are intact.
+        }
+        let (image, index) = (self.image, job.id.partition);
+        let info = image.partition(job.id.topic, index);
+        let Some(info) = info.filter(|it| it.replicas.len() > 1 && image.names_directories())
+        else {
+            return false;
+        };
+        self.log_dirs.incomplete().insert(job.id);
+        if !info.is_led_by_another(image.settings().node_id) {
+            return false;
+        }
+        let aside = stray::set_aside(&self.log_dir(job.id).path, &job.topic, index);
+        aside.is_ok_and(|aside| {
+            tracing::error!(
+                kept_as = %aside.display(), %refusal,
+                "recovery failed, so the partition is copied from its leader: delete the old files once it is in sync"
+            );
+            true
+        })
     }
 
     /// An offline partition. It answers all requests with KAFKA_STORAGE_ERROR, and its files stay unchanged.

@@ -13,7 +13,7 @@ use crate::control::log_dirs::LogDirs;
 use crate::log::files::{
     FileKind, FileName, MOVED, parse_partition_directory, partition_directory,
 };
-use crate::metadata::{ClusterImage, Places, is_named};
+use crate::metadata::{ClusterImage, INCOMPLETE, PartitionInfo, Places, Topic, is_named};
 use crate::shard::partitions::files::owner;
 
 /// The reasons why a partition has no clear place.
@@ -64,21 +64,51 @@ pub fn find<'p>(
 
 /// The partitions that had records at the last checkpoint, and now have no directory.
 pub fn emptied(log_dirs: &LogDirs, image: &ClusterImage, places: &Places) -> Vec<String> {
-    let mut emptied = Vec::new();
-    for topic in image.topics() {
-        for (partition, info) in (0..).map(PartitionIndex).zip(&topic.partitions) {
-            let id = TopicPartition {
-                topic: topic.id,
-                partition,
-            };
-            let checkpoints = &log_dirs.get(info.directory).checkpoints;
-            let had_records = || checkpoints.recovery_point(topic, partition) > Some(Offset::ZERO);
-            if image.is_here(info) && !places.contains_key(&id) && had_records() {
-                emptied.push(partition_directory(&topic.name, partition));
-            }
+    let emptied = replicas(image)
+        .filter(|(topic, id, _)| !places.contains_key(id) && had_records(log_dirs, topic, *id));
+    emptied
+        .map(|(topic, id, _)| partition_directory(&topic.name, id.partition))
+        .collect()
+}
+
+/// Finds the replicas in a cluster that have lost their files, or have not finished to copy them again. A partition without other
+/// replicas waits for its missing data directory instead, unless that was replaced.
+pub fn note_incomplete(log_dirs: &LogDirs, image: &ClusterImage, places: &mut Places) {
+    let is_replaced = image.has_new_log_dir();
+    for (topic, id, info) in replicas(image).filter(|_| image.names_directories()) {
+        let reported = info.reported_directory(image.settings().node_id);
+        let missing = reported.filter(|it| log_dirs.lacks(*it));
+        let is_lost =
+            !places.contains_key(&id) && (missing.is_some() || had_records(log_dirs, topic, id));
+        if reported == Some(INCOMPLETE) || is_lost && info.replicas.len() > 1 {
+            log_dirs.incomplete().insert(id);
+        } else if is_lost && !is_replaced {
+            places.extend(missing.map(|directory| (id, directory)));
         }
     }
-    emptied
+}
+
+/// The replicas of this node.
+fn replicas(
+    image: &ClusterImage,
+) -> impl Iterator<Item = (&Topic, TopicPartition, &PartitionInfo)> {
+    let all = image.topics().flat_map(|topic| {
+        let id = |index| TopicPartition {
+            topic: topic.id,
+            partition: PartitionIndex(index),
+        };
+        (0..)
+            .zip(&topic.partitions)
+            .map(move |(index, info)| (&**topic, id(index), info))
+    });
+    all.filter(|(_, _, info)| image.is_here(info))
+}
+
+fn had_records(log_dirs: &LogDirs, topic: &Topic, id: TopicPartition) -> bool {
+    let mut points = log_dirs
+        .iter()
+        .map(|it| it.checkpoints.recovery_point(topic, id.partition));
+    points.any(|point| point > Some(Offset::ZERO))
 }
 
 fn visit(

@@ -39,6 +39,9 @@ pub const GROUPS_PLACED: &str = ".ringlog-groups-placed";
 /// Exists while some groups could not be moved there, because their partition is damaged. Kafka ignores the file.
 pub const GROUPS_LEFT: &str = ".ringlog-groups-left";
 
+/// The suffix of segments with committed records that a follower had to remove. Kafka ignores them.
+pub const REMOVED_SUFFIX: &str = ".removed";
+
 /// The suffix of files with bytes that recovery has cut off a log. Kafka ignores them.
 const CUT_SUFFIX: &str = ".cut";
 

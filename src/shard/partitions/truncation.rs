@@ -12,8 +12,11 @@ use std::time::Duration;
 use crate::base::{Offset, TimestampMs};
 use crate::io::blocking;
 use crate::io::files::{Draft, is_shortage, remove_file, replace, sync_parent};
+use crate::io::fs::hard_link;
 use crate::io::segment_file::SegmentFile;
-use crate::log::files::{FileKind, FileName, RECOVERY_POINT, format_recovery_point};
+use crate::log::files::{
+    FileKind, FileName, RECOVERY_POINT, REMOVED_SUFFIX, format_recovery_point,
+};
 use crate::log::index;
 use crate::log::locate::{Extent, LocateError, Scan};
 use crate::log::transactions::{decode_aborted, encode_aborted, marker_bytes};
@@ -129,6 +132,9 @@ fn truncate_files(
         Some(segment) => remaining(directory, &names, op, segment).map_err(io::Error::other)?,
         None => Remains::nothing(op.target, now),
     };
+    if truncate.is_committed {
+        keep_removed(directory, op, now);
+    }
     let point = format_recovery_point(recovery_point);
     replace(&directory.join(RECOVERY_POINT), point.as_bytes())?;
     // For recovery, a snapshot proves that the log was synced up to its offset.
@@ -163,6 +169,34 @@ fn truncate_files(
         tail_page: tail_page(&file, size_bytes)?,
         remains,
     })
+}
+
+/// Gives the segments with committed records a second name, because no other replica may have them.
+fn keep_removed(directory: &Path, op: &Truncation, now: TimestampMs) {
+    let cut = op.segment.iter().map(|segment| &segment.base_offset);
+    let kept = op.deleted.iter().chain(cut).filter(|base| {
+        let path = segment_path(directory, **base, FileKind::Log);
+        let name = format!("{:020}-{}{REMOVED_SUFFIX}", base.0, now.0);
+        let has_bytes = fs::metadata(&path).is_ok_and(|file| file.len() > 0);
+        has_bytes && hard_link(path.as_path(), directory.join(name).as_path()).is_ok()
+    });
+    if let files @ 1.. = kept.count() {
+        tracing::warn!(
+            directory = %directory.display(), offset = %op.target, files,
+            "removing committed records: their segments stay as *{REMOVED_SUFFIX}, so delete these if you do not need them"
+        );
+    }
+}
+
+/// Deletes the segments that [`keep_removed`] has kept.
+pub fn delete_removed(directory: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(directory)? {
+        let path = entry?.path();
+        if path.to_string_lossy().ends_with(REMOVED_SUFFIX) {
+            remove_file(&path)?;
+        }
+    }
+    Ok(())
 }
 
 /// Removes the transactions whose markers are truncated from a segment's `.txnindex` file, because later records get

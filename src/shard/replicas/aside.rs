@@ -3,7 +3,9 @@
 //!
 //! The controller elects only replicas whose data directory is online (KIP-858), and removes the others from the ISR. So a
 //! replica steps aside by reporting a lost directory, and returns by reporting the real one. Meanwhile it copies nothing.
-//! Before it returns, it removes damaged records, so that it copies them again.
+//!
+//! A replica that lacks records is incomplete: it has lost its files, or has removed damaged ones. It reports another directory
+//! that does not exist, which the cluster remembers across a restart. It returns when its copies have brought it into the ISR.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
@@ -17,10 +19,11 @@ use crate::calls::control::MovedReplicas;
 use crate::control::log_dirs::LogDir;
 use crate::io::blocking;
 use crate::io::volume::{Volume, volume_of};
-use crate::metadata::{LOST, PartitionInfo};
+use crate::metadata::{INCOMPLETE, LOST, PartitionInfo};
 use crate::shard::Shard;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
+use crate::shard::partitions::truncation::delete_removed;
 use crate::shard::timer::{TaskBell, sleep};
 
 /// The replicas with a full disk or damaged records, until they are well again.
@@ -35,6 +38,10 @@ enum Step {
     /// Copy nothing until the next step. Otherwise the leader would soon propose this replica for the ISR again.
     Rest,
     Leave,
+    /// Report that the replica is incomplete, or is about to be.
+    Mark,
+    /// Remove the damaged records, and copy them again.
+    Repair,
     Return,
     Wait,
     /// The replica is well again, or gone.
@@ -48,13 +55,28 @@ struct Watched {
     is_aside: bool,
     /// Its disk has room, and its records are intact.
     is_fit: bool,
+    is_damaged: bool,
+    is_incomplete: bool,
 }
 
 /// Decides what a replica does next. It never steps aside without another replica in sync, because it still serves readers.
 fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
+    let is_marked = |node: &NodeId| info.reported_directory(*node) == Some(INCOMPLETE);
+    let (follows, is_in_sync) = (info.is_led_by_another(me), info.isr.contains(&me));
+    let may_repair = watched.is_damaged && watched.is_aside && follows && !is_in_sync;
+    if watched.is_incomplete || may_repair {
+        // If no replica has more, nobody is left to copy from.
+        let may_return = follows && is_in_sync || info.replicas.iter().all(is_marked);
+        return match (is_marked(&me), may_repair, may_return) {
+            (false, ..) => Step::Mark,
+            (true, true, _) => Step::Repair,
+            (true, false, true) => Step::Return,
+            (true, false, false) => Step::Wait,
+        };
+    }
     let has_leader = info.leader.get() >= 0;
     let is_replaceable = has_leader && info.isr.iter().any(|node| *node != me);
-    let counts = !watched.is_aside || info.isr.contains(&me);
+    let counts = !watched.is_aside || is_in_sync;
     match (watched.is_aside, watched.is_fit) {
         (true, true) => Step::Return,
         (false, true) => Step::Forget,
@@ -92,20 +114,27 @@ impl Partitions {
             let image = self.image();
             let info = image.partition(hosted.id.topic, hosted.id.partition);
             let me = image.settings().node_id;
-            if hosted.is_aside.get() && info.is_some_and(|info| is_dispensable(info, me, &hosted)) {
-                hosted.copy_again(self).await;
-            }
-            let step = info.filter(|_| !hosted.is_closed()).map(|info| {
-                let (is_resting, is_aside) = (hosted.is_resting.get(), hosted.is_aside.get());
-                let watched = Watched {
-                    is_resting,
-                    is_aside,
-                    is_fit,
-                };
-                next_step(info, me, watched)
-            });
+            let watched = Watched {
+                is_resting: hosted.is_resting.get(),
+                is_aside: hosted.is_aside.get(),
+                is_fit,
+                is_damaged: hosted.damages.first().is_some(),
+                is_incomplete: self.log_dirs.incomplete().contains(&hosted.id),
+            };
+            let is_here = self
+                .get(hosted.id)
+                .is_some_and(|it| Rc::ptr_eq(&it, &hosted));
+            let info = info.filter(|_| is_here && (watched.is_incomplete || !hosted.is_closed()));
+            let step = info.map(|info| next_step(info, me, watched));
             let directory = match step.unwrap_or(Step::Forget) {
                 Step::Leave => LOST,
+                Step::Mark => INCOMPLETE,
+                Step::Repair => {
+                    self.log_dirs.incomplete().insert(hosted.id);
+                    hosted.copy_again(self).await;
+                    hosted.is_resting.set(false);
+                    continue;
+                }
                 Step::Return => hosted.log_dir().id,
                 Step::Rest => {
                     hosted.is_resting.set(true);
@@ -114,6 +143,7 @@ impl Partitions {
                 Step::Wait => continue,
                 Step::Forget => {
                     hosted.is_resting.set(false);
+                    self.log_dirs.incomplete().remove(&hosted.id);
                     self.asides.watched.borrow_mut().remove(&hosted.id);
                     continue;
                 }
@@ -127,6 +157,11 @@ impl Partitions {
 /// Runs for as long as the shard does.
 pub async fn run_asides(shard: Rc<Shard>) {
     let asides = &shard.partitions.asides;
+    let incomplete = shard.partitions.log_dirs.incomplete().clone();
+    for hosted in incomplete.iter().filter_map(|id| shard.partitions.get(*id)) {
+        hosted.is_aside.set(true);
+        shard.partitions.note_unfit(&hosted);
+    }
     loop {
         if asides.watched.borrow().is_empty() {
             asides.bell.rung().await;
@@ -149,36 +184,48 @@ impl Shard {
         if self.ask_control(moved).await != Some(Ok(())) {
             return;
         }
-        let is_aside = directory == LOST;
-        for hosted in replicas {
-            hosted.is_aside.set(is_aside);
-            hosted.is_resting.set(is_aside);
-        }
         let first = replicas.first().map(|hosted| hosted.name());
         let (partitions, first) = (replicas.len(), first.unwrap_or_default());
-        match is_aside {
-            true => tracing::warn!(
+        match directory {
+            LOST => {
+                replicas.iter().for_each(|hosted| hosted.is_aside.set(true));
+                tracing::warn!(
+                    partitions,
+                    first,
+                    "the disk is full or has damaged records: other brokers take over these partitions"
+                );
+            }
+            INCOMPLETE => tracing::warn!(
                 partitions,
                 first,
-                "the disk is full or has damaged records: other brokers take over these partitions for now"
+                "these replicas lack records, and do not lead before they have copied them: if a partition stays without a \
+                 leader, elect another replica with kafka-leader-election.sh --election-type unclean"
             ),
-            false => tracing::info!(
-                partitions,
-                first,
-                "these partitions are copied from their leaders again"
-            ),
+            _ => {
+                tracing::info!(partitions, first, "these replicas may be elected again");
+                for hosted in replicas {
+                    self.partitions.returned(hosted).await;
+                }
+            }
         }
     }
 }
 
-/// True if the other replicas have all committed records, and this one cannot be elected. With fewer than
-/// `min.insync.replicas` in the ISR, the controller may still elect a replica that has left it (KIP-966).
-fn is_dispensable(info: &PartitionInfo, me: NodeId, hosted: &Hosted) -> bool {
-    let config = &hosted.topic.borrow().config;
-    let min = usize::try_from(config.min_insync_replicas).unwrap_or(1);
-    info.leader.get() >= 0
-        && !info.isr.contains(&me)
-        && info.isr.len() >= min.min(info.replicas.len())
+impl Partitions {
+    async fn returned(&self, hosted: &Rc<Hosted>) {
+        hosted.is_aside.set(false);
+        hosted.is_resting.set(false);
+        let was_incomplete = self.log_dirs.incomplete().remove(&hosted.id);
+        let image = self.image();
+        let info = image.partition(hosted.id.topic, hosted.id.partition);
+        let has_copied = was_incomplete && info.is_some_and(|it| it.isr.len() > 1);
+        if let Some(_job) = hosted.begin_job().filter(|_| has_copied) {
+            let directory = hosted.directory().to_owned();
+            if let Err(error) = blocking::run(move || delete_removed(&directory)).await {
+                tracing::debug!(%error, "cannot delete the segments from before the repair");
+            }
+        }
+    }
 }
 
 /// True if a data directory has room for more than a few records. Otherwise its replicas would soon step aside again.
@@ -202,6 +249,7 @@ fn is_roomy(volume: &Volume) -> bool {
 mod tests {
     use super::*;
     use crate::base::{LeaderEpoch, ShardId};
+    use crate::metadata::Standing;
 
     #[test]
     fn a_replica_steps_aside_only_if_another_one_is_in_sync() {
@@ -237,9 +285,47 @@ mod tests {
                 is_resting,
                 is_aside,
                 is_fit,
+                is_damaged: false,
+                is_incomplete: false,
             };
             let step = next_step(&info, NodeId(1), watched);
             assert_eq!(step, expected, "{leader} {isr:?} {watched:?}");
+        }
+    }
+
+    #[test]
+    fn a_replica_that_lacks_records_returns_only_with_them() {
+        // The leader, the ISR, which of the two replicas are marked, and whether this one is damaged or incomplete.
+        for (leader, isr, marked, [is_damaged, is_incomplete], expected) in [
+            (2, &[2][..], [false, false], [true, false], Step::Mark),
+            (2, &[2], [true, false], [true, false], Step::Repair),
+            (-1, &[2], [true, false], [true, false], Step::Return),
+            (-1, &[1], [false, false], [false, true], Step::Mark),
+            (-1, &[1], [true, false], [false, true], Step::Wait),
+            (2, &[2], [true, false], [false, true], Step::Wait),
+            (2, &[1, 2], [true, false], [false, true], Step::Return),
+            (-1, &[], [true, true], [false, true], Step::Return),
+        ] {
+            let standing = Standing {
+                eligible: Vec::new(),
+                last_known_eligible: Vec::new(),
+                directories: marked.map(|it| if it { INCOMPLETE } else { LOST }).into(),
+            };
+            let info = PartitionInfo {
+                leader: NodeId(leader),
+                isr: isr.iter().copied().map(NodeId).collect(),
+                standing: Some(Arc::new(standing)),
+                ..PartitionInfo::new(vec![NodeId(1), NodeId(2)], TopicId::ZERO)
+            };
+            let watched = Watched {
+                is_resting: is_damaged,
+                is_aside: true,
+                is_fit: !is_damaged,
+                is_damaged,
+                is_incomplete,
+            };
+            let step = next_step(&info, NodeId(1), watched);
+            assert_eq!(step, expected, "{info:?} {watched:?}");
         }
     }
 }

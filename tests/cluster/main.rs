@@ -1,16 +1,16 @@
 //! Brokers of Ringlog in a cluster whose controller is Apache Kafka's.
 #![cfg(feature = "broker")]
 
+#[path = "../common/mod.rs"]
 mod common;
+mod disks;
 
-use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
 use bytes::Bytes;
 use common::broker::{free_address, ringlog_binary};
-use common::mount::{self, Mount};
 use common::wire::{Connection, fetch_request, text};
 use common::{client, deps, kafka, wait_for};
 use kafka_protocol::messages::alter_partition_reassignments_request::{
@@ -419,94 +419,6 @@ fn a_new_replica_copies_no_faster_than_its_quota() {
         cluster.reassign(&[1, 2]);
         cluster.wait_for_isr(2);
     }
-}
-
-#[test]
-fn others_take_over_from_a_broker_whose_disk_fails() {
-    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
-        let test = "others_take_over_from_a_broker_whose_disk_fails";
-        return deps::skip(test, "Java with Kafka's jars, and kcat");
-    }
-    let cluster = Cluster::start();
-    cluster.create_topic();
-    cluster.write(0..1000);
-    let (leader, _) = cluster.partition(1);
-    let home = cluster.home.path().join(format!("broker-{leader}"));
-    // The next segment cannot be created.
-    std::fs::rename(home.join("data/t-0"), home.join("lost")).expect("the partition's directory");
-    let written = 400_000;
-    cluster.write(1000..written);
-    let other = if leader == 1 { 2 } else { 1 };
-    assert_ne!(cluster.partition(other).0, leader);
-    assert_eq!(cluster.read(), (0..written).collect::<Vec<_>>());
-    let log = || std::fs::read_to_string(home.join("log")).expect("a log");
-    wait_for("the end of the broker", LIMIT, || {
-        log()
-            .contains("all data directories have failed")
-            .then_some(())
-    });
-}
-
-/// The old leader then copies what it has missed.
-#[test]
-fn others_take_over_from_a_broker_whose_disk_is_full() {
-    let test = "others_take_over_from_a_broker_whose_disk_is_full";
-    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
-        return deps::skip(test, "Java with Kafka's jars, and kcat");
-    }
-    let cluster = Cluster::stopped("");
-    let mut disks = Vec::new();
-    for broker in 1..=3 {
-        let data_dir = cluster.data_dir(broker);
-        std::fs::create_dir_all(&data_dir).expect("writable");
-        let Some(disk) = Mount::new(test, mount::Kind::Ext4(64), &data_dir) else {
-            return;
-        };
-        disks.push(disk);
-    }
-    cluster.script(&["up", "3"]);
-    cluster.create_topic();
-    cluster.write(0..1000);
-    let (leader, _) = cluster.partition(1);
-    let ballast = mount::fill(&cluster.data_dir(leader));
-    let written = 200_000;
-    cluster.write(1000..written);
-    let other = if leader == 1 { 2 } else { 1 };
-    assert_ne!(cluster.partition(other).0, leader);
-    std::fs::remove_file(ballast).expect("a file of ours");
-    cluster.wait_for_isr(3);
-    assert_eq!(cluster.read(), (0..written).collect::<Vec<_>>());
-    cluster.script(&["down"]);
-}
-
-/// The disks of the leader and of a follower change a byte of an old segment.
-#[test]
-fn damaged_records_are_copied_from_another_broker() {
-    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
-        let test = "damaged_records_are_copied_from_another_broker";
-        return deps::skip(test, "Java with Kafka's jars, and kcat");
-    }
-    let often = "ringlog.scrub.interval.ms=1\nringlog.scrub.max.bytes.per.second=100000000\n";
-    let cluster = Cluster::with_settings(often);
-    cluster.create_topic();
-    cluster.write(0..400_000);
-    let (leader, _) = cluster.partition(1);
-    let follower = if leader == 1 { 2 } else { 1 };
-    for broker in [follower, leader] {
-        let path = cluster.data_dir(broker);
-        let path = path.join("t-0/00000000000000000000.log");
-        let read = || std::fs::read(&path).ok()?.get(500_000).copied();
-        let intact = read().expect("a segment");
-        let file = std::fs::File::options().write(true).open(&path);
-        let file = file.expect("the first segment");
-        let changed = file.write_all_at(&[!intact], 500_000);
-        changed.expect("writable");
-        wait_for("the intact record", LIMIT, || {
-            (read() == Some(intact)).then_some(())
-        });
-        cluster.wait_for_isr(3);
-    }
-    assert_eq!(cluster.read(), (0..400_000).collect::<Vec<_>>());
 }
 
 /// Runs `scripts/cluster-faults.py`.
