@@ -71,6 +71,7 @@ class Transactions(threading.Thread):
 
     def run(self):
         while not self.stopping:
+            time.sleep(0.05)
             self.number += 1
             is_committed = self.number % 4 > 0
             try:

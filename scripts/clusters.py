@@ -117,6 +117,7 @@ class Cluster:
             node.check_alive()
 
     def has_all_brokers(self):
+        time.sleep(0.1)
         self.check_alive()
         try:
             return len(self.admin.list_topics(timeout=5).brokers) == len(self.brokers)

@@ -206,7 +206,8 @@ impl Broker {
 mod tests {
     use super::*;
     use crate::kraft::Record;
-    use crate::metadata::config::TopicConfig;
+    use crate::metadata::config::{BrokerConfig, TopicConfig};
+    use crate::metadata::controller::missing_topics;
     use crate::metadata::testing;
     use crate::protocol::messages::metadata_records::{
         ConfigRecord, PartitionChangeRecord, PartitionRecord,
@@ -254,6 +255,19 @@ mod tests {
         let topic = image.topic("t").unwrap();
         assert_eq!(topic.config, TopicConfig::defaults(image.settings()));
         assert_eq!(topic.overrides["segment.bytes"], "65536");
+    }
+
+    #[test]
+    fn topics_on_first_use_get_their_replicas_although_brokers_are_missing() {
+        let mut image = testing::member_image(&IDS);
+        let given = [("num.partitions", "6"), ("default.replication.factor", "2")];
+        image.settings = Arc::new(BrokerConfig::parse(&given).unwrap().0);
+        let names = ["t", "__consumer_offsets", "__transaction_state"];
+        let topics = missing_topics(&image, names.into_iter());
+        let sizes = topics
+            .iter()
+            .map(|it| (it.num_partitions, it.replication_factor));
+        assert!(sizes.eq([(6, 2), (50, 3)]));
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Brokers of Ringlog in a cluster whose controller is Apache Kafka's.
 #![cfg(feature = "broker")]
 
+mod admin;
 #[path = "../common/mod.rs"]
 mod common;
 mod disks;
@@ -245,12 +246,12 @@ fn kafka_jars() -> PathBuf {
     Path::new(path.trim_end_matches('*')).to_owned()
 }
 
-/// A port that is free with the two after it, and with the port of the controller.
+/// A port that is free with the three after it, and with the port of the controller.
 fn free_ports() -> u16 {
     let is_free = |port: u16| std::net::TcpListener::bind(("127.0.0.1", port)).is_ok();
     loop {
         let first = free_address().port();
-        if first < 60_000 && (0..3).chain([1001]).all(|add| is_free(first + add)) {
+        if first < 60_000 && (0..4).chain([1001]).all(|add| is_free(first + add)) {
             return first;
         }
     }
