@@ -23,7 +23,9 @@ runs() { [[ -f $1/pid ]] && kill -0 "$(< "$1/pid")" 2> /dev/null; }
 node() { echo "$dir/$1-$2"; }
 controller_port() { echo $((port + 1000 + $1)); }
 
-kafka() { java -Xmx256m -XX:+UseSerialGC -cp "$(class_path)" "$@"; }
+# Kafka's ids are 16 bytes in base64. They must not look like an option.
+new_id() { head -c 16 /dev/urandom | base64 | tr -d = | tr +/ ab; }
+kafka() { java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "$(class_path)" "$@"; }
 class_path() {
     [[ -f $dir/class-path ]] || PYTHONPATH=$here python3 -B -c '
 import sys
@@ -45,10 +47,10 @@ common() {
 format_controllers() {
     local i voters='' id config
     for ((i = 1; i <= controllers; i++)); do
-        id=$(kafka kafka.tools.StorageTool random-uuid 2> /dev/null | tail -n 1)
+        id=$(new_id)
         voters+="${voters:+,}$((1000 + i))@127.0.0.1:$(controller_port "$i"):$id"
     done
-    id=$(kafka kafka.tools.StorageTool random-uuid 2> /dev/null | tail -n 1)
+    id=$(new_id)
     for ((i = 1; i <= controllers; i++)); do
         config=$(node controller "$i")/server.properties
         mkdir -p "$(dirname "$config")"
@@ -68,7 +70,7 @@ format_controllers() {
 start_controller() {
     local home; home=$(node controller "$1")
     runs "$home" && return
-    java -Xmx512m -cp "$(class_path)" kafka.Kafka "$home/server.properties" > "$home/log" 2>&1 &
+    java -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "$(class_path)" kafka.Kafka "$home/server.properties" > "$home/log" 2>&1 &
     echo $! > "$home/pid"
 }
 
