@@ -23,11 +23,12 @@ use crate::metadata::{ClusterImage, ImageUpdate, testing};
 use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::metadata_records::PartitionRecord;
-use crate::protocol::records::EndTxnMarker;
+use crate::protocol::records::{BatchBuilder, EndTxnMarker};
 use crate::shard::Shard;
 use crate::shard::clients::Clients;
 use crate::shard::metrics::Metrics;
 use crate::shard::partitions::Partitions;
+use crate::shard::replicas::copy::FetchedRecords;
 use crate::shard::start::{Descriptors, ShardStart};
 use crate::shard::timer::{self, sleep};
 
@@ -214,14 +215,8 @@ async fn committed(shard: &Rc<Shard>) -> Result<i64, ErrorCode> {
     }
 }
 
-async fn check_elections(start: ShardStart) {
+async fn check_elections(shard: Rc<Shard>) {
     const ELECTIONS: i32 = 20;
-    executor::spawn(timer::start()).detach();
-    let partitions = Partitions::new(&start, Metrics::new(start.metrics.clone(), start.id));
-    let clients = Clients::new(&start);
-    let (mesh, _receiver) = start.mesh.open_on_shard().expect("an end of the mesh");
-    let shard = Shard::new(start.id, partitions, clients, mesh);
-    shard.partitions.start();
     let mut last = -1;
     for epoch in 1..=ELECTIONS {
         elect(&shard, ME, epoch);
@@ -261,11 +256,47 @@ async fn check_elections(start: ShardStart) {
     assert_eq!(committed(&shard).await, Err(ErrorCode::NotCoordinator));
 }
 
-#[test]
-fn a_coordinator_knows_every_commit_after_each_election() {
+fn on_shard<F: Future<Output = ()> + 'static>(check: fn(Rc<Shard>) -> F) {
     let data_dir = tempfile::tempdir().expect("a directory");
     let start = start(data_dir.path());
     let core = allowed_cores().expect("the cores")[0];
-    let thread = spawn_shard(core, "elections", move || check_elections(start));
+    let thread = spawn_shard(core, "elections", move || async move {
+        executor::spawn(timer::start()).detach();
+        let partitions = Partitions::new(&start, Metrics::new(start.metrics.clone(), start.id));
+        let clients = Clients::new(&start);
+        let (mesh, _receiver) = start.mesh.open_on_shard().expect("an end of the mesh");
+        let shard = Shard::new(start.id, partitions, clients, mesh);
+        shard.partitions.start();
+        check(shard).await;
+    });
     thread.expect("a thread").join().expect("no panic");
+}
+
+#[test]
+fn a_coordinator_knows_every_commit_after_each_election() {
+    on_shard(check_elections);
+}
+
+#[test]
+fn a_follower_copies_no_damaged_batch() {
+    on_shard(|shard| async move {
+        elect(&shard, OTHER, 1);
+        let hosted = shard.partitions.get(PARTITION).expect("it is hosted");
+        let mut batch = BatchBuilder::new().leader_epoch(LeaderEpoch(1));
+        batch.push(shard.now().wall, None, Some(b"value"), &[]);
+        let mut records = batch.build().expect("a batch");
+        for is_intact in [false, true] {
+            *records.last_mut().expect("a byte") ^= 1;
+            let fetched = FetchedRecords {
+                records: &records,
+                high_watermark: Offset::ZERO,
+                log_start: Offset::ZERO,
+            };
+            let copied = hosted.copy_from_leader(&shard.partitions, &fetched);
+            assert_eq!(copied.is_ok(), is_intact);
+            if let Ok(safe) = copied {
+                assert_eq!(safe.await, Some(Ok(())));
+            }
+        }
+    });
 }
