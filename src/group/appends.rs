@@ -94,7 +94,8 @@ struct Parked {
 #[derive(Debug)]
 pub(super) enum Released {
     Fetch(OffsetFetch),
-    Reply(Response),
+    /// A reply with the state of this group.
+    Reply(Arc<str>, Response),
 }
 
 /// A partition of a topic, by its name.
@@ -244,9 +245,10 @@ impl Appends {
         None
     }
 
-    /// Sends a reply when this append has completed, or at once.
+    /// Sends a reply when this append of the group has completed, or at once.
     pub(super) fn reply_behind(
         &mut self,
+        group: Arc<str>,
         append: Option<AppendId>,
         token: ReplyToken,
         response: Response,
@@ -258,10 +260,27 @@ impl Appends {
             Some((&after, _)) if is_in_flight => self.parked.push_back(Parked {
                 after,
                 token,
-                released: Released::Reply(response),
+                released: Released::Reply(group, response),
             }),
             _ => out.push(Effect::reply(token, response)),
         }
+    }
+
+    /// An append of this group has failed. Refuses the replies that wait behind it, because they may show its changes.
+    pub(super) fn fail_behind(&mut self, group: &Arc<str>, error: ErrorCode, out: &mut Effects) {
+        for later in self.in_flight.values_mut() {
+            if let (Some((id, _)), Then::Reply(token, _)) = (&later.of_group, &later.then)
+                && id == group
+            {
+                out.push(refuse(*token, error));
+                later.then = Then::Nothing;
+            }
+        }
+        self.parked.retain(|parked| {
+            let fails = matches!(&parked.released, Released::Reply(id, _) if id == group);
+            out.extend(fails.then(|| refuse(parked.token, error)));
+            !fails
+        });
     }
 
     /// The next one that no longer has to wait.

@@ -145,11 +145,11 @@ impl Machine for Coordinator {
             } else if let Some(producer) = in_flight.producer {
                 self.pending.forget(producer, append_id);
             }
-            if result.is_err()
-                && let Some((group, keys)) = in_flight.of_group
-                && let Some(group) = self.groups.get_mut(&group)
-            {
-                group.write_again(keys);
+            if let (Err(error), Some((group, keys))) = (result, in_flight.of_group) {
+                self.appends.fail_behind(&group, client_error(error), out);
+                if let Some(group) = self.groups.get_mut(&group) {
+                    group.write_again(keys);
+                }
             }
             self.follow_up(now, append_id, in_flight.then, result, out);
             for group in in_flight.removed {
@@ -163,7 +163,7 @@ impl Machine for Coordinator {
         while let Some((token, released)) = self.appends.next_released() {
             match released {
                 Released::Fetch(fetch) => self.answer_fetch(fetch, token, out),
-                Released::Reply(response) => out.push(Effect::reply(token, response)),
+                Released::Reply(_, response) => out.push(Effect::reply(token, response)),
             }
         }
     }

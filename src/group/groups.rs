@@ -140,7 +140,10 @@ impl Group {
         match self {
             Group::Classic(_) => {}
             Group::Consumer(group) => group.unwritten.extend(keys),
-            Group::Streams(group) => group.unwritten.extend(keys),
+            Group::Streams(group) => {
+                group.unwritten.extend(keys);
+                group.uninformed = group.members.keys().cloned().collect();
+            }
         }
     }
 

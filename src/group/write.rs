@@ -2,7 +2,7 @@
 //! the log.
 //!
 //! If an append fails, its records stay noted as unwritten. The next append of the group has their present values, so the
-//! log catches up with the memory. Members that miss a reply repeat their heartbeat.
+//! log catches up with the memory. All waiting replies of the group fail, and their members repeat the heartbeat.
 //!
 //! Many changes need several appends, because the log refuses large batches. Without that, a group with many changes could never
 //! write again.
@@ -58,7 +58,7 @@ impl Coordinator {
             *last_append = Some(self.appends.push(last, in_flight, out));
         } else if let Some((token, response)) = reply {
             self.appends
-                .reply_behind(*last_append, token, response, out);
+                .reply_behind(id, *last_append, token, response, out);
         }
     }
 }

@@ -95,6 +95,8 @@ pub(crate) struct StreamsGroup {
     pub(crate) settings: Option<(i64, StreamsGroupSettings)>,
     /// The records that differ from the log.
     pub(crate) unwritten: BTreeSet<Key>,
+    /// The members that may have got an error instead of their new tasks. Unlike consumers, they do not ask again.
+    pub(crate) uninformed: BTreeSet<Arc<str>>,
     /// The last append of this group.
     pub(crate) last_append: Option<AppendId>,
     pub(crate) memory: Memory,
@@ -125,6 +127,7 @@ impl StreamsGroup {
             shut_down_by: None,
             settings: None,
             unwritten: BTreeSet::new(),
+            uninformed: BTreeSet::new(),
             last_append: None,
             memory: memory.of_new_group(),
         }
@@ -211,6 +214,7 @@ impl StreamsGroup {
             self.static_members.remove(instance_id);
         }
         self.index(member_id, &member.current, false);
+        self.uninformed.remove(member_id);
         self.set_target(member_id, None);
         let id = || Arc::clone(member_id);
         self.unwritten

@@ -167,7 +167,8 @@ impl StreamsGroup {
             .members
             .get(&sender.id)
             .ok_or_else(|| self.unknown_member(&sender.id))?;
-        let wants_tasks = request.member_epoch == 0 || has_changed;
+        let is_uninformed = self.uninformed.remove(&sender.id);
+        let wants_tasks = request.member_epoch == 0 || has_changed || is_uninformed;
         let mut status: Vec<Status> = self.stale_topology(&member.details).into_iter().collect();
         status.extend(delayed);
         status.extend(configured.problem);

@@ -359,6 +359,31 @@ fn a_change_that_could_not_be_written_is_written_later() {
 }
 
 #[test]
+fn replies_behind_a_failed_append_fail_too() {
+    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    desk.is_prompt = false;
+    let stranger = ConsumerHeartbeat {
+        group_id: "other".into(),
+        ..joining("c", &["orders"])
+    };
+    // The second request changes nothing, and the third one has an append of its own.
+    let requests = [
+        joining("a", &["orders"]),
+        steady("a", 2),
+        joining("b", &["orders"]),
+        stranger,
+    ];
+    let tokens =
+        requests.map(|it| desk.ask(|c, now, token, out| c.consumer_heartbeat(now, it, token, out)));
+    let (first, _) = desk.in_flight.pop_first().unwrap();
+    desk.run(|c, now, out| c.on_appended(now, first, Err(ErrorCode::NotEnoughReplicas), out));
+    desk.land();
+    let errors = tokens.map(|token| desk.reply(token).clone().err());
+    let failed = Some(ErrorCode::CoordinatorNotAvailable);
+    assert_eq!(errors, [failed, failed, failed, None]);
+}
+
+#[test]
 fn a_member_that_no_batch_could_hold_is_refused() {
     let mut desk = Desk::among(&[("orders", ORDERS, 1)]);
     let names: Vec<String> = (0..5_000).map(|it| format!("{it:0>240}")).collect();

@@ -137,6 +137,19 @@ fn a_task_moves_after_its_owner_has_let_it_go() {
 }
 
 #[test]
+fn tasks_are_sent_again_after_a_failed_append() {
+    let mut desk = Desk::with_word_count();
+    desk.streams_beat(entering("a")).unwrap();
+    desk.wait(DELAY_MS);
+    desk.is_prompt = false;
+    desk.ask(|c, now, token, out| c.streams_heartbeat(now, running("a", 1, &[]), token, out));
+    desk.fail(ErrorCode::NotEnoughReplicas);
+    desk.is_prompt = true;
+    desk.hears(running("a", 1, &[]), (2, &[], Some("0_0 0_1 1_0 1_1")));
+    desk.hears(running("a", 2, &ALL), (2, &[], None));
+}
+
+#[test]
 fn missing_internal_topics_come_first() {
     const MISSING: i8 = 3;
     let mut desk = Desk::new();
