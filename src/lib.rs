@@ -23,6 +23,7 @@
 //! | who a client is, and what it may do | [`access`] |
 //! | how clients log in; certificates and their keys | [`sasl`], [`certificates`] |
 //! | client quotas, and what clients have used of them | [`quota`] |
+//! | regular expressions from clients | [`pattern`] |
 //! | the metrics that clients push | [`telemetry`] |
 //! | the cluster's state, its changes, all settings | [`metadata`], [`metadata::controller`], [`metadata::config`] |
 //!
@@ -61,6 +62,7 @@ pub mod kraft;
 pub mod log;
 pub mod metadata;
 pub mod partition;
+pub mod pattern;
 pub mod protocol;
 pub mod quota;
 pub mod replication;

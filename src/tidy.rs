@@ -9,13 +9,14 @@ mod source;
 use source::{Named, Source};
 
 /// Bytes and state machines.
-const PURE: [&str; 15] = [
+const PURE: [&str; 16] = [
     "access",
     "base",
     "certificates",
     "protocol",
     "log",
     "partition",
+    "pattern",
     "replication",
     "coordinator",
     "group",

@@ -290,12 +290,18 @@ pub const CLIENT_TEXT_BYTES_MAX: usize = 200;
 pub const CLIENT_LABELS_BYTES_MAX: usize = 600;
 /// Client metrics subscriptions. The patterns of all of them are checked for each new client.
 pub const SUBSCRIPTIONS_MAX: usize = 1_000;
-/// The work for all patterns that select a client: about a millisecond. An ordinary pattern needs up to a hundred steps.
-pub const PATTERN_STEPS_MAX: usize = 50_000;
-/// The topics that a consumer group compares with its patterns before the core does other work: up to a millisecond.
-pub const PATTERN_TOPICS_PER_STEP: usize = 50;
-/// Groups within groups of a pattern. Each one needs some stack.
-pub const PATTERN_DEPTH_MAX: usize = 16;
+/// The states of a subscription's pattern. These patterns stay in memory, with up to 32 KiB each.
+pub const SUBSCRIPTION_PATTERN_SIZE_MAX: usize = 1_024;
+
+/// The bytes of a pattern, and its states. A list of a hundred topics fits.
+pub const PATTERN_SIZE_MAX: usize = 4_096;
+/// The work for one name, or for all patterns that select a client. The largest pattern needs it for the longest name of a
+/// topic. A step takes about 10 ns in the worst case, and ordinary patterns skip most of their steps.
+pub const PATTERN_STEPS_MAX: usize = 256 * PATTERN_SIZE_MAX;
+/// The work for many names after which the core does other work: about a millisecond in the worst case.
+pub const PATTERN_STEPS_PER_TURN: usize = 100_000;
+/// Levels of a pattern. Each one needs some stack, and a repeated group with alternatives has four.
+pub const PATTERN_DEPTH_MAX: u32 = 64;
 
 /// How long a connection beyond `connection_creation_rate` stays open without being read.
 pub const REFUSED_CONNECTION_MS_MAX: i32 = 1_000;

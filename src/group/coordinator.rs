@@ -175,7 +175,12 @@ impl Machine for Coordinator {
     fn on_timer(&mut self, now: Now, topic_ids: TopicIds<'_>, out: &mut Effects) {
         for timer in self.timers.due(now.mono, limits::GROUP_TIMERS_PER_STEP) {
             if self.timers.take_due(&timer, now.mono) {
+                // One step of a search takes as long as all other timers together.
+                let is_search = matches!(timer, Timer::Patterns(_));
                 self.on_due(now, timer, topic_ids, out);
+                if is_search {
+                    break;
+                }
             }
         }
     }

@@ -5,7 +5,6 @@
 
 mod instances;
 mod otlp;
-mod pattern;
 mod series;
 mod subscriptions;
 
@@ -15,7 +14,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use crate::base::TopicId;
 
 pub use instances::{Instances, Push};
-pub use pattern::Pattern;
 pub use series::{ClientMetrics, Family, Pushed, Series};
 pub use subscriptions::{Client, Subscription, Subscriptions, Wanted};
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::InstanceId;
-use super::pattern::Pattern;
-use crate::base::limits::PATTERN_STEPS_MAX;
+use crate::base::limits::{PATTERN_STEPS_MAX, SUBSCRIPTION_PATTERN_SIZE_MAX};
+use crate::pattern::Pattern;
 use crate::protocol::crc::crc32c;
 
 /// The push interval of a subscription that has none, and of clients without a subscription.
@@ -109,7 +109,8 @@ fn condition(item: &str) -> Option<(Attribute, Pattern)> {
     if pattern.contains('=') {
         return None;
     }
-    Some((known?.1, Pattern::parse(pattern.trim()).ok()?))
+    let pattern = Pattern::parse(pattern.trim()).ok()?;
+    (pattern.size() <= SUBSCRIPTION_PATTERN_SIZE_MAX).then_some((known?.1, pattern))
 }
 
 /// All subscriptions of the cluster. Copies are cheap.
@@ -254,6 +255,7 @@ mod tests {
             "other=1",
             "client_id=a=b",
             "client_id=[",
+            "client_id=a{2000}",
         ] {
             assert!(condition(wrong).is_none(), "{wrong}");
         }

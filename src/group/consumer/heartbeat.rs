@@ -14,8 +14,8 @@ use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
 use crate::group::{Effects, Response};
+use crate::pattern::Pattern;
 use crate::protocol::ErrorCode;
-use crate::telemetry::Pattern;
 
 const REJOIN: &str = "The member must abandon all its partitions and rejoin.";
 
@@ -233,11 +233,10 @@ impl ConsumerGroup {
         };
         let pattern = new.pattern.as_ref();
         if let Some(pattern) = pattern.filter(|pattern| !self.patterns.contains_key(*pattern))
-            && Pattern::parse(pattern).is_err()
+            && let Err(reason) = Pattern::parse(pattern)
         {
             let message = format!(
-                "SubscribedTopicRegex `{pattern}` is not a valid regular expression: it is malformed, or uses a feature \
-                 that Ringlog does not support."
+                "SubscribedTopicRegex `{pattern:.200}` is not a valid regular expression: {reason}."
             );
             return Err(Refusal::new(ErrorCode::InvalidRegularExpression, message));
         }

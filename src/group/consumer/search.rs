@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::base::TimestampMs;
-use crate::base::limits::{PATTERN_STEPS_MAX, PATTERN_TOPICS_PER_STEP};
+use crate::base::limits::{PATTERN_STEPS_MAX, PATTERN_STEPS_PER_TURN};
 use crate::metadata::ClusterImage;
-use crate::telemetry::Pattern;
+use crate::pattern::Pattern;
 
 /// A search for the topics of all patterns of a group.
 #[derive(Debug)]
@@ -63,14 +63,17 @@ impl Search {
         };
         let topics = image.topics_from(&current.after);
         let topics = topics.filter(|topic| topic.name > current.after);
-        let mut last = None;
-        for topic in topics.take(PATTERN_TOPICS_PER_STEP) {
-            // A pattern that needs more steps matches nothing.
-            let mut steps = PATTERN_STEPS_MAX / PATTERN_TOPICS_PER_STEP;
+        let (mut last, mut spent) = (None, 0);
+        for topic in topics {
+            let mut steps = PATTERN_STEPS_MAX;
             if pattern.matches(&topic.name, &mut steps) {
                 current.found.insert(Arc::clone(&topic.name));
             }
             last = Some(&topic.name);
+            spent += PATTERN_STEPS_MAX - steps;
+            if spent >= PATTERN_STEPS_PER_TURN {
+                break;
+            }
         }
         match last {
             Some(last) => {

@@ -8,9 +8,11 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::access::{Operation, ResourceType};
-use crate::base::limits::PATTERN_STEPS_MAX;
+use crate::base::limits::{PATTERN_STEPS_MAX, PATTERN_STEPS_PER_TURN};
 use crate::base::{PartitionIndex, ProducerId};
+use crate::io::executor::yield_to_io;
 use crate::metadata::topic_name::TRANSACTION_STATE;
+use crate::pattern::Pattern;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::list_transactions::{
     ListTransactionsRequest, ListTransactionsResponse, TransactionState,
@@ -21,7 +23,6 @@ use crate::shard::api::response::Response;
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::clients::peer::Port;
 use crate::shard::coordinators::route::ask_transactions_at;
-use crate::telemetry::Pattern;
 use crate::transaction::{ListTransactions, Listed, State};
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
@@ -87,11 +88,25 @@ async fn list(
         all.extend(listed?);
     }
     if let Some(pattern) = pattern {
-        // Ordinary patterns need less for each id.
-        let mut steps = PATTERN_STEPS_MAX + 1_000 * all.len();
-        all.retain(|it| pattern.matches(&it.transactional_id, &mut steps));
+        all = matching(all, pattern).await;
     }
     Ok(all)
+}
+
+async fn matching(all: Vec<Listed>, pattern: &Pattern) -> Vec<Listed> {
+    let (mut found, mut spent) = (Vec::new(), 0);
+    for listed in all {
+        let mut steps = PATTERN_STEPS_MAX;
+        if pattern.matches(&listed.transactional_id, &mut steps) {
+            found.push(listed);
+        }
+        spent += PATTERN_STEPS_MAX - steps;
+        if spent >= PATTERN_STEPS_PER_TURN {
+            spent = 0;
+            yield_to_io().await;
+        }
+    }
+    found
 }
 
 fn encode(listed: &Listed) -> TransactionState<'_> {

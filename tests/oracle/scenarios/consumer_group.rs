@@ -279,7 +279,7 @@ fn patterns(pair: &mut Pair) {
     join.message.subscribed_topic_names = None;
     join.message.subscribed_topic_regex = Some("(");
     ask(pair, 1, "a malformed pattern", &join);
-    join.message.subscribed_topic_regex = Some("c[g]");
+    join.message.subscribed_topic_regex = Some(r"(?i)\QC\E(?P<last>[[:alpha:]])\b");
     ask(pair, 1, "a pattern", &join);
     std::thread::sleep(NEXT_ASSIGNMENT);
     ask(pair, 1, "its topics", &Beat::steady("cg-pattern", "m1", 1));
