@@ -57,6 +57,12 @@ impl Memory {
         }
     }
 
+    /// True if the group may use these further bytes for something other than a member. The reserve for members stays free.
+    pub(super) fn has_spare(&self, bytes: usize) -> bool {
+        self.group_bytes.get() + bytes <= limits::GROUP_MEMBERS_BYTES_MAX
+            && self.members_bytes.get() + bytes <= limits::SHARD_MEMBERS_BYTES_MAX / 2
+    }
+
     /// True if the shard has no memory left for more offsets.
     pub(super) fn is_full_of_offsets(&self) -> bool {
         self.offsets_bytes.get() > limits::SHARD_OFFSETS_BYTES_MAX

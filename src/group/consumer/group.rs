@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::key::{Key, Resolved};
-use super::member::{Assignment, Current, Details, Member, Owned};
+use super::member::{Assignment, Current, Details, Member, Owned, name_bytes};
 use super::search::Search;
 use crate::base::{PartitionIndex, TimestampMs, TopicId};
 use crate::coordinator::AppendId;
-use crate::group::memory::Memory;
+use crate::group::memory::{CountedBytes, Memory};
 use crate::group::timers::{Timer, Timers};
 use crate::metadata::ConsumerGroupSettings;
 
@@ -76,6 +76,7 @@ pub(crate) struct ConsumerGroup {
     pub(crate) patterns: BTreeMap<Arc<str>, usize>,
     /// The topics that match the patterns.
     pub(crate) resolved: BTreeMap<Arc<str>, Resolved>,
+    resolved_bytes: CountedBytes,
     /// The assignors that members prefer, each with the number of its members.
     pub(crate) assignors: BTreeMap<Arc<str>, usize>,
     /// The epoch of the member that has a partition.
@@ -98,6 +99,7 @@ pub(crate) struct ConsumerGroup {
 impl ConsumerGroup {
     /// A new group on the shard of this memory.
     pub(crate) fn new(id: Arc<str>, memory: &Memory) -> ConsumerGroup {
+        let memory = memory.of_new_group();
         ConsumerGroup {
             id,
             epoch: FIRST_EPOCH,
@@ -110,6 +112,7 @@ impl ConsumerGroup {
             subscribers: BTreeMap::new(),
             patterns: BTreeMap::new(),
             resolved: BTreeMap::new(),
+            resolved_bytes: memory.hold(0),
             assignors: BTreeMap::new(),
             owners: BTreeMap::new(),
             has_topics_record: false,
@@ -118,7 +121,7 @@ impl ConsumerGroup {
             has_old_hash: false,
             unwritten: BTreeSet::new(),
             last_append: None,
-            memory: memory.of_new_group(),
+            memory,
         }
     }
 
@@ -250,12 +253,16 @@ impl ConsumerGroup {
         if before.is_none() && resolved.is_none() {
             return;
         }
+        let mut bytes = self.resolved_bytes.bytes();
         for topic in before.iter().flat_map(|it| &it.topics) {
             self.count_topic(topic, false, |it| &mut it.by_pattern);
+            bytes -= name_bytes(topic);
         }
         for topic in resolved.iter().flat_map(|it| &it.topics) {
             self.count_topic(topic, true, |it| &mut it.by_pattern);
+            bytes += name_bytes(topic);
         }
+        self.resolved_bytes.set(bytes);
         if let Some(resolved) = resolved {
             self.resolved.insert(Arc::clone(pattern), resolved);
         }
@@ -340,6 +347,7 @@ impl ConsumerGroup {
         assert_eq!(self.patterns, again.patterns);
         assert_eq!(self.assignors, again.assignors);
         assert_eq!(self.owners, again.owners);
+        assert_eq!(self.resolved_bytes.bytes(), again.resolved_bytes.bytes());
     }
 
     /// Panics if a partition has two owners, or a member no timer that ends its session. This holds once the group is

@@ -124,6 +124,7 @@ impl ConsumerGroup {
         self.check_details(known, details.as_ref())?;
         let reported = request.owned.as_deref();
         let has_changed = self.advance(&sender, details, reported, cx);
+        self.refresh_patterns(request.access.as_ref(), cx);
         let settings = self.settings(cx.image);
         cx.schedule(self.session_timer(&sender.id), settings.session_timeout_ms);
         let is_full = request.rebalance_timeout_ms.is_some()
@@ -155,7 +156,6 @@ impl ConsumerGroup {
             self.replace(replaced, &sender.id);
         }
         let change = self.change_details(&sender.id, details, cx);
-        self.refresh_patterns(cx);
         if change.needs_epoch || self.has_old_hash {
             self.update_epoch(change.needs_epoch, cx);
         }

@@ -124,12 +124,17 @@ impl Details {
     pub(crate) fn bytes(&self) -> usize {
         let optional = [&self.instance_id, &self.rack_id, &self.pattern];
         let optional = optional.into_iter().flatten().map(|text| text.len());
-        let topics = self.topics.iter().map(|topic| NAME_BYTES + topic.len());
+        let topics = self.topics.iter().map(|topic| name_bytes(topic));
         let classic = self.classic.iter().flat_map(|classic| &classic.protocols);
         let protocols = classic.map(|it| NAME_BYTES + it.name.len() + it.metadata.len());
         let texts = optional.sum::<usize>() + self.client_id.len();
         MEMBER_BYTES + texts + topics.sum::<usize>() + protocols.sum::<usize>()
     }
+}
+
+/// The memory of a subscribed topic.
+pub(super) fn name_bytes(topic: &str) -> usize {
+    NAME_BYTES + topic.len()
 }
 
 impl Current {

@@ -3,12 +3,15 @@
 //! A search compares a few topics at a time, and the core does other work in between. When it has ended, the group gets a
 //! new epoch if other topics match than before. So a member that joins with a new pattern gets its partitions with a later
 //! heartbeat, as in Kafka.
+//!
+//! A search finds only topics that the member which began it may describe, also as in Kafka.
 
 use std::sync::Arc;
 
 use super::group::ConsumerGroup;
 use super::key::Resolved;
 use super::search::Search;
+use crate::access::Access;
 use crate::base::MonoMs;
 use crate::group::context::Context;
 use crate::group::timers::Timer;
@@ -18,7 +21,7 @@ const SEARCH_INTERVAL_MS: i64 = 10_000;
 
 impl ConsumerGroup {
     /// Begins a search if a pattern is new, topics were created since the last search, or that was long ago.
-    pub(crate) fn refresh_patterns(&mut self, cx: &mut Context<'_>) {
+    pub(crate) fn refresh_patterns(&mut self, access: Option<&Access>, cx: &mut Context<'_>) {
         if self.patterns.is_empty() || self.search.is_some() {
             return;
         }
@@ -32,7 +35,9 @@ impl ConsumerGroup {
         });
         if is_due {
             let patterns = self.patterns.keys().cloned().collect();
-            self.search = Some(Search::new(patterns, cx.image.version(), cx.now.wall));
+            let (version, access) = (cx.image.version(), access.cloned());
+            let search = Search::new(patterns, version, cx.now.wall, access, &self.memory);
+            self.search = Some(search);
             self.schedule_search(cx.now.mono, cx);
         }
     }
@@ -47,7 +52,7 @@ impl ConsumerGroup {
         let Some(mut search) = self.search.take() else {
             return;
         };
-        if search.step(cx.image) {
+        if search.step(cx.image, &self.memory) {
             self.take_found(search, cx);
         } else {
             self.search = Some(search);
@@ -55,7 +60,18 @@ impl ConsumerGroup {
         }
     }
 
-    fn take_found(&mut self, search: Search, cx: &Context<'_>) {
+    fn take_found(&mut self, mut search: Search, cx: &Context<'_>) {
+        if let Some(pattern) = search.too_wide.first() {
+            tracing::warn!(
+                "group {:?} gets no new topics for its pattern {pattern:?}: the group or its core uses too much memory; use \
+                 fewer or narrower patterns",
+                self.id
+            );
+        }
+        for pattern in search.too_wide {
+            let before = self.resolved.get(&pattern).map(|it| it.topics.clone());
+            search.done.push((pattern, before.unwrap_or_default()));
+        }
         let mut has_changed = false;
         for (pattern, topics) in search.done {
             if !self.patterns.contains_key(&pattern) {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::member::{Assignment, Owned};
+use crate::access::Access;
 use crate::base::{PartitionIndex, TopicId};
 use crate::protocol::ErrorCode;
 
@@ -28,6 +29,8 @@ pub struct ConsumerHeartbeat {
     pub client_host: String,
     /// The id for a member that has none yet.
     pub new_member_id: String,
+    /// The rights of the client, if an authorizer decides.
+    pub access: Option<Access>,
 }
 
 /// The response to a heartbeat, or the error with its message.

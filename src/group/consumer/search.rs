@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::member::name_bytes;
+use crate::access::{Access, Operation, ResourceType};
 use crate::base::TimestampMs;
 use crate::base::limits::{PATTERN_STEPS_MAX, PATTERN_STEPS_PER_TURN};
+use crate::group::memory::{CountedBytes, Memory};
 use crate::metadata::ClusterImage;
 use crate::pattern::Pattern;
 
@@ -17,6 +20,12 @@ pub(crate) struct Search {
     current: Option<Current>,
     /// The patterns that were compared with all topics, each with those that match.
     pub(super) done: Vec<(Arc<str>, BTreeSet<Arc<str>>)>,
+    /// The patterns whose topics did not fit into the group's memory.
+    pub(super) too_wide: Vec<Arc<str>>,
+    /// The memory of all topics that were found.
+    held: CountedBytes,
+    /// The rights of the member that began the search.
+    access: Option<Access>,
     /// The version of the cluster's metadata at the beginning.
     pub(super) version: i64,
     pub(super) began: TimestampMs,
@@ -33,18 +42,27 @@ struct Current {
 
 impl Search {
     /// A search for the topics of these patterns.
-    pub(super) fn new(patterns: Vec<Arc<str>>, version: i64, began: TimestampMs) -> Search {
+    pub(super) fn new(
+        patterns: Vec<Arc<str>>,
+        version: i64,
+        began: TimestampMs,
+        access: Option<Access>,
+        memory: &Memory,
+    ) -> Search {
         Search {
             left: patterns,
             current: None,
             done: Vec::new(),
+            too_wide: Vec::new(),
+            held: memory.hold(0),
+            access,
             version,
             began,
         }
     }
 
     /// Compares some topics with a pattern. Returns true at the end.
-    pub(super) fn step(&mut self, image: &ClusterImage) -> bool {
+    pub(super) fn step(&mut self, image: &ClusterImage, memory: &Memory) -> bool {
         let mut current = match self.current.take() {
             Some(current) => current,
             None => match self.left.pop() {
@@ -66,7 +84,15 @@ impl Search {
         let (mut last, mut spent) = (None, 0);
         for topic in topics {
             let mut steps = PATTERN_STEPS_MAX;
-            if pattern.matches(&topic.name, &mut steps) {
+            if pattern.matches(&topic.name, &mut steps) && self.may_see(&topic.name) {
+                let bytes = name_bytes(&topic.name);
+                if !memory.has_spare(bytes) {
+                    let found: usize = current.found.iter().map(|it| name_bytes(it)).sum();
+                    self.held.set(self.held.bytes() - found);
+                    self.too_wide.push(current.text);
+                    return false;
+                }
+                self.held.set(self.held.bytes() + bytes);
                 current.found.insert(Arc::clone(&topic.name));
             }
             last = Some(&topic.name);
@@ -83,5 +109,10 @@ impl Search {
             None => self.done.push((current.text, current.found)),
         }
         false
+    }
+
+    fn may_see(&self, topic: &str) -> bool {
+        let access = self.access.as_ref();
+        access.is_none_or(|it| it.shows(Operation::Describe, ResourceType::Topic, topic))
     }
 }

@@ -293,6 +293,29 @@ fn patterns_find_topics_that_exist_and_those_that_come() {
 }
 
 #[test]
+fn topics_of_patterns_count_as_memory() {
+    let mut desk = Desk::among(&[("orders", ORDERS, 1)]);
+    let all = ConsumerHeartbeat {
+        pattern: Some(".*".into()),
+        ..joining("a", &[])
+    };
+    desk.check(all, 1, Some(""));
+    let memory = desk.consumer_group().memory.clone();
+    let mut sizes = (0..crate::base::limits::GROUP_MEMBERS_BYTES_MAX).rev();
+    let spare = sizes.find(|bytes| memory.has_spare(*bytes)).unwrap();
+    desk.wait(1);
+    assert!(!memory.has_spare(spare));
+    desk.check(steady("a", 1), 2, Some("0"));
+    // A full group keeps its topics, and gets no more.
+    let _others = memory.hold(spare);
+    desk.create("payments", PAYMENTS, 1);
+    for _ in 0..2 {
+        desk.wait(15_000);
+        desk.check(steady("a", 2), 2, None);
+    }
+}
+
+#[test]
 fn members_commit_with_their_epoch() {
     let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
     desk.check(joining("a", &["orders"]), 2, Some("0 1"));

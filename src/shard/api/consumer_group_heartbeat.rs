@@ -2,12 +2,13 @@
 //!
 //! - A member of a group with the consumer protocol joins, leaves, or reports that it is alive. The response has its
 //!   partitions, if they have changed (KIP-848).
-//! - From version 1, the client chooses the member's id, and may subscribe to topics by a pattern.
+//! - From version 1, the client chooses the member's id, and may subscribe to topics by a pattern. The pattern finds only
+//!   topics that the client may describe.
 //! - If the cluster has not finalized `group.version` 1, every response is UNSUPPORTED_VERSION.
 
 use std::rc::Rc;
 
-use crate::access::{Access, Operation, WILDCARD};
+use crate::access::{Access, Operation};
 use crate::base::{PartitionIndex, TopicId};
 use crate::group::{ConsumerHeartbeat, Heard, Refusal};
 use crate::io::random;
@@ -48,13 +49,10 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     }
 }
 
-/// The client may read as a member of the group, and may see the topics that it subscribes to.
+/// The client may read as a member of the group, and may see the topics that it names.
 fn allows(access: &Access, asked: &ConsumerGroupHeartbeatRequest<'_>) -> Result<(), ErrorCode> {
     access.group(Operation::Read, asked.group_id)?;
-    // A pattern can match any topic.
-    let pattern = asked.subscribed_topic_regex.filter(|it| !it.is_empty());
-    let names = asked.subscribed_topic_names.iter().flatten().copied();
-    let mut topics = names.chain(pattern.map(|_| WILDCARD));
+    let mut topics = asked.subscribed_topic_names.iter().flatten();
     topics.try_for_each(|topic| access.topic(Operation::Describe, topic))
 }
 
@@ -149,6 +147,7 @@ fn owned_request(
         client_id: owned(request.header.client_id.as_deref()).unwrap_or_default(),
         client_host: format!("/{}", request.peer.host),
         new_member_id: TopicId(random::bytes()).to_string(),
+        access: Some(request.access.clone()).filter(Access::is_controlled),
     }
 }
 

@@ -21,6 +21,30 @@ pub fn run(pair: &mut Pair) {
     members(pair);
     commits(pair);
     administration(pair);
+    patterns(pair);
+}
+
+/// A pattern finds only the topics that the member may describe.
+fn patterns(pair: &mut Pair) {
+    let join = ConsumerGroupHeartbeatRequest {
+        group_id: "by-pattern",
+        member_id: "m",
+        rebalance_timeout_ms: 60_000,
+        subscribed_topic_regex: Some("describes|hidden"),
+        topic_partitions: Some(Vec::new()),
+        ..Default::default()
+    };
+    pair.until(
+        "find the topics of a pattern",
+        |_| request(1, &join),
+        |answer| {
+            let answer: ConsumerGroupHeartbeatResponse<'_> = answer.decode();
+            answer
+                .assignment
+                .is_some_and(|it| !it.topic_partitions.is_empty())
+        },
+    );
+    pair.ask("a pattern with a hidden topic", |_| request(1, &join));
 }
 
 fn coordinators(pair: &mut Pair) {
