@@ -5,12 +5,14 @@
 //! - `range` gives each member of a topic a range of its partitions. Topics with the same number of partitions are divided
 //!   in the same way.
 //!
-//! As in Kafka 4.4, neither looks at racks.
+//! Both then look at [racks](super::racks), which those of Kafka 4.4 do not. With racks, `range` still divides topics in the
+//! same way, but a member's partitions need not be neighbours.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use super::member::Assignment;
+use super::racks::{Unit, prefer_near};
 use crate::base::{PartitionIndex, TopicId};
 
 /// The most rounds in which `uniform` moves partitions. One is enough if all members have the same subscription.
@@ -22,6 +24,7 @@ type Place = (TopicId, PartitionIndex);
 pub(super) struct Subject<'a> {
     pub(super) id: &'a Arc<str>,
     pub(super) instance_id: Option<&'a Arc<str>>,
+    pub(super) rack: Option<&'a str>,
     /// Its place in [`Spec::subscriptions`].
     pub(super) subscription: usize,
     /// The partitions that it should have so far.
@@ -35,6 +38,24 @@ pub(super) struct Spec<'a> {
     pub(super) subscriptions: Vec<BTreeSet<TopicId>>,
     /// The number of partitions of each topic.
     pub(super) partitions: BTreeMap<TopicId, i32>,
+    /// The racks with a replica of each partition. Empty if no member or no broker has a rack.
+    pub(super) racks: BTreeMap<Place, Vec<&'a str>>,
+}
+
+impl<'a> Spec<'a> {
+    /// The racks with the most replicas of this partition of the topics.
+    fn best_racks(&self, topics: &[TopicId], partition: PartitionIndex) -> Vec<&'a str> {
+        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+        let racks = topics
+            .iter()
+            .filter_map(|it| self.racks.get(&(*it, partition)));
+        for rack in racks.flatten() {
+            *counts.entry(rack).or_default() += 1;
+        }
+        let most = counts.values().copied().max();
+        counts.retain(|_, count| Some(*count) == most);
+        counts.into_keys().collect()
+    }
 }
 
 /// The name of an assignor that gives each member the same number of partitions.
@@ -63,20 +84,39 @@ fn range(spec: &Spec<'_>) -> Vec<Assignment> {
             subscribers.entry(*topic).or_default().push(place);
         }
     }
-    let mut targets = vec![Assignment::new(); spec.members.len()];
+    let mut alike: BTreeMap<(Vec<usize>, i32), Vec<TopicId>> = BTreeMap::new();
     for (topic, members) in subscribers {
-        let (partitions, count) = (spec.partitions[&topic], members.len() as i32);
-        let mut next = 0;
-        for (place, member) in (0..).zip(members) {
-            let end = next + partitions / count + i32::from(place < partitions % count);
-            if next < end {
-                let range = (next..end).map(PartitionIndex).collect();
-                targets[member].insert(topic, range);
+        let key = (members, spec.partitions[&topic]);
+        alike.entry(key).or_default().push(topic);
+    }
+    let kept = Owners::for_racks(spec);
+    let mut targets = vec![Assignment::new(); spec.members.len()];
+    for ((members, partitions), topics) in alike {
+        let indexes = (0..partitions).map(PartitionIndex);
+        let unit = |(index, owner)| Unit {
+            racks: spec.best_racks(&topics, index),
+            previous: topics
+                .iter()
+                .find_map(|it| kept.as_ref()?.of.get(&(*it, index)).copied()),
+            owner,
+        };
+        let owners = ranges(&members, partitions as usize);
+        let mut units: Vec<_> = indexes.clone().zip(owners).map(unit).collect();
+        prefer_near(&mut units, |member| spec.members[member].rack);
+        for (index, unit) in indexes.zip(units) {
+            for topic in &topics {
+                targets[unit.owner].entry(*topic).or_default().insert(index);
             }
-            next = end;
         }
     }
     targets
+}
+
+/// The member of each partition. The first members get one more than the others.
+fn ranges(members: &[usize], partitions: usize) -> impl Iterator<Item = usize> {
+    let (each, rest) = (partitions / members.len(), partitions % members.len());
+    let members = members.iter().enumerate();
+    members.flat_map(move |(place, it)| std::iter::repeat_n(*it, each + usize::from(place < rest)))
 }
 
 fn uniform(spec: &Spec<'_>) -> Vec<Assignment> {
@@ -91,6 +131,11 @@ fn uniform(spec: &Spec<'_>) -> Vec<Assignment> {
         let moved = classes.iter().map(|class| owners.balance(class));
         if moved.sum::<usize>() == 0 {
             break;
+        }
+    }
+    if let Some(kept) = Owners::for_racks(spec) {
+        for class in &classes {
+            owners.follow_racks(class, &kept, spec);
         }
     }
     let mut targets = vec![Assignment::new(); spec.members.len()];
@@ -158,6 +203,24 @@ impl Owners {
         owners
     }
 
+    /// The same, if partitions have racks.
+    fn for_racks(spec: &Spec<'_>) -> Option<Owners> {
+        (!spec.racks.is_empty()).then(|| Owners::keep(spec))
+    }
+
+    /// Chooses again which partitions move, and to whom.
+    fn follow_racks(&mut self, class: &Class, kept: &Owners, spec: &Spec<'_>) {
+        let units = class.partitions.iter().map(|place| Unit {
+            racks: spec.racks.get(place).cloned().unwrap_or_default(),
+            previous: kept.of.get(place).copied(),
+            owner: self.of[place],
+        });
+        let mut units: Vec<_> = units.collect();
+        prefer_near(&mut units, |member| spec.members[member].rack);
+        let owners = units.iter().map(|unit| unit.owner);
+        self.of.extend(class.partitions.iter().copied().zip(owners));
+    }
+
     fn by_load(&self, members: impl Iterator<Item = usize>) -> BTreeSet<(usize, usize)> {
         members.map(|member| (self.loads[member], member)).collect()
     }
@@ -215,7 +278,9 @@ impl Owners {
 mod tests {
     use super::*;
 
-    /// The partitions of each member as text: members have the topics `a` to `z` by letter.
+    /// The partitions of each member as text: members have the topics `a` to `z` by letter. A member such as `1@x` has a
+    /// rack. Even partitions are in the rack `x` and odd ones in `y`, but those of `c` the other way round. Both racks have
+    /// all of `z`.
     fn check(
         assignor: &str,
         partitions: &[(u8, i32)],
@@ -248,10 +313,22 @@ mod tests {
         let subject = |place: usize| Subject {
             id: &ids[place],
             instance_id: ids[place].starts_with('i').then_some(&ids[place]),
+            rack: ids[place].split_once('@').map(|(_, rack)| rack),
             subscription: distinct.binary_search(&subscriptions[place]).unwrap(),
             previous: Some(&previous[place]),
         };
+        let racks = partitions.iter().flat_map(|(name, count)| {
+            (0..*count).map(move |index| {
+                let rack = ["x", "y"][(index as usize + usize::from(*name == b'c')) % 2];
+                let everywhere = (*name == b'z').then_some(["x", "y"].into());
+                (
+                    (id(*name), PartitionIndex(index)),
+                    everywhere.unwrap_or(vec![rack]),
+                )
+            })
+        });
         let spec = Spec {
+            racks: racks.collect(),
             members: (0..members.len()).map(subject).collect(),
             subscriptions: distinct.clone(),
             partitions: partitions
@@ -286,6 +363,37 @@ mod tests {
             &topics,
             &members,
             &["a0 a1", "a2 b0 b1", "b2 b3", ""],
+        );
+    }
+
+    #[test]
+    fn racks_choose_the_partitions_that_move() {
+        for assignor in [UNIFORM, RANGE] {
+            let check =
+                |members: &[_], expected: &[_]| check(assignor, &[(b'a', 4)], members, expected);
+            check(&[("1@y", "a"), ("2@x", "a")], &["a1 a3", "a0 a2"]);
+            check(
+                &[("1@y", "a a0 a1 a2 a3"), ("2@x", "a")],
+                &["a1 a3", "a0 a2"],
+            );
+            check(&[("1@x", "a a0 a1 a2 a3"), ("2", "a")], &["a0 a2", "a1 a3"]);
+            // Nothing moves only because of racks.
+            check(
+                &[("1@y", "a a0 a2"), ("2@x", "a a1 a3")],
+                &["a0 a2", "a1 a3"],
+            );
+        }
+    }
+
+    #[test]
+    fn range_keeps_topics_together_in_any_racks() {
+        let topics = [(b'a', 2), (b'b', 2), (b'c', 2), (b'z', 4)];
+        let members = [("1@y", "abcz"), ("2@x", "abcz")];
+        check(
+            RANGE,
+            &topics,
+            &members,
+            &["a1 b1 c1 z0 z1", "a0 b0 c0 z2 z3"],
         );
     }
 

@@ -18,6 +18,7 @@ pub(super) mod member;
 mod migrate;
 mod offsets;
 mod patterns;
+mod racks;
 mod reconcile;
 pub(super) mod records;
 pub(super) mod requests;

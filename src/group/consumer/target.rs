@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::assignors::{Spec, Subject, UNIFORM, assign};
 use super::group::ConsumerGroup;
 use super::member::Details;
-use crate::base::TopicId;
+use crate::base::{PartitionIndex, TopicId};
 use crate::group::context::Context;
 use crate::metadata::{ClusterImage, ConsumerGroupSettings};
 
@@ -74,7 +74,7 @@ impl ConsumerGroup {
         self.set_assigned(self.epoch, cx.now.wall);
     }
 
-    fn spec(&self, image: &ClusterImage) -> Spec<'_> {
+    fn spec<'a>(&'a self, image: &'a ClusterImage) -> Spec<'a> {
         let mut partitions = BTreeMap::new();
         let mut subscriptions = Vec::new();
         let mut places = BTreeMap::new();
@@ -94,11 +94,14 @@ impl ConsumerGroup {
             members.push(Subject {
                 id: &member.id,
                 instance_id: details.instance_id.as_ref(),
+                rack: details.rack_id.as_deref(),
                 subscription: place,
                 previous: self.targets.get(&member.id),
             });
         }
+        let has_racks = members.iter().any(|member| member.rack.is_some());
         Spec {
+            racks: racks(image, partitions.keys().filter(|_| has_racks)),
             members,
             subscriptions,
             partitions,
@@ -120,4 +123,24 @@ impl ConsumerGroup {
         details.topics.contains(&topic.name)
             || resolved.is_some_and(|it| it.topics.contains(&topic.name))
     }
+}
+
+/// The racks with a replica of each partition of these topics, if it has any.
+fn racks<'a, 'b>(
+    image: &'a ClusterImage,
+    topics: impl Iterator<Item = &'b TopicId>,
+) -> BTreeMap<(TopicId, PartitionIndex), Vec<&'a str>> {
+    let mut all = BTreeMap::new();
+    for topic in topics.filter_map(|id| image.topic_by_id(*id)) {
+        for (index, partition) in (0..).map(PartitionIndex).zip(topic.partitions.iter()) {
+            let brokers = partition.replicas.iter();
+            let racks: BTreeSet<_> = brokers
+                .filter_map(|id| image.broker(*id)?.rack.as_deref())
+                .collect();
+            if !racks.is_empty() {
+                all.insert((topic.id, index), racks.into_iter().collect());
+            }
+        }
+    }
+    all
 }

@@ -3,7 +3,9 @@
 use super::*;
 use crate::group::consumer::group::ConsumerGroup;
 use crate::group::consumer::member::Assignment;
-use crate::metadata::testing::{partition, topic};
+use crate::kraft::Record;
+use crate::metadata::testing::{member_image, partition, topic};
+use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
 
 /// The interval between two assignments of a group.
 const ASSIGNMENT_MS: u64 = 1_000;
@@ -135,6 +137,36 @@ fn a_partition_moves_after_its_owner_has_released_it() {
         restarted.consumer_group().assigned_at,
         desk.consumer_group().assigned_at
     );
+}
+
+#[test]
+fn a_member_keeps_the_partitions_in_its_rack() {
+    for (rack, kept) in [("rack-1", "0"), ("rack-2", "1")] {
+        let mut records = vec![topic(ORDERS, "orders")];
+        for broker_id in [1, 2] {
+            let rack = Some(format!("rack-{broker_id}"));
+            records.push(Record::RegisterBroker(RegisterBrokerRecord {
+                broker_id,
+                rack,
+                fenced: false,
+                ..Default::default()
+            }));
+            records.push(partition(ORDERS, broker_id - 1, 0));
+            if let Some(Record::Partition(it)) = records.last_mut() {
+                (it.replicas, it.isr, it.leader) = (vec![broker_id], vec![broker_id], broker_id);
+            }
+        }
+        let mut desk = Desk::new();
+        desk.image = Arc::new(member_image(&[TopicId([1; 16])]).apply(&records).unwrap());
+        let first = ConsumerHeartbeat {
+            rack_id: Some(rack.into()),
+            ..joining("a", &["orders"])
+        };
+        desk.check(first, 2, Some("0 1"));
+        desk.wait(ASSIGNMENT_MS);
+        desk.check(joining("b", &["orders"]), 3, Some(""));
+        desk.check(steady("a", 2), 2, Some(kept));
+    }
 }
 
 #[test]
