@@ -30,6 +30,7 @@ pub enum Operation {
     DescribeConfigs = 10,
     AlterConfigs = 11,
     IdempotentWrite = 12,
+    TwoPhaseCommit = 15,
 }
 
 /// A set of operations, as in KIP-430: the bit of an operation has its number.
@@ -57,7 +58,9 @@ impl ResourceType {
                 let brokers = O::ClusterAction.bit() | O::IdempotentWrite.bit();
                 O::Create.bit() | O::Alter.bit() | O::Describe.bit() | brokers | configs
             }
-            ResourceType::TransactionalId => O::Describe.bit() | O::Write.bit(),
+            ResourceType::TransactionalId => {
+                O::Describe.bit() | O::Write.bit() | O::TwoPhaseCommit.bit()
+            }
         }
     }
 

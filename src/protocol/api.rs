@@ -136,6 +136,14 @@ impl ApiKey {
         spec.min_version <= version && version <= spec.max_version
     }
 
+    /// The next version, if it is served only with `unstable.api.versions.enable`, because Kafka may still change it.
+    pub const fn unstable_version(self) -> Option<i16> {
+        match self {
+            ApiKey::InitProducerId => Some(6),
+            _ => None,
+        }
+    }
+
     /// True if this version has compact lengths, tagged fields and the matching header. Also works for unsupported
     /// versions.
     pub const fn is_flexible(self, version: i16) -> bool {

@@ -3,8 +3,6 @@
 //! One [`Coordinator`] serves one partition of `__transaction_state`, as a [`Machine`](crate::coordinator::Machine). It
 //! decides which producer may use a transactional id, which partitions a transaction has, and how it ends. The driver
 //! writes the markers: it takes each ended transaction with [`TakeEnding`], and reports it with [`Complete`].
-//!
-//! Not supported yet: transactions in two phases (KIP-939), which Kafka 4.4 does not advertise either.
 
 mod coordinator;
 mod end;
@@ -24,7 +22,7 @@ pub use init::InitProducerId;
 pub use look_up::{DescribeTransaction, Described, ListTransactions, Listed};
 pub use partitions::{AddPartitions, VerifyPartitions};
 pub use records::ReplayError;
-pub use state::{Assigned, EPOCH_PER_TRANSACTION, Named, State, Transaction};
+pub use state::{Assigned, EPOCH_PER_TRANSACTION, NO_TIMEOUT, Named, State, Transaction};
 
 use crate::base::Now;
 use crate::coordinator::{ReplyToken, requests};

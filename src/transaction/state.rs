@@ -5,6 +5,9 @@ use std::sync::Arc;
 
 use crate::base::{PartitionIndex, ProducerEpoch, ProducerId, TimestampMs};
 
+/// The timeout of transactions in two phases (KIP-939). Another system decides how they end, so they never time out.
+pub const NO_TIMEOUT: i32 = i32::MAX;
+
 /// The first `transaction.version` in which each transaction has an epoch of its own (KIP-890).
 pub const EPOCH_PER_TRANSACTION: i16 = 2;
 
@@ -126,7 +129,8 @@ impl Transaction {
     /// The time at which an ongoing transaction is aborted.
     pub(super) fn deadline(&self) -> Option<TimestampMs> {
         let deadline = self.started.0.saturating_add(self.timeout_ms.into());
-        (self.state == State::Ongoing).then_some(TimestampMs(deadline))
+        let expires = self.state == State::Ongoing && self.timeout_ms != NO_TIMEOUT;
+        expires.then_some(TimestampMs(deadline))
     }
 
     /// The state for a producer that begins.

@@ -428,3 +428,20 @@ fn late_transactions_wait_while_the_log_refuses_records() {
     desk.run(|c, now, out| c.on_timer(now, &|_| None, out));
     assert_eq!(desk.coordinator.next_deadline(), Some(MonoMs(20_000)));
 }
+
+#[test]
+fn a_transaction_in_two_phases_never_times_out() {
+    let mut desk = Desk::new();
+    let init = InitProducerId {
+        transactional_id: "t".into(),
+        timeout_ms: NO_TIMEOUT,
+        known: None,
+        fresh: Some(P.0),
+    };
+    assert_eq!(desk.ask(init).map(producer), Ok(P));
+    assert_eq!(desk.add(P, 0), Ok(()));
+    desk.restart();
+    desk.pass(2 * i64::from(NO_TIMEOUT));
+    assert_eq!(desk.state(), State::Ongoing);
+    assert!(desk.end(P, true, EPOCH_PER_TRANSACTION).is_ok());
+}

@@ -25,10 +25,8 @@ fn the_api_table_agrees_with_the_schema() {
         assert_eq!(format!("{}{kind}", spec.name), entry.name);
         assert_eq!(spec.min_version, entry.min_version, "{}", entry.name);
         assert_eq!(spec.first_flexible, entry.first_flexible, "{}", entry.name);
-        // The newest version of InitProducerId is unstable in Kafka 4.4 (KIP-939), so Ringlog does not support it.
-        let unstable = i16::from(spec.key == ApiKey::InitProducerId);
         assert_eq!(
-            spec.max_version + unstable,
+            spec.key.unstable_version().unwrap_or(spec.max_version),
             entry.max_version,
             "{}",
             entry.name

@@ -40,6 +40,8 @@ fn ringlog_answers_as_apache_kafka_does() {
         .set("offsets.topic.replication.factor", 1);
     let with_acls = options
         .clone()
+        .set("unstable.api.versions.enable", true)
+        .set("transaction.two.phase.commit.enable", true)
         .set("authorizer.class.name", AUTHORIZER)
         .set("allow.everyone.if.no.acl.found", true);
     let open = compare(subject, options, scenarios::ALL, &only);

@@ -112,6 +112,8 @@ pub struct BrokerConfig {
     pub transaction_state_log_min_isr: i32,
     pub transaction_state_log_segment_bytes: i32,
     pub transaction_max_timeout_ms: i32,
+    pub transaction_two_phase_commit_enable: bool,
+    pub unstable_api_versions_enable: bool,
     pub transaction_partition_verification_enable: bool,
     pub transaction_abort_check_interval_ms: i64,
     pub transaction_expiry_check_interval_ms: i64,
@@ -329,6 +331,8 @@ impl BrokerConfig {
             transaction_state_log_min_isr: v.int("transaction.state.log.min.isr"),
             transaction_state_log_segment_bytes: v.int("transaction.state.log.segment.bytes"),
             transaction_max_timeout_ms: v.int("transaction.max.timeout.ms"),
+            transaction_two_phase_commit_enable: v.flag("transaction.two.phase.commit.enable"),
+            unstable_api_versions_enable: v.flag("unstable.api.versions.enable"),
             transaction_partition_verification_enable: v
                 .flag("transaction.partition.verification.enable"),
             transaction_abort_check_interval_ms: v

@@ -308,8 +308,12 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The replicas of __transaction_state, in a cluster.");
     int "transaction.state.log.segment.bytes" = "104857600", at_least(1),
         in_effect("The segment size of __transaction_state.");
+    boolean "transaction.two.phase.commit.enable" = "false",
+        in_effect("Lets producers ask for transactions in two phases, which never time out.");
     int "transactional.id.expiration.ms" = "604800000", at_least(1),
         in_effect("How long an unused transactional id is kept.");
+    boolean "unstable.api.versions.enable" = "false", internal,
+        in_effect("Serves versions of APIs that Kafka may still change: InitProducerId 6.");
     string "fetch.zero.copy" = "auto", one_of(&["auto", "always", "never"]),
         in_effect("Sends records from file to socket with sendfile. auto: only if they are not in memory.");
     string "ringlog.durability" = "fsync", one_of(&["fsync", "write"]),

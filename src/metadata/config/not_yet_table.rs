@@ -225,10 +225,8 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     string "ssl.secure.random.implementation", dynamic;
     string "ssl.trustmanager.algorithm" = "PKIX", dynamic;
     int "transaction.state.log.load.buffer.size" = "5242880", at_least(1);
-    boolean "transaction.two.phase.commit.enable" = "false";
     boolean "unclean.leader.election.enable" = "false", dynamic;
     long "unclean.leader.election.interval.ms" = "300000", at_least(1), internal;
-    boolean "unstable.api.versions.enable" = "false", internal;
     boolean "unstable.feature.versions.enable" = "false", internal;
     boolean "errors.deadletterqueue.auto.create.topics.enable" = "false", dynamic;
     string "errors.deadletterqueue.topic.name.prefix" = "dlq.", dynamic;

@@ -94,6 +94,7 @@ fn is_sane(name: &str) -> bool {
 }
 
 fn served(image: &ClusterImage, version: i16) -> ApiVersionsResponse<'_> {
+    let with_unstable = image.settings().unstable_api_versions_enable;
     // The features of a cluster's controllers mean nothing on a node of its own.
     let is_shown = |name: &str| {
         FEATURES.iter().any(|it| it.name == name)
@@ -102,7 +103,7 @@ fn served(image: &ClusterImage, version: i16) -> ApiVersionsResponse<'_> {
     ApiVersionsResponse {
         api_keys: ApiKey::ALL
             .iter()
-            .map(|api| usable(range(*api), image))
+            .map(|api| usable(range(*api, with_unstable), image))
             .collect(),
         supported_features: supported_features()
             // Old clients refuse a response with a lowest level of 0.
@@ -128,12 +129,13 @@ fn served(image: &ClusterImage, version: i16) -> ApiVersionsResponse<'_> {
     }
 }
 
-fn range(api: ApiKey) -> ApiVersion {
+fn range(api: ApiKey, with_unstable: bool) -> ApiVersion {
     let spec = api.spec();
+    let unstable = api.unstable_version().filter(|_| with_unstable);
     ApiVersion {
         api_key: api.code(),
         min_version: spec.advertised_min_version,
-        max_version: spec.max_version,
+        max_version: unstable.unwrap_or(spec.max_version),
     }
 }
 
@@ -160,7 +162,7 @@ pub fn unsupported(api: ApiKey, version: i16, correlation_id: i32) -> Response {
     };
     let response = ApiVersionsResponse {
         error_code: ErrorCode::UnsupportedVersion.code(),
-        api_keys: vec![range(ApiKey::ApiVersions)],
+        api_keys: vec![range(ApiKey::ApiVersions, false)],
         ..Default::default()
     };
     Response::encode(&header, &response)

@@ -72,7 +72,11 @@ fn read_header(
         let why = Missing::of_api(raw.api_key).map_or("it is not served", Missing::text);
         return Err(Response::close(format!("API key {}: {why}", raw.api_key)));
     };
-    if !api.supports(raw.api_version) {
+    let is_enabled = || {
+        api.unstable_version() == Some(raw.api_version)
+            && shard.config().unstable_api_versions_enable
+    };
+    if !api.supports(raw.api_version) && !is_enabled() {
         return Err(api_versions::unsupported(
             api,
             raw.api_version,

@@ -7,6 +7,8 @@
 //! - With a transactional id, its coordinator decides. It gives each producer the next epoch, and fences the one before
 //!   (KIP-98).
 //! - Before version 4, PRODUCER_FENCED is INVALID_PRODUCER_EPOCH (KIP-588).
+//! - Version 6 needs `unstable.api.versions.enable`. It can ask for transactions in two phases, which never time out (KIP-939).
+//!   Keeping a prepared transaction is UNSUPPORTED_VERSION, as in Kafka 4.4.
 
 use std::rc::Rc;
 
@@ -55,13 +57,24 @@ async fn assign(
         Some(id) => access.transactional_id(Operation::Write, id)?,
         None => access.idempotent_write()?,
     }
+    if let Some(id) = init.transactional_id.filter(|_| init.enable_2_pc) {
+        access.transactional_id(Operation::TwoPhaseCommit, id)?;
+    }
     if (init.producer_id == -1) != (init.producer_epoch == -1) {
         return Err(ErrorCode::InvalidRequest);
     }
+    let has_two_phases = shard.config().transaction_two_phase_commit_enable;
     let timeout_ms_max = shard.config().transaction_max_timeout_ms;
     match init.transactional_id {
         Some("") => Err(ErrorCode::InvalidRequest),
-        Some(_) if !(1..=timeout_ms_max).contains(&init.transaction_timeout_ms) => {
+        Some(_) if init.enable_2_pc && !has_two_phases => {
+            Err(ErrorCode::TransactionalIdAuthorizationFailed)
+        }
+        Some(_) if init.keep_prepared_txn => Err(ErrorCode::UnsupportedVersion),
+        Some(_)
+            if !init.enable_2_pc
+                && !(1..=timeout_ms_max).contains(&init.transaction_timeout_ms) =>
+        {
             Err(ErrorCode::InvalidTransactionTimeout)
         }
         Some(transactional_id) => begin(shard, transactional_id, init).await,
@@ -82,7 +95,10 @@ async fn begin(
     let ask = async |fresh| {
         let request = transaction::InitProducerId {
             transactional_id: transactional_id.to_owned(),
-            timeout_ms: init.transaction_timeout_ms,
+            timeout_ms: match init.enable_2_pc {
+                true => transaction::NO_TIMEOUT,
+                false => init.transaction_timeout_ms,
+            },
             known: (known.0 != ProducerId::NONE).then_some(known),
             fresh,
         };

@@ -97,4 +97,30 @@ pub fn run(pair: &mut Pair) {
         request(0, &DescribeTransactionsRequest { transactional_ids })
     });
     pair.ask("list", |_| request(0, &ListTransactionsRequest::default()));
+    two_phases(pair);
+}
+
+/// KIP-939. Only these brokers have the settings for it.
+fn two_phases(pair: &mut Pair) {
+    pair.ask("unstable versions", |_| {
+        request(0, &ApiVersionsRequest::default())
+    });
+    for id in [Some("free"), Some("writes"), Some(""), None] {
+        for (enable_2_pc, keep_prepared_txn) in
+            [(false, false), (false, true), (true, true), (true, false)]
+        {
+            let asked = InitProducerIdRequest {
+                transactional_id: id,
+                transaction_timeout_ms: -1,
+                enable_2_pc,
+                keep_prepared_txn,
+                ..Default::default()
+            };
+            pair.ask("two phases", |_| request(6, &asked));
+        }
+    }
+    pair.ask("the timeout of two phases", |_| {
+        let transactional_ids = vec!["free"];
+        request(0, &DescribeTransactionsRequest { transactional_ids })
+    });
 }
