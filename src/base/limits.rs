@@ -228,6 +228,11 @@ pub const OFFSETS_PER_FETCH_MAX: usize = 500_000;
 /// members with 32 KiB each. Without this limit, a tiny request could return the data of all coordinators.
 pub const GROUP_ANSWER_BYTES_MAX: usize = 32 << 20;
 
+/// The encoded description of a streams group's topology: about ten thousand processors.
+pub const TOPOLOGY_DESCRIPTION_BYTES_MAX: usize = 1 << 20;
+/// The time for a member to send that description, before another one is asked. It is the clients' timeout for requests.
+pub const TOPOLOGY_DESCRIPTION_RETRY_MS: i64 = 30_000;
+
 /// Requests of one connection in flight. Clients keep about five, and responses leave in order anyway.
 pub const CONNECTION_IN_FLIGHT_MAX: usize = 64;
 

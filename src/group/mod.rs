@@ -56,7 +56,9 @@ pub use memory::Memory;
 pub use offset_delete::{OffsetDelete, OffsetDeleteResponse, PartitionErrors};
 pub use offset_fetch::{FetchTopic, FetchedOffset, FetchedTopic, OffsetFetch};
 pub use records::ReplayError;
-pub use streams::describe::{DescribeStreamsGroups, DescribedStreamsGroup, DescribedStreamsMember};
+pub use streams::describe::{
+    DescribeStreamsGroups, DescribedStreamsGroup, DescribedStreamsMember, StoreDescription,
+};
 pub use streams::requests::{
     Endpoint as StreamsEndpoint, StreamsHeard, StreamsHeartbeat, StreamsHeartbeatResponse,
 };
@@ -85,6 +87,7 @@ requests! {
     ListGroups => list_groups -> Vec<ListedGroup>;
     ConsumerHeartbeat => consumer_heartbeat -> ConsumerHeartbeatResponse;
     StreamsHeartbeat => streams_heartbeat -> StreamsHeartbeatResponse;
+    StoreDescription => store_description -> Result<(), Refusal>;
     DescribeStreamsGroups => describe_streams_groups -> Vec<(String, Result<DescribedStreamsGroup, String>)>;
     DescribeConsumerGroups => describe_consumer_groups -> Vec<(String, Result<DescribedConsumerGroup, String>)>;
 }

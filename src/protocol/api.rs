@@ -113,6 +113,7 @@ api_table! {
     DescribeTopicPartitions = 75: 0-0, flexible Some(0);
     StreamsGroupHeartbeat = 88: 0-1, flexible Some(0);
     StreamsGroupDescribe = 89: 0-1, flexible Some(0);
+    StreamsGroupTopologyDescriptionUpdate = 93: 0-0, flexible Some(0);
 }
 
 /// The lowest advertised version. Versions 0 to 2 of Produce are advertised but refused. Without them, librdkafka

@@ -96,6 +96,7 @@ pub const NAMED: &[Named] = &[
         covers: |d| {
             let is_of_them = d.is(ApiKey::FindCoordinator)
                 || d.is(ApiKey::DescribeConfigs)
+                || d.is(ApiKey::StreamsGroupTopologyDescriptionUpdate)
                 || (d.is(ApiKey::ConsumerGroupHeartbeat) && d.about("a malformed pattern"));
             is_of_them && d.path.ends_with("error_message")
         },

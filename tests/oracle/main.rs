@@ -24,6 +24,8 @@ use pair::Pair;
 
 /// The authorizer of both brokers, when they have one.
 const AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+/// With this plugin, Kafka keeps the descriptions of topologies. Ringlog ignores the setting.
+const DESCRIPTIONS: &str = "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin";
 
 #[test]
 fn ringlog_answers_as_apache_kafka_does() {
@@ -36,6 +38,10 @@ fn ringlog_answers_as_apache_kafka_does() {
     let options = Options::quick_groups()
         .set("node.id", 1)
         .set("num.partitions", 3)
+        .set(
+            "group.streams.topology.description.plugin.class",
+            DESCRIPTIONS,
+        )
         .set("offsets.topic.num.partitions", 4)
         .set("offsets.topic.replication.factor", 1);
     let with_acls = options

@@ -1,16 +1,21 @@
-//! StreamsGroupDescribe (key 89), and the streams groups in ListGroups.
+//! StreamsGroupDescribe (key 89), the descriptions of topologies that it shows (key 93), and the streams groups in ListGroups.
 
 use std::sync::Arc;
 
+use bytes::Bytes;
+
 use super::group::StreamsGroup;
+use super::heartbeat::other_type;
 use super::member::{Current, Details, Target};
 use super::topology::Topology;
 use crate::base::Now;
 use crate::coordinator::{Effect, ReplyToken};
+use crate::group::consumer::requests::Refusal;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::{Group, ListedGroup};
 use crate::group::{Effects, Response};
 use crate::metadata::ClusterImage;
+use crate::protocol::ErrorCode;
 
 pub(crate) const TYPE_STREAMS: &str = "streams";
 
@@ -25,6 +30,8 @@ pub struct DescribedStreamsGroup {
     pub epoch: i32,
     pub assignment_epoch: i32,
     pub topology: Option<Topology>,
+    /// The encoded description of the topology, if a member has sent it.
+    pub description: Option<Bytes>,
     pub members: Vec<DescribedStreamsMember>,
 }
 
@@ -37,7 +44,35 @@ pub struct DescribedStreamsMember {
     pub target: Target,
 }
 
+/// A StreamsGroupTopologyDescriptionUpdate request.
+#[derive(Clone, Debug)]
+pub struct StoreDescription {
+    pub group_id: String,
+    pub member_id: String,
+    pub topology_epoch: i32,
+    pub encoded: Bytes,
+}
+
 impl Coordinator {
+    pub(crate) fn store_description(
+        &mut self,
+        _now: Now,
+        request: StoreDescription,
+        token: ReplyToken,
+        out: &mut Effects,
+    ) {
+        let id = request.group_id.as_str();
+        let stored = match self.groups.get_mut(id) {
+            Some(Group::Streams(group)) => group.store_description(request),
+            Some(Group::Classic(_) | Group::Consumer(_)) => Err(other_type(id)),
+            None => Err(Refusal::new(
+                ErrorCode::GroupIdNotFound,
+                format!("Group {id} not found."),
+            )),
+        };
+        out.push(Effect::reply(token, Response::StoreDescription(stored)));
+    }
+
     /// Handles StreamsGroupDescribe. A group that is not described has a message instead.
     pub(crate) fn describe_streams_groups(
         &mut self,
@@ -62,6 +97,18 @@ impl Coordinator {
 }
 
 impl StreamsGroup {
+    fn store_description(&mut self, request: StoreDescription) -> Result<(), Refusal> {
+        if !self.members.contains_key(request.member_id.as_str()) {
+            return Err(self.unknown_member(&request.member_id));
+        }
+        let epoch = request.topology_epoch;
+        if self.topology.as_ref().is_none_or(|it| it.epoch != epoch) {
+            let message = format!("The group has no topology with the epoch {epoch}.");
+            return Err(Refusal::new(ErrorCode::InvalidRequest, message));
+        }
+        self.description.store(request.encoded, &self.memory)
+    }
+
     fn describe(&self, image: &ClusterImage) -> DescribedStreamsGroup {
         let is_counted = self
             .configured
@@ -82,6 +129,7 @@ impl StreamsGroup {
             epoch: self.edition.epoch,
             assignment_epoch: self.assignment_epoch,
             topology,
+            description: self.description.stored(),
             members: members.collect(),
         }
     }

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::description::Description;
 use super::member::{Current, Details, Member, Owned, Target, Task};
 use super::topology::{Configured, Topology};
 use crate::base::TimestampMs;
@@ -72,6 +73,7 @@ pub(crate) struct StreamsGroup {
     pub(crate) id: Arc<str>,
     pub(crate) edition: Edition,
     pub(crate) topology: Option<Topology>,
+    pub(super) description: Description,
     /// The topology with the topics that exist.
     pub(crate) configured: Option<Configured>,
     pub(crate) members: BTreeMap<Arc<str>, Member>,
@@ -115,6 +117,7 @@ impl StreamsGroup {
                 descriptions: [NO_TOPOLOGY; 2],
             },
             topology: None,
+            description: Description::Missing,
             configured: None,
             members: BTreeMap::new(),
             static_members: BTreeMap::new(),
@@ -157,6 +160,7 @@ impl StreamsGroup {
 
     pub(crate) fn set_topology(&mut self, topology: Option<Topology>) {
         self.topology = topology;
+        self.description = Description::Missing;
         self.configured = None;
         self.unwritten.insert(Key::Topics);
     }

@@ -170,6 +170,7 @@ impl StreamsGroup {
         let is_uninformed = self.uninformed.remove(&sender.id);
         let wants_tasks = request.member_epoch == 0 || has_changed || is_uninformed;
         let mut status: Vec<Status> = self.stale_topology(&member.details).into_iter().collect();
+        let can_describe = request.can_describe && self.stale_topology(&member.details).is_none();
         status.extend(delayed);
         status.extend(configured.problem);
         status.extend(self.shutdown());
@@ -184,6 +185,7 @@ impl StreamsGroup {
             endpoints: (request.endpoint_epoch != self.endpoint_epoch)
                 .then(|| self.endpoints(cx.image)),
             missing: configured.missing,
+            wants_description: can_describe && self.description.ask(cx.now.mono),
             member_id: sender.id,
         })
     }

@@ -6,6 +6,7 @@
 
 mod assignor;
 pub(super) mod describe;
+mod description;
 pub(super) mod group;
 mod heartbeat;
 mod leave;

@@ -27,6 +27,8 @@ pub struct StreamsHeartbeat {
     pub tags: Option<BTreeMap<String, String>>,
     /// True if the whole application must stop.
     pub shuts_down: bool,
+    /// True if the response can ask for the description of the topology.
+    pub can_describe: bool,
     pub client_id: String,
     /// The client's address as Kafka prints it, such as `/127.0.0.1`.
     pub client_host: String,
@@ -52,6 +54,8 @@ pub struct StreamsHeard {
     pub endpoints: Option<Vec<Endpoint>>,
     /// Internal topics that must be created.
     pub missing: Vec<InternalTopic>,
+    /// True if the member should send the description of the topology.
+    pub wants_description: bool,
 }
 
 /// The address of a member, with the partitions of its tasks.

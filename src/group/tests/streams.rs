@@ -1,6 +1,7 @@
 //! Groups with the streams protocol: topologies, internal topics and tasks.
 
 use super::*;
+use crate::base::limits;
 use crate::group::streams::group::StreamsGroup;
 use crate::kraft::Record;
 use crate::protocol::messages::metadata_records::ConfigRecord;
@@ -16,6 +17,27 @@ impl Desk {
             Ok(Response::StreamsHeartbeat(response)) => response.clone(),
             other => panic!("not of StreamsGroupHeartbeat: {other:?}"),
         }
+    }
+
+    /// True if a member that joins is asked for the description of the topology.
+    fn is_asked(&mut self, member: &str) -> bool {
+        let request = StreamsHeartbeat {
+            can_describe: true,
+            ..entering(member)
+        };
+        self.streams_beat(request).unwrap().wants_description
+    }
+
+    /// True if a description of this size is accepted.
+    fn stores(&mut self, bytes: usize) -> bool {
+        let request = StoreDescription {
+            group_id: "g".into(),
+            member_id: "a".into(),
+            topology_epoch: 0,
+            encoded: vec![0; bytes].into(),
+        };
+        let token = self.ask(|c, now, token, out| c.store_description(now, request, token, out));
+        *self.reply(token) == Ok(Response::StoreDescription(Ok(())))
     }
 
     fn streams_group(&self) -> &StreamsGroup {
@@ -211,4 +233,36 @@ fn only_members_commit_offsets() {
     let token = desk.join(join("", &[("range", b"")]));
     let error = desk.joined(token).error;
     assert_eq!(error, ErrorCode::InconsistentGroupProtocol);
+}
+
+#[test]
+fn each_coordinator_asks_one_member_at_a_time_for_the_description() {
+    let mut desk = Desk::with_word_count();
+    assert!(
+        !desk
+            .streams_beat(entering("old"))
+            .unwrap()
+            .wants_description
+    );
+    assert!(desk.is_asked("a") && !desk.is_asked("b"));
+    desk.wait(30_000);
+    assert!(desk.is_asked("a") && desk.stores(100));
+    desk.wait(30_000);
+    assert!(!desk.is_asked("a"));
+    assert!(desk.restarted(GroupConfig::default()).is_asked("a"));
+}
+
+#[test]
+fn descriptions_are_bounded() {
+    let mut desk = Desk::with_word_count();
+    let others = desk
+        .coordinator
+        .memory
+        .hold(limits::SHARD_MEMBERS_BYTES_MAX / 2);
+    assert!(desk.is_asked("a") && !desk.stores(100));
+    drop(others);
+    desk.wait(30_000);
+    assert!(desk.is_asked("a") && !desk.stores(limits::TOPOLOGY_DESCRIPTION_BYTES_MAX + 1));
+    desk.wait(30_000);
+    assert!(!desk.is_asked("a"));
 }

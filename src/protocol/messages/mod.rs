@@ -69,6 +69,7 @@ pub mod sasl_handshake;
 pub mod streams_group_describe;
 pub mod streams_group_heartbeat;
 pub mod streams_group_records;
+pub mod streams_group_topology_description_update;
 pub mod sync_group;
 pub mod transaction_records;
 pub mod txn_offset_commit;
@@ -180,6 +181,9 @@ pub use streams_group_records::{
     StreamsGroupMetadataValue, StreamsGroupTargetAssignmentMemberValue,
     StreamsGroupTargetAssignmentMetadataValue, StreamsGroupTopologyValue,
 };
+pub use streams_group_topology_description_update::{
+    StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse,
+};
 pub use sync_group::{SyncGroupRequest, SyncGroupResponse};
 pub use transaction_records::{TransactionLogKey, TransactionLogValue};
 pub use txn_offset_commit::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
@@ -253,6 +257,7 @@ macro_rules! every_message {
         SaslHandshakeRequest,
         StreamsGroupDescribeRequest,
         StreamsGroupHeartbeatRequest,
+        StreamsGroupTopologyDescriptionUpdateRequest,
         SyncGroupRequest,
         TxnOffsetCommitRequest,
         UnregisterBrokerRequest,
@@ -321,6 +326,7 @@ macro_rules! every_message {
         SaslHandshakeResponse,
         StreamsGroupDescribeResponse,
         StreamsGroupHeartbeatResponse,
+        StreamsGroupTopologyDescriptionUpdateResponse,
         SyncGroupResponse,
         TxnOffsetCommitResponse,
         UnregisterBrokerResponse,

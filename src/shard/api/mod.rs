@@ -57,6 +57,7 @@ pub(crate) mod sasl_authenticate;
 pub(crate) mod sasl_handshake;
 pub(crate) mod streams_group_describe;
 pub(crate) mod streams_group_heartbeat;
+pub(crate) mod streams_group_topology_description_update;
 pub mod sync_group;
 pub mod to_control;
 pub(crate) mod txn_offset_commit;
@@ -119,6 +120,9 @@ fn answer(shard: Rc<Shard>, request: Request) -> Answer {
         ApiKey::ConsumerGroupDescribe => Box::pin(consumer_group_describe::handle(shard, request)),
         ApiKey::StreamsGroupHeartbeat => Box::pin(streams_group_heartbeat::handle(shard, request)),
         ApiKey::StreamsGroupDescribe => Box::pin(streams_group_describe::handle(shard, request)),
+        ApiKey::StreamsGroupTopologyDescriptionUpdate => Box::pin(
+            streams_group_topology_description_update::handle(shard, request),
+        ),
         ApiKey::DescribeTopicPartitions => {
             Box::pin(describe_topic_partitions::handle(shard, request))
         }

@@ -1,7 +1,7 @@
 //! StreamsGroupDescribe (key 89), versions 0 and 1.
 //!
 //! - Describes groups with the streams protocol (KIP-1071). An unknown group, or one of another type, is GROUP_ID_NOT_FOUND.
-//! - Descriptions of topologies are never stored (KIP-1331), as in a Kafka without a plugin for them.
+//! - From version 1, the client may ask for the description of the topology that a member has sent (KIP-1331).
 //! - A group with topics that the client may not see is TOPIC_AUTHORIZATION_FAILED.
 //! - A duplicate group is answered once. The size of the response is bounded, and further groups get POLICY_VIOLATION.
 
@@ -15,15 +15,21 @@ use crate::group::{
 };
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::streams_group_describe as wire;
+use crate::protocol::messages::streams_group_topology_description_update as sent;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
+use crate::shard::api::streams_group_topology_description_update::stored;
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::ask_at;
 use crate::shard::coordinators::spread::{by_coordinator, once_each};
 
-/// The status of a description that nobody has stored.
+const NOT_REQUESTED: i8 = 0;
 const NOT_STORED: i8 = 1;
+const AVAILABLE: i8 = 3;
+
+/// A decoded description needs at most this many times its bytes.
+const DECODED_FACTOR: usize = 16;
 
 const HIDDEN_TOPICS: &str =
     "The group has described topic(s) that the client is not authorized to describe.";
@@ -44,24 +50,29 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             group_ids.into_iter().map(failed).collect()
         }
     };
+    let with_description = asked.include_topology_description;
     let mut room = GROUP_ANSWER_BYTES_MAX;
     let groups = groups.iter().map(|(id, described)| match described {
         Ok(group) if !shows(&request.access, group) => {
             let error = ErrorCode::TopicAuthorizationFailed;
             failed(id, error, Some(HIDDEN_TOPICS))
         }
-        Ok(group) => match room.checked_sub(bytes(group)) {
+        Ok(group) => match room.checked_sub(bytes(group, with_description)) {
             Some(left) => {
                 room = left;
+                let description = group.description.as_deref().filter(|_| with_description);
+                let description = description.and_then(stored).map(encode_description);
                 wire::DescribedGroup {
                     authorized_operations: match asked.include_authorized_operations {
                         true => request.access.operations(ResourceType::Group, id),
                         false => OPERATIONS_NOT_ASKED,
                     },
-                    topology_description_status: match asked.include_topology_description {
-                        true => NOT_STORED,
-                        false => 0,
+                    topology_description_status: match description {
+                        Some(_) => AVAILABLE,
+                        None if with_description => NOT_STORED,
+                        None => NOT_REQUESTED,
                     },
+                    topology_description: description,
                     ..encode(id, group)
                 }
             }
@@ -112,7 +123,7 @@ async fn describe(
 }
 
 /// The approximate size of a described group.
-fn bytes(group: &DescribedStreamsGroup) -> usize {
+fn bytes(group: &DescribedStreamsGroup, with_description: bool) -> usize {
     let member = |member: &DescribedStreamsMember| {
         let (assigned, target) = (&member.current.assigned, &member.target);
         let tasks = assigned.len() + target.active.len() + target.standby.len();
@@ -128,7 +139,9 @@ fn bytes(group: &DescribedStreamsGroup) -> usize {
         let configs: usize = configs.map(|(key, value)| key.len() + value.len()).sum();
         configs + 300 * (it.sources.len() + it.changelogs.len() + it.repartition_sources.len())
     });
-    group.members.iter().map(member).sum::<usize>() + topics.sum::<usize>()
+    let description = group.description.as_ref().filter(|_| with_description);
+    let description = description.map_or(0, |it| DECODED_FACTOR * it.len());
+    group.members.iter().map(member).sum::<usize>() + topics.sum::<usize>() + description
 }
 
 fn failed<'a>(
@@ -189,6 +202,33 @@ fn encode_topology(topology: &Topology) -> wire::Topology<'_> {
     wire::Topology {
         epoch: topology.epoch,
         subtopologies: Some(subtopologies.collect()),
+    }
+}
+
+fn encode_description<'a>(
+    description: sent::TopologyDescription<'a>,
+) -> wire::TopologyDescription<'a> {
+    let node = |it: sent::TopologyDescriptionNode<'a>| wire::TopologyDescriptionNode {
+        name: it.name,
+        node_type: it.node_type,
+        source_topics: it.source_topics,
+        sink_topic: it.sink_topic,
+        stores: it.stores,
+        successors: it.successors,
+    };
+    let subtopologies = description.subtopologies.into_iter();
+    let subtopologies = subtopologies.map(|it| wire::TopologyDescriptionSubtopology {
+        subtopology_id: it.subtopology_id,
+        nodes: it.nodes.into_iter().map(node).collect(),
+    });
+    let stores = description.global_stores.into_iter();
+    let stores = stores.map(|it| wire::TopologyDescriptionGlobalStore {
+        source: node(it.source),
+        processor: node(it.processor),
+    });
+    wire::TopologyDescription {
+        subtopologies: subtopologies.collect(),
+        global_stores: stores.collect(),
     }
 }
 

@@ -3,6 +3,7 @@
 //! - A member of a Kafka Streams application joins with its topology, leaves, or reports that it is alive. The response has its
 //!   tasks, if they have changed (KIP-1071).
 //! - The broker creates the internal topics of the application. Until they exist, the response has a status instead of tasks.
+//! - From version 1, the response asks one member for the description of the topology, if that is missing (KIP-1331).
 //! - If the cluster has not finalized `streams.version` 1, every response is UNSUPPORTED_VERSION.
 
 use std::collections::BTreeMap;
@@ -236,6 +237,7 @@ fn owned_request(
             tags.collect()
         }),
         shuts_down: asked.shutdown_application,
+        can_describe: request.header.api_version >= 1,
         client_id: owned(request.header.client_id.as_deref()).unwrap_or_default(),
         client_host: format!("/{}", request.peer.host),
     }
@@ -331,6 +333,7 @@ fn encode(heard: &StreamsHeard) -> wire::StreamsGroupHeartbeatResponse<'_> {
         standby_tasks: tasks.map(|[_, standby]| encode_tasks(standby)),
         warmup_tasks: tasks.map(|_| Vec::new()),
         endpoint_information_epoch: heard.endpoint_epoch,
+        topology_description_required: heard.wants_description,
         partitions_by_user_endpoint: endpoints
             .map(|endpoints| endpoints.iter().map(encode_endpoint).collect()),
         ..Default::default()

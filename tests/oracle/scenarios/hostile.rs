@@ -211,6 +211,7 @@ fn empty_request(api: ApiKey, version: i16) -> Request {
         DescribeTopicPartitions: DescribeTopicPartitionsRequest,
         StreamsGroupHeartbeat: StreamsGroupHeartbeatRequest,
         StreamsGroupDescribe: StreamsGroupDescribeRequest,
+        StreamsGroupTopologyDescriptionUpdate: StreamsGroupTopologyDescriptionUpdateRequest,
         DeleteRecords: DeleteRecordsRequest,
         DescribeLogDirs: DescribeLogDirsRequest,
         ElectLeaders: ElectLeadersRequest,

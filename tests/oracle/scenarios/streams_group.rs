@@ -9,6 +9,7 @@ use ringlog::protocol::messages::incremental_alter_configs::{
 use ringlog::protocol::messages::streams_group_heartbeat::{
     Endpoint, KeyValue, Subtopology, TaskIds, TopicInfo, Topology,
 };
+use ringlog::protocol::messages::streams_group_topology_description_update as update;
 use ringlog::protocol::messages::{
     DeleteGroupsRequest, DescribeGroupsRequest, IncrementalAlterConfigsRequest, ListGroupsRequest,
     StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest,
@@ -93,6 +94,7 @@ fn describe(pair: &mut Pair, what: &str, groups: &[&str]) {
     for version in pair.versions(ApiKey::StreamsGroupDescribe) {
         let asked = StreamsGroupDescribeRequest {
             group_ids: groups.to_vec(),
+            include_topology_description: version >= 1,
             ..Default::default()
         };
         pair.ask(what, |_| request(version, &asked));
@@ -102,12 +104,69 @@ fn describe(pair: &mut Pair, what: &str, groups: &[&str]) {
 pub fn run(pair: &mut Pair) {
     settle_coordinators(pair);
     pair.create_topic("sg", 2, &[]);
+    hurry(pair, "sg-described");
     for version in pair.versions(ApiKey::StreamsGroupHeartbeat) {
         refusals(pair, version);
         members(pair, version);
         static_members(pair, version);
     }
     administration(pair);
+    descriptions(pair);
+}
+
+fn descriptions(pair: &mut Pair) {
+    type Update = update::StreamsGroupTopologyDescriptionUpdateRequest<'static>;
+    let group_id = "sg-described";
+    let mut topology = word_count("sg", "", "");
+    topology.subtopologies.truncate(1);
+    topology.subtopologies[0].repartition_sink_topics.clear();
+    ask(
+        pair,
+        1,
+        "a member that is asked",
+        &joining(group_id, "m1", topology),
+    );
+    let node = |name, node_type| update::TopologyDescriptionNode {
+        name,
+        node_type,
+        ..Default::default()
+    };
+    let (mut source, mut processor, mut sink) =
+        (node("read", 1), node("count", 2), node("write", 3));
+    (source.source_topics, source.successors) = (vec!["sg"], vec!["count"]);
+    (processor.stores, sink.sink_topic) = (vec!["counts"], Some("out"));
+    let nodes = vec![source.clone(), processor.clone(), sink];
+    let topology_description = update::TopologyDescription {
+        subtopologies: vec![update::TopologyDescriptionSubtopology {
+            subtopology_id: "0",
+            nodes,
+        }],
+        global_stores: vec![update::TopologyDescriptionGlobalStore { source, processor }],
+    };
+    let sound = Update {
+        group_id,
+        member_id: "m1",
+        topology_epoch: 0,
+        topology_description,
+    };
+    let mut send = |what, change: fn(&mut Update)| {
+        let mut asked = sound.clone();
+        change(&mut asked);
+        pair.ask(what, |_| request(0, &asked));
+    };
+    send("no group", |it| it.group_id = "");
+    send("no member", |it| it.member_id = "");
+    send("an unknown group", |it| it.group_id = "sg-unknown");
+    send("an unknown member", |it| it.member_id = "m2");
+    send("another epoch", |it| it.topology_epoch = 1);
+    send("an unknown node", |it| {
+        it.topology_description.subtopologies[0].nodes[0].node_type = 4
+    });
+    send("a store without a source", |it| {
+        it.topology_description.global_stores[0].source.node_type = 3
+    });
+    send("a description", |_| ());
+    describe(pair, "a group with a description", &[group_id]);
 }
 
 /// The first assignment of the group does not wait for more members.
