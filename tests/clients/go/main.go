@@ -46,6 +46,8 @@ func main() {
 	switch arguments := append(os.Args[1:], "matrix"); arguments[0] {
 	case "read-files":
 		readFiles(arguments[1], arguments[2])
+	case "member":
+		work(arguments[1], arguments[2])
 	case "admin":
 		adminSession()
 	case "transfer":

@@ -2,8 +2,9 @@
 
     consumer_group.py PROTOCOL[,PROTOCOL...] [COMMAND OF A JAVA MEMBER...]
 
-Every record must be read, and no partition may have two members at a time. Half of the members use librdkafka, and the others
-Kafka's own client, if its command is given. Each new member uses the next protocol.
+Every record must be read, and no partition may have two members at a time. With the consumer protocol, only partitions that move
+may be revoked. Each new member uses the next protocol and the next client: librdkafka, Kafka's own if its command is given, and
+franz-go if FRANZ_GO names its program.
 """
 
 import collections
@@ -56,11 +57,14 @@ class Member:
     """A running member, and what it has said: when it got and lost each partition, and the values that it read."""
 
     def __init__(self, number, protocol, java):
-        command = [sys.executable, __file__, "member", protocol]
-        if java and number % 2:
-            command = [*java, protocol, TOPIC]
-        self.name = f"{number} ({protocol}, {'Java' if command[0] != sys.executable else 'librdkafka'})"
-        self.process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
+        clients = [("librdkafka", [sys.executable, __file__, "member"])]
+        if java:
+            clients.append(("Java", java))
+        if "FRANZ_GO" in os.environ:
+            clients.append(("franz-go", [os.environ["FRANZ_GO"], "member"]))
+        client, command = clients[number % len(clients)]
+        self.name = f"{number} ({protocol}, {client})"
+        self.process = subprocess.Popen([*command, protocol, TOPIC], stdout=subprocess.PIPE, text=True)
         self.since, self.times, self.values = {}, collections.defaultdict(list), set()
         self.reader = threading.Thread(target=self.listen)
         self.reader.start()
@@ -77,6 +81,9 @@ class Member:
                     self.times[partition].append((self.since.pop(partition), int(at)))
             else:
                 print(self.name, line.strip())
+
+    def revoked(self):
+        return sum(map(len, list(self.times.values())))
 
     def end(self, how):
         self.process.send_signal(how)
@@ -125,8 +132,12 @@ def main(protocols, java):
         start()
         start()
         settle("three members")
+        before = [it.revoked() for it in running]
         running.pop(0).end(signal.SIGTERM)
         settle("a member left")
+        if protocols == ["consumer"]:
+            assert before[0] == PARTITIONS * 2 // 3, f"the first of three members lost {before[0]} partitions"
+            assert [it.revoked() for it in running] == before[1:], "members lost partitions because another one left"
         start()
         running.pop(0).end(signal.SIGKILL)
         start()
