@@ -152,7 +152,7 @@ class Pipeline:
     def read(self, topic):
         """All records that the topic has now, as pairs of key and value."""
         reader = Consumer({"bootstrap.servers": self.address, "group.id": "check", "enable.partition.eof": True,
-                           "auto.offset.reset": "earliest", "enable.auto.commit": False})
+                           "auto.offset.reset": "earliest", "enable.auto.commit": False, "log_level": 0})
         reader.assign([TopicPartition(topic, partition, 0) for partition in range(PARTITIONS)])
         records, ended = [], 0
         while ended < PARTITIONS:
