@@ -311,7 +311,7 @@ fn current(it: &wire::StreamsGroupCurrentMemberAssignmentValue<'_>) -> Current {
     Current {
         epoch: it.member_epoch,
         previous_epoch: it.previous_member_epoch,
-        state: MemberState::from_code(it.state),
+        state: state_of(it.state),
         assigned: owned(&it.active_tasks, &it.standby_tasks),
         revoking: owned(
             &it.active_tasks_pending_revocation,
@@ -359,7 +359,7 @@ fn current_value(member: &Member) -> Result<Bytes, EncodeError> {
     write(&wire::StreamsGroupCurrentMemberAssignmentValue {
         member_epoch: it.epoch,
         previous_member_epoch: it.previous_epoch,
-        state: it.state.code(),
+        state: state_code(it.state),
         active_tasks: active(&it.assigned),
         standby_tasks: standby(&it.assigned),
         warmup_tasks: Vec::new(),
@@ -449,4 +449,32 @@ fn topology_value(it: &Topology) -> Result<Bytes, EncodeError> {
         epoch: it.epoch,
         subtopologies: subtopologies.collect(),
     })
+}
+
+/// Kafka counts the states of these members from 1, and those of consumers from 0.
+fn state_code(state: MemberState) -> i8 {
+    state.code().saturating_add(1)
+}
+
+/// Earlier releases of Ringlog wrote 0 for a stable member.
+fn state_of(code: i8) -> MemberState {
+    MemberState::from_code(code.max(1) - 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn states_have_kafkas_numbers() {
+        use MemberState as M;
+        for (state, code) in [
+            (M::Stable, 1),
+            (M::UnrevokedPartitions, 2),
+            (M::UnreleasedPartitions, 3),
+            (M::Unknown, 127),
+        ] {
+            assert_eq!((state_code(state), state_of(code)), (code, state));
+        }
+    }
 }
