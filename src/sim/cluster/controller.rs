@@ -45,8 +45,14 @@ impl Broker {
         !self.registration.fenced && !self.registration.in_controlled_shutdown
     }
 
-    fn may_lead(&self) -> bool {
-        self.is_active() && !self.is_broken
+    /// True if the directory of a replica is online.
+    fn has_replica(&self, partition: &Partition) -> bool {
+        let directory = partition.directory_of(self.registration.broker_id);
+        directory.is_some_and(|it| self.registration.log_dirs.contains(&it))
+    }
+
+    fn may_lead(&self, partition: &Partition) -> bool {
+        self.is_active() && !self.is_broken && self.has_replica(partition)
     }
 
     fn has_session(&self) -> bool {
@@ -380,22 +386,23 @@ impl Controller {
         concerns: impl Fn(&Partition) -> bool,
     ) -> Vec<Record> {
         let gone = [event.leaving, event.damaged];
-        let may_lead = |id: i32| {
-            let is_active = self.brokers.get(&id).is_some_and(Broker::may_lead);
-            !gone.contains(&Some(id)) && (is_active || event.arriving == Some(id))
-        };
-        let rules = Rules {
-            may_lead: &may_lead,
-            min_insync_replicas: self.min_insync_replicas,
-            has_eligible: self.has_eligible,
-            is_unclean_allowed: false,
-            prefers_first,
-        };
         let mut records = Vec::new();
         for ((topic, index), partition) in &mut self.partitions {
             if !concerns(partition) {
                 continue;
             }
+            let may_lead = |id: i32| {
+                let arrives = event.arriving == Some(id);
+                let may =
+                    |it: &Broker| it.may_lead(partition) || arrives && it.has_replica(partition);
+                !gone.contains(&Some(id)) && self.brokers.get(&id).is_some_and(may)
+            };
+            let rules = Rules {
+                may_lead: &may_lead,
+                min_insync_replicas: self.min_insync_replicas,
+                has_eligible: self.has_eligible,
+                prefers_first,
+            };
             let isr = partition.isr.iter().copied();
             let isr = isr.filter(|it| !gone.contains(&Some(*it))).collect();
             let new = partition.changed(isr, event.damaged, &rules);
@@ -477,12 +484,11 @@ impl Controller {
         {
             return Err(ErrorCode::IneligibleReplica);
         }
-        let may_lead = |id: i32| self.brokers.get(&id).is_some_and(Broker::may_lead);
+        let may_lead = |id: i32| self.brokers.get(&id).is_some_and(|it| it.may_lead(known));
         let rules = Rules {
             may_lead: &may_lead,
             min_insync_replicas: self.min_insync_replicas,
             has_eligible: self.has_eligible,
-            is_unclean_allowed: false,
             prefers_first: false,
         };
         let mut new = known.changed(isr, None, &rules);
@@ -506,7 +512,7 @@ impl Controller {
         })
     }
 
-    /// Notes the data directory of a broker's replicas.
+    /// Notes the data directory of a broker's replicas. If it is not online, other brokers take over.
     pub fn assign(&mut self, broker: i32, directory: TopicId, replicas: &[Key]) {
         let mut records = Vec::new();
         for key in replicas {
@@ -520,6 +526,17 @@ impl Controller {
                 partition.partition_epoch += 1;
                 records.push(partition.change_from(&earlier, key.0, key.1));
             }
+        }
+        let event = Event {
+            leaving: Some(broker),
+            ..Event::default()
+        };
+        let is_online = |it: &Broker| it.registration.log_dirs.contains(&directory);
+        if !self.brokers.get(&broker).is_some_and(is_online) {
+            let is_lost = |it: &Partition| {
+                it.isr.contains(&broker) && it.directory_of(broker) == Some(directory)
+            };
+            records.extend(self.elect(event, is_lost));
         }
         self.append(records);
     }

@@ -31,13 +31,19 @@ pub struct Rules<'a> {
     pub min_insync_replicas: usize,
     /// True if the cluster has eligible leader replicas.
     pub has_eligible: bool,
-    /// True if replicas that may lack records may lead.
-    pub is_unclean_allowed: bool,
     /// True if the first replica should lead.
     pub prefers_first: bool,
 }
 
 impl Partition {
+    /// The data directory of a broker's replica.
+    pub fn directory_of(&self, broker: i32) -> Option<TopicId> {
+        let mut places = self.replicas.iter().zip(&self.directories);
+        places
+            .find(|(replica, _)| **replica == broker)
+            .map(|(_, directory)| *directory)
+    }
+
     /// The state with another ISR, and with a new leader if the present one may not lead. `unsafe_replica` may have lost
     /// records.
     pub fn changed(
@@ -109,8 +115,7 @@ impl Partition {
         if is_valid(&self.leader) {
             return (self.leader, false);
         }
-        let mut replicas = self.replicas.iter();
-        if let Some(leader) = replicas.clone().find(|it| is_valid(it)) {
+        if let Some(leader) = self.replicas.iter().find(|it| is_valid(it)) {
             return (*leader, false);
         }
         // If all replicas may have lost records, Kafka trusts the last leader.
@@ -120,10 +125,7 @@ impl Partition {
         {
             return (*last, true);
         }
-        match replicas.find(|it| rules.is_unclean_allowed && (rules.may_lead)(**it)) {
-            Some(leader) => (*leader, true),
-            None => (NOBODY, false),
-        }
+        (NOBODY, false)
     }
 
     /// The record of a new partition.
