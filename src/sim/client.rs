@@ -217,12 +217,12 @@ pub async fn topic_id(
     Ok(has_succeeded(topic.error_code).then_some(topic.topic_id))
 }
 
-/// The host of the broker that leads a partition, if there is one.
+/// The host of the broker that leads a partition, if one does, and the leader epoch.
 pub async fn leader_of(
     client: &mut Client,
     topic_id: TopicId,
     partition: i32,
-) -> Result<Option<u32>, Lost> {
+) -> Result<Option<(u32, i32)>, Lost> {
     let request = MetadataRequest {
         topics: Some(vec![MetadataRequestTopic {
             topic_id,
@@ -234,7 +234,7 @@ pub async fn leader_of(
     let response: MetadataResponse<'_> = answer.read();
     let mut partitions = response.topics.iter().flat_map(|it| &it.partitions);
     let found = partitions.find(|it| it.partition_index == partition);
-    Ok(found.and_then(|it| u32::try_from(it.leader_id).ok()))
+    Ok(found.and_then(|it| Some((u32::try_from(it.leader_id).ok()?, it.leader_epoch))))
 }
 
 /// The id of a new idempotent producer, if the broker assigns one.

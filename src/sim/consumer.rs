@@ -21,6 +21,8 @@ pub struct Consumer {
     topic: TopicId,
     /// The log start offset of all partitions.
     log_start: i64,
+    /// The newest leader epoch that the consumer knows (KIP-320). An older leader may lack records that it has read.
+    leader_epoch: i32,
     readings: Vec<Reading>,
     /// The partitions that were read to their end after all producers had ended.
     complete: Vec<bool>,
@@ -33,6 +35,7 @@ impl Consumer {
             world,
             topic,
             log_start,
+            leader_epoch: -1,
             readings: vec![Reading::from(log_start); partitions],
             complete: vec![false; partitions],
         }
@@ -41,7 +44,9 @@ impl Consumer {
     /// Consumes until the world ends, and then up to the end.
     pub async fn run(mut self) {
         while self.complete.contains(&false) {
-            let mut client = self.world.connect((self.topic, 0)).await;
+            let leader = self.world.connect_since((self.topic, 0), self.leader_epoch);
+            let (mut client, epoch) = leader.await;
+            self.leader_epoch = epoch;
             while self.complete.contains(&false) && self.step(&mut client).await.is_ok() {
                 pause(self.world.think_ms()).await;
                 if !self.world.is_ending() && random::one_in(200) {
@@ -78,6 +83,7 @@ impl Consumer {
                 partitions: partitions
                     .map(|partition| FetchPartition {
                         partition,
+                        current_leader_epoch: self.leader_epoch,
                         fetch_offset: self.readings[partition as usize].next,
                         partition_max_bytes: 1 << random::between(10, 20),
                         ..FetchPartition::default()

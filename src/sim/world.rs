@@ -56,23 +56,28 @@ impl World {
 
     /// Connects to the broker that leads a partition.
     pub async fn connect(&self, place: Place) -> Client {
+        self.connect_since(place, -1).await.0
+    }
+
+    /// Connects to a leader of this epoch or a later one, and returns its epoch. A node of its own has -1.
+    pub async fn connect_since(&self, place: Place, epoch: i32) -> (Client, i32) {
         if self.brokers == 0 {
-            return Client::connect().await;
+            return (Client::connect().await, -1);
         }
         loop {
-            if let Some(client) = self.find_leader(place).await {
-                return client;
+            if let Some(found) = self.find_leader(place).await.filter(|it| it.1 >= epoch) {
+                return found;
             }
             pause(500).await;
         }
     }
 
     /// Asks any broker for the leader, and connects to it.
-    async fn find_leader(&self, (topic, partition): Place) -> Option<Client> {
+    async fn find_leader(&self, (topic, partition): Place) -> Option<(Client, i32)> {
         let any = random::between(1, self.brokers.into()) as u32;
         let mut client = Client::connect_to(port_of(any)).await?;
-        let leader = leader_of(&mut client, topic, partition).await.ok()??;
-        Client::connect_to(port_of(leader)).await
+        let (leader, epoch) = leader_of(&mut client, topic, partition).await.ok()??;
+        Some((Client::connect_to(port_of(leader)).await?, epoch))
     }
 
     /// The offset after the last record that cannot be lost.
