@@ -138,8 +138,7 @@ impl Consumer {
                     continue; // The batch begins before the requested offset.
                 }
                 assert!(offset < end, "offset {offset} is above the high watermark");
-                let key = record.key.and_then(|key| std::str::from_utf8(key).ok());
-                let record = key.and_then(Record::parse).expect("one of our records");
+                let record = Record::with_key(record.key).expect("one of our records");
                 let fact = Fact::safe(record, Some(batch.header().leader_epoch.get()));
                 self.world.learn(place, offset, fact);
                 if let Err(fault) = reading.take(offset, record) {

@@ -32,6 +32,12 @@ impl fmt::Display for Record {
 }
 
 impl Record {
+    /// The record with this key.
+    #[cfg(feature = "sim")]
+    pub fn with_key(key: Option<&[u8]>) -> Option<Record> {
+        Record::parse(std::str::from_utf8(key?).ok()?)
+    }
+
     /// The record with this text; see [`Display`](fmt::Display).
     pub fn parse(text: &str) -> Option<Record> {
         let (kind, rest) = text.split_at_checked(1)?;
@@ -136,6 +142,13 @@ impl History {
     /// The offset after the last record that may not be lost.
     pub fn safe_end(&self, place: Place) -> i64 {
         self.safe_ends.get(&place).copied().unwrap_or(0)
+    }
+
+    /// The last record that may not be lost, with its offset.
+    #[cfg(feature = "sim")]
+    pub fn last_safe(&self, place: Place) -> Option<(i64, Record)> {
+        let offset = self.safe_end(place) - 1;
+        Some((offset, self.partitions.get(&place)?.get(&offset)?.record))
     }
 
     pub fn record_count(&self) -> usize {

@@ -50,6 +50,7 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
     let world = Rc::new(World {
         brokers: 0,
         history: RefCell::default(),
+        has_learned: Cell::new(false),
         is_ending: Cell::new(false),
         producers: Cell::new(0),
         clients: Cell::new(1),

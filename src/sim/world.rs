@@ -12,6 +12,8 @@ pub const SECOND_US: u64 = 1_000_000;
 
 pub struct World {
     pub history: RefCell<History>,
+    /// True if a client has learned of a record since the last check of the replicas.
+    pub has_learned: Cell<bool>,
     pub is_ending: Cell<bool>,
     pub producers: Cell<usize>,
     /// The number of clients that have not ended.
@@ -97,6 +99,7 @@ impl World {
 
     /// A client has learned that a record is at an offset.
     pub fn learn(&self, place: Place, offset: i64, fact: Fact) {
+        self.has_learned.set(true);
         let learned = self.history.borrow_mut().learn(place, offset, fact);
         if let Err(fault) = learned {
             panic!("{fault}");

@@ -120,6 +120,26 @@ pub fn cut_power() -> io::Result<()> {
     })
 }
 
+/// Shows the names and the contents of the files in a directory, as far as every power cut would leave them.
+pub fn with_synced<T>(path: &Path, look: impl FnOnce(&[(&str, &[u8])]) -> T) -> T {
+    with(|disk| {
+        let names = |id: &u64| match disk.nodes.get(id)? {
+            Node::Directory(directory) => Some(&directory.synced),
+            Node::File(_) => None,
+        };
+        let inside = path.strip_prefix(&disk.root).expect("it is on this disk");
+        let id = inside
+            .iter()
+            .try_fold(&ROOT, |id, name| names(id)?.get(name.to_str()?));
+        let entries = id.and_then(names).into_iter().flatten();
+        let files = entries.filter_map(|(name, id)| match disk.nodes.get(id)? {
+            Node::File(contents) => Some((&**name, &*contents.synced)),
+            Node::Directory(_) => None,
+        });
+        look(&files.collect::<Vec<_>>())
+    })
+}
+
 /// The duration of a disk operation.
 pub fn delay_us() -> u64 {
     let is_slow = with(|disk| disk.trouble.slow_until_us > clock::mono_us());

@@ -10,7 +10,7 @@ pub(super) const SECTOR: u64 = 512;
 #[derive(Default)]
 pub(super) struct Directory {
     pub(super) names: BTreeMap<String, u64>,
-    synced: BTreeMap<String, u64>,
+    pub(super) synced: BTreeMap<String, u64>,
     unsynced: Vec<Entry>,
 }
 

@@ -184,13 +184,14 @@ impl Controller {
         partitions.all(|it| it.isr.len() == it.replicas.len() && it.leader != NOBODY)
     }
 
-    /// True if a broker could be elected with the records that it has.
+    /// True if a broker could be elected with the records that it has. Until it is fenced, it may still join an ISR.
     pub fn trusts(&self, broker: i32) -> bool {
-        let trusts = |it: &Partition| {
-            let all = [&it.isr, &it.eligible, &it.last_leader];
-            all.iter().any(|trusted| trusted.contains(&broker))
-        };
-        self.partitions.values().any(trusts)
+        let mut trusted = self.partitions.values().flat_map(Partition::trusted);
+        trusted.any(|it| it == broker) || self.brokers.get(&broker).is_some_and(Broker::is_active)
+    }
+
+    pub fn partition(&self, key: Key) -> &Partition {
+        &self.partitions[&key]
     }
 
     /// The state of all partitions, for people.

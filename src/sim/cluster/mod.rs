@@ -7,7 +7,7 @@
 //! | how a broker is put together | [`broker`] |
 //! | how a broker reaches its controller | [`office`] |
 //! | what the controller decides | [`controller`], [`partition`] |
-//! | how replicas are compared in the end | [`replicas`] |
+//! | how the logs of replicas are read | [`replicas`] |
 
 pub mod broker;
 pub mod controller;

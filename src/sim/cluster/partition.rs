@@ -44,6 +44,14 @@ impl Partition {
             .map(|(_, directory)| *directory)
     }
 
+    /// The replicas that could be elected with the records that they have.
+    pub fn trusted(&self) -> impl Iterator<Item = i32> {
+        [&self.isr, &self.eligible, &self.last_leader]
+            .into_iter()
+            .flatten()
+            .copied()
+    }
+
     /// The state with another ISR, and with a new leader if the present one may not lead. `unsafe_replica` may have lost
     /// records.
     pub fn changed(

@@ -1,9 +1,11 @@
-//! Compares the logs of all replicas on their disks.
+//! Reads the logs of replicas on their disks.
 
 use std::fs;
 use std::path::Path;
 
+use crate::io::fs::with_synced;
 use crate::protocol::records::Batches;
+use crate::sim::history::Record;
 
 /// A batch, by its offset, its leader epoch and its checksum.
 type Known = (i64, i32, u32);
@@ -28,6 +30,20 @@ pub fn read(directory: &Path) -> Vec<Known> {
         }
     }
     all
+}
+
+/// The record at an offset, if it is synced in the directory of a partition.
+pub fn synced_record(directory: &Path, offset: i64) -> Option<Record> {
+    with_synced(directory, |files| {
+        let segment = files.iter().rev().find_map(|(name, bytes)| {
+            let base: i64 = name.strip_suffix(".log")?.parse().ok()?;
+            (base <= offset).then_some(*bytes)
+        })?;
+        let mut batches = Batches::new(segment).map_while(Result::ok);
+        let batch = batches.find(|it| it.header().last_offset().get() >= offset)?;
+        let mut records = batch.records(batch.payload()).map_while(Result::ok);
+        Record::with_key(records.find(|it| batch.offset_of(it).get() == offset)?.key)
+    })
 }
 
 /// The first difference between two logs.

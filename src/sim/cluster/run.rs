@@ -38,7 +38,17 @@ pub struct Cluster {
     pub blackouts: Cell<u32>,
     /// The number of brokers that run until the end.
     pub settled: Cell<u32>,
-    topics: RefCell<Vec<TopicId>>,
+    topics: RefCell<Vec<Topic>>,
+    /// The end of the metadata log at the last check of the replicas.
+    checked: Cell<i64>,
+}
+
+/// A topic whose replicas are checked.
+struct Topic {
+    name: &'static str,
+    id: TopicId,
+    /// The offset of the last safe record, and the partition epoch, at the last check.
+    checked: (i64, i32),
 }
 
 /// Simulates a cluster on the files in `directory` for some time.
@@ -51,6 +61,7 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
     let world = Rc::new(World {
         brokers: BROKERS,
         history: RefCell::default(),
+        has_learned: Cell::new(false),
         is_ending: Cell::new(false),
         producers: Cell::new(0),
         clients: Cell::new(1),
@@ -68,6 +79,7 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         blackouts: Cell::new(0),
         settled: Cell::new(0),
         topics: RefCell::default(),
+        checked: Cell::new(0),
     });
     for host in 1..=BROKERS {
         let disk = cluster.disk(host);
@@ -80,10 +92,10 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
     executor::start(OUTSIDE, cluster.clone().run_blackouts());
     executor::start(OUTSIDE, cluster.clone().begin());
     let end_us = (hours * 3600.0 * SECOND_US as f64) as u64;
-    executor::run(|| clock::mono_us() >= end_us);
+    cluster.run(|| clock::mono_us() >= end_us);
     world.is_ending.set(true);
     let calm_us = clock::mono_us() + CALM_US;
-    executor::run(|| cluster.is_done() || clock::mono_us() > calm_us);
+    cluster.run(|| cluster.is_done() || clock::mono_us() > calm_us);
     assert!(
         cluster.is_done(),
         "the cluster does not get well: {}",
@@ -110,6 +122,47 @@ impl Cluster {
         self.directory.join(host.to_string())
     }
 
+    /// Runs until `is_over`. Checks the replicas whenever a client learns of a record or the controller decides something.
+    fn run(&self, is_over: impl Fn() -> bool) {
+        executor::run(|| {
+            let end = self.controller.borrow().end();
+            if self.world.has_learned.take() || self.checked.replace(end) != end {
+                self.topics
+                    .borrow_mut()
+                    .iter_mut()
+                    .for_each(|it| self.check(it));
+            }
+            is_over()
+        });
+    }
+
+    /// Checks that every replica that could be elected has synced the last record that may not be lost.
+    fn check(&self, topic: &mut Topic) {
+        let (name, place) = (topic.name, (topic.id, 0));
+        let Some((offset, record)) = self.world.history.borrow().last_safe(place) else {
+            return;
+        };
+        let controller = self.controller.borrow();
+        let partition = controller.partition(place);
+        let state = (offset, partition.partition_epoch);
+        if std::mem::replace(&mut topic.checked, state) == state {
+            return;
+        }
+        for host in partition.trusted().map(|it| it as u32) {
+            let read = || replicas::synced_record(&self.replica(host, name), offset);
+            let found = executor::within(Process { host, life: 0 }, read);
+            assert!(
+                found == Some(record),
+                "broker {host} could be elected without {record} at offset {offset} of {name}: it has {found:?}, {partition:?}"
+            );
+        }
+    }
+
+    /// The directory of a host's replica.
+    fn replica(&self, host: u32, topic: &str) -> PathBuf {
+        self.disk(host).join(format!("data/{topic}-0"))
+    }
+
     fn is_done(&self) -> bool {
         self.world.clients.get() == 0
             && self.settled.get() == BROKERS
@@ -127,8 +180,8 @@ impl Cluster {
 
     /// Checks that all replicas are equal.
     fn compare(&self) {
-        for name in TOPICS {
-            let read = |host| replicas::read(&self.disk(host).join(format!("data/{name}-0")));
+        for Topic { name, .. } in self.topics.borrow().iter() {
+            let read = |host| replicas::read(&self.replica(host, name));
             let first = read(1);
             for host in 2..=BROKERS {
                 if let Some(difference) = replicas::difference(&first, &read(host)) {
@@ -146,20 +199,21 @@ impl Cluster {
         for name in TOPICS {
             let first = random::below(BROKERS.into()) as i32;
             let replicas = (0..3).map(|it| 1 + (first + it) % 3).collect();
-            let topic = self.controller.borrow_mut().create(name, replicas, 2);
-            self.topics.borrow_mut().push(topic);
+            let id = self.controller.borrow_mut().create(name, replicas, 2);
+            let checked = (-1, -1);
+            self.topics.borrow_mut().push(Topic { name, id, checked });
         }
         let world = &self.world;
         let (producers, consumers) = (random::between(2, 6) as usize, TOPICS.len());
         world.producers.set(producers);
         world.clients.set(producers + consumers);
         for number in 0..producers {
-            let topic = self.topics.borrow()[number % TOPICS.len()];
+            let topic = self.topics.borrow()[number % TOPICS.len()].id;
             let producer = Producer::new(world.clone(), number as u32, topic, 0);
             executor::start(OUTSIDE, producer.run());
         }
         for topic in self.topics.borrow().iter() {
-            let consumer = Consumer::new(world.clone(), *topic, 1, 0);
+            let consumer = Consumer::new(world.clone(), topic.id, 1, 0);
             executor::start(OUTSIDE, consumer.run());
         }
     }
