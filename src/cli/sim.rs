@@ -155,12 +155,13 @@ fn prove(args: &SimArgs, seeds: u64) -> ExitCode {
     let mut missed = 0;
     let all = Defect::OF_CLUSTERS.iter().copied();
     for defect in all.filter(|it| args.defect.is_none_or(|only| only == *it)) {
-        let finds = |seed: &u64| {
-            let output = command(&args, *seed, Some(defect)).output();
-            output.is_ok_and(|output| !output.status.success())
+        let finds = |seed| {
+            let why = failure(&args, seed, Some(defect))?;
+            // A seed that also fails without the defect proves nothing.
+            failure(&args, seed, None).is_none().then_some((seed, why))
         };
-        match (args.seed..args.seed + seeds).find(finds) {
-            Some(seed) => println!("{defect:?} was found by seed {seed}"),
+        match (args.seed..args.seed + seeds).find_map(finds) {
+            Some((seed, why)) => println!("{defect:?} was found by seed {seed}: {why}"),
             None => {
                 println!("{defect:?} was not found by {seeds} seeds");
                 missed += 1;
@@ -168,4 +169,12 @@ fn prove(args: &SimArgs, seeds: u64) -> ExitCode {
         }
     }
     ExitCode::from(u8::from(missed > 0))
+}
+
+/// The message with which a seed fails, if it does.
+fn failure(args: &SimArgs, seed: u64, defect: Option<Defect>) -> Option<String> {
+    let output = command(args, seed, defect).output().ok()?;
+    let text = String::from_utf8_lossy(&output.stderr);
+    let mut lines = text.lines().skip_while(|it| !it.contains("panicked at"));
+    (!output.status.success()).then(|| lines.nth(1).unwrap_or_default().to_owned())
 }
