@@ -58,6 +58,7 @@ pub fn start(process: Process, data_dir: &Path, shards: usize) -> Result<Running
         ("log.dirs", &*data_dir),
         ("num.partitions", "3"),
         ("offsets.topic.num.partitions", "3"),
+        ("transaction.state.log.num.partitions", "2"),
         ("log.segment.bytes", "1048576"),
         ("log.roll.ms", roll_ms),
         ("log.cleaner.min.cleanable.ratio", "0.01"),

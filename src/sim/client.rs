@@ -18,6 +18,9 @@ use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Piece, SendQueue};
 use crate::io::socket::Socket;
 use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES};
+use crate::protocol::messages::create_topics::{
+    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
+};
 use crate::protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use crate::protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse,
@@ -215,6 +218,41 @@ pub async fn topic_id(
     let response: MetadataResponse<'_> = answer.read();
     let topic = &response.topics[0];
     Ok(has_succeeded(topic.error_code).then_some(topic.topic_id))
+}
+
+/// The settings of a topic.
+pub type Settings = &'static [(&'static str, &'static str)];
+
+/// Creates a topic with one partition, unless it exists, and returns its id.
+pub async fn create_topic(
+    client: &mut Client,
+    name: &str,
+    settings: Settings,
+) -> Result<Option<TopicId>, Lost> {
+    let config = |(name, value)| CreatableTopicConfig {
+        name,
+        value: Some(value),
+        ..CreatableTopicConfig::default()
+    };
+    let request = CreateTopicsRequest {
+        topics: vec![CreatableTopic {
+            name,
+            num_partitions: 1,
+            replication_factor: 1,
+            configs: settings.iter().copied().map(config).collect(),
+            ..CreatableTopic::default()
+        }],
+        timeout_ms: 30_000,
+        ..CreateTopicsRequest::default()
+    };
+    let answer = client.call(7, &request).await?;
+    let response: CreateTopicsResponse<'_> = answer.read();
+    match ErrorCode::from_code(response.topics[0].error_code) {
+        Some(ErrorCode::None) => Ok(Some(response.topics[0].topic_id)),
+        Some(ErrorCode::TopicAlreadyExists) => topic_id(client, name, false).await,
+        Some(ErrorCode::KafkaStorageError) => Ok(None),
+        other => panic!("creating {name}: {other:?}"),
+    }
 }
 
 /// The host of the broker that leads a partition, if one does, and the leader epoch.

@@ -6,13 +6,9 @@ use std::rc::Rc;
 
 use crate::base::{ProducerEpoch, ProducerId, TopicId};
 use crate::io::{clock, random};
-use crate::protocol::ErrorCode;
-use crate::protocol::messages::create_topics::{
-    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
-};
 use crate::protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
 use crate::protocol::records::{BatchBuilder, BatchView, Batches, Codec, Header};
-use crate::sim::client::{Client, Lost, has_succeeded, pause, produce, producer_id, topic_id};
+use crate::sim::client::{Client, Lost, create_topic, has_succeeded, pause, produce, producer_id};
 use crate::sim::history::{Fact, Record};
 use crate::sim::world::{SECOND_US, World};
 
@@ -104,7 +100,7 @@ impl Keeper {
     /// Takes one step. After a complete reading, this returns the size of the log.
     async fn step(&mut self, client: &mut Client, is_ending: bool) -> Result<Option<usize>, Lost> {
         let (Some(topic), Some(id)) = (self.topic, self.id) else {
-            self.topic = self.create(client).await?;
+            self.topic = create_topic(client, &self.name, &SETTINGS).await?;
             self.id = producer_id(client).await?;
             return Ok(None);
         };
@@ -113,33 +109,6 @@ impl Keeper {
         }
         self.write(client, topic, id).await?;
         Ok(None)
-    }
-
-    async fn create(&self, client: &mut Client) -> Result<Option<TopicId>, Lost> {
-        let config = |(name, value)| CreatableTopicConfig {
-            name,
-            value: Some(value),
-            ..CreatableTopicConfig::default()
-        };
-        let request = CreateTopicsRequest {
-            topics: vec![CreatableTopic {
-                name: &self.name,
-                num_partitions: 1,
-                replication_factor: 1,
-                configs: SETTINGS.into_iter().map(config).collect(),
-                ..CreatableTopic::default()
-            }],
-            timeout_ms: 30_000,
-            ..CreateTopicsRequest::default()
-        };
-        let answer = client.call(7, &request).await?;
-        let response: CreateTopicsResponse<'_> = answer.read();
-        match ErrorCode::from_code(response.topics[0].error_code) {
-            Some(ErrorCode::None) => Ok(Some(response.topics[0].topic_id)),
-            Some(ErrorCode::TopicAlreadyExists) => topic_id(client, &self.name, false).await,
-            Some(ErrorCode::KafkaStorageError) => Ok(None),
-            other => panic!("creating {}: {other:?}", self.name),
-        }
     }
 
     /// Sends a new batch, or the same one again until it is acknowledged.

@@ -7,6 +7,7 @@
 //! | what happens to the broker: kills, power cuts, disk troubles | [`run`] |
 //! | how the broker is put together | [`broker`] |
 //! | what clients do | [`client`], [`producer`], [`consumer`], [`churn`], [`keeper`], [`member`] |
+//! | exactly-once pipelines | [`transactions`] |
 //! | a cluster of several brokers | [`cluster`] |
 //! | the simulated system: clock, tasks, disk, network | the files of `src/io/sim` |
 
@@ -29,5 +30,7 @@ pub mod member;
 pub mod producer;
 #[cfg(feature = "sim")]
 pub mod run;
+#[cfg(feature = "sim")]
+pub mod transactions;
 #[cfg(feature = "sim")]
 pub mod world;

@@ -15,6 +15,7 @@ use crate::sim::consumer::Consumer;
 use crate::sim::keeper::Keeper;
 use crate::sim::member::Member;
 use crate::sim::producer::Producer;
+use crate::sim::transactions::{self, ledger::Counts};
 use crate::sim::world::{SECOND_US, World};
 
 /// The time after the last fault within which all clients must finish.
@@ -28,6 +29,7 @@ pub struct Summary {
     pub power_cuts: u32,
     /// The number of records that clients know.
     pub records: usize,
+    pub transactions: Counts,
     /// A checksum, which is equal for equal simulations.
     pub trace: u64,
 }
@@ -50,6 +52,8 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
     let world = Rc::new(World {
         brokers: 0,
         history: RefCell::default(),
+        ledger: RefCell::default(),
+        leader_epochs: RefCell::default(),
         has_learned: Cell::new(false),
         is_ending: Cell::new(false),
         producers: Cell::new(0),
@@ -99,6 +103,7 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         starts: starts + 1,
         power_cuts,
         records,
+        transactions: world.ledger.borrow().counts,
         trace,
     }
 }
@@ -192,7 +197,11 @@ fn join(world: &Rc<World>, topic: TopicId) {
     let consumers = random::between(1, 3) as usize;
     let others = random::between(0, 3) as usize;
     world.producers.set(producers);
-    world.clients.set(producers + consumers + 3 * others);
+    world.clients.set(producers + consumers + 3 * others + 1);
+    executor::start(
+        OUTSIDE,
+        transactions::run_alone(world.clone(), "topic", topic),
+    );
     for number in 0..others as u32 {
         executor::start(OUTSIDE, Churn::new(world.clone(), number).run());
         executor::start(OUTSIDE, Keeper::new(world.clone(), number).run());

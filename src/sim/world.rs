@@ -1,17 +1,22 @@
 //! The shared state of all clients of a simulation.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 
 use crate::io::{clock, random};
 use crate::sim::client::{Client, leader_of, pause};
 use crate::sim::cluster::port_of;
-use crate::sim::history::{Fact, History, Place};
+use crate::sim::history::{Fact, History, Place, Record};
+use crate::sim::transactions::ledger::Ledger;
 
 /// A second of the simulated clock.
 pub const SECOND_US: u64 = 1_000_000;
 
 pub struct World {
     pub history: RefCell<History>,
+    pub ledger: RefCell<Ledger>,
+    /// The leader epochs of a cluster, as the controller knows them.
+    pub leader_epochs: RefCell<BTreeMap<Place, i32>>,
     /// True if a client has learned of a record since the last check of the replicas.
     pub has_learned: Cell<bool>,
     pub is_ending: Cell<bool>,
@@ -95,6 +100,17 @@ impl World {
     /// The number of power cuts so far.
     pub fn power_cuts(&self) -> u32 {
         self.history.borrow().power_cuts()
+    }
+
+    /// The controller's leader epoch of a partition. A node of its own has -1.
+    pub fn leader_epoch(&self, place: Place) -> i32 {
+        *self.leader_epochs.borrow().get(&place).unwrap_or(&-1)
+    }
+
+    /// A client has learned that a record of a transaction is at an offset.
+    pub fn learn_transactional(&self, place: Place, offset: i64, record: Record) {
+        self.learn(place, offset, Fact::safe(record, None));
+        self.ledger.borrow_mut().place(place, offset, record);
     }
 
     /// A client has learned that a record is at an offset.

@@ -19,6 +19,7 @@ use crate::protocol::messages::broker_heartbeat::{
 use crate::protocol::messages::metadata_records::{
     BrokerRegistrationChangeRecord, ConfigRecord, RegisterBrokerRecord, TopicRecord,
 };
+use crate::sim::client::Settings;
 use crate::sim::world::SECOND_US;
 
 /// `broker.session.timeout.ms`.
@@ -136,15 +137,8 @@ impl Controller {
     }
 
     /// Creates a topic with one partition on these brokers.
-    pub fn create(
-        &mut self,
-        name: &str,
-        replicas: Vec<i32>,
-        min_insync_replicas: usize,
-    ) -> TopicId {
-        self.min_insync_replicas = min_insync_replicas;
+    pub fn create(&mut self, name: &str, replicas: Vec<i32>, settings: Settings) -> TopicId {
         let topic_id = TopicId(random::bytes());
-        let name = name.to_owned();
         let partition = Partition {
             directories: replicas.iter().map(|it| self.directory_of(*it)).collect(),
             isr: replicas.clone(),
@@ -156,16 +150,21 @@ impl Controller {
             recovery: 0,
             replicas,
         };
-        let setting = Record::Config(ConfigRecord {
-            resource_type: TOPIC,
-            resource_name: name.clone(),
-            name: "min.insync.replicas".to_owned(),
-            value: Some(min_insync_replicas.to_string()),
-        });
-        let topic = Record::Topic(TopicRecord { name, topic_id });
-        let record = partition.record(topic_id, 0);
+        let setting = |(key, value): &(&str, &str)| {
+            Record::Config(ConfigRecord {
+                resource_type: TOPIC,
+                resource_name: name.to_owned(),
+                name: (*key).to_owned(),
+                value: Some((*value).to_owned()),
+            })
+        };
+        let (name, min) = (name.to_owned(), self.min_insync_replicas.to_string());
+        let mut records = vec![Record::Topic(TopicRecord { name, topic_id })];
+        records.push(setting(&("min.insync.replicas", &min)));
+        records.extend(settings.iter().map(setting));
+        records.push(partition.record(topic_id, 0));
         self.partitions.insert((topic_id, 0), partition);
-        self.append(vec![topic, setting, record]);
+        self.append(records);
         topic_id
     }
 
@@ -188,6 +187,11 @@ impl Controller {
     pub fn trusts(&self, broker: i32) -> bool {
         let mut trusted = self.partitions.values().flat_map(Partition::trusted);
         trusted.any(|it| it == broker) || self.brokers.get(&broker).is_some_and(Broker::is_active)
+    }
+
+    pub fn leader_epochs(&self) -> BTreeMap<Key, i32> {
+        let all = self.partitions.iter();
+        all.map(|(key, it)| (*key, it.leader_epoch)).collect()
     }
 
     pub fn partition(&self, key: Key) -> &Partition {

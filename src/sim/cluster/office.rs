@@ -220,7 +220,7 @@ impl Office {
                 Job::Assign(directory, replicas) => {
                     self.assign(&cluster, directory, replicas).await
                 }
-                Job::Create(..) => unreachable!("the clients use no coordinators"),
+                Job::Create(..) => unreachable!("the clients do not use FindCoordinator"),
             }
         }
     }

@@ -12,10 +12,12 @@ use crate::base::TopicId;
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, OUTSIDE, Process};
 use crate::io::{clock, fs, random};
-use crate::sim::client::IN_CLUSTER;
+use crate::metadata::topic_name::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use crate::sim::client::{IN_CLUSTER, Settings};
 use crate::sim::consumer::Consumer;
 use crate::sim::producer::Producer;
 use crate::sim::run::Summary;
+use crate::sim::transactions::{self, COMPACTED, OUTPUTS, Topics};
 use crate::sim::world::{SECOND_US, World};
 
 /// The number of brokers.
@@ -61,6 +63,8 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
     let world = Rc::new(World {
         brokers: BROKERS,
         history: RefCell::default(),
+        ledger: RefCell::default(),
+        leader_epochs: RefCell::default(),
         has_learned: Cell::new(false),
         is_ending: Cell::new(false),
         producers: Cell::new(0),
@@ -112,6 +116,7 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         starts: cluster.starts.get(),
         power_cuts: cluster.power_cuts.get(),
         records,
+        transactions: world.ledger.borrow().counts,
         trace,
     }
 }
@@ -126,7 +131,12 @@ impl Cluster {
     fn run(&self, is_over: impl Fn() -> bool) {
         executor::run(|| {
             let end = self.controller.borrow().end();
-            if self.world.has_learned.take() || self.checked.replace(end) != end {
+            let has_decided = self.checked.replace(end) != end;
+            if has_decided {
+                let epochs = self.controller.borrow().leader_epochs();
+                self.world.leader_epochs.replace(epochs);
+            }
+            if self.world.has_learned.take() || has_decided {
                 self.topics
                     .borrow_mut()
                     .iter_mut()
@@ -191,30 +201,50 @@ impl Cluster {
         }
     }
 
+    /// Creates a topic. Replicas compact their logs at different times, so only other topics are compared.
+    fn create(&self, name: &'static str, settings: Settings) -> TopicId {
+        let first = random::below(BROKERS.into()) as i32;
+        let replicas = (0..3).map(|it| 1 + (first + it) % 3).collect();
+        let id = self
+            .controller
+            .borrow_mut()
+            .create(name, replicas, settings);
+        if settings != COMPACTED {
+            let checked = (-1, -1);
+            self.topics.borrow_mut().push(Topic { name, id, checked });
+        }
+        id
+    }
+
     /// Creates the topics, and starts the clients.
     async fn begin(self: Rc<Self>) {
         while !self.controller.borrow().are_active(BROKERS as usize) {
             sleep(Duration::from_millis(100)).await;
         }
-        for name in TOPICS {
-            let first = random::below(BROKERS.into()) as i32;
-            let replicas = (0..3).map(|it| 1 + (first + it) % 3).collect();
-            let id = self.controller.borrow_mut().create(name, replicas, 2);
-            let checked = (-1, -1);
-            self.topics.borrow_mut().push(Topic { name, id, checked });
-        }
+        let topics = TOPICS.map(|name| self.create(name, &[]));
         let world = &self.world;
         let (producers, consumers) = (random::between(2, 6) as usize, TOPICS.len());
         world.producers.set(producers);
         world.clients.set(producers + consumers);
         for number in 0..producers {
-            let topic = self.topics.borrow()[number % TOPICS.len()].id;
+            let topic = topics[number % TOPICS.len()];
             let producer = Producer::new(world.clone(), number as u32, topic, 0);
             executor::start(OUTSIDE, producer.run());
         }
-        for topic in self.topics.borrow().iter() {
-            let consumer = Consumer::new(world.clone(), topic.id, 1, 0);
+        for topic in topics {
+            let consumer = Consumer::new(world.clone(), topic, 1, 0);
             executor::start(OUTSIDE, consumer.run());
+        }
+        if !random::one_in(4) {
+            let topics = Topics {
+                input_name: TOPICS[0],
+                input: topics[0],
+                outputs: OUTPUTS.map(|(name, settings)| self.create(name, settings)),
+                offsets: self.create(CONSUMER_OFFSETS, COMPACTED),
+                states: self.create(TRANSACTION_STATE, COMPACTED),
+            };
+            world.clients.update(|it| it + 1);
+            executor::start(OUTSIDE, transactions::run(world.clone(), topics));
         }
     }
 }
