@@ -250,7 +250,8 @@ impl Log {
         self.producers.invariants();
         let mut end = None;
         for batch in self.recent.iter() {
-            assert!(end.is_none_or(|end| batch.base_offset == end));
+            // A follower also copies the gaps of a compacted log.
+            assert!(end.is_none_or(|end| batch.base_offset >= end));
             let (segment, _) = self.segment_at(batch.base_offset);
             assert!(batch.end_position() <= segment.size_bytes);
             end = Some(batch.last_offset.next());

@@ -1,4 +1,5 @@
 use super::*;
+use crate::protocol::records::{BatchBuilder, BatchView};
 
 #[test]
 fn batches_follow_one_another() {
@@ -173,4 +174,23 @@ fn the_first_batch_of_an_epoch_is_noted() {
         .map(|e| (e.epoch.0, e.start_offset.0))
         .collect();
     assert_eq!(entries, [(0, 0), (3, 4)]);
+}
+
+#[test]
+fn a_follower_copies_the_gaps_of_a_compacted_log() {
+    let mut log = log_with(LogConfig::default());
+    for offset in [0, 5] {
+        let mut batch = BatchBuilder::new()
+            .base_offset(Offset(offset))
+            .leader_epoch(LeaderEpoch(0));
+        batch.push(TimestampMs(0), None, None, &[]);
+        let bytes = batch.build().unwrap();
+        log.replicate(at(0), &BatchView::first(&bytes).unwrap())
+            .unwrap();
+        log.invariants();
+    }
+    let read = log.read(Offset(2), 1000, Offset(6), true);
+    assert!(
+        matches!(read, Ok(ReadStep::Plan(it)) if it.position > 0 && it.next_offset == Offset(6))
+    );
 }
