@@ -40,7 +40,11 @@ pub fn sync_parent(path: &Path) -> io::Result<()> {
 pub fn create_directory(path: &Path) -> io::Result<()> {
     match fs::create_dir(path) {
         Ok(()) => sync_parent(path),
-        Err(error) if error.kind() == io::ErrorKind::AlreadyExists && path.is_dir() => Ok(()),
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists && path.is_dir() => {
+            // Its creator may have been killed before the sync. The parent of a mount point may allow no sync.
+            let _ = sync_parent(path);
+            Ok(())
+        }
         Err(error) => Err(error),
     }
 }
