@@ -1,6 +1,7 @@
 //! Runs one broker of a cluster, from its start to its end.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
+use std::ops::Range;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -20,7 +21,7 @@ use crate::control::member::Member;
 use crate::control::run::{Control, ControlError, MetadataLeader, ShardNews, Source};
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, Process};
-use crate::io::fs;
+use crate::io::{clock, fs};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, Endpoint};
 use crate::sim::broker::shard_starts;
@@ -44,6 +45,8 @@ pub struct Progress {
     /// The broker should shut down.
     pub should_stop: Cell<bool>,
     pub has_stopped: Cell<bool>,
+    /// The times in which the process is frozen or its disk is slow. A shutdown may then miss its deadline.
+    pub delays_us: RefCell<Vec<Range<u64>>>,
 }
 
 /// Starts a process.
@@ -167,7 +170,12 @@ async fn serve(mut control: Control, progress: &Progress) -> Result<(), ControlE
     if let Some(left) = within(Duration::from_millis(LEAVE_MS_MAX), control.leave()).await {
         left?;
     }
+    let begun_us = clock::mono_us();
     let drained = within(Duration::from_millis(STOP_MS_MAX), control.drain()).await;
+    let overlaps = |it: &Range<u64>| it.start < clock::mono_us() && begun_us < it.end;
+    if drained.is_none() && progress.delays_us.borrow().iter().any(overlaps) {
+        return Ok(());
+    }
     drained.ok_or(ControlError::Stuck)??;
     control.close()
 }

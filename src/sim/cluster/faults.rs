@@ -63,7 +63,7 @@ impl Cluster {
             sleep(Duration::from_millis(20)).await;
             if !is_disturbed && progress.has_started.get() {
                 is_disturbed = true;
-                is_broken = self.disturb(process);
+                is_broken = self.disturb(process, &progress);
             }
         }
         if self.world.is_ending() && !has_ended() && !is_broken {
@@ -124,7 +124,7 @@ impl Cluster {
     }
 
     /// Creates some problems for a process and its disk. Returns true if some writes and syncs will fail.
-    fn disturb(&self, process: Process) -> bool {
+    fn disturb(&self, process: Process, progress: &Progress) -> bool {
         let until = |odds| match random::one_in(odds) && !self.world.is_ending() {
             true => clock::mono_us() + random::below(100 * SECOND_US),
             false => 0,
@@ -135,10 +135,15 @@ impl Cluster {
             broken_until_us: until(12),
         };
         executor::within(process, || fs::trouble(trouble));
+        let mut delays_us = progress.delays_us.borrow_mut();
+        delays_us.push(0..trouble.slow_until_us);
         if until(3) > 0 {
             let span_us = random::below(FAULT_US_MAX);
             let freeze = move || executor::pause(process, span_us);
-            executor::after_in(process, random::below(60 * SECOND_US), freeze);
+            let after_us = random::below(60 * SECOND_US);
+            executor::after_in(process, after_us, freeze);
+            let from_us = clock::mono_us() + after_us;
+            delays_us.push(from_us..from_us + span_us);
         }
         trouble.broken_until_us > 0
     }
