@@ -11,7 +11,7 @@ use tracing_subscriber::fmt::time::FormatTime;
 use tracing_subscriber::prelude::*;
 
 use crate::base::defects::{self, Defect};
-use crate::io::clock;
+use crate::io::{clock, executor};
 use crate::sim::{cluster, run};
 
 /// The options of a simulation.
@@ -48,12 +48,13 @@ fn parse_defect(name: &str) -> Result<Defect, String> {
         .ok_or_else(|| format!("one of {:?}", Defect::ALL))
 }
 
-/// Log lines have the simulated time, in seconds.
+/// Log lines have the simulated time in seconds, and the host.
 struct SimulatedTime;
 
 impl FormatTime for SimulatedTime {
     fn format_time(&self, writer: &mut Writer<'_>) -> std::fmt::Result {
-        write!(writer, "{:.6}", clock::mono_us() as f64 / 1e6)
+        let seconds = clock::mono_us() as f64 / 1e6;
+        write!(writer, "{seconds:.6} host={}", executor::host())
     }
 }
 

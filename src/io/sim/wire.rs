@@ -33,6 +33,7 @@ thread_local! {
 
 /// Sets the problems of a path.
 pub fn trouble(from: u32, to: u32, trouble: Trouble) {
+    tracing::debug!(from, to, ?trouble, "the network has a problem");
     TROUBLES.with_borrow_mut(|all| all.insert((from, to), trouble));
 }
 

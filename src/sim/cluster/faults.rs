@@ -83,6 +83,7 @@ impl Cluster {
             // After a disk error, the page cache may have bytes that are not on the disk. So the host is rebooted.
             end = End::PowerCut;
         }
+        tracing::debug!(?process, ?end, "a process ends");
         let down_us = random::below(20 * SECOND_US);
         if end == End::PowerCut {
             self.power_cuts.update(|it| it + 1);
@@ -106,6 +107,7 @@ impl Cluster {
     fn replace_disk(&self, process: Process) {
         let is_trusted = self.controller.borrow().trusts(process.host as i32);
         if !is_trusted && random::one_in(3) {
+            tracing::debug!(process.host, "a disk is replaced");
             let disk = self.disk(process.host);
             std::fs::remove_dir_all(&disk).expect("the old disk is there");
             std::fs::create_dir(&disk).expect("there is room in memory");
@@ -145,6 +147,7 @@ impl Cluster {
             let from_us = clock::mono_us() + after_us;
             delays_us.push(from_us..from_us + span_us);
         }
+        tracing::debug!(?process, ?trouble, ?delays_us, "a process has started");
         trouble.broken_until_us > 0
     }
 

@@ -156,6 +156,7 @@ impl Partition {
         fn new<T: PartialEq + Clone>(new: &T, earlier: &T) -> Option<T> {
             (new != earlier).then(|| new.clone())
         }
+        tracing::debug!(?topic_id, state = ?self, "a partition changes");
         let mut record = PartitionChangeRecord {
             partition_id,
             topic_id,

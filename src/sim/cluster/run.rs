@@ -209,6 +209,7 @@ impl Cluster {
             .controller
             .borrow_mut()
             .create(name, replicas, settings);
+        tracing::debug!(name, ?id, "created a topic");
         if settings != COMPACTED {
             let checked = (-1, -1);
             self.topics.borrow_mut().push(Topic { name, id, checked });
