@@ -38,6 +38,8 @@ type Event = Box<dyn FnOnce()>;
 struct State {
     tasks: BTreeMap<u64, Slot>,
     lanes: BTreeMap<u64, Lane>,
+    /// The lanes with tasks that are ready, and maybe some that had such tasks.
+    awake: Vec<u64>,
     /// Future events, by time and number.
     events: BTreeMap<(u64, u64), (Process, Event)>,
     last_id: u64,
@@ -85,6 +87,9 @@ impl State {
             && let Some(lane) = self.lanes.get_mut(&slot.lane)
         {
             lane.ready.push_back(id);
+            if !self.awake.contains(&slot.lane) {
+                self.awake.push(slot.lane);
+            }
         }
     }
 
@@ -119,15 +124,20 @@ impl State {
     /// Takes a task from a lane that the seed chooses.
     fn next(&mut self) -> Option<(u64, Run)> {
         let now = clock::mono_us();
-        let is_ready = |lane: &Lane| !lane.ready.is_empty() && lane.paused_until_us <= now;
-        let count = self.lanes.values().filter(|lane| is_ready(lane)).count();
+        let lanes = &self.lanes;
+        self.awake
+            .retain(|lane| lanes.get(lane).is_some_and(|it| !it.ready.is_empty()));
+        let mut ready = self
+            .awake
+            .iter()
+            .filter(|lane| lanes[*lane].paused_until_us <= now);
+        let count = ready.clone().count();
         if count == 0 {
             return None;
         }
-        let place = random::below(count as u64) as usize;
-        let mut ready = self.lanes.iter_mut().filter(|(_, lane)| is_ready(lane));
-        let (lane, of_lane) = ready.nth(place)?;
-        let (id, lane, process) = (of_lane.ready.pop_front()?, *lane, of_lane.process);
+        let lane = *ready.nth(random::below(count as u64) as usize)?;
+        let of_lane = self.lanes.get_mut(&lane)?;
+        let (id, process) = (of_lane.ready.pop_front()?, of_lane.process);
         self.trace = (self.trace ^ id ^ (now << 32)).wrapping_mul(0x100_0000_01b3);
         let Some(slot) = self.tasks.get_mut(&id) else {
             return self.next(); // It was cancelled.
@@ -141,7 +151,8 @@ impl State {
     /// The time of the next event.
     fn next_us(&self) -> Option<u64> {
         let events = self.events.keys().next().map(|(due, _)| *due);
-        let paused = self.lanes.values().filter(|lane| !lane.ready.is_empty());
+        let awake = self.awake.iter().filter_map(|lane| self.lanes.get(lane));
+        let paused = awake.filter(|lane| !lane.ready.is_empty());
         paused.map(|lane| lane.paused_until_us).chain(events).min()
     }
 }

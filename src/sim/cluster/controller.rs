@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use tokio::sync::watch;
+
 use super::partition::{NOBODY, Partition, Rules};
 use crate::base::{LeaderEpoch, Offset, ProducerId, TopicId};
 use crate::io::{clock, random};
@@ -76,6 +78,8 @@ pub struct Controller {
     /// The batches of the metadata log, each with the offset after it.
     log: Vec<(i64, Vec<u8>)>,
     end: i64,
+    /// Tells brokers the new end of the log.
+    pub appended: watch::Sender<i64>,
     brokers: BTreeMap<i32, Broker>,
     partitions: BTreeMap<Key, Partition>,
     min_insync_replicas: usize,
@@ -91,6 +95,7 @@ impl Controller {
         let mut controller = Controller {
             log: Vec::new(),
             end: 0,
+            appended: watch::Sender::new(0),
             brokers: BTreeMap::new(),
             partitions: BTreeMap::new(),
             min_insync_replicas: 2,
@@ -117,6 +122,7 @@ impl Controller {
             time: clock::now().wall,
         };
         self.end += records.len() as i64;
+        self.appended.send_replace(self.end);
         let batch = Batch::Records(records).encode(stamp, *METADATA_VERSIONS.end());
         self.log
             .push((self.end, batch.expect("the records are valid")));

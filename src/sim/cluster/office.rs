@@ -72,12 +72,14 @@ impl Office {
     /// Follows the metadata log. `heard` gets the end of the records that the broker was told.
     pub async fn follow(self, cluster: Arc<Cluster>, heard: watch::Sender<i64>) {
         let mut observer = Observer::new(cluster.node, &cluster.id);
+        let mut appended = self.controller.borrow().appended.subscribe();
         loop {
             let from = observer.request().topics[0].partitions[0].fetch_offset;
+            let _ = appended.wait_for(|end| *end > from).await;
+            pause(30).await;
             let answer = self.ask(move |it| (it.read(from), it.end())).await;
             let (bytes, high_watermark) = answer.unwrap_or_default();
             if bytes.is_empty() {
-                pause(30).await;
                 continue;
             }
             let data = PartitionData {
