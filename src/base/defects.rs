@@ -1,5 +1,5 @@
 //! Defects that a simulation switches on, to prove that it would find them. Ringlog once had most of them. Builds
-//! without the feature `sim` have none, and the compiler removes the checks.
+//! without the feature `sim` have none, except for unit tests, and the compiler removes the checks.
 
 macro_rules! defects {
     ($($name:ident: $text:literal;)*) => {
@@ -45,7 +45,7 @@ defects! {
 }
 
 impl Defect {
-    /// The defects of replication, which only the simulation of a cluster finds.
+    /// The defects of replication. A node of its own does not show them.
     pub const OF_CLUSTERS: &[Defect] = &[
         Defect::ProposedDoNotCount,
         Defect::LeavingDoNotCount,
@@ -65,22 +65,33 @@ impl Defect {
 }
 
 /// True if this simulation has the defect.
-#[cfg(not(feature = "sim"))]
+#[cfg(not(any(test, feature = "sim")))]
 pub const fn has(_defect: Defect) -> bool {
     false
 }
 
 /// True if this simulation has the defect.
-#[cfg(feature = "sim")]
+#[cfg(any(test, feature = "sim"))]
 pub fn has(defect: Defect) -> bool {
-    PRESENT.get() == Some(&defect)
+    PRESENT.get() == Some(defect)
 }
 
-#[cfg(feature = "sim")]
-static PRESENT: std::sync::OnceLock<Defect> = std::sync::OnceLock::new();
+#[cfg(any(test, feature = "sim"))]
+thread_local! {
+    static PRESENT: std::cell::Cell<Option<Defect>> = const { std::cell::Cell::new(None) };
+}
 
-/// Switches a defect on for the rest of this process.
-#[cfg(feature = "sim")]
+/// Switches a defect on for this thread. A simulation has only one.
+#[cfg(any(test, feature = "sim"))]
 pub fn switch_on(defect: Defect) {
-    PRESENT.get_or_init(|| defect);
+    PRESENT.set(Some(defect));
+}
+
+/// True if a test fails with the defect.
+#[cfg(test)]
+pub fn is_found(defect: Defect, test: impl FnOnce() + std::panic::UnwindSafe) -> bool {
+    switch_on(defect);
+    let has_failed = std::panic::catch_unwind(test).is_err();
+    PRESENT.set(None);
+    has_failed
 }

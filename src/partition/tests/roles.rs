@@ -1,7 +1,9 @@
-use super::rules::{Bench, now};
+use super::rules::{Bench, leader_epochs_are_checked, now};
 use super::*;
-use crate::base::{NodeId, TimestampMs};
+use crate::base::defects::is_found;
+use crate::base::{NodeId, ProducerEpoch, ProducerId, TimestampMs};
 use crate::log::{ActiveSegment, EpochEnd, ReadStep, Remains};
+use crate::protocol::records::{BatchBuilder, BatchView};
 use crate::replication::{FollowerFetch, Replica};
 
 /// The partition's replicas beside this one, on the nodes 1, 2 and so on.
@@ -307,4 +309,37 @@ fn a_follower_removes_what_its_leader_does_not_have() {
     assert!(partition.leads());
     assert_eq!(partition.epoch_for(Offset(2)), Some(LeaderEpoch(6)));
     assert_eq!(partition.offsets().log_end, Offset(2));
+}
+
+#[test]
+fn a_new_leader_knows_the_producers_of_copied_batches() {
+    let mut bench = Bench::new(LogConfig::default());
+    bench.partition.follow(LeaderEpoch(4), &mut bench.out);
+    let batch = BatchBuilder::new().leader_epoch(LeaderEpoch(4));
+    let mut batch = batch.producer(ProducerId(1), ProducerEpoch(0), 0);
+    batch.push(now().wall, None, None, &[]);
+    let bytes = batch.build().unwrap();
+    let (batch, out) = (BatchView::first(&bytes).unwrap(), &mut bench.out);
+    bench.partition.replicate(now(), &batch, out).unwrap();
+    bench.partition.lead(now(), LeaderEpoch(5), out);
+    let retry = bench.append_again(0, Acks::All, 0);
+    assert!(matches!(retry, Ok(Appended::Duplicate(_))));
+}
+
+/// The tests of `replication` find the other defects of clusters.
+#[test]
+fn these_tests_find_the_defects_of_roles() {
+    for defect in Defect::OF_CLUSTERS {
+        let test: fn() = match defect {
+            Defect::MinInsyncIsIgnored => acks_all_needs_enough_replicas,
+            Defect::OldLeadersCount => leader_epochs_are_checked,
+            Defect::EpochStartIsForgotten => a_leader_notes_its_epoch_before_the_first_record,
+            Defect::LeaderCommitsAlone => records_are_committed_once_the_isr_has_them,
+            Defect::FetchBeforeSync => a_former_leader_syncs_its_records_before_it_fetches,
+            Defect::FollowersForgetProducers => a_new_leader_knows_the_producers_of_copied_batches,
+            Defect::WaitersOutliveTheRole => the_end_of_leadership_answers_everyone_at_once,
+            _ => continue,
+        };
+        assert!(is_found(*defect, test), "{defect:?}");
+    }
 }

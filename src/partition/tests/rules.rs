@@ -483,7 +483,7 @@ fn producers_of_old_records_are_remembered_until_they_are_looked_for() {
 }
 
 #[test]
-fn leader_epochs_are_checked() {
+pub fn leader_epochs_are_checked() {
     let partition = Bench::new(LogConfig::default()).partition;
     for (current, expected) in [
         (None, Ok(())),
