@@ -216,11 +216,12 @@ impl Partition {
     }
 
     /// The controller has refused an ISR that was proposed in `epoch`. See [`Leader::refused`].
-    pub fn isr_refused(&mut self, epoch: LeaderEpoch, partition_epoch: i32) {
+    pub fn isr_refused(&mut self, epoch: LeaderEpoch, partition_epoch: i32, out: &mut Effects) {
         if let Some(leader) = self.role.leader_mut()
             && epoch == self.leader_epoch
         {
             leader.refused(partition_epoch);
+            self.progress(out); // The high watermark no longer waits for the proposed replicas.
         }
     }
 

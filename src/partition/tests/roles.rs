@@ -121,6 +121,22 @@ fn acks_all_needs_enough_replicas() {
 }
 
 #[test]
+fn records_do_not_wait_for_a_replica_that_the_controller_refuses() {
+    let mut bench = Bench::with_replicas(LogConfig::default(), &[false]);
+    bench.fetch(1, 0, 0).unwrap();
+    assert!(bench.partition.propose_isr(now()).is_some());
+    bench.store(Acks::All);
+    let mut fenced = others(0, &[false]);
+    fenced.others[0].broker_epoch = None;
+    bench.partition.set_replicas(now(), fenced, &mut bench.out);
+    assert_eq!(bench.answers(), [""; 0]);
+    bench
+        .partition
+        .isr_refused(LeaderEpoch(4), 0, &mut bench.out);
+    assert_eq!(bench.answers(), ["ack 0"]);
+}
+
+#[test]
 fn the_end_of_leadership_answers_everyone_at_once() {
     let mut bench = Bench::new(LogConfig::default());
     bench.append(Acks::All);

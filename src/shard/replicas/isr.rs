@@ -104,8 +104,12 @@ impl Shard {
     fn isr_refused(&self, change: &IsrChange) {
         if let Some(hosted) = self.partitions.get(change.partition) {
             let partition_epoch = change.proposal.partition_epoch;
+            let mut effects = Effects::new();
             let mut state = hosted.state.borrow_mut();
-            state.isr_refused(change.leader_epoch, partition_epoch);
+            state.isr_refused(change.leader_epoch, partition_epoch, &mut effects);
+            drop(state);
+            self.partitions.apply(&hosted, &mut effects);
+            self.partitions.apply_acks();
         }
     }
 }
