@@ -62,8 +62,11 @@ impl Producer {
 
     /// Produces until the world ends.
     pub async fn run(mut self) {
+        // Clients ignore older metadata (KIP-320). A former leader lacks batches, so the next one would be out of order.
+        let mut leader_epoch = -1;
         while !self.is_done() {
-            let mut client = self.world.connect(self.place).await;
+            let (mut client, epoch) = self.world.connect_since(self.place, leader_epoch).await;
+            leader_epoch = epoch;
             while !self.is_done() && self.step(&mut client).await.is_ok() {
                 pause(self.world.think_ms()).await;
             }

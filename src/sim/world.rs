@@ -61,11 +61,6 @@ impl World {
         self.leave();
     }
 
-    /// Connects to the broker that leads a partition.
-    pub async fn connect(&self, place: Place) -> Client {
-        self.connect_since(place, -1).await.0
-    }
-
     /// Connects to a leader of this epoch or a later one, and returns its epoch. A node of its own has -1.
     pub async fn connect_since(&self, place: Place, epoch: i32) -> (Client, i32) {
         if self.brokers == 0 {
