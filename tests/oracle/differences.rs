@@ -196,7 +196,11 @@ pub const NAMED: &[Named] = &[
         name: "asked twice, answered once",
         reason: "Kafka answers as often as it is asked: a small request that names a large group or topic a hundred thousand times asks for more than any memory.",
         covers: |d| {
-            let asked = [ApiKey::DescribeGroups, ApiKey::DescribeConfigs];
+            let asked = [
+                ApiKey::DescribeGroups,
+                ApiKey::DescribeConfigs,
+                ApiKey::DescribeTransactions,
+            ];
             let of_groups = (d.is(ApiKey::OffsetFetch) || d.is(ApiKey::FindCoordinator))
                 && (d.about("a group twice") || d.about("a partition twice"));
             d.only_kafka()

@@ -271,8 +271,12 @@ fn transactions(pair: &mut Pair) {
             pair.ask("transactions", |_| request(version, &asked));
         }
     }
-    let asked = DescribeTransactionsRequest {
-        transactional_ids: vec!["ca", "ca", ""],
-    };
-    pair.ask("unknown transactions", |_| request(0, &asked));
+    for (what, ids) in [
+        ("unknown transactions", ["ca", ""]),
+        ("one twice", ["ca", "ca"]),
+    ] {
+        let transactional_ids = ids.to_vec();
+        let asked = DescribeTransactionsRequest { transactional_ids };
+        pair.ask(what, |_| request(0, &asked));
+    }
 }
