@@ -365,9 +365,9 @@ pub const RECOVERY_POINTS_PER_ROUND: usize = 64;
 /// Bytes that one step of a compaction reads: some milliseconds of a thread. After each step, it may have to wait or end.
 pub const COMPACTION_STEP_BYTES: u64 = 1 << 20;
 
-/// Bytes that a compaction writes between two syncs. A file system may write all of them before it completes the sync of
-/// another file, and a disk may serve nobody else during a sync, which takes about 2 ms for each MB.
-pub const COMPACTION_UNSYNCED_BYTES_MAX: u64 = 1 << 20;
+/// Bytes that a step reads after a pause. The compaction has time then, and a producer's write may have to wait for all that
+/// the step writes: about 2 ms for each MB.
+pub const COMPACTION_SMALL_STEP_BYTES: u64 = 64 << 10;
 
 /// While clients write, a compaction rests this many times as long as it works. Disks in clouds have a budget of bytes, and
 /// serve nobody for a tenth of a second once it is used up.

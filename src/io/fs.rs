@@ -139,6 +139,18 @@ impl WriteFile {
         self.file.set_modified(UNIX_EPOCH + since)
     }
 
+    /// Passes the changed pages from `position` on to the disk, and waits for that. They are not durable yet: unlike a sync,
+    /// this neither commits the journal nor flushes the disk's cache.
+    pub fn write_back(&self, position: u64) -> io::Result<()> {
+        let from = i64::try_from(position).map_err(|_| io::ErrorKind::InvalidInput)?;
+        let flags = libc::SYNC_FILE_RANGE_WRITE | libc::SYNC_FILE_RANGE_WAIT_AFTER;
+        // SAFETY: sync_file_range takes no pointers, and the descriptor is open. The length 0 means "to the end".
+        match unsafe { libc::sync_file_range(self.file.as_raw_fd(), from, 0, flags) } {
+            0 => Ok(()),
+            _ => Err(io::Error::last_os_error()),
+        }
+    }
+
     /// Makes the contents durable, with what is needed to read them.
     pub fn sync_data(&self) -> io::Result<()> {
         self.file.sync_data()

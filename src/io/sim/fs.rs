@@ -523,6 +523,11 @@ impl WriteFile {
             .set_modified(UNIX_EPOCH + Duration::from_millis(modified_ms))
     }
 
+    /// Does nothing, because it makes nothing durable.
+    pub fn write_back(&self, _position: u64) -> io::Result<()> {
+        Ok(())
+    }
+
     /// Makes the contents durable.
     pub fn sync_data(&self) -> io::Result<()> {
         self.sync_until(changes())

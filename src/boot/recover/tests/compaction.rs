@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::*;
+use crate::base::limits::COMPACTION_SMALL_STEP_BYTES;
 use crate::log::compaction::{Compacted, CompactionRules, swap_steps};
 use crate::protocol::records::Batches;
 use crate::shard::partitions::compaction::pass::{Pass, Step, Task, swap};
@@ -54,7 +55,7 @@ impl Bench {
             delete_retention_ms: 0,
         });
         loop {
-            match pass.step().unwrap() {
+            match pass.step(COMPACTION_SMALL_STEP_BYTES).unwrap() {
                 Step::Part { .. } => {}
                 Step::Segment(new, _) => return (pass, *new),
                 Step::End(_) => panic!("no new segment"),
@@ -144,7 +145,7 @@ fn a_compaction_that_is_given_up_leaves_nothing_behind() {
         delete_retention_ms: 0,
     });
     let failure = loop {
-        if let Err(failure) = pass.step() {
+        if let Err(failure) = pass.step(COMPACTION_SMALL_STEP_BYTES) {
             break failure.to_string();
         }
     };

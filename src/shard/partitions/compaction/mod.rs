@@ -14,10 +14,11 @@ use std::time::Duration;
 
 use crate::base::limits::{
     COMPACTION_CHECK_MS_MAX, COMPACTION_KEYS_BYTES_MIN, COMPACTION_PAUSE_MS_MIN,
-    COMPACTION_TURN_POLL_MS,
+    COMPACTION_SMALL_STEP_BYTES, COMPACTION_STEP_BYTES, COMPACTION_TURN_POLL_MS,
 };
 use crate::base::{MonoMs, Offset, ShardId};
 use crate::io::blocking;
+use crate::io::clock::mono_us;
 use crate::io::executor::yield_to_io;
 use crate::io::files::is_shortage;
 use crate::io::segment_file::SegmentFile;
@@ -223,10 +224,11 @@ impl Partitions {
     /// Compacts a log; the offset up to which that was done.
     async fn compacted(self: &Rc<Self>, hosted: &Rc<Hosted>, dirt: Dirt) -> Result<Offset, Halt> {
         let mut pass = self.pass(hosted, dirt);
+        let mut step_bytes = COMPACTION_SMALL_STEP_BYTES;
         let result = loop {
-            let begun = self.now().mono;
+            let begun_us = mono_us();
             let work = move || {
-                let step = pass.step();
+                let step = pass.step(step_bytes);
                 Ok((pass, step))
             };
             let (same, step) = blocking::background(work).await?;
@@ -235,7 +237,8 @@ impl Partitions {
                 Ok(Step::Part { read, written }) => {
                     self.metrics.compaction_read_bytes.add(read);
                     self.metrics.compaction_written_bytes.add(written);
-                    self.keep_pace(hosted, begun, read + written).await
+                    let next = self.keep_pace(hosted, begun_us, read + written).await;
+                    next.map(|bytes| step_bytes = bytes)
                 }
                 Ok(Step::Segment(new, file)) => self.swap_in(hosted, &new, file).await,
                 Ok(Step::End(end)) => break Ok(end),
@@ -271,13 +274,15 @@ impl Partitions {
     }
 
     /// Waits after a step, as long as `log.cleaner.io.max.bytes.per.second` demands. Without that limit, the producers set the
-    /// pace.
-    async fn keep_pace(&self, hosted: &Hosted, begun: MonoMs, bytes: u64) -> Result<(), Halt> {
+    /// pace. Returns the size of the next step, which is large only if the compaction had no time to wait.
+    async fn keep_pace(&self, hosted: &Hosted, begun_us: u64, bytes: u64) -> Result<u64, Halt> {
+        let mut next_bytes = COMPACTION_STEP_BYTES;
         if self.config().log_cleaner_io_max_bytes_per_second == f64::MAX {
-            let took = Duration::from_millis(self.now().mono.0.saturating_sub(begun.0));
+            let took = Duration::from_micros(mono_us().saturating_sub(begun_us));
             let rest = self.log_dirs.inflows.total().rest_after(bytes, took);
             if !rest.is_zero() {
                 sleep(rest).await;
+                next_bytes = COMPACTION_SMALL_STEP_BYTES;
             }
         }
         loop {
@@ -285,9 +290,10 @@ impl Partitions {
                 return Err(Halt::Interrupted);
             }
             let rate = self.config().log_cleaner_io_max_bytes_per_second;
-            let takes_ms = (bytes as f64 * 1000.0 / rate.max(1.0)) as i64;
-            if !self.wait_towards(begun.plus_ms(takes_ms)).await {
-                return Ok(());
+            let takes_us = (bytes as f64 * 1e6 / rate.max(1.0)) as u64;
+            let until = MonoMs(begun_us.saturating_add(takes_us) / 1_000);
+            if !self.wait_towards(until).await {
+                return Ok(next_bytes);
             }
         }
     }

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
-use crate::base::limits::{COMPACTION_STEP_BYTES, COMPACTION_UNSYNCED_BYTES_MAX};
 use crate::base::{Offset, ProducerId, TimestampMs};
 use crate::io::files;
 use crate::io::fs::{self, WriteFile};
@@ -79,19 +78,19 @@ impl Pass {
         Pass { task, stage }
     }
 
-    /// Goes on. After an error or the end there is no next step.
-    pub fn step(&mut self) -> Result<Step, PassError> {
+    /// Reads about `bytes` more. An error or the end is the last step.
+    pub fn step(&mut self, bytes: u64) -> Result<Step, PassError> {
         match &mut self.stage {
             Stage::Surveying(surveying) => {
-                if let Some(read) = surveying.step()? {
+                if let Some(read) = surveying.step(bytes)? {
                     return Ok(Step::Part { read, written: 0 });
                 }
                 let (keys, end) = surveying.take_keys();
                 let sifting = Sifting::new(&self.task, keys, end);
                 self.stage = Stage::Sifting(Box::new(sifting));
-                self.step()
+                self.step(bytes)
             }
-            Stage::Sifting(sifting) => sifting.step(&self.task.config),
+            Stage::Sifting(sifting) => sifting.step(bytes, &self.task.config),
         }
     }
 }
@@ -125,9 +124,10 @@ impl Reader {
         self.sources.get(self.next.0 + ahead)
     }
 
-    /// Reads some batches of a segment; none after the last segment. `take` gets each batch, and if it is the segment's last.
+    /// Reads about `bytes` of a segment; none after the last segment. `take` gets each batch, and if it is the segment's last.
     fn read(
         &mut self,
+        bytes: u64,
         mut take: impl FnMut(&BatchView<'_>, bool) -> Result<(), SiftError>,
     ) -> Result<Option<Part>, PassError> {
         let (index, from) = self.next;
@@ -147,7 +147,7 @@ impl Reader {
             LocateError::Io(why) => PassError::Io(why),
             why => damaged(why.to_string()),
         };
-        while position - from < COMPACTION_STEP_BYTES
+        while position - from < bytes
             && let Some(batch) = scan.next_whole().map_err(unreadable)?
         {
             let next = position + batch.bytes().len() as u64;
@@ -190,11 +190,11 @@ impl Surveying {
     }
 
     /// Reads on; the number of bytes, or none at the end.
-    fn step(&mut self) -> Result<Option<u64>, PassError> {
+    fn step(&mut self, bytes: u64) -> Result<Option<u64>, PassError> {
         if self.is_full {
             return Ok(None);
         }
-        let part = self.reader.read(|batch, _| {
+        let part = self.reader.read(bytes, |batch, _| {
             if !self.is_full && batch.header().last_offset() >= self.from {
                 self.is_full = !self.survey.note(batch)?;
             }
@@ -239,7 +239,7 @@ impl Sifting {
         }
     }
 
-    fn step(&mut self, config: &LogConfig) -> Result<Step, PassError> {
+    fn step(&mut self, bytes: u64, config: &LogConfig) -> Result<Step, PassError> {
         let mut draft = match (self.draft.take(), self.reader.source(0)) {
             (Some(draft), _) => draft,
             (None, Some(first)) => Draft::create(&self.reader.directory, first)?,
@@ -248,7 +248,7 @@ impl Sifting {
         if draft.is_full {
             return draft.finish(self.sieve.take_aborted());
         }
-        let part = draft.read_on(&mut self.reader, &mut self.sieve, config)?;
+        let part = draft.read_on(&mut self.reader, bytes, &mut self.sieve, config)?;
         self.draft = Some(draft);
         Ok(part)
     }
@@ -259,7 +259,6 @@ struct Draft {
     directory: PathBuf,
     log: WriteFile,
     written: ActiveSegment,
-    unsynced_bytes: u64,
     /// The segments that were read for it.
     sources: Vec<Source>,
     /// The next segment does not fit, or there is none.
@@ -276,7 +275,6 @@ impl Draft {
             directory: directory.to_owned(),
             log: WriteFile::open(&path)?,
             written: ActiveSegment::empty(first.base_offset, first.last_modified),
-            unsynced_bytes: 0,
             sources: Vec::new(),
             is_full: false,
             is_complete: false,
@@ -286,6 +284,7 @@ impl Draft {
     fn read_on(
         &mut self,
         reader: &mut Reader,
+        bytes: u64,
         sieve: &mut Sieve,
         config: &LogConfig,
     ) -> Result<Step, PassError> {
@@ -296,12 +295,12 @@ impl Draft {
             !next.is_some_and(|next| next.fits_after(base, bytes, config))
         };
         let position = u64::from(self.written.segment.size_bytes);
-        let mut bytes = Vec::new();
-        let part = reader.read(|batch, is_end| {
+        let mut kept = Vec::new();
+        let part = reader.read(bytes, |batch, is_end| {
             self.is_full = is_end && is_last(&self.written, batch.bytes().len());
             if let Some(left) = sieve.sift(batch, self.is_full)? {
                 note(&mut self.written, &left, config)?;
-                bytes.extend_from_slice(&left);
+                kept.extend_from_slice(&left);
             }
             Ok(())
         })?;
@@ -311,14 +310,12 @@ impl Draft {
             // A segment without a batch has not decided it.
             self.is_full |= ended.segment.size_bytes == 0 && is_last(&self.written, 0);
         }
-        self.log.write_all_at(&bytes, position)?;
-        let written = bytes.len() as u64;
-        self.unsynced_bytes += written;
-        if self.unsynced_bytes >= COMPACTION_UNSYNCED_BYTES_MAX {
-            self.log.sync_data()?;
-            self.unsynced_bytes = 0;
+        if !kept.is_empty() {
+            self.log.write_all_at(&kept, position)?;
+            // Pages that pile up in memory go to the disk in one burst, and the writes of producers wait behind them.
+            self.log.write_back(position)?;
         }
-        let read = part.bytes;
+        let (read, written) = (part.bytes, kept.len() as u64);
         Ok(Step::Part { read, written })
     }
 
