@@ -22,7 +22,7 @@ use crate::log::locate::{ColdFound, Extent, ReadAt, end_offset, find_range};
 use crate::log::scrub::{Damaged, around, search_start};
 use crate::log::{ColdRead, ReadPlan, ReadStep, ScanFrom};
 use crate::metadata::config::FetchZeroCopy;
-use crate::partition::{EpochCheck, Isolation};
+use crate::partition::{EpochCheck, Isolation, Offsets};
 use crate::protocol::ErrorCode;
 use crate::quota::Copies;
 use crate::shard::partitions::Partitions;
@@ -138,20 +138,22 @@ async fn read_one(
         min_one_batch,
         isolation,
     };
-    match read_pieces(partitions, &hosted, item.offset, bound).await {
-        Ok((pieces, end)) => {
-            part.record_bytes = pieces.iter().map(|piece| piece.len_bytes() as usize).sum();
-            part.pieces = pieces;
-            if job.follower.is_some() {
-                partitions.count_copied(&hosted, Copies::ToFollowers, part.record_bytes as u64);
-            }
-            if job.read_committed {
-                part.aborted = aborted(&hosted, item.offset, end);
-            }
-            part
-        }
-        Err(error) => FetchPart::failed(error),
+    let epoch = known(item.current_leader_epoch);
+    let found = match read_pieces(partitions, &hosted, item.offset, epoch, bound).await {
+        Ok(found) => found,
+        Err(error) => return FetchPart::failed(error),
+    };
+    part.high_watermark = found.offsets.high_watermark.get();
+    part.last_stable_offset = found.offsets.last_stable.get();
+    part.record_bytes = (found.pieces.iter().map(|piece| piece.len_bytes() as usize)).sum();
+    part.pieces = found.pieces;
+    if job.follower.is_some() {
+        partitions.count_copied(&hosted, Copies::ToFollowers, part.record_bytes as u64);
     }
+    if job.read_committed {
+        part.aborted = aborted(&hosted, item.offset, found.end);
+    }
+    part
 }
 
 /// Checks the client's epochs, and returns the partition's offsets. The fetch of a follower says what it has.
@@ -216,32 +218,49 @@ struct Bound {
     isolation: Isolation,
 }
 
-/// Reads the batches from an offset on, and returns the end of them, or a later offset. The partition has not changed since
-/// then, so its aborted transactions are those of the batches.
+/// The batches of a read.
+struct Found {
+    pieces: Vec<Piece>,
+    /// The end of the batches, or a later offset.
+    end: Offset,
+    /// The offsets that limited the read. They may be newer than those at its start.
+    offsets: Offsets,
+}
+
+/// Reads the batches from an offset on. The partition has not changed since then, so its aborted transactions are those of
+/// the batches.
+///
+/// A read that has waited for the disk may have to plan again. By then the log may be that of another leader epoch.
 async fn read_pieces(
     partitions: &Rc<Partitions>,
     hosted: &Rc<Hosted>,
     offset: Offset,
+    epoch: Option<LeaderEpoch>,
     bound: Bound,
-) -> Result<(Vec<Piece>, Offset), ErrorCode> {
+) -> Result<Found, ErrorCode> {
     let mut at = offset;
     loop {
         let changes = hosted.changes();
-        let step = hosted.state.borrow().read(
-            at,
-            bound.max_bytes,
-            bound.isolation,
-            bound.min_one_batch,
-        )?;
+        let (step, offsets) = {
+            let state = hosted.state.borrow();
+            state.check_leader_epoch(epoch)?;
+            let step = state.read(at, bound.max_bytes, bound.isolation, bound.min_one_batch)?;
+            (step, state.offsets())
+        };
+        let read = |pieces, end| Found {
+            pieces,
+            end,
+            offsets,
+        };
         let damages = hosted.damages.get();
         let step = around(&damages, at, step).map_err(|Damaged| ErrorCode::CorruptMessage)?;
         let failed = |error: io::Error| hosted.read_failed(&error);
         match step {
-            ReadStep::Empty => return Ok((Vec::new(), at)),
+            ReadStep::Empty => return Ok(read(Vec::new(), at)),
             ReadStep::Plan(plan) => {
                 let pieces = planned(partitions, hosted, plan).await;
                 if hosted.changes() == changes {
-                    let found = pieces.map(|pieces| (pieces, plan.next_offset));
+                    let found = pieces.map(|pieces| read(pieces, plan.next_offset));
                     return found.map_err(failed);
                 }
             }
@@ -263,13 +282,13 @@ async fn read_pieces(
                         let end = end_of(hosted, &file, at, range, bound).await;
                         let pieces = from_disk(partitions, file, position, len).await;
                         if hosted.changes() == changes {
-                            return pieces.map(|pieces| (pieces, end)).map_err(failed);
+                            return pieces.map(|pieces| read(pieces, end)).map_err(failed);
                         }
                     }
                     // Compacted logs have gaps between offsets.
                     (ColdFound::NextSegment, Some(next)) => at = next,
                     (ColdFound::NextSegment, None) | (ColdFound::Nothing, _) => {
-                        return Ok((Vec::new(), at));
+                        return Ok(read(Vec::new(), at));
                     }
                 }
             }
@@ -412,11 +431,11 @@ impl Hosted {
             min_one_batch: true,
             isolation: Isolation::ReadUncommitted,
         };
-        let (pieces, _) = read_pieces(partitions, self, offset, bound)
+        let found = read_pieces(partitions, self, offset, None, bound)
             .await
             .map_err(|error| io::Error::other(error.name()))?;
         let mut bytes = Vec::new();
-        for piece in pieces {
+        for piece in found.pieces {
             match piece {
                 Piece::File { file, offset, len } if bytes.is_empty() => {
                     bytes = read_range(file, offset, len).await?;
