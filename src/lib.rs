@@ -1,7 +1,7 @@
 //! Ringlog, a Kafka-compatible broker for Linux. This page is the map of the code. ARCHITECTURE.md shows the whole, the
 //! path of a produce and a fetch, and what must always hold. CONTRIBUTING.md has a glossary.
 //!
-//! There are three kinds of modules.
+//! Each module is pure, an edge or a driver.
 //!
 //! **Pure** modules work on bytes and state only. They have no clock, randomness, sockets, files or async, and build with
 //! `--no-default-features`.

@@ -30,10 +30,10 @@ struct State {
     patterns: BTreeMap<i8, Patterns<usize>>,
 }
 
-/// What one principal may do, by type of resource.
+/// The permissions of one principal, by type of resource.
 pub type Rules = BTreeMap<i8, Patterns<Hosts>>;
 
-/// What a principal may do with some resources, by its host.
+/// The permissions of a principal for some resources, by its host.
 #[derive(Clone, Default, Debug)]
 pub struct Hosts {
     all: Rights,

@@ -1,4 +1,4 @@
-//! Finds what applies to the name of a resource, without a look at all patterns.
+//! Finds the patterns that match the name of a resource, without scanning all of them.
 
 use std::collections::{BTreeMap, HashMap};
 

@@ -8,7 +8,7 @@ pub const CLUSTER: &str = "kafka-cluster";
 /// The value of a response without authorized operations.
 pub const OPERATIONS_NOT_ASKED: i32 = i32::MIN;
 
-/// What an ACL protects.
+/// The kinds of resources that ACLs protect.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ResourceType {
     Topic = 2,
@@ -17,7 +17,7 @@ pub enum ResourceType {
     TransactionalId = 5,
 }
 
-/// What clients do with a resource.
+/// The operations of clients on a resource.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Operation {
     Read = 3,

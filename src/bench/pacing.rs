@@ -1,7 +1,7 @@
 //! Decides when records are due, and which of them form the next batch. The time is an argument, so this is pure code.
 //!
 //! In an open loop, record `n` is due at a time that depends only on `n`. If a broker stalls, its backlog is sent late,
-//! and the latency of each record includes the stall. Records are not queued. When there is room for a request, a batch
+//! and the latency of each record includes the stall. Records are not queued. When a request can be sent, a batch
 //! is cut from all records that are due. A producer does the same: it fills its open batch until it can send it.
 
 use std::cmp::Reverse;

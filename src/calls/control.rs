@@ -96,9 +96,9 @@ pub struct ForwardedRequest {
     pub principal: Arc<Principal>,
     /// The address of the client.
     pub host: IpAddr,
-    /// What the client may do.
+    /// The client's permissions.
     pub access: Access,
-    /// What the client's quota lets it create and delete.
+    /// The client's remaining quota for creating and deleting partitions.
     pub mutations: Mutations,
 }
 

@@ -1,5 +1,4 @@
-//! What threads ask each other: every message between the shards and the control thread, as one closed enum. The mesh
-//! carries them.
+//! The messages between the shards and the control thread, as one closed enum. The mesh carries them.
 
 /// A question to another thread, which knows the type of its answer.
 pub trait Question {

@@ -35,7 +35,7 @@ struct Report {
     taken: Vec<String>,
     /// Settings and features of Kafka that have no effect or do not work.
     differences: Vec<String>,
-    /// What is in the data directory, and who can use it.
+    /// The content of the data directory, and the brokers that can use it.
     data: Option<String>,
     findings: Vec<Finding>,
 }

@@ -1,7 +1,7 @@
 //! The checkpoint files of a data directory. Kafka reads and writes the same files.
 //!
 //! Recovery points and high watermarks are written periodically, because older ones are also correct. A file with the ids
-//! of their topics tells whether a topic has been deleted and created again since. Log start offsets
+//! of their topics shows whether a topic has been deleted and created again since. Log start offsets
 //! and the cleaner's offsets are stored until their partition is deleted. They must be removed before a partition with
 //! the same name is created, because Kafka deletes a log that ends before its start offset.
 

@@ -10,7 +10,7 @@
 //! Requests that change nothing are answered at once, even if the disk hangs.
 //!
 //! If a change cannot be written, the response is KAFKA_STORAGE_ERROR. After a full disk, changes work again as soon as
-//! there is space. After a failed write, the broker must restart.
+//! space is free. After a failed write, the broker must restart.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

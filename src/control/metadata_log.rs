@@ -7,7 +7,7 @@
 //! directory still contains the same state, so a crash between steps is harmless.
 //!
 //! The log reserves disk space after its end. Only changes that free space may use the last part of it. So topics can
-//! be deleted on a full disk, while other changes are refused until there is space.
+//! be deleted on a full disk, while other changes are refused until space is free.
 
 mod error;
 mod lead;

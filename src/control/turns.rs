@@ -1,4 +1,4 @@
-//! Which core may compact a log. One log at a time is compacted in the whole broker, and the cores take turns.
+//! Decides which core may compact a log. One log at a time is compacted in the whole broker, and the cores take turns.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};

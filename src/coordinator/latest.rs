@@ -1,8 +1,8 @@
 //! The latest record of each key, while a coordinator loads.
 //!
 //! Most records of an internal topic are out of date: a consumer commits the same offsets again and again. The topic is
-//! compacted, so a coordinator needs only the latest record of each key, in the order of the log. To overwrite a record here
-//! takes a small part of the time that the coordinator needs for one.
+//! compacted, so a coordinator needs only the latest record of each key, in the order of the log. Overwriting a record
+//! here is much faster than replaying it in the coordinator.
 
 use std::hash::{BuildHasher, RandomState};
 use std::ops::Range;

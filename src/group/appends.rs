@@ -90,7 +90,7 @@ struct Parked {
     released: Released,
 }
 
-/// What waits for appends, and then goes on.
+/// Work that continues when appends complete.
 #[derive(Debug)]
 pub(super) enum Released {
     Fetch(OffsetFetch),

@@ -1,4 +1,4 @@
-//! Reads a file from the disk itself. The page cache may still have what a disk has lost, and should keep what clients read.
+//! Reads a file from the disk itself. The page cache could hide damage, and its memory is needed for clients.
 
 use std::cell::RefCell;
 use std::fs::{File, OpenOptions};

@@ -127,7 +127,7 @@ impl Draft {
         Ok(draft)
     }
 
-    /// Copies the beginning of the file that will be replaced. Whoever has the old file open can still read it.
+    /// Copies the beginning of the file that will be replaced. Open descriptors of the old file can still read it.
     pub fn copy(path: &Path, len: u64) -> io::Result<Draft> {
         let draft = Draft {
             fresh: fresh_name(path),

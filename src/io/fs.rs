@@ -1,4 +1,4 @@
-//! The system calls that change files and directories. Whatever Ringlog writes goes through this module or through
+//! The system calls that change files and directories. Every write of Ringlog goes through this module or through
 //! [`disk`](super::disk), so a simulated disk can take their place.
 //!
 //! None of these calls makes anything durable, unless its name says so. [`files`](super::files) combines them with the

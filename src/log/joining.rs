@@ -1,7 +1,7 @@
-//! Producers on their way into a transaction in one partition (KIP-890).
+//! Verifies that a partition belongs to a producer's transaction (KIP-890).
 //!
-//! A producer first gets a ticket, then its coordinator is asked, and then the ticket is confirmed. A marker in between makes
-//! the ticket worthless. Otherwise a late batch could begin a transaction that nobody ends.
+//! A producer first gets a ticket, then its coordinator is asked, and then the ticket is confirmed. A marker in between
+//! invalidates the ticket. Otherwise a late batch could begin a transaction that nobody ends.
 
 use std::collections::BTreeMap;
 

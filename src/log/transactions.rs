@@ -58,7 +58,7 @@ pub fn decode_aborted(bytes: &[u8]) -> impl Iterator<Item = AbortedTxn> {
     })
 }
 
-/// What has become of a batch. Without a transaction, it is committed.
+/// The outcome of a batch's transaction. Without a transaction, it is committed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fate {
     Committed,
@@ -123,7 +123,7 @@ impl Transactions {
         self.first_unstable = log.producers().first_open_transaction();
     }
 
-    /// What has become of the records in a batch.
+    /// The outcome of a batch's transaction.
     pub fn fate(&self, batch: &BatchHeader, log: &Log) -> Fate {
         if !batch.attributes.is_transactional() {
             return Fate::Committed;

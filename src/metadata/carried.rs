@@ -1,5 +1,5 @@
-//! The part of the cluster's state that Ringlog does not use, such as delegation tokens. Snapshots must have it, or Kafka
-//! would have lost it.
+//! The part of the cluster's state that Ringlog does not use, such as delegation tokens. Snapshots must keep it,
+//! because Kafka needs it when it takes over.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -10,7 +10,7 @@ use super::topic::{PartitionInfo, Topic};
 use super::update::ImageUpdate;
 use crate::base::{LeaderEpoch, NodeId, PartitionIndex, ShardId, TopicPartition};
 
-/// What a shard does with one of its partitions.
+/// The action of a shard for one of its partitions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Change {
     /// The replica is new on this node.

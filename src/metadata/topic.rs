@@ -29,7 +29,7 @@ pub struct PartitionInfo {
     pub standing: Option<Arc<Standing>>,
 }
 
-/// What the controllers of a cluster know about the replicas of a partition.
+/// The state of a partition's replicas, as the controllers of a cluster store it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Standing {
     /// The replicas outside of the ISR that have all committed records (KIP-966).

@@ -1,4 +1,4 @@
-//! What a compaction has to know of a partition, and how the partition takes its result.
+//! Gives a compaction its input from a partition, and applies its result.
 
 use std::collections::BTreeMap;
 

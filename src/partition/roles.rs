@@ -32,7 +32,7 @@ impl Role {
         }
     }
 
-    /// The log ends earlier. What comes after that end is not what was committed there before.
+    /// The log ends earlier. New records after that end replace committed ones.
     pub fn truncated(&mut self, log_end: Offset) {
         if let Role::Follower { high_watermark, .. } = self {
             *high_watermark = log_end.min(*high_watermark);

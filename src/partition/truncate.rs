@@ -103,6 +103,6 @@ impl Partition {
         if let Some(epoch) = truncating.leads_next {
             self.lead(now, epoch, out);
         }
-        self.progress(out); // What is left may be committed now, and consumers may wait for it.
+        self.progress(out); // The remaining records may be committed now, and consumers may wait for them.
     }
 }

@@ -12,7 +12,7 @@ pub struct Rate {
     pub per_second: f64,
     /// The capacity of the bucket, as the time in which it fills.
     pub burst_seconds: f64,
-    /// What a new bucket holds, in the same unit.
+    /// The content of a new bucket, in the same unit.
     pub initial_seconds: f64,
 }
 

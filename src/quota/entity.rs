@@ -15,7 +15,7 @@ pub const CLIENT_ID: &str = "client-id";
 /// The entity type of addresses.
 pub const IP: &str = "ip";
 
-/// What a quota limits.
+/// The quantity that a quota limits.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Quota {
     /// Bytes of Produce requests.

@@ -100,7 +100,7 @@ pub struct Exchange {
     proven: Option<Challenge>,
 }
 
-/// What the server remembers between the client's two messages.
+/// The server's state between the client's two messages.
 struct Challenge {
     user: String,
     /// `None` for an unknown user, whose login always fails.

@@ -36,7 +36,7 @@ pub struct ShardStart {
     pub certificates: Certificates,
     /// The metrics of all shards, by shard.
     pub metrics: Arc<[ShardMetrics]>,
-    /// What clients have used of their quotas, on all shards.
+    /// The usage of all quotas, on all shards.
     pub quota_buckets: Arc<Buckets>,
     /// The metrics that clients push, to any shard.
     pub telemetry: Arc<Telemetry>,

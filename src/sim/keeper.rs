@@ -43,7 +43,7 @@ struct Batch {
     records: Vec<(u8, Last)>,
 }
 
-/// What a reader has seen of the log.
+/// The content of the log, as a reader has seen it.
 #[derive(Default)]
 struct Reading {
     next: i64,
@@ -61,7 +61,7 @@ pub struct Keeper {
     id: Option<(ProducerId, ProducerEpoch)>,
     next: u64,
     open: Option<Batch>,
-    /// What the topic must contain.
+    /// The expected content of the topic.
     state: State,
 }
 

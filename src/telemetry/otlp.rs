@@ -34,7 +34,7 @@ pub struct Point<'a> {
 pub enum Kind {
     /// The current value.
     Gauge,
-    /// What was added to a counter since the last push.
+    /// The increase of a counter since the last push.
     Increase,
     /// The value of a counter.
     Total,

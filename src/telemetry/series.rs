@@ -48,7 +48,7 @@ pub struct ClientMetrics {
 /// A client with its metrics.
 #[derive(Debug)]
 struct Pusher {
-    /// What the client says about itself.
+    /// The labels that describe the client.
     about: Labels,
     id: String,
     series: BTreeMap<(String, Labels), Value>,

@@ -14,7 +14,7 @@ const INTERVAL_MS_DEFAULT: i32 = 300_000;
 /// The prefix that stands for all metrics.
 const ALL: &str = "*";
 
-/// What a subscription can select a client by, with its name in the setting `match`.
+/// The properties by which a subscription selects clients, with their names in the setting `match`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Attribute {
     InstanceId,
@@ -121,7 +121,7 @@ pub struct Subscriptions {
     edition: u64,
 }
 
-/// What a client should push.
+/// The metrics that a client should push, and their interval.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Wanted {
     /// Names this set of metrics for this client.
@@ -150,7 +150,7 @@ impl Subscriptions {
         self.edition
     }
 
-    /// What a client should push: the metrics of all subscriptions that select it, at their shortest interval.
+    /// A client pushes the metrics of all subscriptions that select it, at their shortest interval.
     pub fn of_client(&self, client: &Client) -> Wanted {
         let mut metrics = BTreeSet::new();
         let mut interval_ms = INTERVAL_MS_DEFAULT;

@@ -1,4 +1,4 @@
-//! Files that import each other in a loop can only be read together. There are none, and none is allowed.
+//! Files that import each other in a loop can only be read together. No such loop is allowed.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -100,7 +100,7 @@ pub struct Member {
     admin: Sender<Arrived>,
 }
 
-/// What the threads get from the control thread.
+/// Work that the control thread passes to these threads.
 pub struct Work {
     pub cluster: Arc<Cluster>,
     /// Requests about partitions.

@@ -33,7 +33,7 @@ pub struct Registration {
     pub previous_epoch: Option<i64>,
 }
 
-/// What the broker asks for with its heartbeats.
+/// The state that the broker requests with its heartbeats.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Wish {
     /// To be fenced, while it starts.

@@ -317,7 +317,7 @@ pub fn isr_request(
     }
 }
 
-/// What becomes of proposed changes of the ISR.
+/// The results of proposed changes of the ISR.
 ///
 /// A proposal that was sent twice may have succeeded the first time. The answer is then INVALID_UPDATE_VERSION. Until the
 /// metadata says what the ISR is, the leader must wait for everyone whom the controller could elect. So the proposal only ends

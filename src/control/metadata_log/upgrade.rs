@@ -1,7 +1,7 @@
 //! Replaces the metadata log of the first releases of Ringlog, once.
 //!
 //! It writes the state as a snapshot in Kafka's format, and removes the earlier files only when that is durable. So
-//! there is always one complete log, even after a crash.
+//! one complete log always exists, even after a crash.
 
 use std::fs::File;
 use std::io::{self, Read};

@@ -289,7 +289,7 @@ mod tests {
     ) {
         let id = |letter: u8| TopicId([letter; 16]);
         let ids: Vec<Arc<str>> = members.iter().map(|(name, _)| Arc::from(*name)).collect();
-        // What a member has so far stands after its topics, as in `ab a0 a1`.
+        // A member's current partitions follow its topics, as in `ab a0 a1`.
         let previous: Vec<Assignment> = members
             .iter()
             .map(|(_, text)| {

@@ -15,7 +15,7 @@ pub(crate) enum Key {
     Topics,
     /// The topics that match a pattern.
     Pattern(Arc<str>),
-    /// What a member has said about itself.
+    /// The metadata of a member.
     Details(Arc<str>),
     /// The epoch of the targets.
     Targets,

@@ -58,7 +58,7 @@ impl MemberState {
     }
 }
 
-/// What a member has said about itself. This is the content of its first record.
+/// The metadata that a member has sent. This is the content of its first record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Details {
     pub(crate) instance_id: Option<Arc<str>>,
@@ -91,7 +91,7 @@ pub(crate) struct Current {
     pub(crate) previous_epoch: i32,
     pub(crate) state: MemberState,
     pub(crate) assigned: Owned,
-    /// The partitions that the member must let go.
+    /// The partitions that the member must revoke.
     pub(crate) revoking: Owned,
 }
 
@@ -149,7 +149,7 @@ impl Current {
         }
     }
 
-    /// The epoch at which the member got a partition that it has or must let go.
+    /// The epoch at which the member got a partition that it has or must revoke.
     pub(crate) fn epoch_of(&self, topic: TopicId, partition: PartitionIndex) -> Option<i32> {
         let of = |owned: &Owned| owned.get(&topic)?.get(&partition).copied();
         of(&self.assigned).or_else(|| of(&self.revoking))

@@ -4,7 +4,7 @@
 //!
 //! A heartbeat takes these steps: [`heartbeat`] checks the member and its subscription, [`target`] computes the assignment
 //! that the group should have, and [`reconcile`] brings the member closer to it. A partition changes hands only after its
-//! owner has reported that it let the partition go.
+//! owner has reported that it has revoked the partition.
 
 mod assignors;
 mod classic;

@@ -1,6 +1,6 @@
 //! Brings a member closer to its target assignment.
 //!
-//! A member first lets go what it should no longer have. Only then it enters the new epoch, and gets those of its new
+//! A member first revokes the partitions that it loses. Only then does it enter the new epoch, and get those of its new
 //! partitions that no other member has. It gets the others with later heartbeats.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -71,7 +71,7 @@ impl ConsumerGroup {
         }
     }
 
-    /// The step towards the target. The member stays in `epoch` while it has partitions to let go.
+    /// The step towards the target. The member stays in `epoch` while it has partitions to revoke.
     fn approach(
         &self,
         member: &Member,
@@ -133,7 +133,7 @@ impl ConsumerGroup {
         }
     }
 
-    /// The member must let go the topics that it no longer subscribes to, even before there is a new target.
+    /// The member must revoke the topics that it no longer subscribes to, even before a new target exists.
     fn drop_topics(
         &self,
         member: &Member,

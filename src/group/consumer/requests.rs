@@ -88,7 +88,7 @@ pub struct DescribedConsumer {
     pub client_host: Arc<str>,
     pub topics: Vec<Arc<str>>,
     pub pattern: Option<Arc<str>>,
-    /// The partitions that the member has, with those that it must let go.
+    /// The partitions that the member has, including those that it must revoke.
     pub assigned: Owned,
     pub target: Assignment,
     pub uses_classic_protocol: bool,

@@ -38,7 +38,7 @@ impl Owned {
     }
 }
 
-/// What a member has said about itself. This is the content of its first record.
+/// The metadata that a member has sent. This is the content of its first record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Details {
     pub(crate) instance_id: Option<Arc<str>>,
@@ -93,7 +93,7 @@ pub struct Current {
     pub(crate) previous_epoch: i32,
     pub(crate) state: MemberState,
     pub(crate) assigned: Owned,
-    /// The tasks that the member must let go.
+    /// The tasks that the member must revoke.
     pub(crate) revoking: Owned,
 }
 

@@ -1,6 +1,6 @@
 //! Brings a member closer to its target tasks.
 //!
-//! A member first lets go what it should no longer have. Then it gets those of its new tasks that no other member runs, and that
+//! A member first revokes the tasks that it loses. Then it gets those of its new tasks that no other member runs, and that
 //! no other member of its process has. A standby task becomes an active one without a pause.
 
 use std::sync::Arc;
@@ -52,7 +52,7 @@ impl StreamsGroup {
         Some(self.approach(member, epoch, reported))
     }
 
-    /// The step towards the target. The member stays in `epoch` while it has tasks to let go.
+    /// The step towards the target. The member stays in `epoch` while it has tasks to revoke.
     fn approach(&self, member: &Member, epoch: i32, reported: Reported<'_>) -> Current {
         let now = &member.current.assigned;
         let nothing = Target::default();

@@ -1,4 +1,4 @@
-//! The topology of an application: its subtopologies with their topics. From the topics that exist follow the number of tasks
+//! The topology of an application: its subtopologies with their topics. The existing topics determine the number of tasks
 //! and the internal topics that must be created.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

@@ -1,9 +1,9 @@
 //! Log compaction (`cleanup.policy=compact`): keeps the latest value of each key, by the rules of Kafka's `Cleaner`.
 //!
-//! 1. [`Log::dirt`](super::Log::dirt) tells how much of a log was never compacted, and if it is time to do so.
+//! 1. [`Log::dirt`](super::Log::dirt) returns how much of a log was never compacted, and if it is time to do so.
 //! 2. A [`Survey`] reads that part, and notes the latest offset of each key in bounded memory ([`KeyMap`]).
-//! 3. A [`Sieve`] reads the log from its start up to there, and tells what stays of each batch. What is left of several
-//!    segments becomes one ([`Source::fits_after`]).
+//! 3. A [`Sieve`] reads the log from its start up to there, and selects the records that stay. The remains of several
+//!    segments become one segment ([`Source::fits_after`]).
 //! 4. [`swap_steps`] lists how the new files replace the old ones, so that a crash between any two steps loses nothing.
 //!
 //! Offsets never change. The last batch of each segment and of each producer stays, even without records. Recovery

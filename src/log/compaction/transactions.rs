@@ -1,4 +1,4 @@
-//! Tells which batches belong to aborted transactions, and which markers must stay (Kafka's
+//! Decides which batches belong to aborted transactions, and which markers must stay (Kafka's
 //! `CleanedTransactionMetadata`).
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

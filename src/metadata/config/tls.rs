@@ -31,7 +31,7 @@ pub struct PeerTls {
     pub suites: Vec<String>,
 }
 
-/// Whether clients show certificates.
+/// The values of `ssl.client.auth`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ClientCertificates {
     Ignored,

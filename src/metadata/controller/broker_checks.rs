@@ -1,4 +1,4 @@
-//! What must hold between broker settings when they change at run time, besides their types and bounds.
+//! Checks the relations between broker settings when they change at run time.
 //!
 //! Most of these settings have no effect in Ringlog. But they are stored, and Kafka must be able to use them. The messages are
 //! those of Kafka's `KafkaConfig.validateValues` and of the classes that implement `BrokerReconfigurable`.

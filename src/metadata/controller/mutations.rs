@@ -3,7 +3,7 @@
 use super::ApiError;
 use crate::protocol::ErrorCode;
 
-/// What a request may still create and delete.
+/// The remaining quota of a request for creating and deleting partitions.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Mutations {
     /// The tokens that the client had before the request; none without a quota.

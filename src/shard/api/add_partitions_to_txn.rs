@@ -37,7 +37,7 @@ struct Asked<'a> {
     producer: (ProducerId, ProducerEpoch),
     verify_only: bool,
     topics: Vec<(&'a str, &'a [i32])>,
-    /// What the client may do. Brokers have checked their clients.
+    /// The client's permissions. Brokers have checked their clients.
     access: Option<&'a Access>,
 }
 

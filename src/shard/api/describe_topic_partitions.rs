@@ -2,7 +2,7 @@
 //!
 //! - Returns topics in the order of their names, starting at the cursor. No topics in the request means all topics.
 //! - Returns at most `response_partition_limit` partitions, and never more than `max.request.partition.size.limit`. If
-//!   there are more, the response has a cursor for the next request.
+//!   more exist, the response has a cursor for the next request.
 //! - A cursor outside the requested topics, or with a negative partition, is INVALID_REQUEST.
 
 use std::collections::BTreeSet;

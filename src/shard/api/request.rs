@@ -19,7 +19,7 @@ pub struct Request {
     pub lossy: LossyStrings,
     /// The client that sent it.
     pub peer: Rc<Peer>,
-    /// What the client may do.
+    /// The client's permissions.
     pub access: Access,
     /// The counted memory of the request. A request that may wait for a long time drops this together with the frame.
     pub held: Held,

@@ -1,4 +1,4 @@
-//! What the quotas mean for one connection.
+//! The quota state of one connection.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;

@@ -20,7 +20,7 @@ pub struct Peer {
     pub principal: RefCell<Arc<Principal>>,
     /// Its login.
     pub session: Session,
-    /// What the client may do, according to the last ACLs that it met.
+    /// The client's permissions, from the ACLs at its last request.
     pub rights: RefCell<Option<Arc<access::Client>>>,
     /// The name of the listener that the client connected to.
     pub listener: Arc<str>,
@@ -44,7 +44,7 @@ pub struct Peer {
     pub telemetry: Cell<Option<InstanceId>>,
 }
 
-/// What a client says about itself. The texts are short, and may be empty.
+/// The description that a client gives of itself. The texts are short, and may be empty.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Introduced {
     pub client_id: String,

@@ -155,7 +155,7 @@ impl Shard {
         }
     }
 
-    /// What a request may still create and delete.
+    /// The remaining quota of a request for creating and deleting partitions.
     pub fn mutations(&self, peer: &Peer, header: &Header) -> Mutations {
         let strict_from = match header.api {
             ApiKey::CreateTopics => 6,

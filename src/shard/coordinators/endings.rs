@@ -1,4 +1,4 @@
-//! Writes the markers of ended transactions into all their partitions, and tells the coordinator when that is done.
+//! Writes the markers of ended transactions into all their partitions, and then notifies the coordinator.
 
 use std::collections::BTreeMap;
 use std::io;

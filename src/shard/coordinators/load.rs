@@ -153,8 +153,8 @@ impl<M: Machine> Host<M> {
         );
     }
 
-    /// What has become of a batch. If the transaction has ended since the load read its first records, the others stay with them
-    /// until [`end_while_loading`](Self::end_while_loading), so that the last offsets win.
+    /// The outcome of a batch's transaction. If the transaction has ended since the load read its first records, the
+    /// others stay with them until [`end_while_loading`](Self::end_while_loading), so that the last offsets win.
     fn fate(&self, batch: &BatchHeader) -> Fate {
         let mut open = self.open_while_loading.borrow_mut();
         let fate = self.partition.fate(batch);

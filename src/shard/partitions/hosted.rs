@@ -179,7 +179,7 @@ impl Hosted {
         format_leader_epochs(self.state.borrow().log().epochs().entries())
     }
 
-    /// What has become of the records in a batch.
+    /// The outcome of a batch's transaction.
     pub fn fate(&self, batch: &BatchHeader) -> Fate {
         let state = self.state.borrow();
         state.transactions().fate(batch, state.log())
@@ -466,7 +466,7 @@ impl Hosted {
         self.fresh.borrow().is_some()
     }
 
-    /// A number that changes when segments are replaced. What was found in a file meanwhile may be wrong: look again.
+    /// A number that changes when segments are replaced. A search that ran during a change may be wrong: repeat it.
     pub fn changes(&self) -> u32 {
         self.changes.get()
     }

@@ -82,7 +82,7 @@ pub struct Partitions {
     pub asides: aside::Asides,
     compactions: compaction::Compactions,
     moves: moves::Moves,
-    /// What was used of all quotas, on all shards.
+    /// The usage of all quotas, on all shards.
     pub quota_buckets: Arc<Buckets>,
 }
 

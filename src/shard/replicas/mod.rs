@@ -1,4 +1,4 @@
-//! Replication between brokers, where a replica lives.
+//! Replication between brokers, on the shard that owns a replica.
 //!
 //! | to see | look at |
 //! | --- | --- |

@@ -63,7 +63,7 @@ impl Broker {
     }
 }
 
-/// What an election may know of a broker that is about to change.
+/// The pending change of a broker, for an election.
 #[derive(Clone, Copy, Default)]
 struct Event {
     /// It leaves every ISR.

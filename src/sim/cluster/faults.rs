@@ -1,4 +1,4 @@
-//! What the seed does to the brokers, their hosts and the network.
+//! The faults of brokers, their hosts and the network. The seed chooses them.
 
 use std::rc::Rc;
 use std::time::Duration;

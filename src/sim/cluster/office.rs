@@ -69,7 +69,7 @@ impl Office {
         within(patience, answer).await.and_then(Result::ok)
     }
 
-    /// Follows the metadata log. `heard` gets the end of the records that the broker was told.
+    /// Follows the metadata log. `heard` gets the end of the records that the broker has received.
     pub async fn follow(self, cluster: Arc<Cluster>, heard: watch::Sender<i64>) {
         let mut observer = Observer::new(cluster.node, &cluster.id);
         let mut appended = self.controller.borrow().appended.subscribe();

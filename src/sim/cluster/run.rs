@@ -27,7 +27,7 @@ const CALM_US: u64 = 900 * SECOND_US;
 /// The topics. Each has one partition.
 const TOPICS: [&str; 2] = ["first", "second"];
 
-/// What all tasks of the simulation share.
+/// The state that all tasks of the simulation share.
 pub struct Cluster {
     pub world: Rc<World>,
     pub controller: Rc<RefCell<Controller>>,

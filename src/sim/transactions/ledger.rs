@@ -16,7 +16,7 @@ use crate::sim::history::{Place, Record};
 /// The number of a transaction. Its records name it as their producer, and its offset as its metadata.
 pub type Number = u32;
 
-/// What a transaction does.
+/// The work of a transaction.
 #[derive(Clone, Copy, Debug)]
 pub struct Plan {
     pub pipeline: u32,

@@ -1,4 +1,4 @@
-//! The two readings of a compaction, on the files of a partition. They go in steps, which run off the core.
+//! The two passes of a compaction over the files of a partition. They run in steps, off the core.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -31,7 +31,7 @@ pub enum PassError {
     Damaged { path: PathBuf, why: String },
 }
 
-/// What a compaction has to know.
+/// The input of a compaction.
 pub struct Task {
     pub directory: PathBuf,
     pub config: LogConfig,
