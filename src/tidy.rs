@@ -212,7 +212,7 @@ fn left_behind(file: &Source) -> Vec<Fault> {
         if words.any(|word| MARKS.iter().any(|mark| word == mark.concat())) {
             faults.push((
                 at + 1,
-                "mend it, or write it down in docs/compatibility.md".to_owned(),
+                "fix it, or write it down in docs/compatibility.md".to_owned(),
             ));
         }
     }

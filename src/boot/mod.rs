@@ -350,20 +350,20 @@ fn warn_of_lost(log_dirs: &LogDirs, image: &ClusterImage, places: &Places) -> bo
     if let Some(first) = emptied.first() {
         tracing::warn!(
             partitions = emptied.len(), %first,
-            "partitions begin empty, because their directories are missing, though they had records: if nobody removed them \
-             on purpose, stop the broker and restore them"
+            "partitions begin empty: they had records, but their directories are missing. Unless you removed them on \
+             purpose, stop the broker and restore them"
         );
     }
     let lost = image.lost(places);
     let is_replaced = image.has_new_log_dir();
     if let Some(first) = lost.first() {
         let outcome = match is_replaced {
-            true => "they begin empty in a new one",
-            false => "they are offline until it is back, or replaced by a new one",
+            true => "they begin empty in the new directory",
+            false => "they are offline until you add it again or replace it",
         };
         tracing::error!(
             partitions = lost.len(), %first,
-            "the data directory of partitions is not in log.dirs: {outcome}"
+            "the data directory of some partitions is not in log.dirs: {outcome}"
         );
     }
     !emptied.is_empty() || is_replaced && !lost.is_empty()
@@ -428,7 +428,7 @@ impl Drop for Teller {
     fn drop(&mut self) {
         let no_executor = || {
             let why =
-                "its executor could not be made: see the limits of locked memory and open files";
+                "cannot create its executor: check the limits of locked memory and open files";
             Err(io::Error::other(why))
         };
         let result = self.result.take().unwrap_or_else(no_executor);

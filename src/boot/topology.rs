@@ -27,7 +27,7 @@ pub enum TopologyError {
     Syntax(String),
     /// There are not enough cores.
     #[error(
-        "--cores {wanted}: this process may use {allowed} (see taskset, cpuset and CPU limits)"
+        "--cores {wanted}: this process may use {allowed} at most (see taskset, cpuset and CPU limits)"
     )]
     TooMany { wanted: usize, allowed: usize },
     /// The process may not use this core.

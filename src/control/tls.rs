@@ -154,7 +154,7 @@ fn identity(
 }
 
 fn nothing_left(why: rustls::Error) -> String {
-    format!("ssl.cipher.suites and ssl.enabled.protocols leave nothing: {why}")
+    format!("no cipher suite of ssl.cipher.suites works with ssl.enabled.protocols: {why}")
 }
 
 #[allow(

@@ -20,8 +20,8 @@ pub(super) const KRAFT_VERSION_MAX: i16 = 1;
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum QuorumError {
     #[error(
-        "the cluster has several controllers (nodes {0}), but Ringlog runs alone so far: remove the others first, with \
-         kafka-metadata-quorum"
+        "the cluster has several controllers (nodes {0}), but Ringlog can be the controller of one node only: keep \
+         Kafka on this node, or first remove the others with kafka-metadata-quorum.sh"
     )]
     Several(String),
     #[error(

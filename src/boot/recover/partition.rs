@@ -155,7 +155,7 @@ fn take_over(job: &Job, directory: &Directory<'_>, newest: Offset) -> io::Result
     if newest.len() > 0 || directory.segments.len() > 1 {
         tracing::warn!(
             directory = %job.directory.display(), topic = %job.id.topic,
-            "the file {PARTITION_METADATA} is missing, so the records were taken for those of the topic with this name"
+            "the file {PARTITION_METADATA} is missing: assuming that the records belong to the topic with this name"
         );
     }
     directory.set_topic(job.id.topic)

@@ -172,7 +172,7 @@ pub fn find_cluster(config: &BrokerConfig) -> String {
             Ok(id) => return id,
             Err(why) if !is_told => {
                 is_told = true;
-                tracing::warn!("{why}: trying again until one does");
+                tracing::warn!("{why}: retrying until a controller answers");
             }
             Err(_) => {}
         }

@@ -101,15 +101,15 @@ fn register(
             }
             ErrorCode::UnsupportedVersion => {
                 return refused(
-                    "the cluster uses features that this release lacks, see kafka-features describe",
+                    "the cluster uses features that this release lacks: kafka-features.sh describe lists them",
                 );
             }
             ErrorCode::InvalidRegistration => {
-                return refused("the controller's log says why");
+                return refused("INVALID_REGISTRATION: see the controller's log for the reason");
             }
             ErrorCode::DuplicateBrokerRegistration if last != Some(code) => tracing::info!(
                 node = cluster.node.get(),
-                "waiting until the cluster has noticed that the last process of this broker has ended"
+                "this broker's previous process is still registered: waiting until its session expires"
             ),
             _ => {}
         }

@@ -267,7 +267,8 @@ impl Asker<'_> {
                 tracing::warn!(
                     replicas = some.len(),
                     ?code,
-                    "the controller does not know in which data directory these replicas are: it learns that at the next start at the latest"
+                    "cannot report the data directory of replicas to the controller: the next start reports it at \
+                     the latest"
                 );
             }
         }

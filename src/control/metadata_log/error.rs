@@ -77,8 +77,9 @@ pub enum MetadataLogError {
     Feature { name: String, level: i16 },
     /// Other brokers have replicas. They would need a controller.
     #[error(
-        "partition {partition} of topic {topic} has replicas on the nodes {replicas}, but Ringlog runs alone so far: move all \
-         partitions to this node first, with kafka-reassign-partitions"
+        "partition {partition} of topic {topic} has replicas on the nodes {replicas}, but Ringlog can be the \
+         controller of one node only: use process.roles=broker with Kafka's controllers, or first move all \
+         partitions to this node with kafka-reassign-partitions.sh"
     )]
     Cluster {
         topic: String,

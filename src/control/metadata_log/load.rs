@@ -215,7 +215,7 @@ impl Loaded {
             }
             tracing::warn!(
                 file = %path.display(), position = cut.position, bytes = cut.bytes, reason = %cut.reason,
-                "an incomplete batch at the end of the metadata log, as a crash leaves it, does not count"
+                "ignored an incomplete batch that a crash left at the end of the metadata log"
             );
         }
         self.apply(&path)?;

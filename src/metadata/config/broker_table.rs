@@ -67,7 +67,7 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     int "group.consumer.max.size" = "2147483647", at_least(1),
         in_effect("The most members of a group with the consumer protocol.");
     string "group.consumer.migration.policy" = "bidirectional", check(Check::OneOfAnyCase(&["DISABLED", "DOWNGRADE", "UPGRADE", "BIDIRECTIONAL"])),
-        in_effect("Whether groups may change between the classic and the consumer protocol while they have members.");
+        in_effect("The directions in which groups with members may change between the classic and the consumer protocol.");
     int "group.consumer.min.assignment.interval.ms" = "0", at_least(0),
         in_effect("The shortest consumer.assignment.interval.ms of a group.");
     int "group.consumer.min.heartbeat.interval.ms" = "5000", at_least(1),
@@ -263,7 +263,7 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     list "ssl.cipher.suites" = "", distinct, dynamic,
         in_effect("The cipher suites that clients may use. Default: all that Ringlog has.");
     string "ssl.client.auth" = "none", one_of(&["required", "requested", "none"]), dynamic,
-        in_effect("Whether clients show a certificate: none, requested or required.");
+        in_effect("The use of client certificates: none, requested or required.");
     list "ssl.enabled.protocols" = "TLSv1.2,TLSv1.3", distinct, dynamic,
         in_effect("The versions of TLS that clients may use.");
     string "ssl.endpoint.identification.algorithm" = "https", dynamic,
@@ -283,9 +283,9 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     string "ssl.principal.mapping.rules" = "DEFAULT",
         in_effect("Which user the subject of a client's certificate stands for.");
     password "ssl.truststore.certificates", dynamic,
-        in_effect("The certificates of those who sign the certificates of clients, as PEM.");
+        in_effect("The CA certificates that verify clients, as PEM.");
     string "ssl.truststore.location", dynamic,
-        in_effect("The file with the certificates of those who sign the certificates of clients.");
+        in_effect("The file with the CA certificates that verify clients.");
     password "ssl.truststore.password", dynamic,
         in_effect("The password of that file.");
     string "ssl.truststore.type" = "JKS", dynamic,

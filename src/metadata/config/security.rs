@@ -257,8 +257,8 @@ impl Settings<'_> {
         let client_certificates = self.client_certificates(protocol)?;
         if client_certificates != ClientCertificates::Ignored && authorities.is_none() {
             let why = format!(
-                "ssl.client.auth of the listener {listener} needs the certificates of those who sign the certificates of \
-                 clients: set ssl.truststore.location or ssl.truststore.certificates"
+                "ssl.client.auth of the listener {listener} needs the CA certificates that verify clients: set \
+                 ssl.truststore.location or ssl.truststore.certificates"
             );
             return Err(self.problem("ssl.client.auth", why));
         }
@@ -278,7 +278,7 @@ impl Settings<'_> {
     pub(super) fn peer_tls(&self) -> Result<PeerTls, ConfigProblem> {
         let authorities = self.authorities().ok_or_else(|| {
             let why = format!(
-                "connections to the listener {} of other nodes need the certificates of those who sign theirs: set \
+                "connections to the listener {} of other nodes need the CA certificates that verify these nodes: set \
                  ssl.truststore.location or ssl.truststore.certificates",
                 self.listener
             );
@@ -369,7 +369,7 @@ pub(super) fn of_missing_listeners<'a>(
         let is_missing = known.iter().all(|known| known != listener);
         let known = known.join(", ");
         is_missing.then(|| {
-            let why = format!("{name} has no effect, because its listener is none of {known}");
+            let why = format!("{name} has no effect, because its listener does not exist: the listeners are {known}");
             (pair, why)
         })
     };

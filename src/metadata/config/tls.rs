@@ -7,7 +7,7 @@ use crate::sasl::Secret;
 pub struct Tls {
     /// The broker's certificate and its private key.
     pub identity: Keystore,
-    /// The certificates of those who sign the certificates of clients.
+    /// The CA certificates that verify clients.
     pub authorities: Option<Keystore>,
     pub client_certificates: ClientCertificates,
     /// `ssl.principal.mapping.rules`.
@@ -23,7 +23,7 @@ pub struct Tls {
 pub struct PeerTls {
     /// The certificate for nodes that ask for one, and its private key.
     pub identity: Option<Keystore>,
-    /// The certificates of those who sign the certificates of other nodes.
+    /// The CA certificates that verify other nodes.
     pub authorities: Keystore,
     /// True if a certificate must name its host (`ssl.endpoint.identification.algorithm`).
     pub checks_host: bool,

@@ -277,7 +277,7 @@ impl Hosted {
             None => remove_file(&path),
         });
         if let Err(error) = noted.await {
-            tracing::warn!(%error, "cannot write down which records are damaged: the next start has to find them again");
+            tracing::warn!(%error, "cannot store which records are damaged: the next start has to find them again");
         }
     }
 

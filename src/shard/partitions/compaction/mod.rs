@@ -191,7 +191,7 @@ impl Partitions {
         if let Err(error) = self.note_compacted(hosted, end).await {
             tracing::warn!(
                 partition = %hosted.name(), %error,
-                "cannot write down the end of a compaction: after a restart, the log is compacted again"
+                "cannot write the checkpoint of a compaction: after a restart, the log is compacted again"
             );
         }
         true
@@ -216,7 +216,7 @@ impl Partitions {
         } else if !self.compactions.lacks_space.replace(true) {
             tracing::warn!(
                 partition = %hosted.name(), %error,
-                "cannot compact a log, because that needs space for its new segments: the broker tries again"
+                "out of disk space or file descriptors: the log is not compacted until a retry succeeds"
             );
         }
     }

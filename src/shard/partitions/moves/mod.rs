@@ -181,7 +181,7 @@ impl Partitions {
             if let Err(error) = created {
                 tracing::error!(
                     partition = %hosted.name(), to = %to.path.display(), %error,
-                    "cannot create a directory there, so the partition does not move"
+                    "cannot create a directory in the target data directory: the partition does not move"
                 );
                 return ErrorCode::KafkaStorageError;
             }
@@ -271,7 +271,7 @@ impl Partitions {
             Err(Halt::Failed(_)) if hosted.is_closed() => {}
             Err(Halt::Failed(error)) => tracing::error!(
                 partition = %hosted.name(), %to, %error,
-                "cannot move a partition to another data directory, so it stays: repair that one, and move the partition again"
+                "cannot move a partition to another data directory: repair the target directory, then repeat the move"
             ),
         }
         moved.is_ok()
