@@ -5,9 +5,10 @@ mod common;
 
 use std::io::Write;
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use common::broker::{Kind, ringlog_binary};
-use common::{Broker, Options, deps};
+use common::{Broker, Options, deps, wait_for};
 
 /// Runs a command, and returns its output with its exit code.
 fn run(broker: &Broker, line: &str, input: &str) -> String {
@@ -113,4 +114,23 @@ fn commands_work_with_kafka() {
         None => deps::skip("commands_work_with_kafka", "Apache Kafka"),
         Some(_) => check(Kind::Kafka),
     }
+}
+
+#[test]
+fn a_line_is_written_before_the_next_one_arrives() {
+    let broker = Broker::start_kind(Kind::Ringlog, Options::quick_groups());
+    run(&broker, "topic create typed", "");
+    let mut producer = Command::new(ringlog_binary())
+        .args(["produce", "typed"])
+        .env("RINGLOG_SERVER", broker.bootstrap())
+        .stdin(Stdio::piped())
+        .spawn()
+        .expect("ringlog starts");
+    let mut stdin = producer.stdin.take().expect("a pipe");
+    stdin.write_all(b"one\n").expect("the producer reads");
+    wait_for("the record", Duration::from_secs(60), || {
+        (run(&broker, "consume typed", "") == "one\n0").then_some(())
+    });
+    drop(stdin);
+    assert!(producer.wait().expect("the command ends").success());
 }

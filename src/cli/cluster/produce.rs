@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{self, BufRead, BufReader};
-use std::path::PathBuf;
+use std::io::{self, BufRead, BufReader, Read};
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::Args;
@@ -104,10 +104,7 @@ pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
             args.topic
         )));
     }
-    let mut input: Box<dyn BufRead> = match &args.file {
-        Some(path) => Box::new(BufReader::new(File::open(path)?)),
-        None => Box::new(BufReader::new(io::stdin())),
-    };
+    let mut input = BufReader::new(open(args.file.as_deref())?);
     let (mut batches, mut written, mut number) = (Batches::new(), 0, 0);
     let mut text = Vec::new();
     while input.read_until(b'\n', &mut text)? > 0 {
@@ -135,13 +132,27 @@ pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
         });
         add(&mut batches, partition, &line);
         // Lines from a person are sent at once, those of a file together.
-        let has_more = input.fill_buf().is_ok_and(|buffer| buffer.contains(&b'\n'));
+        let has_more = input.buffer().contains(&b'\n');
         if !has_more || batches.values().map(BatchBuilder::len_bytes).sum::<usize>() > BATCH_BYTES {
             written += send(&mut cluster, &topic, std::mem::take(&mut batches))?;
         }
     }
     send(&mut cluster, &topic, batches)?;
     Ok(ExitCode::SUCCESS)
+}
+
+/// The file, or the standard input.
+fn open(file: Option<&Path>) -> Result<Box<dyn Read>, CommandError> {
+    let Some(path) = file else {
+        return Ok(Box::new(io::stdin()));
+    };
+    match File::open(path) {
+        Ok(file) => Ok(Box::new(file)),
+        Err(why) => Err(CommandError::Usage(format!(
+            "cannot read {}: {why}",
+            path.display()
+        ))),
+    }
 }
 
 type Batches = BTreeMap<i32, BatchBuilder>;
