@@ -71,6 +71,10 @@ impl Line {
 
     fn from_json(text: &str) -> Result<Line, String> {
         let object: Value = serde_json::from_str(text).map_err(|error| error.to_string())?;
+        // A record without a value deletes its key from a compacted topic, so the line must ask for that.
+        if object.get("value").is_none() {
+            return Err(r#"--json needs lines such as {"key":"k","value":"v"}; omit --json to write the line as it is"#.to_owned());
+        }
         let field = |name: &str| match object.get(name)? {
             Value::Null => None,
             Value::String(text) => Some(text.clone()),
@@ -264,6 +268,9 @@ mod tests {
             headers: vec![("h".to_owned(), None)],
         };
         assert_eq!(line, Ok(expected));
-        assert!(Line::from_json("no json").is_err());
+        assert_eq!(Line::from_json(r#"{"value":null}"#), Ok(Line::default()));
+        for wrong in ["no json", r#""text""#, r#"{"key":"k","price":1}"#] {
+            assert!(Line::from_json(wrong).is_err(), "{wrong}");
+        }
     }
 }
