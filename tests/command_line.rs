@@ -90,6 +90,11 @@ orders           2                0  shop
 0",
     ),
     (
+        "config set retention=3d",
+        "",
+        "ringlog: Unknown setting retention.ms: did you mean log.retention.ms?\n1",
+    ),
+    (
         "topic nope",
         "",
         "ringlog: the topic nope was refused: UNKNOWN_TOPIC_OR_PARTITION\n1",

@@ -14,7 +14,7 @@ use super::values::{self, setting};
 use super::{CommandError, ServerArgs};
 use crate::boot::properties;
 use crate::client::check_with;
-use crate::metadata::config::BrokerConfig;
+use crate::metadata::config::{BrokerConfig, unknown_setting};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::describe_configs::DescribeConfigsResource;
 use crate::protocol::messages::incremental_alter_configs::{AlterConfigsResource, AlterableConfig};
@@ -78,11 +78,21 @@ pub fn run(args: &ConfigArgs) -> Result<ExitCode, CommandError> {
             server.show(&listed(&settings))
         }
         ConfigCommand::Set { node, settings } => {
+            settings.iter().try_for_each(|text| check_name(text))?;
             let mut cluster = server.connect()?;
             let resource = node.map_or(Resource::AllNodes, Resource::Node);
             server.show(&alter(&mut cluster, resource, settings)?)
         }
         ConfigCommand::Explain { file } => server.show(&explain(file)?),
+    }
+}
+
+/// Refuses an unknown name, which brokers would store without an effect. It can still be removed.
+fn check_name(text: &str) -> Result<(), CommandError> {
+    let (name, value) = setting(text)?;
+    match unknown_setting(&name) {
+        Some(why) if !value.is_empty() => Err(CommandError::Usage(why)),
+        _ => Ok(()),
     }
 }
 

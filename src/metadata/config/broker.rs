@@ -533,6 +533,15 @@ impl Given {
     }
 }
 
+/// The error for a name that is not a setting of brokers.
+pub fn unknown_setting(name: &str) -> Option<String> {
+    if broker_config_def(name).is_some() {
+        return None;
+    }
+    let problem = Given::read(&[(name, "")]).problems.pop()?;
+    Some(problem.message)
+}
+
 /// The known name that `name` probably stands for: one that differs in a few letters, or the broker's name of a topic
 /// setting.
 fn nearest(name: &str) -> Option<&'static str> {

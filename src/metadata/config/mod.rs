@@ -28,7 +28,7 @@ mod values;
 #[cfg(test)]
 mod tests;
 
-pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy, broker_config_def};
+pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy, broker_config_def, unknown_setting};
 pub use broker_table::run_time_config_def;
 pub use changed::READ_AT_START;
 pub use cluster::FetchLimits;
