@@ -77,10 +77,15 @@ retention.ms  259200000 (3 d)  604800000 (7 d)
 0",
     ),
     (
-        "topic trim orders --before latest --yes --json",
+        "topic --json trim orders --before latest --yes",
         "",
         "[{\"deleted_records\":2,\"new_start\":2,\"partition\":0,\"start\":0},\
          {\"deleted_records\":1,\"new_start\":1,\"partition\":1,\"start\":0}]\n0",
+    ),
+    (
+        "topic other delete orders --yes",
+        "",
+        "ringlog: other: write the name after the command, not before it\n1",
     ),
     (
         "topic delete orders --yes",

@@ -11,7 +11,7 @@ use super::nodes::{Cluster, LATEST, Place, Topic};
 use super::table::{Cell, Table};
 use super::topic::positions;
 use super::values::{self, Position};
-use super::{CommandError, NOT_CONFIRMED, ServerArgs};
+use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
 use crate::client::{check, check_with};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::offset_commit::{
@@ -25,7 +25,6 @@ use crate::protocol::messages::{
 const OFFSET_COMMIT_BY_NAME: i16 = 9;
 
 #[derive(Clone, Debug, Args)]
-#[command(args_conflicts_with_subcommands = true)]
 pub struct GroupArgs {
     #[command(flatten)]
     server: ServerArgs,
@@ -63,6 +62,7 @@ pub fn run(args: &GroupArgs) -> Result<ExitCode, CommandError> {
     match (&args.command, &args.name) {
         (None, None) => server.show(&all(&mut cluster)?),
         (None, Some(name)) => one(server, &mut cluster, name),
+        (Some(_), Some(name)) => Err(name_before_command(name)),
         (
             Some(GroupCommand::Reset {
                 name,
@@ -70,9 +70,11 @@ pub fn run(args: &GroupArgs) -> Result<ExitCode, CommandError> {
                 to,
                 yes,
             }),
-            _,
+            None,
         ) => reset(server, &mut cluster, name, topic.as_deref(), *to, *yes),
-        (Some(GroupCommand::Delete { name, yes }), _) => delete(server, &mut cluster, name, *yes),
+        (Some(GroupCommand::Delete { name, yes }), None) => {
+            delete(server, &mut cluster, name, *yes)
+        }
     }
 }
 

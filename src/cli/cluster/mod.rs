@@ -103,6 +103,13 @@ impl ServerArgs {
     }
 }
 
+/// The error for `ringlog topic orders delete other`, where it is unclear which name counts.
+fn name_before_command(name: &str) -> CommandError {
+    CommandError::Usage(format!(
+        "{name}: write the name after the command, not before it"
+    ))
+}
+
 /// The exit code of a command that only showed its plan.
 const NOT_CONFIRMED: u8 = 2;
 

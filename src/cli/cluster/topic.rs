@@ -10,7 +10,7 @@ use super::groups::{Group, lag};
 use super::nodes::{Cluster, EARLIEST, LATEST, Place, Topic};
 use super::table::{Cell, Table};
 use super::values::{self, Position};
-use super::{CommandError, NOT_CONFIRMED, ServerArgs};
+use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
 use crate::client::check_with;
 use crate::protocol::ApiKey;
 use crate::protocol::messages::create_partitions::CreatePartitionsTopic;
@@ -23,7 +23,6 @@ use crate::protocol::messages::{
 };
 
 #[derive(Clone, Debug, Args)]
-#[command(args_conflicts_with_subcommands = true)]
 pub struct TopicArgs {
     #[command(flatten)]
     server: ServerArgs,
@@ -79,7 +78,8 @@ pub fn run(args: &TopicArgs) -> Result<ExitCode, CommandError> {
     match (&args.command, &args.name) {
         (None, None) => server.show(&all(&mut cluster)?),
         (None, Some(name)) => one(server, &mut cluster, name),
-        (Some(command), _) => change(server, &mut cluster, command),
+        (Some(command), None) => change(server, &mut cluster, command),
+        (Some(_), Some(name)) => Err(name_before_command(name)),
     }
 }
 
