@@ -58,6 +58,13 @@ pub enum ClientError {
         /// Kafka's name of the error.
         why: String,
     },
+    /// The cluster does not have a topic, a group or a node.
+    #[error("the {kind} {name} does not exist{hint}")]
+    Unknown {
+        kind: &'static str,
+        name: String,
+        hint: &'static str,
+    },
     /// The broker refused the request.
     #[error("{what} was refused: {why}")]
     Refused {
@@ -261,9 +268,14 @@ impl Client {
 
 /// Tries the addresses of a name one after the other.
 fn open(address: &str, timeout: Duration) -> Result<TcpStream, ClientError> {
-    let unresolved = |why| ClientError::Unresolved {
+    let unresolved = |why: io::Error| ClientError::Unresolved {
         address: address.to_owned(),
-        why,
+        why: match why.kind() {
+            io::ErrorKind::InvalidInput => {
+                io::Error::other("write HOST:PORT, as in 127.0.0.1:9092")
+            }
+            _ => why,
+        },
     };
     let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
     for found in address.to_socket_addrs().map_err(unresolved)? {
@@ -305,6 +317,7 @@ pub fn check_with(
         let what = what();
         return Err(ClientError::NotYet { what, why: name });
     }
+    let said = said.filter(|said| !said.is_empty());
     Err(ClientError::Refused {
         what: what(),
         why: said.map_or(name.clone(), |said| format!("{name}: {said}")),

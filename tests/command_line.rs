@@ -45,7 +45,7 @@ PARTITION  LEADER  REPLICAS  IN SYNC  START  END  SIZE
     (
         "produce orders -K :",
         "no key\n",
-        "ringlog: line 1: there is no \":\" in the line. 0 records were written.\n1",
+        "ringlog: line 1: the key separator \":\" is missing. 0 records were written.\n1",
     ),
     (
         "group reset shop --topic orders --to earliest",
@@ -102,7 +102,7 @@ orders           2                0  shop
     (
         "topic nope",
         "",
-        "ringlog: the topic nope was refused: UNKNOWN_TOPIC_OR_PARTITION\n1",
+        "ringlog: the topic nope does not exist: `ringlog topic` lists all topics, and `ringlog topic create` adds one\n1",
     ),
 ];
 

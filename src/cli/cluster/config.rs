@@ -183,7 +183,7 @@ pub fn describe(
     let response: DescribeConfigsResponse<'_> = answer.read()?;
     let mut described = Vec::new();
     for result in &response.results {
-        let what = || format!("the settings of {}", result.resource_name);
+        let what = || format!("reading the settings of {}", result.resource_name);
         check_with(result.error_code, result.error_message, what)?;
         let settings = result.configs.iter().map(|setting| Setting {
             name: setting.name.to_owned(),

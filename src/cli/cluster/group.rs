@@ -45,12 +45,14 @@ enum GroupCommand {
         /// The new position: earliest, latest, an offset, or a time such as 2h-ago.
         #[arg(long, value_parser = Position::parse)]
         to: Position,
+        /// Make the change. Without this, the command only shows its plan.
         #[arg(long)]
         yes: bool,
     },
     /// Delete a group with its offsets.
     Delete {
         name: String,
+        /// Make the change. Without this, the command only shows its plan.
         #[arg(long)]
         yes: bool,
     },

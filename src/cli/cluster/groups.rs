@@ -41,7 +41,9 @@ impl Cluster {
             let request = ListGroupsRequest::default();
             let answer = self.node(node)?.call(ApiKey::ListGroups, &request)?;
             let response: ListGroupsResponse<'_> = answer.read()?;
-            check(response.error_code, || format!("the groups of node {node}"))?;
+            check(response.error_code, || {
+                format!("listing the groups of node {node}")
+            })?;
             groups.extend(response.groups.iter().map(|group| Group {
                 name: group.group_id.to_owned(),
                 state: group.group_state.to_owned(),
@@ -56,9 +58,10 @@ impl Cluster {
     pub fn group(&mut self, name: &str) -> Result<Group, ClientError> {
         let groups = self.groups()?;
         let found = groups.into_iter().find(|group| group.name == name);
-        found.ok_or_else(|| ClientError::Refused {
-            what: format!("the group {name}"),
-            why: "the cluster has no such group".to_owned(),
+        found.ok_or_else(|| ClientError::Unknown {
+            kind: "group",
+            name: name.to_owned(),
+            hint: ": `ringlog group` lists all groups",
         })
     }
 
@@ -113,7 +116,7 @@ impl Cluster {
         let answer = client.call_up_to(ApiKey::OffsetFetch, OFFSET_FETCH_BY_NAME, &request)?;
         let response: OffsetFetchResponse<'_> = answer.read()?;
         for group in &response.groups {
-            let what = || format!("the offsets of the group {}", group.group_id);
+            let what = || format!("reading the offsets of the group {}", group.group_id);
             check(group.error_code, what)?;
             let offsets = committed.entry(group.group_id.to_owned()).or_default();
             for topic in &group.topics {

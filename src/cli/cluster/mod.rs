@@ -72,6 +72,9 @@ pub struct ServerArgs {
 pub enum CommandError {
     #[error(transparent)]
     Client(#[from] ClientError),
+    /// No broker accepts a connection.
+    #[error("{0}: start the broker, or name another one with --server HOST:PORT")]
+    NoServer(ClientError),
     /// The arguments do not fit the cluster.
     #[error("{0}")]
     Usage(String),
@@ -81,7 +84,10 @@ pub enum CommandError {
 
 impl ServerArgs {
     fn connect(&self) -> Result<Cluster, CommandError> {
-        Ok(Cluster::connect(&self.server, self.timeout)?)
+        Cluster::connect(&self.server, self.timeout).map_err(|error| match error {
+            ClientError::Connect { .. } => CommandError::NoServer(error),
+            _ => error.into(),
+        })
     }
 
     /// Prints a table, or the same as JSON.

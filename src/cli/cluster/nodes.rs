@@ -5,13 +5,13 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::client::{Answer, Client, ClientError, check, check_with};
-use crate::protocol::ApiKey;
 use crate::protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
 use crate::protocol::messages::metadata::MetadataRequestTopic;
 use crate::protocol::messages::{
     DescribeLogDirsRequest, DescribeLogDirsResponse, ListOffsetsRequest, ListOffsetsResponse,
     MetadataRequest, MetadataResponse,
 };
+use crate::protocol::{ApiKey, ErrorCode};
 
 const CLIENT_ID: &str = "ringlog-cli";
 
@@ -119,9 +119,10 @@ impl Cluster {
 
     pub fn node(&mut self, id: i32) -> Result<&mut Client, ClientError> {
         if !self.connections.contains_key(&id) {
-            let address = self.nodes.get(&id).ok_or_else(|| ClientError::Refused {
-                what: format!("the request to node {id}"),
-                why: "the cluster has no such node now".to_owned(),
+            let address = self.nodes.get(&id).ok_or_else(|| ClientError::Unknown {
+                kind: "node",
+                name: id.to_string(),
+                hint: ", or it is offline",
             })?;
             let client = Client::connect(address, CLIENT_ID, self.timeout)?;
             self.connections.insert(id, client);
@@ -136,10 +137,7 @@ impl Cluster {
 
     pub fn topic(&mut self, name: &str) -> Result<Topic, ClientError> {
         let mut found = self.ask_metadata(Some(&[name]))?;
-        found.pop().ok_or_else(|| ClientError::Refused {
-            what: format!("the topic {name}"),
-            why: "the answer lacks it".to_owned(),
-        })
+        found.pop().ok_or_else(|| unknown_topic(name))
     }
 
     fn ask_metadata(&mut self, names: Option<&[&str]>) -> Result<Vec<Topic>, ClientError> {
@@ -161,7 +159,10 @@ impl Cluster {
         let mut topics = Vec::with_capacity(response.topics.len());
         for topic in &response.topics {
             let name = topic.name.unwrap_or_default();
-            check(topic.error_code, || format!("the topic {name}"))?;
+            if topic.error_code == ErrorCode::UnknownTopicOrPartition.code() {
+                return Err(unknown_topic(name));
+            }
+            check(topic.error_code, || format!("describing the topic {name}"))?;
             let partitions = topic.partitions.iter().map(|partition| Partition {
                 index: partition.partition_index,
                 leader: partition.leader_id,
@@ -229,7 +230,7 @@ impl Cluster {
             let answer = self.node(node)?.call(ApiKey::DescribeLogDirs, &request)?;
             let response: DescribeLogDirsResponse<'_> = answer.read()?;
             check_with(response.error_code, None, || {
-                format!("the sizes on node {node}")
+                format!("reading the sizes on node {node}")
             })?;
             for directory in &response.results {
                 disks.push(Disk {
@@ -249,6 +250,14 @@ impl Cluster {
             }
         }
         Ok((sizes, disks))
+    }
+}
+
+fn unknown_topic(name: &str) -> ClientError {
+    ClientError::Unknown {
+        kind: "topic",
+        name: name.to_owned(),
+        hint: ": `ringlog topic` lists all topics, and `ringlog topic create` adds one",
     }
 }
 

@@ -61,7 +61,8 @@ impl Line {
             });
         };
         let split = text.split_once(separator.as_str());
-        let (key, value) = split.ok_or_else(|| format!("there is no {separator:?} in the line"))?;
+        let (key, value) =
+            split.ok_or_else(|| format!("the key separator {separator:?} is missing"))?;
         Ok(Line {
             key: Some(key.to_owned()),
             value: Some(value.to_owned()),

@@ -61,12 +61,14 @@ enum TopicCommand {
         /// Delete the records before this offset or time, such as 2h-ago or latest.
         #[arg(long, value_parser = Position::parse)]
         before: Position,
+        /// Make the change. Without this, the command only shows its plan.
         #[arg(long)]
         yes: bool,
     },
     /// Delete a topic with its records.
     Delete {
         name: String,
+        /// Make the change. Without this, the command only shows its plan.
         #[arg(long)]
         yes: bool,
     },
