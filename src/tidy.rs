@@ -29,7 +29,7 @@ const PURE: [&str; 16] = [
 ];
 
 /// Modules and crates that pure code may not use, because they access the operating system.
-const IMPURE: [&str; 20] = [
+const IMPURE: [&str; 23] = [
     "crate::io",
     "crate::mesh",
     "crate::shard",
@@ -37,6 +37,9 @@ const IMPURE: [&str; 20] = [
     "crate::bench",
     "crate::boot",
     "crate::cli",
+    "crate::calls",
+    "crate::client",
+    "crate::sim",
     "glommio",
     "tokio",
     "libc",

@@ -10,6 +10,26 @@ fn no_files_import_each_other_in_a_loop() {
     assert!(loops.is_empty(), "files that import each other: {loops:#?}");
 }
 
+/// A loop of modules needs no loop of files: `shard` uses files of `control`, so no file of `control` may use `shard`.
+#[test]
+fn no_top_modules_import_each_other_in_a_loop() {
+    let ours = |file: &&Source| file.path.starts_with("src/") && !file.path.contains("/tests");
+    let files: Vec<&Source> = source::tree().iter().filter(ours).collect();
+    let modules: BTreeSet<&str> = files.iter().map(|file| file.module()).collect();
+    let mut imports: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for file in files {
+        let paths = file.paths().into_iter().filter(|path| path.is_of_crate());
+        let named = paths.filter_map(|path| modules.get(&*path.parts[1]).copied());
+        let others = named.filter(|module| *module != file.module());
+        imports.entry(file.module()).or_default().extend(others);
+    }
+    let loops = loops(&imports);
+    assert!(
+        loops.is_empty(),
+        "modules that import each other: {loops:#?}"
+    );
+}
+
 /// The imports of each file. The `mod.rs` of a folder has the shared parts of its files, so it does not count as part
 /// of a loop. A folder that has only tests does not count.
 fn imports(files: &[Source]) -> BTreeMap<&str, BTreeSet<&str>> {
