@@ -10,6 +10,7 @@ use super::{MemberError, News};
 use crate::base::LeaderEpoch;
 use crate::base::limits::{CONTROLLER_RETRY_MS, METADATA_SNAPSHOT_BYTES_MAX};
 use crate::kraft::{Heard, ObserveError, Observer, SnapshotName};
+use crate::metadata::topic_name::CLUSTER_METADATA;
 use crate::protocol::messages::fetch::FetchResponse;
 use crate::protocol::messages::fetch_snapshot::{
     FetchSnapshotRequest, FetchSnapshotResponse, SnapshotPartition, SnapshotToFetch, SnapshotTopic,
@@ -163,7 +164,7 @@ fn download(
             replica_id: cluster.node.get(),
             max_bytes: SNAPSHOT_PIECE_BYTES,
             topics: vec![SnapshotTopic {
-                name: "__cluster_metadata",
+                name: CLUSTER_METADATA,
                 partitions: vec![partition],
             }],
         })?;
