@@ -78,7 +78,6 @@ impl Socket {
                 ready!(self.readiness.poll_readable(cx))?;
                 self.drained = false;
             }
-            self.counters.receive_calls += 1;
             match self.receive(buffer) {
                 Ok(received) => {
                     self.counters.received += received as u64;

@@ -11,8 +11,6 @@ pub struct SocketCounters {
     pub sent_from_chunks: u64,
     /// Bytes sent from the page cache by sendfile.
     pub sent_from_files: u64,
-    /// Receive system calls.
-    pub receive_calls: u64,
     /// Send system calls.
     pub send_calls: u64,
 }

@@ -226,11 +226,6 @@ impl Log {
         });
     }
 
-    /// The batches whose exact positions are known, oldest first.
-    pub fn recent(&self) -> &RecentBatches {
-        &self.recent
-    }
-
     /// The base offset of the oldest segment.
     pub fn first_base(&self) -> Offset {
         self.closed
