@@ -14,6 +14,7 @@ use kafka_protocol::messages::{CreateTopicsRequest, MetadataRequest, TopicName};
 
 /// How long the broker may take to do what it does at once.
 const LIMIT: Duration = Duration::from_secs(20);
+const BROKER: i8 = 4;
 /// THROTTLING_QUOTA_EXCEEDED.
 const THROTTLING_QUOTA_EXCEEDED: i16 = 89;
 
@@ -199,6 +200,56 @@ fn an_address_with_too_many_new_connections_is_refused_for_a_while() {
     wait_for("a connection that is served", LIMIT, || {
         matches!(ask().hear(LIMIT), Heard::Frame(_)).then_some(())
     });
+}
+
+/// A new connection, unless the broker closes it.
+fn served(broker: &Broker) -> Option<Connection> {
+    let mut connection = open(broker, "many");
+    connection.send_raw(&connection.frame(8, &MetadataRequest::default()));
+    match connection.hear(LIMIT) {
+        Heard::Frame(_) => Some(connection),
+        Heard::Closed => None,
+        Heard::Silence => panic!("a connection was neither served nor closed"),
+    }
+}
+
+#[test]
+fn connections_beyond_a_limit_are_closed_on_all_cores() {
+    for (name, value) in [
+        ("max.connections", "3"),
+        ("listener.name.plaintext.max.connections", "3"),
+        ("max.connections.per.ip", "3"),
+        ("max.connections.per.ip.overrides", "10.0.0.1:1,127.0.0.1:3"),
+        ("max.connections.per.ip.overrides", "localhost:3"),
+    ] {
+        let mut broker = Broker::start(Options::default());
+        open(&broker, "admin").configure(BROKER, "", name, Some(value));
+        broker.terminate("TERM");
+        broker.restart();
+        let next = || wait_for("a connection that is served", LIMIT, || served(&broker));
+        let [mut admin, _second, third] = [next(), next(), next()];
+        assert!(served(&broker).is_none(), "{name}={value}");
+        drop(third);
+        let _third = next();
+        assert!(served(&broker).is_none(), "{name}={value}");
+        admin.configure(BROKER, "", name, None);
+        assert!(served(&broker).is_some(), "{name}={value}");
+    }
+}
+
+#[test]
+fn connections_beyond_the_rate_wait() {
+    for name in [
+        "max.connection.creation.rate",
+        "listener.name.plaintext.max.connection.creation.rate",
+    ] {
+        let broker = Broker::start(Options::default().set("quota.window.num", 2));
+        open(&broker, "admin").configure(BROKER, "", name, Some("10"));
+        let start = Instant::now();
+        assert!((0..20).all(|_| served(&broker).is_some()), "{name}");
+        // Ten were saved up, and ten need a second.
+        assert!(start.elapsed() >= Duration::from_millis(900), "{name}");
+    }
 }
 
 #[test]

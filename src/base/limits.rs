@@ -310,6 +310,8 @@ pub const PATTERN_DEPTH_MAX: u32 = 64;
 
 /// How long a connection beyond `connection_creation_rate` stays open without being read.
 pub const REFUSED_CONNECTION_MS_MAX: i32 = 1_000;
+/// How long a connection beyond `max.connection.creation.rate` takes at most to notice a changed limit.
+pub const DELAYED_CONNECTION_CHECK_MS: u64 = 500;
 
 /// Log lines per second of one shard about faulty connections.
 pub const FAULT_LOG_LINES_PER_SECOND: u32 = 5;

@@ -40,7 +40,7 @@ use crate::mesh::{self, MeshBounds};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::start;
 use crate::metadata::{ApplyError, Broker, ClusterImage, Places, relocate};
-use crate::quota::Buckets;
+use crate::quota::{Buckets, ConnectionCounts};
 use crate::shard;
 use crate::shard::clients::certificates;
 use crate::shard::start::{Descriptors, RecoveredPartition, ShardListener, ShardStart};
@@ -165,6 +165,7 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
     let (news, heard) = unbounded_channel();
     let metrics: Arc<[ShardMetrics]> = (0..shards).map(|_| ShardMetrics::default()).collect();
     let quota_buckets = Arc::new(Buckets::default());
+    let connection_counts = Arc::new(ConnectionCounts::default());
     let telemetry = Arc::new(Telemetry::default());
     let ends = mesh::connect(shards, MeshBounds::for_shards(shards)).map_err(BootError::Shards)?;
     let listeners = of_each_shard(listeners, shards);
@@ -182,6 +183,7 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
             certificates: certificates.clone(),
             metrics: metrics.clone(),
             quota_buckets: quota_buckets.clone(),
+            connection_counts: connection_counts.clone(),
             telemetry: telemetry.clone(),
         };
         spawn(config.cores[index], start, news.clone()).map_err(BootError::Shards)?;

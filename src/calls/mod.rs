@@ -37,11 +37,10 @@ macro_rules! questions {
 pub mod control;
 pub mod shard;
 
-use std::sync::Arc;
-
 use crate::base::ShardId;
 use crate::io::listener::RawConnection;
 use crate::metadata::ImageUpdate;
+use crate::quota::Counted;
 
 use control::{ControlReply, ControlRequest};
 use shard::{Call, Reply};
@@ -51,8 +50,8 @@ pub enum Message {
     /// A connection that another shard has accepted for this one.
     Adopt {
         connection: RawConnection,
-        /// The name of the listener that accepted it.
-        listener: Arc<str>,
+        /// Its place in the limits on connections.
+        counted: Box<Counted>,
     },
     /// A call to the owner of a partition.
     Call {

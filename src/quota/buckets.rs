@@ -29,6 +29,10 @@ pub enum BucketKey {
     },
     /// All connections from an address.
     Address(IpAddr),
+    /// All new connections of the broker.
+    Broker,
+    /// All new connections of the listener with this name.
+    Listener(Arc<str>),
     /// The copies of all partitions for which they are limited.
     Copies(Copies),
 }
@@ -44,7 +48,8 @@ impl BucketKey {
                 .flatten()
                 .map(String::len)
                 .sum(),
-            BucketKey::Address(_) | BucketKey::Copies(_) => 0,
+            BucketKey::Listener(name) => name.len(),
+            BucketKey::Address(_) | BucketKey::Broker | BucketKey::Copies(_) => 0,
         };
         BUCKET_BYTES + names
     }

@@ -1,12 +1,14 @@
 //! Client quotas: how much of the broker a client may use.
 //!
 //! [`ClientQuotas`] are the limits that administrators have set (KIP-546). A [`Bucket`] counts what a client uses, on all
-//! cores together.
+//! cores together. [`ConnectionCounts`] does the same for open connections.
 
 mod bucket;
 mod buckets;
+mod connections;
 mod entity;
 
 pub use bucket::{Bucket, Rate};
 pub use buckets::{BucketKey, Buckets, Copies};
+pub use connections::{ConnectionCounts, ConnectionLimits, Counted, Excess, Limits};
 pub use entity::{CLIENT_ID, ClientQuotas, Entity, Filter, IP, NameFilter, Quota, USER};

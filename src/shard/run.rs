@@ -11,6 +11,7 @@ use crate::io::executor::{self, yield_to_io};
 use crate::io::listener::{Listener, RawConnection};
 use crate::mesh::{Address, Receiver};
 use crate::metadata::{ClusterImage, ImageUpdate};
+use crate::quota::Counted;
 use crate::shard::clients::peer::Port;
 use crate::shard::clients::{Clients, certificates, connection};
 use crate::shard::metrics::Metrics;
@@ -90,7 +91,9 @@ async fn accept(shard: Rc<Shard>, listener: Listener, name: Arc<str>) {
     }
     loop {
         let connection = listener.accept().await;
-        shard.place(connection, name.clone());
+        if let Some((connection, counted)) = shard.admit(connection, &name).await {
+            shard.place(connection, counted);
+        }
     }
 }
 
@@ -98,8 +101,10 @@ async fn accept(shard: Rc<Shard>, listener: Listener, name: Arc<str>) {
 async fn accept_for_this_core(shard: Rc<Shard>, listener: Listener, name: Arc<str>) {
     loop {
         let connection = listener.accept().await;
-        shard.metrics.place_here();
-        shard.adopt(connection, name.clone(), Port::OfThisCore);
+        if let Some((connection, counted)) = shard.admit(connection, &name).await {
+            shard.metrics.place_here();
+            shard.adopt(connection, counted, Port::OfThisCore);
+        }
     }
 }
 
@@ -109,8 +114,8 @@ impl Shard {
         match message {
             Message::Adopt {
                 connection,
-                listener,
-            } => self.adopt(connection, listener, Port::Shared),
+                counted,
+            } => self.adopt(connection, counted, Port::Shared),
             Message::Call { from, token, call } => self.serve_remote(from, token, call),
             Message::Reply { token, reply } => self.calls.answer(token, reply),
             Message::Cancel { from, token } => {
@@ -152,25 +157,25 @@ impl Shard {
     }
 
     /// Gives a new connection to the shard that has the fewest.
-    fn place(self: &Rc<Self>, connection: RawConnection, listener: Arc<str>) {
+    fn place(self: &Rc<Self>, connection: RawConnection, counted: Box<Counted>) {
         let to = self.metrics.place();
         if to == self.id {
-            self.adopt(connection, listener, Port::Shared);
+            self.adopt(connection, counted, Port::Shared);
         } else {
             let adopt = Message::Adopt {
                 connection,
-                listener,
+                counted,
             };
             self.send(to, adopt);
         }
     }
 
-    fn adopt(self: &Rc<Self>, connection: RawConnection, listener: Arc<str>, port: Port) {
+    fn adopt(self: &Rc<Self>, connection: RawConnection, counted: Box<Counted>, port: Port) {
         if self.draining.get() {
             // Another shard has sent the connection before it knew of the shutdown. Close it.
             return self.metrics.displace();
         }
         self.metrics.connections_total.increment();
-        self.spawn(connection::serve(self.clone(), connection, listener, port));
+        self.spawn(connection::serve(self.clone(), connection, counted, port));
     }
 }

@@ -11,7 +11,7 @@ use crate::io::listener::BoundListener;
 use crate::mesh::Endpoint;
 use crate::metadata::ClusterImage;
 use crate::partition::Partition;
-use crate::quota::Buckets;
+use crate::quota::{Buckets, ConnectionCounts};
 use crate::shard::clients::certificates::Certificates;
 use crate::telemetry::Telemetry;
 
@@ -38,6 +38,8 @@ pub struct ShardStart {
     pub metrics: Arc<[ShardMetrics]>,
     /// The usage of all quotas, on all shards.
     pub quota_buckets: Arc<Buckets>,
+    /// The open connections of all shards.
+    pub connection_counts: Arc<ConnectionCounts>,
     /// The metrics that clients push, to any shard.
     pub telemetry: Arc<Telemetry>,
 }

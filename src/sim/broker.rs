@@ -22,7 +22,7 @@ use crate::kraft::Record;
 use crate::mesh::{self, Address, Endpoint, MeshBounds, Sender};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{self, Broker, ClusterImage};
-use crate::quota::Buckets;
+use crate::quota::{Buckets, ConnectionCounts};
 use crate::shard::run::run;
 use crate::shard::start::{Descriptors, RecoveredPartition, ShardListener, ShardStart};
 use crate::telemetry::Telemetry;
@@ -114,6 +114,7 @@ pub fn shard_starts(
     let ends = mesh::connect(shards, MeshBounds::for_shards(shards)).map_err(BootError::Shards)?;
     let metrics: Arc<[ShardMetrics]> = (0..shards).map(|_| ShardMetrics::default()).collect();
     let quota_buckets = Arc::new(Buckets::default());
+    let connection_counts = Arc::new(ConnectionCounts::default());
     let telemetry = Arc::new(Telemetry::default());
     let listeners = listeners.map_err(BootError::Shards)?;
     let parts = ends.shards.into_iter().zip(listeners).zip(recovered);
@@ -135,6 +136,7 @@ pub fn shard_starts(
             }],
             metrics: metrics.clone(),
             quota_buckets: quota_buckets.clone(),
+            connection_counts: connection_counts.clone(),
             telemetry: telemetry.clone(),
         });
     Ok((starts.collect(), ends.control))

@@ -108,7 +108,7 @@ fn answer<'a>(
 
 fn setting(entry: &ConfigEntry) -> CreatableTopicConfigs<'_> {
     CreatableTopicConfigs {
-        name: entry.name,
+        name: &entry.name,
         value: entry.value.as_deref(),
         read_only: entry.is_read_only,
         config_source: entry.source.code(),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::authorizer::{self, OF_AUTHORIZER};
 use super::broker_table::run_time_config_def;
+use super::connections;
 use super::def::{ConfigDef, ConfigProblem, Status, Value};
 use super::dynamic::DynamicConfigs;
 use super::listener::{self, Listener};
@@ -18,6 +19,7 @@ use super::values::{Values, all_defs};
 use crate::access::Authorizer;
 use crate::base::NodeId;
 use crate::base::limits::CORE_NODE_ID_STEP;
+use crate::quota::ConnectionLimits;
 
 /// Settings that ask for more than one replica, and their effect on a single node.
 const REPLICAS: [(&str, &str); 4] = [
@@ -121,7 +123,7 @@ pub struct BrokerConfig {
     pub connection_failed_authentication_delay_ms: i64,
     /// `None` if idle connections stay open.
     pub connections_max_idle_ms: Option<i64>,
-    pub max_connections: i32,
+    pub connection_limits: ConnectionLimits,
     pub socket_request_max_bytes: i32,
     /// None for the system's default.
     pub socket_send_buffer_bytes: Option<i32>,
@@ -207,6 +209,9 @@ impl BrokerConfig {
         let protocols = config.text("listener.security.protocol.map").to_owned();
         let security = security::of_listeners(&config.listeners, &protocols, pairs);
         config.security = security.map_err(|problem| vec![problem])?;
+        let for_brokers = &config.inter_broker_listener;
+        let limits = connections::read(&config.values, &config.listeners, for_brokers, pairs);
+        config.connection_limits = limits.map_err(|problem| vec![problem])?;
         if !config.is_controller() {
             let (brokers, controllers) = (
                 &config.inter_broker_listener,
@@ -343,7 +348,7 @@ impl BrokerConfig {
             connection_failed_authentication_delay_ms: v
                 .number("connection.failed.authentication.delay.ms"),
             connections_max_idle_ms: v.not_negative("connections.max.idle.ms"),
-            max_connections: v.int("max.connections"),
+            connection_limits: ConnectionLimits::default(),
             socket_request_max_bytes: v.int("socket.request.max.bytes"),
             socket_send_buffer_bytes: v.buffer_bytes("socket.send.buffer.bytes"),
             socket_receive_buffer_bytes: v.buffer_bytes("socket.receive.buffer.bytes"),

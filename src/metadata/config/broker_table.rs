@@ -186,8 +186,14 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The most bytes of one segment.");
     long "log.segment.delete.delay.ms" = "60000", at_least(0), dynamic,
         in_effect("How long a deleted segment's files stay before they are unlinked.");
+    int "max.connection.creation.rate" = "2147483647", at_least(0), dynamic,
+        in_effect("The most new connections in a second. Further ones wait.");
     int "max.connections" = "2147483647", at_least(0), dynamic,
         in_effect("The most connections that the broker keeps at once.");
+    int "max.connections.per.ip" = "2147483647", at_least(0), dynamic,
+        in_effect("The most connections from one address.");
+    string "max.connections.per.ip.overrides" = "", dynamic,
+        in_effect("Other limits for single addresses or hosts, as a list of address:count.");
     int "max.incremental.fetch.session.cache.slots" = "1000", at_least(0),
         in_effect("The most incremental fetch sessions that the broker keeps.");
     int "max.request.partition.size.limit" = "2000", at_least(1),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::broker::{BrokerConfig, broker_config_def};
+use super::connections::listener_limit_def;
 use super::def::{ConfigDef, InvalidValue, Status};
 use super::dynamic::{DynamicConfigs, family};
 use super::security::without_prefixes;
@@ -15,15 +16,18 @@ impl BrokerConfig {
     /// in other units.
     pub fn with_dynamic(&self, dynamic: DynamicConfigs) -> Result<BrokerConfig, InvalidValue> {
         let mut texts = self.given.clone();
+        let mut of_listeners = self.of_listeners.clone();
         for (name, text) in dynamic.of_all.iter().chain(&dynamic.own) {
             if let Some(def) = broker_config_def(name).filter(|def| changes_here(def)) {
                 for replaced in family(def.name) {
                     texts.remove(replaced);
                 }
                 texts.insert(def.name, text.clone());
+            } else if listener_limit_def(name).is_some() {
+                of_listeners.insert(name.clone(), text.clone());
             }
         }
-        let of_listeners = self.of_listeners.iter();
+        let of_listeners = of_listeners.iter();
         let of_listeners = of_listeners.map(|(name, text)| (&**name, &**text));
         let pairs = texts.iter().map(|(name, text)| (*name, &**text));
         let pairs: Vec<(&str, &str)> = pairs.chain(of_listeners).collect();
@@ -35,6 +39,7 @@ impl BrokerConfig {
             InvalidValue(messages.join("; "))
         })?;
         config.given.clone_from(&self.given);
+        config.of_listeners.clone_from(&self.of_listeners);
         config.authorizer.clone_from(&self.authorizer);
         config.dynamic = dynamic;
         Ok(config)
@@ -57,7 +62,9 @@ impl BrokerConfig {
         }
         let mut config = self.clone();
         let all = stored.of_all.iter().chain(&stored.own);
-        let known = all.filter(|(name, _)| broker_config_def(name).is_some());
+        let known = all.filter(|(name, _)| {
+            broker_config_def(name).is_some() || self.is_limit_of_own_listener(name)
+        });
         // A setting may fit only with a later one.
         for (name, text) in known.clone().chain(known) {
             let mut more = config.dynamic.clone();
@@ -70,6 +77,13 @@ impl BrokerConfig {
         }
         config.dynamic = stored;
         (config, wrong)
+    }
+
+    /// True if the setting is a limit of a listener that this broker has.
+    fn is_limit_of_own_listener(&self, name: &str) -> bool {
+        let listener = name.split('.').nth(2).unwrap_or_default();
+        let mut own = self.listeners.iter();
+        listener_limit_def(name).is_some() && own.any(|it| it.name.eq_ignore_ascii_case(listener))
     }
 
     /// Fails if Kafka has stored other listeners, or another protection of them, than the settings of the start have.

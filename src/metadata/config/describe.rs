@@ -1,10 +1,11 @@
 //! The settings in DescribeConfigs responses, for topics, the broker, groups and client metrics subscriptions.
 
-use std::borrow::Borrow;
-use std::collections::{BTreeMap, HashSet};
+use std::borrow::{Borrow, Cow};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use super::broker::{BrokerConfig, broker_config_def};
 use super::broker_table::{RUN_TIME_ONLY, run_time_config_def};
+use super::connections::listener_limit_def;
 use super::def::{ConfigDef, ConfigType, Value};
 use super::dynamic::family;
 use super::group_table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
@@ -43,7 +44,7 @@ impl ConfigSource {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConfigSynonym {
     /// The name of the setting in that source.
-    pub name: &'static str,
+    pub name: Cow<'static, str>,
     /// The value in that source. `None` for a secret.
     pub value: Option<String>,
     pub source: ConfigSource,
@@ -52,7 +53,7 @@ pub struct ConfigSynonym {
 /// A setting in a DescribeConfigs response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConfigEntry {
-    pub name: &'static str,
+    pub name: Cow<'static, str>,
     /// The value in effect. `None` if it is unset or a secret.
     pub value: Option<String>,
     pub source: ConfigSource,
@@ -80,7 +81,7 @@ pub fn describe_topic_config(
         .filter(wanted(only))
         .map(|def| topic_entry(def, overrides, broker))
         .collect();
-    entries.sort_by_key(|entry| entry.name);
+    entries.sort_by(|a, b| a.name.cmp(&b.name));
     entries
 }
 
@@ -93,8 +94,9 @@ pub fn describe_broker_config(broker: &BrokerConfig, only: Option<&[&str]>) -> V
         .chain(RUN_TIME_ONLY.iter().filter(is_set))
         .filter(wanted(only))
         .map(|def| broker_entry(def, broker))
+        .chain(listener_limits(broker, only))
         .collect();
-    entries.sort_by_key(|entry| entry.name);
+    entries.sort_by(|a, b| a.name.cmp(&b.name));
     entries
 }
 
@@ -104,14 +106,58 @@ pub fn describe_broker_defaults(broker: &BrokerConfig, only: Option<&[&str]>) ->
     let def = |name: &String| broker_config_def(name).or_else(|| run_time_config_def(name));
     let known = changed.filter_map(|(name, text)| Some((def(name)?, text)));
     let wanted = wanted(only);
+    let is_of_all = |synonym: &ConfigSynonym| synonym.source == ConfigSource::DynamicDefaultBroker;
+    let limits = listener_limits(broker, only).into_iter();
+    let limits = limits.filter_map(|mut entry| {
+        entry.value = Some(broker.dynamic.of_all.get(&*entry.name)?.clone());
+        entry.source = ConfigSource::DynamicDefaultBroker;
+        entry.synonyms.retain(is_of_all);
+        Some(entry)
+    });
     known
         .filter(|(def, _)| wanted(def))
         .map(|(def, text)| {
             let mut synonyms = broker_synonyms(def.name, broker);
-            synonyms.retain(|synonym| synonym.source == ConfigSource::DynamicDefaultBroker);
+            synonyms.retain(is_of_all);
             entry(def, Some(text.clone()), !def.dynamic, synonyms)
         })
+        .chain(limits)
         .collect()
+}
+
+/// The limits of single listeners that are set, or only those in `only`.
+fn listener_limits(broker: &BrokerConfig, only: Option<&[&str]>) -> Vec<ConfigEntry> {
+    let sources = [
+        (&broker.dynamic.own, ConfigSource::DynamicBroker),
+        (&broker.dynamic.of_all, ConfigSource::DynamicDefaultBroker),
+        (&broker.of_listeners, ConfigSource::StaticBroker),
+    ];
+    let mut names: BTreeSet<&str> = sources
+        .iter()
+        .flat_map(|(texts, _)| texts.keys().map(String::as_str))
+        .collect();
+    if let Some(only) = only.filter(|only| !only.is_empty()) {
+        let only: HashSet<&str> = only.iter().copied().collect();
+        names.retain(|name| only.contains(name));
+    }
+    let describe = |name: &str| {
+        let def = listener_limit_def(name)?;
+        let own = sources.iter().filter_map(|(texts, source)| {
+            Some(ConfigSynonym {
+                value: Some(texts.get(name)?.clone()),
+                name: name.to_owned().into(),
+                source: *source,
+            })
+        });
+        let synonyms: Vec<_> = own.chain(broker_synonyms(def.name, broker)).collect();
+        let value = synonyms.first()?.value.clone();
+        // Kafka calls them read-only, although they can change.
+        Some(ConfigEntry {
+            name: name.to_owned().into(),
+            ..entry(def, value, true, synonyms)
+        })
+    };
+    names.into_iter().filter_map(describe).collect()
 }
 
 /// Every setting of a group with these overrides, by name; those of `only` when it is given.
@@ -124,12 +170,12 @@ pub fn describe_group_config(
         let entry = group_entry(def, broker);
         overridden(entry, overrides, ConfigSource::Group)
     });
-    let is_internal = |name| {
+    let is_internal = |name: &str| {
         GROUP_CONFIGS
             .iter()
             .any(|def| def.name == name && def.internal)
     };
-    entries.retain(|entry| !is_internal(entry.name) || overrides.contains_key(entry.name));
+    entries.retain(|entry| !is_internal(&entry.name) || overrides.contains_key(&*entry.name));
     entries
 }
 
@@ -152,11 +198,11 @@ fn overridden(
     overrides: &BTreeMap<String, String>,
     source: ConfigSource,
 ) -> ConfigEntry {
-    if let Some(value) = overrides.get(entry.name) {
+    if let Some(value) = overrides.get(&*entry.name) {
         entry.value = Some(value.clone());
         entry.source = source;
         let synonym = ConfigSynonym {
-            name: entry.name,
+            name: entry.name.clone(),
             value: Some(value.clone()),
             source,
         };
@@ -171,7 +217,7 @@ fn by_name(
     describe: impl Fn(&'static ConfigDef) -> ConfigEntry,
 ) -> Vec<ConfigEntry> {
     let mut entries: Vec<ConfigEntry> = defs.iter().filter(wanted(only)).map(describe).collect();
-    entries.sort_by_key(|entry| entry.name);
+    entries.sort_by(|a, b| a.name.cmp(&b.name));
     entries
 }
 
@@ -205,7 +251,7 @@ pub(in crate::metadata) fn describe_created_topic(
         }
     };
     let mut entries: Vec<ConfigEntry> = TOPIC_CONFIGS.iter().filter(shown).map(describe).collect();
-    entries.sort_by_key(|entry| entry.name);
+    entries.sort_by(|a, b| a.name.cmp(&b.name));
     entries
 }
 
@@ -229,7 +275,7 @@ fn topic_entry(
                 .map_or_else(|_| text.clone(), |value| value.to_string());
             let source = ConfigSource::Topic;
             found.push(ConfigSynonym {
-                name: def.name,
+                name: def.name.into(),
                 value: Some(value.clone()),
                 source,
             });
@@ -265,7 +311,7 @@ fn group_entry(def: &'static ConfigDef, broker: &BrokerConfig) -> ConfigEntry {
     }
     let value = def.default_value().map(|value| value.to_string());
     let synonym = ConfigSynonym {
-        name: def.name,
+        name: def.name.into(),
         value: value.clone(),
         source: ConfigSource::Default,
     };
@@ -279,7 +325,7 @@ fn entry(
     synonyms: Vec<ConfigSynonym>,
 ) -> ConfigEntry {
     ConfigEntry {
-        name: def.name,
+        name: def.name.into(),
         value: value.filter(|_| !def.is_sensitive()),
         source: synonyms
             .first()
@@ -310,7 +356,7 @@ fn broker_synonyms(name: &'static str, broker: &BrokerConfig) -> Vec<ConfigSynon
         .map(|(name, text, source)| {
             let value = Some(text).filter(|_| !is_secret(name));
             ConfigSynonym {
-                name,
+                name: name.into(),
                 value,
                 source,
             }

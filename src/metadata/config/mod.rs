@@ -9,6 +9,7 @@ mod broker;
 mod broker_table;
 mod changed;
 mod cluster;
+mod connections;
 mod copies;
 mod cordon;
 mod def;
@@ -32,6 +33,7 @@ pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy, broker_config_def, 
 pub use broker_table::run_time_config_def;
 pub use changed::READ_AT_START;
 pub use cluster::FetchLimits;
+pub use connections::listener_limit_def;
 pub use def::{Check, ConfigDef, ConfigProblem, ConfigType, InvalidValue, Status, Value};
 pub(super) use describe::describe_created_topic;
 pub use describe::{

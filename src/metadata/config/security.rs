@@ -161,7 +161,11 @@ impl Settings<'_> {
         }
     }
 
-    fn number(&self, mechanism: Option<Mechanism>, name: &str) -> Result<i64, ConfigProblem> {
+    pub(super) fn number(
+        &self,
+        mechanism: Option<Mechanism>,
+        name: &str,
+    ) -> Result<i64, ConfigProblem> {
         match self.value(mechanism, name)? {
             Value::Number(number) => Ok(number),
             other => unreachable!("{name} is a number, not {other:?}"),

@@ -479,7 +479,7 @@ fn topics_are_described_as_kafka_describes_them() {
             .iter()
             .any(|entry| entry.name == "internal.segment.bytes")
     );
-    assert!(with.is_sorted_by_key(|entry| entry.name));
+    assert!(with.is_sorted_by_key(|entry| &entry.name));
     let one = describe_topic_config(&set, &asked(), Some(&["retention.ms", "foo"]));
     assert_eq!(one.len(), 1);
     assert_eq!(

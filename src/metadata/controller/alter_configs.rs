@@ -12,7 +12,7 @@ use crate::base::limits::SUBSCRIPTIONS_MAX;
 use crate::kraft::Record;
 use crate::metadata::config::{
     ConfigDef, ConfigType, DynamicConfigs, InvalidValue, READ_AT_START, TopicConfig,
-    broker_config_def, run_time_config_def, topic_config_def,
+    broker_config_def, listener_limit_def, run_time_config_def, topic_config_def,
 };
 use crate::metadata::image::ClusterImage;
 use crate::metadata::snapshot::{broker_config, config, topic_config};
@@ -323,6 +323,11 @@ fn check_dynamic(configs: &Configs, broker: Option<NodeId>) -> Result<(), ApiErr
             return invalid_request(why.to_string());
         }
     }
+    for (name, text) in configs {
+        if let Some(Err(why)) = listener_limit_def(name).map(|def| def.parse(text)) {
+            return invalid_request(why.to_string());
+        }
+    }
     if let Some(names) = names(&is_of_one_broker).filter(|_| broker.is_none()) {
         return invalid_request(format!(
             "Cannot update these configs at default cluster level, broker id must be specified: {names}"
@@ -345,7 +350,7 @@ fn check_protection(before: &Configs, after: &Configs) -> Result<(), ApiError> {
     let names: Vec<String> = set
         .filter(|name| {
             name.starts_with("ssl.")
-                || name.starts_with("listener.name.")
+                || (name.starts_with("listener.name.") && listener_limit_def(name).is_none())
                 || READ_AT_START.contains(&name.as_str())
         })
         .collect();

@@ -20,15 +20,14 @@ const THREAD_POOLS: [&str; 9] = [
     "remote.log.reader.threads",
 ];
 
-/// The bounds of these settings allow 0, but Kafka refuses it at run time.
-const POSITIVE: [&str; 2] = ["max.connections", "max.connection.creation.rate"];
-
 /// Checks the settings in effect after a change against each other, and against those before it.
 pub(super) fn check_settings(before: &BrokerConfig, after: &BrokerConfig) -> Result<(), ApiError> {
     if let Some(why) = contradiction(after) {
         return invalid_request(why);
     }
-    let refused = refused_size(before, after).or_else(|| refused_remote_log(before, after));
+    let refused = refused_size(before, after)
+        .or_else(|| refused_connections(before, after))
+        .or_else(|| refused_remote_log(before, after));
     match refused {
         None => Ok(()),
         Some(why) => invalid_request(format!(
@@ -60,19 +59,6 @@ fn contradiction(after: &BrokerConfig) -> Option<String> {
             return Some(format!("{name} must be greater than or equal to {min}"));
         }
     }
-    let overrides = after.text("max.connections.per.ip.overrides");
-    if number("max.connections.per.ip") == 0 && overrides.is_empty() {
-        let why = "max.connections.per.ip can be set to zero only if max.connections.per.ip.overrides property is set.";
-        return Some(why.to_owned());
-    }
-    let is_override = |entry: &str| {
-        let count = entry.rsplit_once(':').map(|(_, count)| count.trim());
-        count.is_some_and(|count| count.parse::<i32>().is_ok())
-    };
-    if !overrides.is_empty() && !overrides.split(',').all(is_override) {
-        let why = "max.connections.per.ip.overrides must be a list of address:count";
-        return Some(format!("{why}, but it is: {overrides}"));
-    }
     None
 }
 
@@ -102,10 +88,21 @@ fn refused_size(before: &BrokerConfig, after: &BrokerConfig) -> Option<String> {
             "Log cleaner threads cannot be {why} the current value {now}"
         ));
     }
-    let zero = POSITIVE
-        .into_iter()
-        .find(|name| matches!(changed(name), Some((_, 0))));
-    zero.map(|name| format!("Invalid {name} 0"))
+    None
+}
+
+/// The bounds of these limits allow 0, but Kafka refuses it for a listener at run time.
+fn refused_connections(before: &BrokerConfig, after: &BrokerConfig) -> Option<String> {
+    let mut listeners = after.connection_limits.listeners.iter();
+    let name = listeners.find_map(|(listener, wanted)| {
+        let now = before.connection_limits.of_listener(listener);
+        if wanted.open == 0 && now.open > 0 {
+            return Some("max.connections");
+        }
+        let stops = wanted.new_per_second == 0 && now.new_per_second > 0;
+        stops.then_some("max.connection.creation.rate")
+    })?;
+    Some(format!("Invalid {name} 0"))
 }
 
 /// Compares what stays on the broker with what stays at all, once one of them changes.

@@ -126,7 +126,7 @@ fn describe(
 /// The level of a logger as a setting.
 fn logger(name: &'static str, level: &str) -> ConfigEntry {
     ConfigEntry {
-        name,
+        name: name.into(),
         value: Some(level.to_owned()),
         source: ConfigSource::BrokerLogger,
         is_read_only: false,
@@ -168,12 +168,12 @@ impl Shown {
     fn entry<'a>(&self, entry: &'a ConfigEntry) -> DescribeConfigsResourceResult<'a> {
         let synonym =
             |synonym: &'a crate::metadata::config::ConfigSynonym| DescribeConfigsSynonym {
-                name: synonym.name,
+                name: &synonym.name,
                 value: synonym.value.as_deref(),
                 source: synonym.source.code(),
             };
         DescribeConfigsResourceResult {
-            name: entry.name,
+            name: &entry.name,
             value: entry.value.as_deref(),
             read_only: entry.is_read_only,
             config_source: entry.source.code(),

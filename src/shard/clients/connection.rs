@@ -32,6 +32,7 @@ use crate::io::send_queue::SendQueue;
 use crate::io::socket::Socket;
 use crate::io::tls::Channel;
 use crate::protocol::frame::{FrameError, FrameSplitter, LENGTH_BYTES, Split};
+use crate::quota::Counted;
 use crate::shard::Shard;
 use crate::shard::api::dispatch::{self, Waits};
 use crate::shard::api::response::Response;
@@ -44,14 +45,12 @@ use crate::shard::clients::session::Session;
 use crate::shard::timer::{Sleep, sleep};
 
 /// Serves a connection until it ends.
-pub async fn serve(shard: Rc<Shard>, raw: RawConnection, listener: Arc<str>, port: Port) {
+pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, port: Port) {
     let Some(registered) = shard.clients.connections.register(&shard) else {
         // There are too many connections, so close this one.
         return shard.metrics.displace();
     };
-    if let Some(wait) = shard.refuse_connection(raw.peer().ip()) {
-        return sleep(wait).await;
-    }
+    let listener = counted.listener().clone();
     let host = raw.peer().ip().to_string();
     let frame_bytes_max = shard.config().socket_request_max_bytes.max(0) as usize;
     let session = Session::new(shard.config().security(&listener).cloned());

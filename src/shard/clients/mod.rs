@@ -1,5 +1,6 @@
 //! The connections of clients, and the limits on their memory and number.
 
+pub mod admission;
 pub mod allowance;
 pub mod arrivals;
 pub mod certificates;
@@ -14,7 +15,6 @@ pub mod session;
 use std::cell::RefCell;
 use std::sync::Arc;
 
-use crate::metadata::config::BrokerConfig;
 use crate::shard::api::fetch_session::FetchSessions;
 use crate::shard::start::ShardStart;
 use crate::telemetry::Telemetry;
@@ -26,8 +26,7 @@ pub struct Clients {
     pub certificates: RefCell<certificates::Certificates>,
     /// The number of connections for which this shard has descriptors.
     descriptors: usize,
-    /// The number of shards.
-    shards: usize,
+    pub admission: admission::Admission,
     pub sessions: RefCell<FetchSessions>,
     /// The limits on memory, which stop the reading of requests.
     pub pressure: pressure::Pressure,
@@ -50,17 +49,13 @@ impl Clients {
             connections: Default::default(),
             certificates: RefCell::new(start.certificates.clone()),
             descriptors: start.descriptors.connections,
-            shards,
+            admission: admission::Admission::new(start.connection_counts.clone()),
             sessions: RefCell::new(FetchSessions::new(start.id.index(), shards, sessions_max)),
             pressure: pressure::Pressure::new(shards),
             arrivals: Default::default(),
             quotas: quotas::Quotas::new(start.quota_buckets.clone()),
             telemetry: start.telemetry.clone(),
         }
-    }
-    /// This shard's share of `max.connections`, or fewer if descriptors are short.
-    pub fn connections_max(&self, config: &BrokerConfig) -> usize {
-        share(config.max_connections, self.shards).min(self.descriptors)
     }
 }
 

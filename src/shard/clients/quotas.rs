@@ -19,7 +19,7 @@ use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::Mutations;
 use crate::protocol::ApiKey;
-use crate::quota::{Buckets, Quota, Rate};
+use crate::quota::{BucketKey, Buckets, Limits, Quota, Rate};
 use crate::shard::Shard;
 use crate::shard::api::request::Header;
 use crate::shard::api::response::Response;
@@ -249,6 +249,30 @@ impl Shard {
         let wait_ms = wait_ms.min(REFUSED_CONNECTION_MS_MAX);
         self.metrics.throttled(Quota::Connections, wait_ms);
         Some(Duration::from_millis(wait_ms.unsigned_abs().into()))
+    }
+
+    /// Counts a new connection for the rates of its listener and of the broker. Returns the milliseconds that it has to wait.
+    pub fn delay_connection(&self, listener: &Arc<str>) -> u64 {
+        let config = self.config();
+        let limits = &config.connection_limits;
+        let wait_ms = |key, limits: Limits| {
+            if limits.new_per_second == Limits::default().new_per_second {
+                return 0;
+            }
+            // With a rate of 0, Kafka accepts one connection in each window.
+            let limit = limits.new_per_second.max(1) as f64;
+            let (rate, now) = (rate(Quota::Connections, limit, &config), mono_us());
+            let bucket = self.clients.quotas.buckets.get(key, rate, now);
+            bucket.take(1.0, now);
+            bucket.wait_ms(now)
+        };
+        let own = BucketKey::Listener(listener.clone());
+        let of_listener = wait_ms(own, limits.of_listener(listener));
+        let ms = of_listener.max(wait_ms(BucketKey::Broker, limits.of_broker(listener)));
+        if ms > 0 {
+            self.metrics.throttled(Quota::Connections, ms);
+        }
+        ms.unsigned_abs().into()
     }
 }
 

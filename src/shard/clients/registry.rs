@@ -90,12 +90,12 @@ impl Drop for Registered {
 }
 
 impl Connections {
-    /// Registers a connection, unless there are too many.
+    /// Registers a connection, unless the shard has no descriptor for it.
     pub fn register(&self, shard: &Rc<Shard>) -> Option<Registered> {
-        if self.len() >= shard.clients.connections_max(&shard.config()) {
+        if self.len() >= shard.clients.descriptors {
             self.log_fault(
                 "",
-                "too many connections: raise max.connections or the limit of open files",
+                "too many connections: raise the limit of open files",
                 shard.now().mono,
             );
             return None;

@@ -57,6 +57,7 @@ fn start(data_dir: &Path) -> ShardStart {
         listeners: Vec::new(),
         metrics: Arc::from([Default::default()]),
         quota_buckets: Arc::default(),
+        connection_counts: Arc::default(),
         telemetry: Arc::default(),
     }
 }

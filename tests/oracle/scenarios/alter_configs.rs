@@ -15,6 +15,8 @@ const BROKER: i8 = 4;
 const CLIENT_METRICS: i8 = 16;
 const GROUP: i8 = 32;
 
+const OF_LISTENER: &str = "listener.name.plaintext.max.connections";
+
 const SET: i8 = 0;
 const DELETE: i8 = 1;
 const APPEND: i8 = 2;
@@ -207,6 +209,15 @@ const OF_BROKERS: &[(&str, &str, &[Change])] = &[
         &[("listeners", SET, Some("PLAINTEXT://:1"))],
     ),
     ("no value", "1", &[("log.retention.ms", SET, None)]),
+    ("a listener of all", "", &[(OF_LISTENER, SET, Some("600"))]),
+    ("a listener", "1", &[(OF_LISTENER, SET, Some("500"))]),
+    ("a closed listener", "1", &[(OF_LISTENER, SET, Some("0"))]),
+    ("a listener, back", "1", &[(OF_LISTENER, DELETE, None)]),
+    (
+        "a listener of all, back",
+        "",
+        &[(OF_LISTENER, DELETE, None)],
+    ),
     (
         "back to those of all",
         "1",
@@ -327,6 +338,7 @@ fn describe(pair: &mut Pair, what: &str) {
         "log.retention.ms",
         "log.retention.hours",
         "log.cleanup.policy",
+        OF_LISTENER,
     ];
     pair.ask(what, |_| {
         let all = [

@@ -27,6 +27,25 @@ fn settings_of_run_time_are_described_with_their_sources() {
 }
 
 #[test]
+fn limits_of_a_listener_are_described_under_their_own_names() {
+    const NAME: &str = "listener.name.plaintext.max.connections";
+    let dynamic = DynamicConfigs {
+        own: overrides(&[(NAME, "5")]),
+        of_all: overrides(&[(NAME, "6")]),
+    };
+    let changed = broker(&[(NAME, "7")]).with_dynamic(dynamic).unwrap();
+    assert_eq!(
+        told(&describe_broker_config(&changed, None), NAME),
+        format!("5 2 true [{NAME}=5/2 {NAME}=6/3 {NAME}=7/4 max.connections=2147483647/5]")
+    );
+    assert_eq!(
+        told(&describe_broker_defaults(&changed, Some(&[NAME])), NAME),
+        format!("6 3 true [{NAME}=6/3]")
+    );
+    assert_eq!(describe_broker_config(&changed, Some(&["other"])), []);
+}
+
+#[test]
 fn throttled_replicas_are_named_by_partition_and_broker() {
     let replica = |partition, broker| (PartitionIndex(partition), NodeId(broker));
     // (setting, replicas that it has, replicas that it lacks)

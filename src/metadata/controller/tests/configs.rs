@@ -184,6 +184,18 @@ fn broker_settings_must_fit_each_other_and_those_before() {
         ),
         ("max.connections", "1", "0", "Invalid max.connections 0"),
         (
+            "listener.name.plaintext.max.connections",
+            "1",
+            "0",
+            "Invalid max.connections 0",
+        ),
+        (
+            "listener.name.other.max.connection.creation.rate",
+            "1",
+            "x",
+            "Not a number",
+        ),
+        (
             "max.connection.creation.rate",
             "1",
             "0",

@@ -64,6 +64,7 @@ fn shard_start(data_dir: &Path) -> ShardStart {
         listeners: Vec::new(),
         metrics: Arc::new([ShardMetrics::default()]),
         quota_buckets: Arc::default(),
+        connection_counts: Arc::default(),
         telemetry: Arc::default(),
     }
 }
