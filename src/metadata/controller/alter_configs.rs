@@ -8,7 +8,7 @@ use super::broker_checks::check_settings;
 use super::group_configs::{check_client_metrics, check_group};
 use super::{ApiError, Outcome, batch_too_large, invalid_request, resource};
 use crate::base::NodeId;
-use crate::base::limits::SUBSCRIPTIONS_MAX;
+use crate::base::limits::{STRING_BYTES_MAX, SUBSCRIPTIONS_MAX};
 use crate::kraft::Record;
 use crate::metadata::config::{
     ConfigDef, ConfigType, DynamicConfigs, InvalidValue, READ_AT_START, TopicConfig,
@@ -415,6 +415,16 @@ fn altered(
             }
             other => return invalid_request(format!("Unknown operations type {other}")),
         };
+        // A list can grow beyond what a record of the metadata log holds.
+        if altered
+            .as_ref()
+            .is_some_and(|it| it.len() > STRING_BYTES_MAX)
+        {
+            let why = format!(
+                "The configuration value cannot be added because it exceeds the maximum value size of {STRING_BYTES_MAX} bytes."
+            );
+            return Err(ApiError::new(ErrorCode::InvalidConfig, why));
+        }
         match altered {
             Some(value) => after.insert(name.clone(), value),
             None => after.remove(name),

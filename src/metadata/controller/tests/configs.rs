@@ -323,6 +323,24 @@ fn lists_grow_and_shrink() {
 }
 
 #[test]
+fn a_list_does_not_outgrow_its_record() {
+    let append = |broker: i32| {
+        let replicas: Vec<_> = (0..3500).map(|index| format!("{index}:{broker}")).collect();
+        let name = "leader.replication.throttled.replicas";
+        of(
+            TOPIC,
+            "t",
+            &[(name, operation::APPEND, Some(&replicas.join(",")))],
+        )
+    };
+    let image = altered(&image(), false, append(1));
+    let outcome = alter_configs(&image, &[append(2)], false, false);
+    let error = outcome.result[0].as_ref().expect_err("too long");
+    assert_eq!(error.code, ErrorCode::InvalidConfig);
+    assert_eq!(outcome.records, []);
+}
+
+#[test]
 fn topics_follow_the_settings_of_brokers() {
     let set = |broker, ms| {
         of(
