@@ -1,5 +1,6 @@
 //! The definition of a setting: name, type, default, check and documentation. It also parses values.
 
+use std::collections::HashSet;
 use std::fmt;
 
 /// The type of a setting; the numbers are those of DescribeConfigs.
@@ -275,16 +276,12 @@ impl ConfigDef {
         if trimmed.is_empty() {
             return Vec::new();
         }
-        let mut items: Vec<String> = Vec::new();
-        for item in trimmed.split(',').map(str::trim) {
-            // Kafka drops repeated entries only from the lists that it checks.
-            let drop =
-                matches!(self.check, Check::Distinct { .. }) && items.iter().any(|i| i == item);
-            if !drop {
-                items.push(item.to_owned());
-            }
-        }
-        items
+        // Kafka drops repeated entries only from the lists that it checks.
+        let keeps_repeated = !matches!(self.check, Check::Distinct { .. });
+        let mut known = HashSet::new();
+        let items = trimmed.split(',').map(str::trim);
+        let kept = items.filter(|item| keeps_repeated || known.insert(*item));
+        kept.map(str::to_owned).collect()
     }
 
     fn ensure(&self, value: &Value) -> Result<(), InvalidValue> {

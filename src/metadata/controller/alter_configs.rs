@@ -449,15 +449,13 @@ fn not_a_list(resource: &AlterResource, name: &str, operation: i8) -> ApiError {
 }
 
 fn altered_list(now: &str, value: &str, append: bool) -> String {
-    let given: Vec<&str> = value.split(',').collect();
+    let given = value.split(',');
     let mut items: Vec<&str> = now.split(',').filter(|item| !item.is_empty()).collect();
     if append {
-        for item in given {
-            if !items.contains(&item) {
-                items.push(item);
-            }
-        }
+        let mut known: HashSet<&str> = items.iter().copied().collect();
+        items.extend(given.filter(|item| known.insert(item)));
     } else {
+        let given: HashSet<&str> = given.collect();
         items.retain(|item| !given.contains(item));
     }
     items.join(",")

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::rc::Rc;
 
+use crate::io::executor::yield_to_io;
 use crate::metadata::controller::{alter_resource, check_for_controller, replace_resource};
 use crate::protocol::frame::LENGTH_BYTES;
 use crate::protocol::messages::{alter_configs, incremental_alter_configs};
@@ -11,6 +12,9 @@ use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::api::to_control;
+
+/// The number of resources to check before other tasks of the core get their turn. A check may parse all settings of the broker.
+const RESOURCES_PER_TURN: usize = 8;
 
 /// Both APIs have the same fields, but their own types.
 macro_rules! handler {
@@ -25,12 +29,17 @@ macro_rules! handler {
                 Err(error) => return Response::malformed(error),
             };
             let mut checked = Vec::new();
-            asked.resources.retain(|it| {
-                let refusal = check_for_controller(&image, &$resource(it), $replace).err();
-                let passes = refusal.is_none();
-                checked.push(((it.resource_type, it.resource_name), refusal));
-                passes
-            });
+            for it in std::mem::take(&mut asked.resources) {
+                let refusal = check_for_controller(&image, &$resource(&it), $replace).err();
+                let key = (it.resource_type, it.resource_name);
+                if refusal.is_none() {
+                    asked.resources.push(it);
+                }
+                checked.push((key, refusal));
+                if checked.len().is_multiple_of(RESOURCES_PER_TURN) {
+                    yield_to_io().await;
+                }
+            }
             let Ok(body) = asked.to_bytes(version) else {
                 return Response::close("a name in the request is too long".to_owned());
             };
