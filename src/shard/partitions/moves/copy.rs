@@ -11,6 +11,8 @@ use crate::io::files::{copy_part, remove_file, rename, replace, sync_file_system
 use crate::io::fs::{self, WriteFile};
 use crate::log::files::{FileKind, FileName, MOVED, is_passing_file};
 
+const INDEXES: [FileKind; 3] = [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex];
+
 /// The written part of a segment.
 #[derive(Clone, Copy, Debug)]
 pub struct Written {
@@ -48,6 +50,9 @@ impl Copy {
     /// Copies the next bytes, and makes them durable. Returns their number, which is smaller than [`MOVE_STEP_BYTES`] if
     /// they were the last ones.
     pub fn step(&mut self, written: &[Written]) -> io::Result<u64> {
+        if let Some(first) = written.first() {
+            self.remove_below(first.base)?;
+        }
         let mut left = MOVE_STEP_BYTES;
         for part in written {
             let known = self.segments.get(&part.base).copied();
@@ -56,15 +61,30 @@ impl Copy {
             }
             let from = known.map_or(0, |(bytes, _)| bytes);
             let until = part.bytes.min(from + left);
-            if !self.file(&self.from, part.base, FileKind::Log).exists() {
-                continue; // Retention has deleted it, or nothing is written yet.
+            match self.copy_part(part, from..until) {
+                // Retention has deleted it, or nothing is written yet.
+                Err(_) if !self.file(&self.from, part.base, FileKind::Log).exists() => continue,
+                copied => copied?,
             }
-            self.copy_part(part, from..until)?;
             let is_sealed = part.is_sealed && until == part.bytes;
             self.segments.insert(part.base, (until, is_sealed));
             left -= until - from;
         }
         Ok(MOVE_STEP_BYTES - left)
+    }
+
+    /// Removes the copies of segments that retention has deleted. A slow move would otherwise fill the new disk.
+    fn remove_below(&mut self, first: Offset) -> io::Result<()> {
+        let kept = self.segments.split_off(&first);
+        for base in std::mem::replace(&mut self.segments, kept).into_keys() {
+            for kind in INDEXES.into_iter().chain([FileKind::Log]) {
+                match fs::remove_file(self.file(&self.to, base, kind)) {
+                    Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                    removed => removed?,
+                }
+            }
+        }
+        Ok(())
     }
 
     fn copy_part(&self, part: &Written, range: Range<u64>) -> io::Result<()> {
@@ -75,7 +95,7 @@ impl Copy {
         }
         if part.is_sealed && range.end == part.bytes {
             copy.set_modified(part.last_modified)?;
-            for kind in [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex] {
+            for kind in INDEXES {
                 let name = FileName::new(part.base, kind).to_string();
                 if self.from.join(&name).exists() {
                     self.copy_whole(&name)?;
@@ -217,9 +237,10 @@ mod tests {
         put("a.tmp", "passing");
         let now = [segment(5, 10, true), segment(9, 0, false)];
         copy.step(&[segment(5, 10, false)]).unwrap();
+        assert_eq!(names(&to).unwrap(), [log(5)].into());
         copy.prepare().unwrap();
         copy.finish(&now).unwrap();
-        assert_eq!(copy.bytes(), 15);
+        assert_eq!(copy.bytes(), 10);
         copy.put_in_place(&new).unwrap();
         let mut found: Vec<_> = names(&new).unwrap().into_iter().collect();
         found.sort();
