@@ -14,6 +14,7 @@ use bytes::Bytes;
 use common::broker::Kind;
 use common::history::now_ms;
 use common::metrics::Page;
+use common::mount::{self, broker_on};
 use common::wire::{Connection, EARLIEST, LATEST, text};
 use common::{Broker, Options, client, deps, kafka, wait_for};
 use kafka_protocol::messages::offset_commit_request::{
@@ -29,6 +30,7 @@ use serde_json::Value;
 
 const LIMIT: Duration = Duration::from_secs(60);
 const TOPIC_RESOURCE: i8 = 2;
+const BROKER_RESOURCE: i8 = 4;
 
 /// The values for each key that a client writes, first with Ringlog and then with Kafka: some segments of 1 MiB.
 const VALUES: [&str; 3] = ["0", "120", "240"];
@@ -222,6 +224,49 @@ fn a_damaged_segment_stops_only_the_compaction_of_its_own_log() {
     let (error, records) = connection.fetch("damaged", 0, 0);
     assert_eq!((error, records[0].offset), (0, 0));
     broker.assert_alive();
+}
+
+/// Appends records of 256 KiB with these keys.
+fn append(connection: &mut Connection, topic: &str, keys: impl Iterator<Item = u8>) {
+    let value = vec![1; 256 << 10];
+    for key in keys {
+        let mut builder = BatchBuilder::new();
+        builder.push(TimestampMs(now_ms()), Some(&[key]), Some(&value), &[]);
+        let batch: Bytes = builder.build().expect("a batch").into();
+        assert_eq!(connection.produce(topic, 0, batch).0, 0);
+    }
+}
+
+#[test]
+fn a_log_without_space_for_its_compaction_lets_others_go_first() {
+    const RATIO: &str = "log.cleaner.min.cleanable.ratio";
+    if Kind::under_test() == Kind::Kafka {
+        return;
+    }
+    let test = "a_log_without_space_for_its_compaction_lets_others_go_first";
+    let options = Options {
+        shards: 1,
+        ..eager().set("log.cleanup.policy", "compact")
+    };
+    let Some((broker, _mount)) = broker_on(test, mount::Kind::Tmpfs(96), options) else {
+        return;
+    };
+    let mut connection = Connection::open(broker.address());
+    connection.create_topic("small", 1, &[("segment.bytes", "1048576")]);
+    connection.create_topic("large", 1, &[("segment.bytes", "16777216")]);
+    append(&mut connection, "small", 0..4);
+    let first_end = wait_for("a compaction", LIMIT, || compacted(&broker, "small"));
+    connection.configure(BROKER_RESOURCE, "", RATIO, Some("1"));
+    append(&mut connection, "small", 0..4);
+    append(&mut connection, "large", 0..66);
+    let spare = broker.data_dir().join("spare");
+    fs::write(&spare, vec![1; 4 << 20]).expect("space");
+    mount::fill(&broker.data_dir());
+    fs::remove_file(spare).expect("a file");
+    connection.configure(BROKER_RESOURCE, "", RATIO, None);
+    wait_for("the compaction of the cleaner log", LIMIT, || {
+        compacted(&broker, "small").filter(|end| *end > first_end)
+    });
 }
 
 /// The search for damaged records rests within a segment, and the segment is compacted meanwhile.

@@ -398,6 +398,9 @@ pub const COMPACTION_CHECK_MS_MAX: u64 = 200;
 /// The shortest pause between two searches for a log to compact, whatever `log.cleaner.backoff.ms` is.
 pub const COMPACTION_PAUSE_MS_MIN: i64 = 100;
 
+/// How long logs whose compaction has failed wait at most, if the core always has others to compact.
+pub const COMPACTION_RETRY_MS_MAX: i64 = 600_000;
+
 /// The time between two checks of a core if it may compact the next log.
 pub const COMPACTION_TURN_POLL_MS: u64 = 100;
 

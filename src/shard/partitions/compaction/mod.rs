@@ -8,15 +8,17 @@
 pub mod pass;
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::limits::{
     COMPACTION_CHECK_MS_MAX, COMPACTION_KEYS_BYTES_MIN, COMPACTION_PAUSE_MS_MIN,
-    COMPACTION_SMALL_STEP_BYTES, COMPACTION_STEP_BYTES, COMPACTION_TURN_POLL_MS,
+    COMPACTION_RETRY_MS_MAX, COMPACTION_SMALL_STEP_BYTES, COMPACTION_STEP_BYTES,
+    COMPACTION_TURN_POLL_MS,
 };
-use crate::base::{MonoMs, Offset, ShardId};
+use crate::base::{MonoMs, Offset, ShardId, TopicPartition};
 use crate::io::blocking;
 use crate::io::clock::mono_us;
 use crate::io::executor::yield_to_io;
@@ -78,20 +80,28 @@ impl Partitions {
     /// Runs for as long as the shard does.
     pub async fn run_compactions(self: Rc<Self>) {
         let (turns, shard) = (&self.log_dirs.compactions, self.compactions.shard);
+        // A log that could not be compacted waits for the others. It may lack space that they do not need.
+        let mut failed = BTreeSet::new();
+        let mut retry = MonoMs::default();
         while !self.compactions.ends.get() {
-            let found = self.dirtiest().await.is_some();
+            if self.now().mono >= retry {
+                failed.clear();
+            }
+            let found = self.dirtiest(&failed).await.is_some();
             if !found {
+                failed.clear();
                 turns.leave(shard);
                 self.pause_compactions().await;
             } else if !turns.is_next(shard) {
                 sleep(Duration::from_millis(COMPACTION_TURN_POLL_MS)).await;
-            } else if let Some((hosted, dirt)) = self.dirtiest().await {
+            } else if let Some((hosted, dirt)) = self.dirtiest(&failed).await {
                 self.compactions.runs.set(true);
                 let is_done = self.compact(&hosted, dirt).await;
                 self.compactions.runs.set(false);
                 turns.leave(shard);
                 if !is_done {
-                    self.pause_compactions().await;
+                    failed.insert(hosted.id);
+                    retry = self.now().mono.plus_ms(COMPACTION_RETRY_MS_MAX);
                 }
             }
         }
@@ -126,7 +136,7 @@ impl Partitions {
     }
 
     /// The log with the largest part that was never compacted, of those whose settings ask for a compaction now.
-    async fn dirtiest(&self) -> Option<(Rc<Hosted>, Dirt)> {
+    async fn dirtiest(&self, except: &BTreeSet<TopicPartition>) -> Option<(Rc<Hosted>, Dirt)> {
         let mut dirtiest: Option<(Rc<Hosted>, Dirt)> = None;
         let (mut ratio_max, mut uncleanable) = (0.0_f64, 0);
         for (index, hosted) in self.all().into_iter().enumerate() {
@@ -144,7 +154,8 @@ impl Partitions {
                 .dirt(self.now(), hosted.compacted.get(), &rules);
             ratio_max = ratio_max.max(dirt.ratio());
             let is_dirtier = |(_, other): &(_, Dirt)| dirt.ratio() > other.ratio();
-            if dirt.is_due(&rules) && dirtiest.as_ref().is_none_or(is_dirtier) {
+            let is_due = dirt.is_due(&rules) && !except.contains(&hosted.id);
+            if is_due && dirtiest.as_ref().is_none_or(is_dirtier) {
                 dirtiest = Some((hosted, dirt));
             }
         }
