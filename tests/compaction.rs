@@ -269,6 +269,22 @@ fn a_log_without_space_for_its_compaction_lets_others_go_first() {
     });
 }
 
+#[test]
+fn retention_does_not_keep_a_slow_compaction_from_ending() {
+    let broker = Broker::start(eager().set("log.cleaner.io.max.bytes.per.second", 4_000_000));
+    let mut connection = Connection::open(broker.address());
+    let config = [("segment.bytes", "1048576"), ("retention.bytes", "6000000")];
+    connection.create_topic("both", 1, &config);
+    append(&mut connection, "both", 0..32);
+    let policy = Some("compact,delete");
+    connection.configure(TOPIC_RESOURCE, "both", "cleanup.policy", policy);
+    wait_for("the end of a compaction", LIMIT, || {
+        append(&mut connection, "both", 0..4);
+        std::thread::sleep(Duration::from_millis(200));
+        compacted(&broker, "both")
+    });
+}
+
 /// The search for damaged records rests within a segment, and the segment is compacted meanwhile.
 #[test]
 fn a_compacted_segment_is_not_damaged() {

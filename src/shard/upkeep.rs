@@ -188,7 +188,7 @@ fn look_after(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>, tasks: Tasks) {
     if tasks.expire_producers {
         hosted.state.borrow_mut().expire_producers(now);
     }
-    if tasks.retention {
+    if tasks.retention && !partitions.is_compacting(hosted) {
         hosted.state.borrow_mut().retention(now, &mut effects);
     }
     partitions.apply(hosted, &mut effects);

@@ -38,8 +38,8 @@ const LOOKS_PER_TURN: usize = 64;
 /// The compactions of a shard.
 pub struct Compactions {
     shard: ShardId,
-    /// One is under way.
-    runs: Cell<bool>,
+    /// The partition whose compaction is under way.
+    runs: Cell<Option<TopicPartition>>,
     /// The shard stops.
     ends: Cell<bool>,
     /// The last one found no disk space or no descriptor.
@@ -95,9 +95,10 @@ impl Partitions {
             } else if !turns.is_next(shard) {
                 sleep(Duration::from_millis(COMPACTION_TURN_POLL_MS)).await;
             } else if let Some((hosted, dirt)) = self.dirtiest(&failed).await {
-                self.compactions.runs.set(true);
+                self.compactions.runs.set(Some(hosted.id));
                 let is_done = self.compact(&hosted, dirt).await;
-                self.compactions.runs.set(false);
+                self.compactions.runs.set(None);
+                self.catch_up_with_retention(&hosted);
                 turns.leave(shard);
                 if !is_done {
                     failed.insert(hosted.id);
@@ -111,7 +112,26 @@ impl Partitions {
     /// Ends the compaction that is under way. It needs a moment; true once it has ended.
     pub fn end_compactions(&self) -> bool {
         self.compactions.ends.set(true);
-        !self.compactions.runs.get()
+        self.compactions.runs.get().is_none()
+    }
+
+    /// True while the partition is compacted. As in Kafka, retention leaves it alone then. A compaction that loses a
+    /// segment has to begin again, so a long one would never end.
+    pub fn is_compacting(&self, hosted: &Hosted) -> bool {
+        self.compactions.runs.get() == Some(hosted.id)
+    }
+
+    fn catch_up_with_retention(self: &Rc<Self>, hosted: &Rc<Hosted>) {
+        if self.compactions.ends.get() {
+            return;
+        }
+        let mut effects = Effects::new();
+        hosted
+            .state
+            .borrow_mut()
+            .retention(self.now(), &mut effects);
+        self.apply(hosted, &mut effects);
+        self.apply_acks();
     }
 
     /// Waits for `log.cleaner.backoff.ms`, which may change meanwhile.
@@ -187,7 +207,7 @@ impl Partitions {
             Ok(end) => end,
             Err(Halt::Interrupted) => return false,
             Err(Halt::Failed(error)) => {
-                // Retention may have deleted a segment that was to be read.
+                // DeleteRecords or a new limit may have deleted a segment that was to be read.
                 let is_there = hosted.state.borrow().log().first_base() == first;
                 if is_there && self.may_compact(hosted) {
                     self.compaction_failed(hosted, &error);
@@ -339,14 +359,6 @@ impl Partitions {
             self.io_failed(hosted, "put a compacted segment in place", error);
         }
         hosted.end_swap();
-        // Retention could delete nothing meanwhile, although its limits may have changed.
-        let mut effects = Effects::new();
-        hosted
-            .state
-            .borrow_mut()
-            .retention(self.now(), &mut effects);
-        self.apply(hosted, &mut effects);
-        self.apply_acks();
         self.mark_dirty(hosted); // Something may have waited for it.
         swapped.map_err(|_| Halt::Interrupted)?;
         self.remove_later(hosted, retired);
