@@ -135,6 +135,7 @@ fn batch_check_and_stamp(batch: &'static [u8]) -> [u8; HEADER_BYTES] {
         compression: TopicCompression::Producer,
         validate_compressed: false,
         inflated_bytes_max: INFLATED_BATCH_BYTES_MAX,
+        inflated_record_bytes_max: INFLATED_BATCH_BYTES_MAX,
     };
     let valid = validate(black_box(batch), &options).expect("a valid batch");
     let payload = &batch[HEADER_BYTES..];

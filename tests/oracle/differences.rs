@@ -130,7 +130,6 @@ pub const NAMED: &[Named] = &[
                 "snappy claimed",
                 "lz4 claimed",
                 "zstd claimed",
-                "a bad time, compressed",
             ];
             d.is(ApiKey::Produce) && WITHIN.iter().any(|what| d.about(what))
         },

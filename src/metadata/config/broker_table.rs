@@ -194,6 +194,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The most connections from one address.");
     string "max.connections.per.ip.overrides" = "", dynamic,
         in_effect("Other limits for single addresses or hosts, as a list of address:count.");
+    int "max.decompressed.message.bytes" = "2147483639", between(1, 2_147_483_639), dynamic,
+        in_effect("The largest record inside a compressed batch, after decompression.");
     int "max.incremental.fetch.session.cache.slots" = "1000", at_least(0),
         in_effect("The most incremental fetch sessions that the broker keeps.");
     int "max.request.partition.size.limit" = "2000", at_least(1),

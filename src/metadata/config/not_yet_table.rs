@@ -91,7 +91,6 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     long "log.local.retention.ms" = "-2", at_least(-2), dynamic;
     long "log.remote.copy.lag.bytes" = "-1", at_least(-1), dynamic;
     long "log.remote.copy.lag.ms" = "0", at_least(-1), dynamic;
-    int "max.decompressed.message.bytes" = "2147483639", between(1, 2_147_483_639), dynamic;
     long "metadata.log.max.record.bytes.between.snapshots" = "20971520", at_least(1);
     long "metadata.log.max.snapshot.interval.ms" = "3600000", at_least(0);
     int "metadata.log.segment.bytes" = "1073741824", at_least(8_388_608);

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::broker::BrokerConfig;
 use super::def::{ConfigDef, InvalidValue, Value};
 use super::topic_table::{TOPIC_CONFIGS, topic_config_def};
+use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
 use crate::base::{NodeId, PartitionIndex};
 use crate::log::Durability;
 use crate::protocol::records::{Codec, TimestampType, TopicCompression};
@@ -71,6 +72,8 @@ pub struct TopicConfig {
     pub min_cleanable_dirty_ratio: f64,
     /// `max.message.bytes`: the limit for a whole batch, after compression.
     pub max_message_bytes: u32,
+    /// `max.decompressed.message.bytes`: the limit for one record of a compressed batch.
+    pub max_decompressed_message_bytes: usize,
     pub compression: TopicCompression,
     /// The level of the codec, if it has levels.
     pub compression_level: Option<i32>,
@@ -83,7 +86,7 @@ pub struct TopicConfig {
     pub preallocate: bool,
     /// `ringlog.durability`.
     pub durability: Durability,
-    /// `ringlog.validate.compressed`.
+    /// `ringlog.validate.compressed`, or a limit that only the records of a batch can show.
     pub validate_compressed: bool,
     /// Leaders send records to the others at a limited rate, if these brokers lead.
     pub leader_throttled: ThrottledReplicas,
@@ -247,6 +250,11 @@ impl Values {
         let log_append_time = self.is("message.timestamp.type", "LogAppendTime");
         let write_is_enough = self.is("ringlog.durability", "write");
         let (compression, compression_level) = self.compression();
+        let record_bytes_max = self.size("max.decompressed.message.bytes") as usize;
+        let before_max_ms = self.number("message.timestamp.before.max.ms");
+        // The header of a batch has neither the sizes of its records nor the oldest of their times.
+        let limits_records = record_bytes_max < INFLATED_BATCH_BYTES_MAX
+            || (before_max_ms < i64::MAX && !log_append_time);
         TopicConfig {
             segment_bytes: self.segment_bytes(),
             segment_ms: self.number("segment.ms"),
@@ -263,13 +271,14 @@ impl Values {
             max_compaction_lag_ms: self.number("max.compaction.lag.ms"),
             min_cleanable_dirty_ratio: self.ratio("min.cleanable.dirty.ratio"),
             max_message_bytes: self.size("max.message.bytes"),
+            max_decompressed_message_bytes: record_bytes_max,
             compression,
             compression_level,
             message_timestamp_type: match log_append_time {
                 true => TimestampType::LogAppendTime,
                 false => TimestampType::CreateTime,
             },
-            message_timestamp_before_max_ms: self.number("message.timestamp.before.max.ms"),
+            message_timestamp_before_max_ms: before_max_ms,
             message_timestamp_after_max_ms: self.number("message.timestamp.after.max.ms"),
             min_insync_replicas: self.size("min.insync.replicas"),
             flush_messages: self.number("flush.messages"),
@@ -279,7 +288,7 @@ impl Values {
                 true => Durability::Write,
                 false => Durability::Fsync,
             },
-            validate_compressed: self.flag("ringlog.validate.compressed"),
+            validate_compressed: limits_records || self.flag("ringlog.validate.compressed"),
             leader_throttled: self.throttled("leader.replication.throttled.replicas"),
             follower_throttled: self.throttled("follower.replication.throttled.replicas"),
         }

@@ -25,7 +25,7 @@ pub const TOPIC_CONFIGS: &[ConfigDef] = defs! {
     int "max.message.bytes" = "1048588", at_least(0),
         in_effect("The largest batch of records that the topic accepts.");
     int "max.decompressed.message.bytes" = "2147483639", between(1, 2_147_483_639),
-        not_yet("The largest record inside a compressed batch, after decompression.");
+        in_effect("The largest record inside a compressed batch, after decompression.");
     int "index.interval.bytes" = "4096", at_least(0),
         in_effect("Record bytes between two entries of a segment's offset index.");
     long "delete.retention.ms" = "86400000", at_least(0),

@@ -49,6 +49,7 @@ pub fn fuzz_record_batch(bytes: &[u8]) {
         compression: TopicCompression::Producer,
         validate_compressed: true,
         inflated_bytes_max: INFLATED_BYTES_MAX,
+        inflated_record_bytes_max: INFLATED_BYTES_MAX / 2,
     };
     let judged = validate(bytes, &options);
     for view in Batches::new(bytes).flatten() {

@@ -101,6 +101,15 @@ impl<'a> Iterator for RecordIter<'a> {
     }
 }
 
+/// The sizes of the records in `inflated`, without their length fields. Ends at the first error.
+pub(super) fn record_sizes(inflated: &[u8]) -> impl Iterator<Item = usize> {
+    let mut cursor = Cursor::new(inflated);
+    std::iter::from_fn(move || {
+        let size = usize::try_from(cursor.varint().ok()?).ok()?;
+        cursor.take(size).ok().map(<[u8]>::len)
+    })
+}
+
 #[inline(always)]
 fn read_record<'a>(cursor: &mut Cursor<'a>) -> Result<Record<'a>, RecordFault> {
     let size = usize::try_from(cursor.varint()?).map_err(|_| RecordFault::Size)?;

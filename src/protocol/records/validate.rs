@@ -55,10 +55,12 @@ pub struct ValidateOptions<'a> {
     pub compacted: bool,
     /// `compression.type`.
     pub compression: TopicCompression,
-    /// `ringlog.validate.compressed`: open compressed batches as well.
+    /// True if compressed batches are opened as well, as with `ringlog.validate.compressed`.
     pub validate_compressed: bool,
     /// The largest decompressed size of a batch.
     pub inflated_bytes_max: usize,
+    /// `max.decompressed.message.bytes`: the largest record in a compressed batch that is opened.
+    pub inflated_record_bytes_max: usize,
 }
 
 /// A batch that may be appended, and the necessary changes.

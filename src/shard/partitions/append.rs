@@ -176,6 +176,7 @@ fn options(
         compression: config.compression,
         validate_compressed: config.validate_compressed,
         inflated_bytes_max: INFLATED_BATCH_BYTES_MAX,
+        inflated_record_bytes_max: config.max_decompressed_message_bytes,
     }
 }
 

@@ -21,6 +21,7 @@ type Part<'a> = (&'a str, i32, Option<&'a [u8]>);
 pub fn run(pair: &mut Pair) {
     pair.create_topic("pr-compacted", 1, &[("cleanup.policy", "compact")]);
     pair.create_topic("pr-small", 1, &[("max.message.bytes", "300")]);
+    pair.create_topic("pr-short", 1, &[("max.decompressed.message.bytes", "12")]);
     pair.create_topic(
         "pr-append-time",
         1,
@@ -285,6 +286,17 @@ fn by_settings(pair: &mut Pair, version: i16) {
             "pr-append-time",
             compressed(Codec::Lz4, &["a"]),
         ),
+        (
+            "a record at its limit",
+            "pr-short",
+            compressed(Codec::Gzip, &["abc"]),
+        ),
+        (
+            "a record above its limit",
+            "pr-short",
+            compressed(Codec::Gzip, &["abcd"]),
+        ),
+        ("the same without compression", "pr-short", plain(&["abcd"])),
         ("a time that is near", "pr-timely", timed(&[("a", 0)])),
         ("a time long ago", "pr-timely", timed(&[("a", -day)])),
         ("a time far ahead", "pr-timely", timed(&[("a", 2 * day)])),

@@ -123,3 +123,16 @@ fn stored_listeners_take_no_protection_away() {
         );
     }
 }
+
+#[test]
+fn limits_for_records_make_a_topic_open_compressed_batches() {
+    for (name, text, opens) in [
+        ("max.decompressed.message.bytes", "1000", true),
+        ("log.message.timestamp.before.max.ms", "1000", true),
+        ("log.message.timestamp.after.max.ms", "1000", false),
+    ] {
+        let (config, _) = BrokerConfig::default().with_stored(stored(&[(name, text)]));
+        let topic = TopicConfig::defaults(&config);
+        assert_eq!(topic.validate_compressed, opens, "{name}");
+    }
+}

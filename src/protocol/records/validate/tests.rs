@@ -21,6 +21,7 @@ fn options() -> ValidateOptions<'static> {
         compression: TopicCompression::Producer,
         validate_compressed: true,
         inflated_bytes_max: 1 << 20,
+        inflated_record_bytes_max: usize::MAX,
     }
 }
 
@@ -166,6 +167,25 @@ fn compressed_garbage_is_refused_only_when_opened() {
         ..closed
     };
     assert_eq!(refused(&good, &compacted).code, ErrorCode::InvalidRecord);
+}
+
+#[test]
+fn records_in_compressed_batches_have_a_limit() {
+    // The second record has 13 bytes after its length.
+    let records: [(Option<&[u8]>, i64); 2] = [(None, NOW), (Some(b"ab"), NOW)];
+    for (codec, inflated_record_bytes_max, expected) in [
+        (Codec::Gzip, 13, None),
+        (Codec::Gzip, 12, Some(ErrorCode::InvalidRecord)),
+        (Codec::None, 12, None),
+    ] {
+        let batch = batch_of(BatchBuilder::new().codec(codec, None), &records);
+        let options = ValidateOptions {
+            inflated_record_bytes_max,
+            ..options()
+        };
+        let code = validate(&batch, &options).err().map(|error| error.code);
+        assert_eq!(code, expected, "{codec:?} {inflated_record_bytes_max}");
+    }
 }
 
 #[test]

@@ -6,8 +6,9 @@ use super::{BatchError, Name, RecordError, ValidateOptions};
 use crate::base::TimestampMs;
 use crate::base::limits::RECORD_ERRORS_MAX;
 use crate::protocol::ErrorCode;
+use crate::protocol::records::record::record_sizes;
 use crate::protocol::records::{
-    BatchHeader, BatchView, NO_TIMESTAMP, Record, RecordFault, TimestampType,
+    BatchHeader, BatchView, Codec, NO_TIMESTAMP, Record, RecordFault, TimestampType,
 };
 
 /// Checks the records, and returns their largest timestamp.
@@ -22,6 +23,16 @@ pub(super) fn check_records(
     let inflated = batch
         .inflate(options.inflated_bytes_max.max(batch.payload().len()))
         .map_err(|fault| structure(fault.into()))?;
+    let bytes_max = options.inflated_record_bytes_max;
+    if inflated.len() > bytes_max
+        && batch.header().attributes.codec() != Some(Codec::None)
+        && let Some(size) = record_sizes(&inflated).find(|size| *size > bytes_max)
+    {
+        let message = format!(
+            "Invalid record size: {size} exceeds the configured maximum record size of {bytes_max}."
+        );
+        return Err(BatchError::new(ErrorCode::InvalidRecord, message));
+    }
     let mut max_timestamp = NO_TIMESTAMP;
     let mut errors = RecordErrors::default();
     for (index, record) in (0..).zip(batch.records(&inflated)) {
