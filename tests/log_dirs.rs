@@ -354,6 +354,38 @@ fn a_partition_moves_while_clients_use_it() {
 }
 
 #[test]
+fn the_last_of_many_requests_decides_and_no_record_is_lost() {
+    const RECORDS: i64 = 15;
+    let (disks, broker, _) = start_with_one_partition();
+    let paths = disks.paths();
+    let mut connection = Connection::open(broker.address());
+    let value = vec![b'x'; 100_000];
+    for _ in 0..RECORDS {
+        assert_eq!(connection.produce("t", 0, batch(&[value.as_slice()])).0, 0);
+    }
+    for round in 0..60 {
+        // The requests meet the moves in all their stages.
+        let mut to = &paths[0];
+        for step in 0..5 {
+            to = &paths[((round + step) % 2) as usize];
+            assert_eq!(ask_to_move(&mut connection, "t", 0, to), 0);
+            std::thread::sleep(Duration::from_micros(round * step * 200));
+        }
+        wait_for("the last move", ANSWER_LIMIT, || {
+            let places = described(&broker).into_iter();
+            let used = places.filter(|(_, sizes)| !sizes.is_empty());
+            used.map(|(path, _)| path).eq([to.clone()]).then_some(())
+        });
+        for offset in [0, RECORDS - 1] {
+            let (error, found) = connection.fetch("t", 0, offset);
+            let first = found.first().map(|record| record.offset);
+            assert_eq!((error, first), (0, Some(offset)), "round {round}");
+        }
+    }
+    assert!(!broker.log().contains("cannot move"), "{}", broker.log());
+}
+
+#[test]
 fn a_move_is_no_faster_than_its_quota() {
     const BROKER: i8 = 4;
     const RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";

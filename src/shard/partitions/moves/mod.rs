@@ -7,6 +7,9 @@
 //! If the process ends before that, the next start copies again. The directory exists as soon as a move is accepted, so
 //! moves that still wait are not forgotten either. A partition without files has nothing to continue with, so it does not wait
 //! for others.
+//!
+//! All moves of a partition to the same data directory use the same name for their copy, and remove it when they are given up.
+//! So a move begins only after the one before it has ended, and no request changes it during its last part.
 
 pub mod copy;
 
@@ -45,8 +48,8 @@ const REST_POLL: Duration = Duration::from_millis(1);
 pub struct Moves {
     with_files: Waiting,
     without_files: Waiting,
-    /// The number of moves that are under way.
-    running: Cell<usize>,
+    /// The partitions whose move is under way.
+    running: RefCell<BTreeSet<TopicPartition>>,
     /// The shard stops.
     ends: Cell<bool>,
 }
@@ -117,9 +120,11 @@ async fn run_waiting(shard: &Rc<Shard>, waiting: &Waiting) {
             if this.has_begun.replace(true) {
                 continue;
             }
-            moves.running.update(|count| count + 1);
+            while !moves.running.borrow_mut().insert(id) {
+                sleep(REST_POLL).await;
+            }
             let is_done = partitions.move_files(&hosted, &this).await;
-            moves.running.update(|count| count - 1);
+            moves.running.borrow_mut().remove(&id);
             if is_done {
                 let directory = this.to.id;
                 let moved = MovedReplicas {
@@ -173,6 +178,10 @@ impl Partitions {
         if hosted.is_closed() {
             return ErrorCode::KafkaStorageError;
         }
+        // The partition keeps its place meanwhile, and no copy begins.
+        let Some(_job) = hosted.job().await else {
+            return self.not_hosted(asked.partition);
+        };
         let to = self.log_dirs.get(asked.to);
         let (topic, id) = (hosted.topic.borrow().name.clone(), hosted.id);
         if !hosted.is_moving_to(to) && !Arc::ptr_eq(&hosted.log_dir(), to) {
@@ -240,7 +249,7 @@ impl Partitions {
     /// Ends the move that is under way. It needs a moment; true once it has ended.
     pub fn end_moves(&self) -> bool {
         self.moves.ends.set(true);
-        self.moves.running.get() == 0
+        self.moves.running.borrow().is_empty()
     }
 
     /// Moves a partition. Returns false if it stays where it is.
@@ -258,7 +267,8 @@ impl Partitions {
             }
         })
         .await;
-        if self.check(hosted, this).is_ok() {
+        let is_wanted = self.check(hosted, this).is_ok();
+        if is_wanted {
             hosted.moving.take();
         }
         let to = this.to.path.display();
@@ -267,8 +277,8 @@ impl Partitions {
                 tracing::info!(partition = %hosted.name(), %to, "moved a partition to another data directory")
             }
             Err(Halt::Interrupted) => {}
-            // A deleted topic takes its files away from the copy.
-            Err(Halt::Failed(_)) if hosted.is_closed() => {}
+            // A deleted topic takes its files away from the copy, and a later request the copy itself.
+            Err(Halt::Failed(_)) if !is_wanted => {}
             Err(Halt::Failed(error)) => tracing::error!(
                 partition = %hosted.name(), %to, %error,
                 "cannot move a partition to another data directory: repair the target directory, then repeat the move"
@@ -296,6 +306,11 @@ impl Partitions {
             }
         }
         loop {
+            // A request may still be removing an earlier copy.
+            while hosted.has_jobs() {
+                self.check(hosted, this)?;
+                sleep(REST_POLL).await;
+            }
             let changes = hosted.changes();
             let (from, empty) = (hosted.directory().to_owned(), to.to_owned());
             let copy = blocking::run(move || {
@@ -394,20 +409,23 @@ impl Partitions {
         Ok(())
     }
 
-    /// Waits until only readers use the files. Nobody else does then until [`release`](Self::release).
+    /// Waits until only readers use the files. Nobody else does then until [`release`](Self::release), and no request can
+    /// replace the move.
     async fn hold(self: &Rc<Self>, hosted: &Rc<Hosted>, this: &Rc<Move>) -> Result<(), Halt> {
         while !hosted.begin_change_of_place() {
             self.check(hosted, this)?;
             sleep(REST_POLL).await;
         }
-        while !hosted.state.borrow().is_still() {
+        loop {
             if let Err(halt) = self.check(hosted, this) {
                 self.release(hosted);
                 return Err(halt);
             }
+            if hosted.state.borrow().is_still() {
+                return Ok(());
+            }
             sleep(REST_POLL).await;
         }
-        Ok(())
     }
 
     fn release(self: &Rc<Self>, hosted: &Rc<Hosted>) {
