@@ -101,10 +101,10 @@ def framed(key, version, request, client_id=None):
     return struct.pack(">i", len(request)) + request
 
 
-def call(address, key, version, request):
+def call(address, key, version, request, timeout=30):
     """The answer to a request without flexible fields."""
     host, port = address.split(":")
-    with socket.create_connection((host, int(port)), 30) as connection, connection.makefile("rb") as answer:
+    with socket.create_connection((host, int(port)), timeout) as connection, connection.makefile("rb") as answer:
         connection.sendall(framed(key, version, request))
         size, = struct.unpack(">i", answer.read(4))
         return answer.read(size)[4:]

@@ -17,6 +17,7 @@ cluster from Kafka to Ringlog and back:
 
 At the end, each replica leads each partition in turn. All of them must return every acknowledged record once, in order, at its
 offset, and the same records as the other replicas. No consumer may have read anything else. The seed chooses the faults.
+After a defect, all data and logs stay, and the trial shows the batches of doubled records with their leaders.
 
 It needs the clients and the jars that scripts/test.sh installs: run it with .test-deps/python/bin/python. Nodes are only cut off
 if this process may create network namespaces, usually as root.
@@ -27,6 +28,7 @@ import collections
 import logging
 import os
 import random
+import shutil
 import signal
 import sys
 import tempfile
@@ -38,6 +40,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import NewTopic
 
 from clusters import HEAL_LIMIT, Cluster, PatientWriter
+from evidence import Evidence
 from namespaces import enter
 from trials import CLIENT_LIMIT, PARTITIONS, ROOT, Group, JavaGroup, JavaWriter, quick, read_all, wait_for
 
@@ -151,6 +154,7 @@ class Trial:
     def __init__(self, cluster, seed, kinds, longest):
         self.cluster, self.kinds, self.longest, self.chance = cluster, kinds, longest, random.Random(seed)
         self.faults, self.gaps, self.replaced, self.java = [], [], 0, []
+        self.evidence, self.details = Evidence(cluster, [*TOPICS, JAVA]), []
 
     def begin(self):
         cluster = self.cluster
@@ -164,7 +168,7 @@ class Trial:
         self.group, self.reader = Group(cluster, "group", list(TOPICS)), Reader(cluster.address)
         self.transactions = Transactions(cluster.address)
         self.java = [JavaWriter(cluster, JAVA), JavaGroup(cluster, JAVA, [JAVA])]
-        for client in [*self.writers, *self.java, self.group, self.reader, self.transactions]:
+        for client in [*self.writers, *self.java, self.group, self.reader, self.transactions, self.evidence]:
             client.start()
         wait_for("all partitions to answer", HEAL_LIMIT, lambda: self.answers_since(0))
         wait_for("Java's clients", HEAL_LIMIT, lambda: len(self.java[1].committed) > 0)
@@ -257,6 +261,8 @@ class Trial:
                 time.sleep(1)
             faults = writer.faults(records)
             for partition, read in records.items():
+                if turn == 0:
+                    self.details += self.evidence.disorder(writer.topic, partition, read)
                 seen, now = self.reader.seen[writer.topic, partition], {record.offset: record.checksum for record in read}
                 different = sorted(offset for offset in seen.keys() | now.keys() if seen.get(offset) != now.get(offset))
                 if different:
@@ -283,22 +289,22 @@ def main():
     enter([sys.executable, *sys.argv, "--seed", str(options.seed)])
     logging.getLogger("kafka").setLevel(logging.CRITICAL)  # kafka-python reports each refused connection.
     print(f"seed {options.seed}, brokers {options.brokers}", flush=True)
-    with tempfile.TemporaryDirectory() as home:
-        if options.home:
-            home = options.home
-            os.makedirs(home)
-        cluster = Cluster(home, options.ringlog, options.kafka, options.brokers.split(","), options.controllers, SETTINGS, options.cores)
-        trial = Trial(cluster, options.seed, options.kinds, options.longest)
-        try:
-            trial.begin()
-            for number in range(1, options.faults + 1):
-                trial.inject(number)
-            trial.finish()
-        finally:
-            cluster.kill()
-            for client in trial.java:
-                if client.process:
-                    client.process.kill()
+    if options.home:
+        os.makedirs(options.home)
+    home = options.home or tempfile.mkdtemp(prefix="cluster-faults-")
+    print(f"data and logs are in {home}", flush=True)
+    cluster = Cluster(home, options.ringlog, options.kafka, options.brokers.split(","), options.controllers, SETTINGS, options.cores)
+    trial = Trial(cluster, options.seed, options.kinds, options.longest)
+    try:
+        trial.begin()
+        for number in range(1, options.faults + 1):
+            trial.inject(number)
+        trial.finish()
+    finally:
+        cluster.kill()
+        for client in trial.java:
+            if client.process:
+                client.process.kill()
     for fault in FAULTS:
         gaps = [gap for name, gap in trial.gaps if name == fault]
         if gaps:
@@ -306,6 +312,11 @@ def main():
     print(f"{len(trial.faults)} defects" if trial.faults else "nothing was lost")
     for fault in trial.faults[:20]:
         print(f"    {fault[:600]}")
+    if trial.faults:
+        warnings = trial.java[0].warnings()
+        print(*trial.details, f"Java's producer has logged {len(warnings)} lines about sequences and epochs:", *warnings[:40], sep="\n")
+    elif not options.home:
+        shutil.rmtree(home)
     sys.exit(bool(trial.faults))
 
 

@@ -204,10 +204,11 @@ class Writer(threading.Thread):
 
 
 class JavaWriter(Writer):
-    """A writer with Kafka's own client, in its tool for tests. The values are only numbers."""
+    """A writer with Kafka's own client, in its tool for tests. The values are only numbers. Its log is producer.log."""
 
     def __init__(self, node, topic):
         super().__init__(node.address, topic)
+        self.log = node.home / "producer.log"
         config = node.home / "producer.properties"
         config.write_text("retries=2147483647\ndelivery.timeout.ms=300000\nlinger.ms=5\nreconnect.backoff.max.ms=50\n")
         command = node.java("org.apache.kafka.tools.VerifiableProducer", "--bootstrap-server", node.address, "--topic", topic,
@@ -215,12 +216,20 @@ class JavaWriter(Writer):
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
 
     def run(self):
-        for line in self.process.stdout:
-            event = json.loads(line) if line.startswith("{") else {}
-            if event.get("name") == "producer_send_success":
-                self.note(int(event["value"]), event["partition"], event["offset"])
-            if event.get("name") == "producer_send_error":
-                self.note(int(event["value"]), None, None, event["message"])
+        with open(self.log, "a", buffering=1) as log:
+            for line in self.process.stdout:
+                event = json.loads(line) if line.startswith("{") else {}
+                if event.get("name") == "producer_send_success":
+                    self.note(int(event["value"]), event["partition"], event["offset"])
+                elif event.get("name") == "producer_send_error":
+                    self.note(int(event["value"]), None, None, event["message"])
+                else:
+                    log.write(line)
+
+    def warnings(self):
+        """The lines about refused sequence numbers, and about new epochs, in which the producer sends its batches again."""
+        words = ("OUT_OF_ORDER_SEQUENCE", "UNKNOWN_PRODUCER_ID", "ProducerId set to", "bump epoch")
+        return [line for line in self.log.read_text().splitlines() if any(word in line for word in words)]
 
     def stop(self):
         self.process.terminate()
