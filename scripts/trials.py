@@ -206,13 +206,13 @@ class Writer(threading.Thread):
 class JavaWriter(Writer):
     """A writer with Kafka's own client, in its tool for tests. The values are only numbers. Its log is producer.log."""
 
-    def __init__(self, node, topic):
+    def __init__(self, node, topic, *options, rate=200, settings=""):
         super().__init__(node.address, topic)
         self.log = node.home / "producer.log"
         config = node.home / "producer.properties"
-        config.write_text("retries=2147483647\ndelivery.timeout.ms=300000\nlinger.ms=5\nreconnect.backoff.max.ms=50\n")
+        config.write_text("retries=2147483647\ndelivery.timeout.ms=300000\nlinger.ms=5\nreconnect.backoff.max.ms=50\n" + settings)
         command = node.java("org.apache.kafka.tools.VerifiableProducer", "--bootstrap-server", node.address, "--topic", topic,
-                            "--throughput", "200", "--producer.config", str(config))
+                            "--throughput", str(rate), "--producer.config", str(config), *options)
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
 
     def run(self):
