@@ -17,7 +17,7 @@ use crate::control::member::{Member, MemberError, Registration, ask_for_cluster,
 use crate::control::run::MetadataLeader;
 use crate::kraft::is_supported;
 use crate::metadata::config::BrokerConfig;
-use crate::metadata::{Broker, ClusterImage, Places};
+use crate::metadata::{Broker, ClusterImage, Places, own_incarnation};
 
 /// Reads the cluster's state, registers the broker, and recovers its replicas. The broker leads nothing before it is ready.
 pub fn join(config: BrokerConfig, broker: Broker, shards: usize) -> Result<Loaded, BootError> {
@@ -82,7 +82,7 @@ impl Joining {
         let is_complete = self.data_dirs.was_clean() && !is_emptied;
         let registration = Registration {
             broker: self.broker.clone(),
-            incarnation: fresh_id(),
+            incarnation: own_incarnation(fresh_id()),
             log_dirs: self.log_dirs.clone(),
             previous_epoch: is_complete.then(|| self.data_dirs.broker_epoch()).flatten(),
         };

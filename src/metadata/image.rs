@@ -79,6 +79,8 @@ pub struct ClusterImage {
     pub(super) brokers: BTreeMap<NodeId, Broker>,
     /// The data directories of these brokers that have not failed, in a cluster.
     pub(super) online_directories: BTreeMap<NodeId, Vec<TopicId>>,
+    /// The registered brokers that are not Ringlog, also those that are fenced.
+    pub(super) kafka_brokers: BTreeSet<NodeId>,
     /// The versions of the cluster's active controller.
     pub(super) controller_versions: ApiRanges,
     pub(super) topics: Topics,
@@ -116,6 +118,7 @@ impl ClusterImage {
             cluster_id: "".into(),
             brokers: BTreeMap::new(),
             online_directories: BTreeMap::new(),
+            kafka_brokers: BTreeSet::new(),
             controller_versions: ApiRanges::default(),
             topics: Topics::default(),
             features: BTreeMap::new(),

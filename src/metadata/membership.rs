@@ -11,6 +11,15 @@ use crate::base::{NodeId, PartitionIndex, TopicId, TopicPartition};
 use crate::kraft::Record;
 use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
 
+/// The start of each incarnation id of Ringlog. Kafka's are UUIDs of version 4, whose seventh byte is never a `g`.
+const OWN_INCARNATIONS: &[u8] = b"ringlog";
+
+/// The id with which this process registers. It tells other brokers that this one is Ringlog.
+pub fn own_incarnation(mut random: TopicId) -> TopicId {
+    random.0[..OWN_INCARNATIONS.len()].copy_from_slice(OWN_INCARNATIONS);
+    random
+}
+
 impl ClusterImage {
     /// True if this node leads the metadata log itself. Then it is the only broker.
     pub fn is_alone(&self) -> bool {
@@ -35,6 +44,13 @@ impl ClusterImage {
         registration.map(|registration| registration.incarnation_id)
     }
 
+    /// True if a broker of Kafka has a replica of the partition.
+    pub fn has_kafka_replica(&self, id: TopicPartition) -> bool {
+        let is_kafka = |node: &NodeId| self.kafka_brokers.contains(node);
+        let info = || self.partition(id.topic, id.partition);
+        !self.kafka_brokers.is_empty() && info().is_some_and(|it| it.replicas.iter().any(is_kafka))
+    }
+
     /// The registrations that followers need to join the ISR.
     pub(super) fn active_epochs(&self) -> Vec<Option<i64>> {
         let brokers = self.brokers.keys();
@@ -46,7 +62,12 @@ impl ClusterImage {
         if self.is_alone() {
             return;
         }
-        match self.carried.registration(node) {
+        let registration = self.carried.registration(node);
+        match registration.is_some_and(|it| !it.incarnation_id.0.starts_with(OWN_INCARNATIONS)) {
+            true => self.kafka_brokers.insert(node),
+            false => self.kafka_brokers.remove(&node),
+        };
+        match registration {
             Some(registration) if !registration.fenced => {
                 self.brokers.insert(node, Broker::registered(registration));
                 self.online_directories
@@ -268,6 +289,32 @@ mod tests {
             .iter()
             .map(|it| (it.num_partitions, it.replication_factor));
         assert!(sizes.eq([(6, 2), (50, 3)]));
+    }
+
+    #[test]
+    fn the_last_registration_says_whether_a_replica_is_kafkas() {
+        let created = [testing::topic(TOPIC, "t"), on_broker_2(0)];
+        let mut image = testing::member_image(&IDS).apply(&created).unwrap();
+        let id = TopicPartition {
+            topic: TOPIC,
+            partition: PartitionIndex(0),
+        };
+        for (broker_id, incarnation_id, expected) in [
+            (3, OTHER, false),
+            (2, OTHER, true),
+            (2, own_incarnation(OTHER), false),
+        ] {
+            let registration = RegisterBrokerRecord {
+                broker_id,
+                incarnation_id,
+                fenced: true,
+                ..RegisterBrokerRecord::default()
+            };
+            image = image
+                .apply(&[Record::RegisterBroker(registration)])
+                .unwrap();
+            assert_eq!(image.has_kafka_replica(id), expected, "{broker_id}");
+        }
     }
 
     #[test]

@@ -33,6 +33,7 @@ pub use apply::ApplyError;
 pub use config::{ConsumerGroupSettings, StreamsGroupSettings};
 pub use directories::{INCOMPLETE, LOST, Places, is_named, relocate, relocated};
 pub use image::{ApiRanges, Broker, ClusterImage, Endpoint, FEATURES, Feature, PLAINTEXT};
+pub use membership::own_incarnation;
 pub use nodes::{Node, Place};
 pub use reconcile::{Change, Step, plan};
 pub use route::{Elsewhere, Route};

@@ -424,14 +424,19 @@ fn a_new_replica_copies_no_faster_than_its_quota() {
 
 /// Runs `scripts/cluster-faults.py`.
 fn inject_faults(test: &str, arguments: &[&str]) {
+    let arguments = [arguments, &["--seed", "1"]].concat();
+    run_trial(test, "cluster-faults.py", &arguments);
+}
+
+fn run_trial(test: &str, script: &str, arguments: &[&str]) {
     let python = deps::python("confluent_kafka").filter(|_| deps::kafka_class_path().is_some());
     let Some(mut python) = python else {
         return deps::skip(test, "Apache Kafka and confluent-kafka");
     };
     let done = python
-        .arg(deps::root().join("scripts/cluster-faults.py"))
+        .arg(deps::root().join("scripts").join(script))
         .args(arguments)
-        .args(["--seed", "1", "--ringlog"])
+        .arg("--ringlog")
         .arg(ringlog_binary())
         .output()
         .expect("Python starts");
@@ -451,4 +456,10 @@ fn a_cluster_moves_from_kafka_to_ringlog_and_back() {
     let brokers = ["--brokers", "kafka,kafka", "--controllers", "1"];
     let replaced = ["--kinds", "replace", "--faults", "4"];
     inject_faults(test, &[brokers, replaced].concat());
+}
+
+#[test]
+fn kafka_recognizes_the_retries_after_its_start() {
+    let test = "kafka_recognizes_the_retries_after_its_start";
+    run_trial(test, "cluster-retries.py", &["restart"]);
 }

@@ -12,6 +12,7 @@
 //! - If other replicas take longer than the request's timeout, their partitions are REQUEST_TIMED_OUT. The records stay.
 //! - `acks=0` has no response. If a partition fails, the connection is closed, as in Kafka.
 //! - Batches for partitions of other shards go there in one message, as slices of the frame.
+//! - If a broker of Kafka has a replica, an idempotent batch is answered before the connection starts its next request.
 
 use std::borrow::Cow;
 use std::collections::hash_map::Entry;
@@ -68,10 +69,10 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     // The batches are copied or sent to their shards, so free the frame while the disk works. Its bytes still count.
     drop(frame);
     if let Some(transactional_id) = plan.transactional_id.take() {
-        peer.is_opening.set(true);
+        peer.is_exclusive.set(true);
         plan.join_transaction(&shard, transactional_id, header.api_version)
             .await;
-        peer.is_opening.set(false);
+        peer.is_exclusive.set(false);
     }
     let _held = match plan.opens_batches {
         true => {
@@ -84,8 +85,14 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         .into_iter()
         .map(|job| (shard.ask(job.owner, job.job), job.places))
         .collect();
+    if plan.is_exclusive {
+        peer.is_exclusive.set(true);
+    }
     for (call, places) in calls {
         plan.take_in(call.await, places);
+    }
+    if plan.is_exclusive {
+        peer.is_exclusive.set(false);
     }
     plan.respond(&header, throttle_time_ms)
 }
@@ -101,6 +108,9 @@ struct Plan {
     jobs: Vec<OwnerJob>,
     /// True if a topic may require that its batches are decompressed.
     opens_batches: bool,
+    /// True if the next request must wait for the answer. After a start, Kafka recognizes only the retry of a producer's last
+    /// batch, so its replicas must not get a second one without an answer.
+    is_exclusive: bool,
 }
 
 struct TopicAnswer {
@@ -126,6 +136,7 @@ impl Plan {
             results: Vec::new(),
             jobs: Vec::new(),
             opens_batches: false,
+            is_exclusive: false,
         };
         let topics = named_once(&produce.topic_data);
         let image = shard.image();
@@ -169,6 +180,8 @@ impl Plan {
             match checked {
                 Ok(route) => {
                     let records = request.slice(partition_records(partition));
+                    self.is_exclusive |=
+                        image.has_kafka_replica(route.partition) && is_idempotent(&records);
                     self.add_item(
                         request,
                         route.owner,
@@ -398,6 +411,10 @@ fn has_transactional_records(produce: &ProduceRequest<'_>) -> bool {
         .flat_map(|topic| &topic.partition_data);
     let mut records = partitions.map(partition_records);
     records.any(|records| transactional_header(records).is_some())
+}
+
+fn is_idempotent(records: &[u8]) -> bool {
+    BatchHeader::parse(records).is_ok_and(|header| header.has_producer_id())
 }
 
 /// The header of a batch that belongs to a transaction.

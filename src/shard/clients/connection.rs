@@ -76,7 +76,7 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
             client: OnceCell::new(),
             is_warned_of: Cell::new(false),
             in_flight_bytes: Cell::new(0),
-            is_opening: Cell::new(false),
+            is_exclusive: Cell::new(false),
             fetch_session: Cell::new(0),
             allowance: Allowance::default(),
             telemetry: Cell::new(None),
@@ -195,7 +195,7 @@ impl Connection {
             return Poll::Ready(end);
         }
         for _ in 0..CONNECTION_TURNS_PER_POLL {
-            let mut progress = self.poll_opening(cx);
+            let mut progress = self.poll_exclusive(cx);
             progress |= self.poll_answers(cx);
             match self.poll_send(cx) {
                 Ok(sent) => progress |= sent,
@@ -292,9 +292,9 @@ impl Connection {
         arrivals.is_overdue(&self.arrival, last_active, now)
     }
 
-    /// Continues a produce whose batches are being decompressed, even if earlier requests wait for the disk.
-    fn poll_opening(&mut self, cx: &mut Context<'_>) -> bool {
-        if !self.peer.is_opening.get() {
+    /// Continues a produce for which later requests wait, even if earlier requests wait for the disk.
+    fn poll_exclusive(&mut self, cx: &mut Context<'_>) -> bool {
+        if !self.peer.is_exclusive.get() {
             return false;
         }
         if let Some(last) = self.in_flight.back_mut()
@@ -303,20 +303,20 @@ impl Connection {
         {
             last.state = State::Done(response);
         }
-        !self.peer.is_opening.get()
+        !self.peer.is_exclusive.get()
     }
 
     /// Moves finished answers to the send queue, in order.
     fn poll_answers(&mut self, cx: &mut Context<'_>) -> bool {
         let mut progress = false;
         while self.unsent.len_bytes() < CONNECTION_UNSENT_BYTES_MAX {
-            let is_opening = self.peer.is_opening.get() && self.in_flight.len() == 1;
+            let is_exclusive = self.peer.is_exclusive.get() && self.in_flight.len() == 1;
             let Some(front) = self.in_flight.front_mut() else {
                 break;
             };
             let mut response = match &mut front.state {
                 // It has just been polled.
-                State::Working(_) if is_opening => break,
+                State::Working(_) if is_exclusive => break,
                 State::Working(future) => match future.as_mut().poll(cx) {
                     Poll::Pending => break,
                     Poll::Ready(response) => response,
@@ -456,7 +456,7 @@ impl Connection {
 
     fn may_receive(&self) -> bool {
         // A batch that is being decompressed is appended even if the client leaves. With acks=0 it does not wait.
-        !self.peer.is_opening.get()
+        !self.peer.is_exclusive.get()
             && self.in_flight.len() < CONNECTION_IN_FLIGHT_MAX
             && self.peer.in_flight_bytes.get() < CONNECTION_IN_FLIGHT_BYTES_MAX
             && self.unsent.len_bytes() < CONNECTION_UNSENT_BYTES_MAX

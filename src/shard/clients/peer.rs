@@ -34,9 +34,9 @@ pub struct Peer {
     pub is_warned_of: Cell<bool>,
     /// The bytes of its requests in flight.
     pub in_flight_bytes: Cell<usize>,
-    /// True while the batches of the last started request are being decompressed. Later requests wait, because its
-    /// place in the log is not fixed yet.
-    pub is_opening: Cell<bool>,
+    /// True while later requests must wait for the last started one. Its place in the log is not fixed yet, for instance
+    /// because its batches are being decompressed. Or it must be answered first, because Kafka has a replica.
+    pub is_exclusive: Cell<bool>,
     /// The id of the connection's newest fetch session, or 0. The session ends with the connection.
     pub fetch_session: Cell<i32>,
     pub allowance: Allowance,

@@ -78,9 +78,9 @@ pub async fn open_ahead(
         let checked = blocking::open(job).await;
         sender.send((checked, held));
     });
-    peer.is_opening.set(true);
+    peer.is_exclusive.set(true);
     let (checked, held) = receiver.await.unzip();
-    peer.is_opening.set(false);
+    peer.is_exclusive.set(false);
     // If there is no result because the shard ends, the append checks the batches.
     let checked = checked.and_then(Result::ok).unwrap_or_default();
     for (item, checked) in opened.into_iter().zip(checked) {
