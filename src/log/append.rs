@@ -98,6 +98,7 @@ impl Log {
         }
         self.check_producer(batch)?;
         let plan = self.store(now, batch, self.log_end_offset, leader_epoch);
+        self.keep_inherited(batch.producer_id);
         self.producers.record(batch, plan.base_offset);
         Ok(Append::Planned(plan))
     }
@@ -195,11 +196,12 @@ impl Log {
 
     /// True if the batch is a retry of one of its producer's last batches.
     pub fn has_stored(&self, batch: &BatchInfo) -> bool {
-        self.producers.find_duplicate(batch).is_some()
+        self.find_duplicate(batch).is_some()
     }
 
     fn find_duplicate(&self, batch: &BatchInfo) -> Option<Duplicate> {
-        let stored = self.producers.find_duplicate(batch)?;
+        let stored = self.producers.find_duplicate(batch);
+        let stored = stored.or_else(|| self.find_inherited(batch))?;
         Some(Duplicate {
             base_offset: stored.first_offset(),
             last_offset: stored.last_offset,

@@ -17,6 +17,7 @@ pub mod compaction;
 mod config;
 pub mod files;
 pub mod index;
+mod inherited;
 mod joining;
 mod leader_epochs;
 pub mod locate;
@@ -62,6 +63,7 @@ pub struct Log {
     recent: RecentBatches,
     epochs: LeaderEpochs,
     producers: Producers,
+    inherited: inherited::Inherited,
 }
 
 /// The state of a log after recovery.
@@ -105,6 +107,7 @@ impl Log {
             recent: RecentBatches::default(),
             epochs: LeaderEpochs::default(),
             producers: Producers::default(),
+            inherited: Default::default(),
         }
     }
 
@@ -119,6 +122,7 @@ impl Log {
             recent: RecentBatches::default(),
             epochs: found.epochs,
             producers: found.producers,
+            inherited: Default::default(),
         };
         log.check_order()?;
         if log.log_start_offset > log.log_end_offset {

@@ -101,10 +101,16 @@ impl ProducerEntry {
         self.txn_first_offset.take()
     }
 
-    fn find(&self, batch: &BatchInfo) -> Option<&StoredBatch> {
+    /// The remembered batch that `batch` repeats.
+    pub(super) fn find_duplicate(&self, batch: &BatchInfo) -> Option<StoredBatch> {
+        // Batches of coordinators have no sequence numbers.
+        if batch.base_sequence == NO_SEQUENCE || batch.producer_epoch != self.epoch {
+            return None;
+        }
         let (first, last) = (batch.base_sequence, batch.last_sequence());
         self.batches()
             .find(|b| b.first_sequence() == first && b.last_sequence == last)
+            .copied()
     }
 }
 
@@ -192,14 +198,10 @@ impl Producers {
 
     /// The stored batch that `batch` repeats, if it is one of the last batches of its producer.
     pub fn find_duplicate(&self, batch: &BatchInfo) -> Option<StoredBatch> {
-        // Batches of coordinators have no sequence numbers.
-        if !batch.has_producer() || batch.base_sequence == NO_SEQUENCE {
+        if !batch.has_producer() {
             return None;
         }
-        let entry = self.get(batch.producer_id)?;
-        (entry.epoch == batch.producer_epoch)
-            .then(|| entry.find(batch).copied())
-            .flatten()
+        self.get(batch.producer_id)?.find_duplicate(batch)
     }
 
     /// Checks the producer's epoch (`ProducerAppendInfo.checkProducerEpoch`).

@@ -85,6 +85,7 @@ impl Partition {
         }
         self.leader_epoch = epoch;
         self.leader_epoch_start = self.log.log_end_offset();
+        self.log.inherit_producers();
         if !has(Defect::EpochStartIsForgotten) && self.log.begin_epoch(epoch) {
             out.push(Effect::WriteEpochs);
         }

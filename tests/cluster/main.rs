@@ -463,3 +463,10 @@ fn kafka_recognizes_the_retries_after_its_start() {
     let test = "kafka_recognizes_the_retries_after_its_start";
     run_trial(test, "cluster-retries.py", &["restart"]);
 }
+
+#[test]
+fn retries_are_recognized_after_the_leader_has_frozen() {
+    let test = "retries_are_recognized_after_the_leader_has_frozen";
+    let arguments = ["freeze", "--brokers", "ringlog,ringlog,ringlog"];
+    run_trial(test, "cluster-retries.py", &arguments);
+}

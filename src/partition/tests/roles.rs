@@ -160,6 +160,23 @@ fn the_end_of_leadership_answers_everyone_at_once() {
 }
 
 #[test]
+fn a_leader_recognizes_retries_for_the_former_one_after_many_new_batches() {
+    let mut bench = Bench::new(LogConfig::default());
+    (0..6).for_each(|_| bench.append(Acks::None));
+    bench.partition.follow(LeaderEpoch(4), &mut bench.out);
+    bench.partition.lead(now(), LeaderEpoch(5), &mut bench.out);
+    (6..20).for_each(|_| bench.append(Acks::None));
+    for sequence in 0..20 {
+        let offset = match bench.append_again(sequence, Acks::None, 99) {
+            Ok(Appended::Duplicate(duplicate)) => Some(duplicate.base_offset.get()),
+            other => other.map(|_| -1).ok(),
+        };
+        let is_known = matches!(sequence, 1..6 | 15..);
+        assert_eq!(offset, is_known.then_some(i64::from(sequence)));
+    }
+}
+
+#[test]
 fn a_former_leader_syncs_its_records_before_it_fetches() {
     let mut bench = Bench::new(LogConfig::default());
     bench.append(Acks::Leader);

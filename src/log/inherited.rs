@@ -1,0 +1,49 @@
+//! The last batches that producers had sent to the former leader.
+//!
+//! A producer has at most five requests in flight for each connection, not for each partition. While the former leader hangs,
+//! Java's producer sends new batches to the next one, and its retries come after any number of those.
+
+use std::collections::BTreeMap;
+
+use super::{BatchInfo, Log, ProducerEntry, StoredBatch};
+use crate::base::{Offset, ProducerId};
+
+/// Sequence numbers repeat after 2^31 records. A batch that far back could be mistaken for a new one.
+const DISTANCE_MAX: i64 = 1 << 30;
+
+/// The state of producers at the election, for those that have written since.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Inherited {
+    /// The log's end at the election, if there was one.
+    below: Option<Offset>,
+    entries: BTreeMap<ProducerId, ProducerEntry>,
+}
+
+impl Log {
+    /// This replica is elected. The batches that it remembers now stay known for as long as it leads.
+    pub fn inherit_producers(&mut self) {
+        self.inherited = Inherited {
+            below: Some(self.log_end_offset),
+            entries: BTreeMap::new(),
+        };
+    }
+
+    /// Keeps the state of a producer before its first batch since the election.
+    pub(super) fn keep_inherited(&mut self, id: ProducerId) {
+        if let Some(below) = self.inherited.below
+            && let Some(entry) = self.producers.get(id)
+            && entry.last_batch().is_some_and(|it| it.last_offset < below)
+        {
+            self.inherited.entries.insert(id, *entry);
+        }
+    }
+
+    /// The batch of a former leader that `batch` repeats, unless its producer has another epoch by now.
+    pub(super) fn find_inherited(&self, batch: &BatchInfo) -> Option<StoredBatch> {
+        let earlier = self.inherited.entries.get(&batch.producer_id)?;
+        let stored = earlier.find_duplicate(batch)?;
+        let is_near = self.log_end_offset.0 - stored.last_offset.0 < DISTANCE_MAX;
+        let current = self.producers.get(batch.producer_id)?;
+        (is_near && current.epoch == earlier.epoch).then_some(stored)
+    }
+}
