@@ -137,6 +137,16 @@ impl Partition {
         self.role.leader()
     }
 
+    /// The metadata has this leader epoch. Call it before [`set_replicas`](Self::set_replicas): after an election, the
+    /// followers may have truncated what they had fetched from here, so it must not be committed with a smaller ISR.
+    pub fn hear_of_epoch(&mut self, epoch: LeaderEpoch) {
+        if let Some(leader) = self.role.leader_mut()
+            && epoch > self.leader_epoch
+        {
+            leader.forget_progress();
+        }
+    }
+
     /// Takes the partition's other replicas from the metadata. Call it before [`lead`](Self::lead) if both have changed.
     pub fn set_replicas(&mut self, now: Now, replicas: Replicas, out: &mut Effects) {
         // Without other replicas, all of this replica's records are committed. After a start, it may have fewer or more

@@ -156,6 +156,13 @@ impl Leader {
         readers.map(|it| (it.replica.node, it.log_end))
     }
 
+    /// Forgets what the followers have, so nothing more is committed with them.
+    pub fn forget_progress(&mut self) {
+        for follower in &mut self.followers {
+            follower.safe_end = Offset::ZERO;
+        }
+    }
+
     /// Takes new settings.
     pub fn set_limits(&mut self, limits: Limits) {
         self.limits = limits;

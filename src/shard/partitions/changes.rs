@@ -84,6 +84,7 @@ impl Partitions {
         self.change(hosted, |state, effects| {
             let before = state.log().config().retention();
             let is_new = config.retention() != before;
+            state.hear_of_epoch(info.leader_epoch);
             state.set_replicas(self.now(), self.other_replicas(info), effects);
             state.set_config(config, effects);
             // The next regular check may be minutes away.

@@ -22,7 +22,7 @@ use crate::metadata::{ClusterImage, testing};
 use crate::partition::Partition;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchBuilder, BatchView, EndTxnMarker, HEADER_BYTES};
-use crate::replication::{Replica, Replicas};
+use crate::replication::{FollowerFetch, Replica, Replicas};
 use crate::shard::metrics::Metrics;
 use crate::shard::partitions::append::produce;
 use crate::shard::partitions::read::fetch;
@@ -474,5 +474,39 @@ fn a_producer_waits_for_followers_as_long_as_it_says() {
         };
         assert_eq!(results[0].error, ErrorCode::RequestTimedOut);
         assert_eq!(bench.end(), 1, "the record stays");
+    });
+}
+
+/// One image brings two elections. Broker 3 has led meanwhile, so broker 2 has truncated the record that it had fetched.
+#[test]
+fn a_former_leader_commits_nothing_with_the_isr_of_a_later_epoch() {
+    let data = tempfile::tempdir().unwrap();
+    let data_dir = data.path().to_owned();
+    run_on_shard(|| async move {
+        executor::spawn(timer::start()).detach();
+        let bench = Bench::new(&data_dir, 1);
+        let (partitions, hosted) = (&bench.partitions, &bench.hosted);
+        let topic = hosted.topic.borrow().clone();
+        let mut info = topic.partitions[0].clone();
+        info.replicas = [1, 2, 3].map(NodeId).into();
+        info.isr = info.replicas.clone();
+        partitions.configure(hosted, &topic, &info);
+        let ack = hosted.append_own(partitions, &bench.batch()).unwrap();
+        bench.settle().await;
+        let fetch = FollowerFetch {
+            node: NodeId(2),
+            broker_epoch: -1,
+            log_end: Offset(1),
+            synced_end: None,
+            log_start: Offset(0),
+        };
+        let fetched = bench.change(|state, out| state.fetched(partitions.now(), &fetch, None, out));
+        assert!(fetched.is_ok());
+        (info.leader, info.leader_epoch) = (NodeId(2), LeaderEpoch(2));
+        (info.isr, info.partition_epoch) = ([1, 2].map(NodeId).into(), 2);
+        partitions.configure(hosted, &topic, &info);
+        partitions.follow(hosted, info.leader_epoch);
+        partitions.apply_acks();
+        assert_eq!(ack.await, Some(Err(ErrorCode::NotLeaderOrFollower)));
     });
 }
