@@ -48,6 +48,11 @@ impl Partitions {
                     hosted.restart_tail(active, &truncated.tail_page);
                     Ok(truncated.remains)
                 }
+                // It was deleted while it waited for space, so the disk has not failed.
+                Err(error) if hosted.is_closed() => {
+                    tracing::debug!(%error, "a closed partition was not truncated");
+                    Err(IoFailed)
+                }
                 Err(error) => {
                     tracing::error!(
                         partition = %hosted.name(), %error,
@@ -67,7 +72,11 @@ impl Partitions {
         });
     }
 
-    async fn truncated(&self, hosted: &Rc<Hosted>, truncate: Truncate) -> io::Result<Truncated> {
+    async fn truncated(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        truncate: Truncate,
+    ) -> io::Result<Truncated> {
         // A job that began earlier may still write an old recovery point.
         while hosted.has_jobs() {
             sleep(Duration::from_millis(1)).await;
@@ -81,6 +90,7 @@ impl Partitions {
         );
         let now = self.now().wall;
         if !hosted.has_directory.get() {
+            self.found_at(hosted, op.target).await?;
             return Ok(Truncated {
                 remains: Remains::nothing(op.target, now),
                 tail_page: Vec::new(),
@@ -111,6 +121,18 @@ impl Partitions {
 }
 
 impl Partitions {
+    /// Creates the files of an empty log that begins at `start`. Without them, a restart would begin at offset 0.
+    async fn found_at(self: &Rc<Self>, hosted: &Rc<Hosted>, start: Offset) -> io::Result<()> {
+        loop {
+            match self.founded(hosted, start).await {
+                Err(error) if is_shortage(&error) && !hosted.is_closed() => {
+                    sleep(SPACE_RETRY).await;
+                }
+                done => return done.map(drop),
+            }
+        }
+    }
+
     /// Records that come after a truncation were never compacted.
     async fn compacted_below(&self, hosted: &Hosted, target: Offset) -> io::Result<()> {
         if hosted.compacted.get() <= Some(target) {

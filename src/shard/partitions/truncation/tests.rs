@@ -279,6 +279,23 @@ fn a_truncated_partition_goes_on() {
     });
 }
 
+/// All records of the leader have expired, so the new replica has nothing to write.
+#[test]
+fn a_new_replica_without_records_keeps_its_offset() {
+    let data = tempfile::tempdir().unwrap();
+    let data_dir = data.path().to_owned();
+    run_on_shard(|| async move {
+        executor::spawn(timer::start()).detach();
+        let mut bench = Bench::new(&data_dir, 1);
+        bench.follow();
+        bench.hosted.continue_at(&bench.partitions, Offset(1000));
+        assert_eq!(bench.recovered_end().await, 1000);
+        bench.lead();
+        bench.append().await;
+        assert_eq!(bench.recovered_end().await, bench.end());
+    });
+}
+
 #[test]
 fn markers_count_when_producers_are_loaded_again() {
     let data = tempfile::tempdir().unwrap();
