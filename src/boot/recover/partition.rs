@@ -200,8 +200,9 @@ impl History {
         let at = header.base_offset;
         // The file may have epochs whose batches were compacted away, so an older batch must not change it.
         let is_new = self.epochs.latest() < Some(header.leader_epoch);
-        // A crash soon after a truncation leaves a file with epochs that were cut off.
-        if is_new || self.epochs.epoch_for(at) > Some(header.leader_epoch) {
+        // A crash soon after a truncation leaves a file with epochs that were cut off, and without those that replaced them.
+        let known = self.epochs.epoch_for(at);
+        if is_new || known.is_some_and(|known| known != header.leader_epoch) {
             self.epochs.assign(header.leader_epoch, at);
         }
         if at >= self.snapshot {

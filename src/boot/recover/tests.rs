@@ -406,6 +406,11 @@ fn an_epoch_that_was_cut_off_does_not_return() {
     fs::write(bench.root.path().join(LEADER_EPOCHS), "0\n2\n0 0\n5 10\n").unwrap();
     let log = bench.check_end(None, 30);
     assert_eq!(log.epochs().entries().len(), 1);
+    // The log was cut at 100, and has continued with an epoch that the file lacks.
+    bench.write(0, FileKind::Log, &batches(0, 130));
+    fs::write(bench.root.path().join(LEADER_EPOCHS), "0\n2\n0 0\n5 150\n").unwrap();
+    let log = bench.check_end(None, 130);
+    assert_eq!(log.epochs().epoch_for(Offset(100)), Some(LeaderEpoch(1)));
 }
 
 #[test]
