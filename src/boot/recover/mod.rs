@@ -50,8 +50,8 @@ use crate::log::files::{
     partition_directory,
 };
 use crate::log::{Log, LogConfig};
-use crate::metadata::ClusterImage;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
+use crate::metadata::{ClusterImage, PartitionInfo};
 use crate::partition::{Effects, Partition};
 use crate::shard::partitions::settings::log_config;
 use crate::shard::start::RecoveredPartition;
@@ -352,7 +352,12 @@ impl Recovery<'_> {
                     unsynced: tail.unsynced,
                 });
             }
-            Ok(Found::Nothing) => return None,
+            Ok(Found::Nothing) => {
+                if job.recovery_point > Offset::ZERO {
+                    self.note_incomplete(job); // Only the directory is left.
+                }
+                return None;
+            }
             Ok(Found::OtherTopic) => {
                 match self.set_aside(self.log_dir(job.id), &job.topic, job.id.partition) {
                     Ok(()) => return None,
@@ -369,17 +374,11 @@ impl Recovery<'_> {
         if matches!(refusal, Refusal::Io { why, .. } if is_shortage(why)) {
             return false; // The records are intact.
         }
-        let (image, index) = (self.image, job.id.partition);
-        let info = image.partition(job.id.topic, index);
-        let Some(info) = info.filter(|it| it.replicas.len() > 1 && image.names_directories())
-        else {
-            return false;
-        };
-        self.log_dirs.incomplete().insert(job.id);
-        if !info.is_led_by_another(image.settings().node_id) {
+        let (info, me) = (self.note_incomplete(job), self.image.settings().node_id);
+        if !info.is_some_and(|info| info.is_led_by_another(me)) {
             return false;
         }
-        let aside = stray::set_aside(&self.log_dir(job.id).path, &job.topic, index);
+        let aside = stray::set_aside(&self.log_dir(job.id).path, &job.topic, job.id.partition);
         aside.is_ok_and(|aside| {
             tracing::error!(
                 kept_as = %aside.display(), %refusal,
@@ -387,6 +386,14 @@ impl Recovery<'_> {
             );
             true
         })
+    }
+
+    /// Keeps a replica from being elected before it has copied the records. `None` if the partition has no other replica.
+    fn note_incomplete(&self, job: &Job) -> Option<&PartitionInfo> {
+        let info = self.image.partition(job.id.topic, job.id.partition);
+        let info = info.filter(|it| it.replicas.len() > 1 && self.image.names_directories())?;
+        self.log_dirs.incomplete().insert(job.id);
+        Some(info)
     }
 
     /// An offline partition. It answers all requests with KAFKA_STORAGE_ERROR, and its files stay unchanged.

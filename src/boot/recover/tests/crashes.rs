@@ -2,7 +2,9 @@
 
 use super::*;
 use crate::base::limits::PAGE_BYTES;
+use crate::kraft::Record;
 use crate::log::write_plan::{WriteOp, WriteQueue};
+use crate::protocol::messages::metadata_records::PartitionRecord;
 use crate::protocol::records::tests::Random;
 
 const SECTOR: usize = 512;
@@ -206,4 +208,30 @@ fn what_cannot_be_synced_does_not_count_as_durable() {
         !all[0].partition.was_scanned,
         "a recovery point would be written"
     );
+}
+
+#[test]
+fn a_replica_whose_directory_was_emptied_after_a_crash_is_incomplete() {
+    let root = tempfile::tempdir().unwrap();
+    let replicated = PartitionRecord {
+        topic_id: TOPIC,
+        partition_id: 0,
+        replicas: vec![1, 2],
+        directories: vec![TopicId::ZERO; 2],
+        ..PartitionRecord::default()
+    };
+    let records = [testing::topic(TOPIC, "t"), Record::Partition(replicated)];
+    let image = testing::empty_image(1).apply(&records).unwrap();
+    fs::create_dir(root.path().join("t-0")).unwrap();
+    for (checkpoint, incomplete) in [("0\n1\nt 0 0\n", 0), ("0\n1\nt 0 9\n", 1)] {
+        fs::write(root.path().join(RECOVERY_POINTS), checkpoint).unwrap();
+        let recovery = Recovery {
+            log_dirs: &LogDirs::one(root.path(), false),
+            image: &image,
+            shards: 1,
+            now: NOW,
+        };
+        recovery.run(&[]).unwrap();
+        assert_eq!(recovery.log_dirs.incomplete().len(), incomplete);
+    }
 }
