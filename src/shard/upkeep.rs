@@ -62,6 +62,9 @@ pub async fn run_periodic(shard: Rc<Shard>) {
             expire_producers: producers.is_due(now.mono),
         };
         look_after_partitions(&shard, tasks).await;
+        if tasks.retention && !shard.image().is_alone() {
+            shard.spawn(shard.partitions.clone().expire_removed());
+        }
         // A shutdown reports the closed partitions. No later report may replace that.
         if checkpoints.is_due(now.mono) && !shard.draining.get() {
             write_checkpoints(&shard).await;

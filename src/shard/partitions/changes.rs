@@ -30,6 +30,7 @@ impl Partitions {
             &recovered.tail_page,
         );
         hosted.has_directory.set(true);
+        hosted.may_have_removed.set(!image.is_alone());
         let log_dir = hosted.log_dir();
         let topic = hosted.topic.borrow().clone();
         let (checkpoints, index) = (&log_dir.checkpoints, hosted.id.partition);

@@ -83,6 +83,8 @@ pub struct Hosted {
     pub is_resting: Cell<bool>,
     /// The controller knows that, so the other replicas do without this one.
     pub is_aside: Cell<bool>,
+    /// Its directory may have segments that a truncation has kept.
+    pub may_have_removed: Cell<bool>,
     /// The directory has been given up: its name may be another topic's by now.
     has_left: Cell<bool>,
 }
@@ -160,6 +162,7 @@ impl Hosted {
             damages: Damages::default(),
             is_resting: Cell::default(),
             is_aside: Cell::default(),
+            may_have_removed: Cell::default(),
             has_left: Cell::default(),
         })
     }

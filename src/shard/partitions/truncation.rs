@@ -46,6 +46,7 @@ impl Partitions {
                     partitions.files.forget_partition(hosted.id);
                     let active = &truncated.remains.active.segment;
                     hosted.restart_tail(active, &truncated.tail_page);
+                    hosted.may_have_removed.set(true);
                     Ok(truncated.remains)
                 }
                 // It was deleted while it waited for space, so the disk has not failed.
@@ -133,6 +134,22 @@ impl Partitions {
         }
     }
 
+    /// Deletes the segments that truncations have kept, once the retention time of their topic has passed since.
+    pub async fn expire_removed(self: Rc<Self>) {
+        for hosted in self.all() {
+            let state = || hosted.state.borrow();
+            let deletes = state().log().config().cleanup_delete && hosted.may_have_removed.get();
+            let keep_ms = state().log().config().retention_ms.filter(|_| deletes);
+            let Some((keep_ms, _job)) = keep_ms.zip(hosted.begin_job()) else {
+                continue;
+            };
+            let directory = hosted.directory().to_owned();
+            let before = TimestampMs(self.now().wall.0.saturating_sub(keep_ms));
+            let are_left = blocking::run(move || delete_removed(&directory, before)).await;
+            hosted.may_have_removed.set(are_left.unwrap_or(true));
+        }
+    }
+
     /// Records that come after a truncation were never compacted.
     async fn compacted_below(&self, hosted: &Hosted, target: Offset) -> io::Result<()> {
         if hosted.compacted.get() <= Some(target) {
@@ -205,20 +222,28 @@ fn keep_removed(directory: &Path, op: &Truncation, now: TimestampMs) {
     if let files @ 1.. = kept.count() {
         tracing::warn!(
             directory = %directory.display(), offset = %op.target, files,
-            "removing committed records: their segments stay as *{REMOVED_SUFFIX}, so delete these if you do not need them"
+            "removing committed records: their segments stay as *{REMOVED_SUFFIX} for the topic's retention time, so copy them if you need them"
         );
     }
 }
 
-/// Deletes the segments that [`keep_removed`] has kept.
-pub fn delete_removed(directory: &Path) -> io::Result<()> {
+/// Deletes the segments that [`keep_removed`] has kept before a time. Returns true if others are left.
+pub fn delete_removed(directory: &Path, before: TimestampMs) -> io::Result<bool> {
+    let mut are_left = false;
     for entry in fs::read_dir(directory)? {
         let path = entry?.path();
-        if path.to_string_lossy().ends_with(REMOVED_SUFFIX) {
-            remove_file(&path)?;
+        match removed_at(&path) {
+            Some(time) if time < before => remove_file(&path)?,
+            time => are_left |= time.is_some(),
         }
     }
-    Ok(())
+    Ok(are_left)
+}
+
+/// The time in the name of such a segment.
+fn removed_at(path: &Path) -> Option<TimestampMs> {
+    let name = path.file_name()?.to_str()?.strip_suffix(REMOVED_SUFFIX)?;
+    name.split_once('-')?.1.parse().ok().map(TimestampMs)
 }
 
 /// Removes the transactions whose markers are truncated from a segment's `.txnindex` file, because later records get

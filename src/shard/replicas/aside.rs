@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::limits::{ASIDE_CHECK_MS, ROOM_TO_RETURN_BYTES, ROOM_TO_RETURN_SHARE};
-use crate::base::{NodeId, TopicId, TopicPartition};
+use crate::base::{NodeId, TimestampMs, TopicId, TopicPartition};
 use crate::calls::control::MovedReplicas;
 use crate::control::log_dirs::LogDir;
 use crate::io::blocking;
@@ -221,7 +221,8 @@ impl Partitions {
         let has_copied = was_incomplete && info.is_some_and(|it| it.isr.len() > 1);
         if let Some(_job) = hosted.begin_job().filter(|_| has_copied) {
             let directory = hosted.directory().to_owned();
-            if let Err(error) = blocking::run(move || delete_removed(&directory)).await {
+            let delete_all = move || delete_removed(&directory, TimestampMs(i64::MAX));
+            if let Err(error) = blocking::run(delete_all).await {
                 tracing::debug!(%error, "cannot delete the segments from before the repair");
             }
         }

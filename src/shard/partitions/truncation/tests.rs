@@ -389,6 +389,28 @@ fn readers_keep_what_a_truncation_removes() {
     });
 }
 
+#[test]
+fn removed_segments_stay_for_the_retention_time() {
+    let data = tempfile::tempdir().unwrap();
+    let data_dir = data.path().to_owned();
+    run_on_shard(|| async move {
+        executor::spawn(timer::start()).detach();
+        let mut bench = Bench::new(&data_dir, 1);
+        bench.append().await;
+        bench.settle().await;
+        bench.hosted.continue_at(&bench.partitions, Offset(0));
+        bench.settle().await;
+        let directory = data_dir.join("t-0");
+        let old = directory.join(format!("{:020}-1000{REMOVED_SUFFIX}", 0));
+        fs::write(&old, "records").unwrap();
+        bench.partitions.clone().expire_removed().await;
+        let names = fs::read_dir(directory).unwrap();
+        let mut times = names.filter_map(|entry| removed_at(&entry.unwrap().path()));
+        assert!(times.next().is_some() && !old.exists());
+        assert!(bench.hosted.may_have_removed.get());
+    });
+}
+
 /// The settings of a broker in a cluster.
 const MEMBER: [(&str, &str); 4] = [
     ("process.roles", "broker"),
