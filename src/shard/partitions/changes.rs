@@ -126,6 +126,7 @@ impl Partitions {
     /// Closes a partition that is no longer on this node. Its files still exist.
     pub fn remove(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         self.hosted.borrow_mut().remove(&hosted.id);
+        self.leaving.begin(hosted.id);
         let error = self.not_hosted(hosted.id);
         self.change(hosted, |state, effects| state.close(error, effects));
     }

@@ -42,6 +42,13 @@ impl Partitions {
         hosted: &Rc<Hosted>,
         segment: Offset,
     ) -> io::Result<Arc<SegmentFile>> {
+        // An earlier replica of this partition would take the new files with it.
+        while self.leaving.contains(hosted.id) {
+            if hosted.is_closed() {
+                return Err(io::Error::other("the partition was removed"));
+            }
+            sleep(DIRECTORY_RETRY_MAX).await;
+        }
         let _opening = self.files.room().await;
         let until = self.now().mono.plus_ms(DIRECTORY_WAIT_MS_MAX);
         let mut pause = DIRECTORY_RETRY;

@@ -69,6 +69,7 @@ pub struct Partitions {
     syncs: syncs::SyncRounds,
     /// One for each data directory, so that none has to wait for another disk.
     founding: Vec<Rc<founding::Founding>>,
+    leaving: removal::Leaving,
     epoch_files: epochs::EpochFiles,
     recovery_points: recovery_points::RecoveryPoints,
     unwritten: unwritten::Unwritten,
@@ -101,6 +102,7 @@ impl Partitions {
             disk_ops: Default::default(),
             syncs: Default::default(),
             founding: start.log_dirs.iter().map(founding::Founding::of).collect(),
+            leaving: Default::default(),
             epoch_files: Default::default(),
             recovery_points: Default::default(),
             unwritten: Default::default(),

@@ -1,6 +1,7 @@
 //! Removes the files of deleted partitions: their directories are renamed first, and removed later.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -21,6 +22,27 @@ use crate::shard::partitions::files::{move_aside, owner};
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::timer::sleep;
 
+/// The number of removed replicas of each partition whose directories still have their names. A reassignment may bring a
+/// partition back meanwhile, and the topic's id does not tell the two replicas apart.
+#[derive(Default)]
+pub struct Leaving(RefCell<BTreeMap<TopicPartition, usize>>);
+
+impl Leaving {
+    pub fn begin(&self, id: TopicPartition) {
+        *self.0.borrow_mut().entry(id).or_default() += 1;
+    }
+
+    fn end(&self, id: TopicPartition) {
+        let mut all = self.0.borrow_mut();
+        let left = all.remove(&id).filter(|count| *count > 1);
+        all.extend(left.map(|count| (id, count - 1)));
+    }
+
+    pub fn contains(&self, id: TopicPartition) -> bool {
+        self.0.borrow().contains_key(&id)
+    }
+}
+
 impl Partitions {
     /// Renames the directories of deleted partitions, and waits for that up to a limit.
     pub async fn remove_all_files(self: &Rc<Self>, gone: Vec<Rc<Hosted>>) {
@@ -29,6 +51,7 @@ impl Partitions {
             let (partitions, left) = (self.clone(), left.clone());
             self.spawn(async move {
                 partitions.remove_files(&hosted).await;
+                partitions.leaving.end(hosted.id);
                 left.set(left.get() - 1);
             });
         }

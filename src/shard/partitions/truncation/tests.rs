@@ -296,6 +296,28 @@ fn a_new_replica_without_records_keeps_its_offset() {
     });
 }
 
+/// A reassignment is cancelled and begins again, while the disk is slow.
+#[test]
+fn a_replica_that_returns_waits_until_the_old_one_has_left() {
+    let data = tempfile::tempdir().unwrap();
+    let data_dir = data.path().to_owned();
+    run_on_shard(|| async move {
+        executor::spawn(timer::start()).detach();
+        let mut bench = Bench::new(&data_dir, 1);
+        bench.append().await;
+        bench.settle().await;
+        let (partitions, old) = (bench.partitions.clone(), bench.hosted.clone());
+        partitions.remove(&old);
+        let topic = old.topic.borrow().clone();
+        bench.hosted = partitions.create(ID, &topic, LeaderEpoch(5));
+        let ack = bench.hosted.append_own(&partitions, &bench.batch());
+        sleep(Duration::from_millis(100)).await;
+        partitions.remove_all_files(vec![old]).await;
+        assert_eq!(ack.unwrap().await, Some(Ok(())));
+        assert_eq!(bench.recovered_end().await, 1);
+    });
+}
+
 #[test]
 fn markers_count_when_producers_are_loaded_again() {
     let data = tempfile::tempdir().unwrap();
