@@ -16,6 +16,7 @@
 //! | what is valid after a crash | [`log::recovery`] |
 //! | what compaction keeps | [`log::compaction`] |
 //! | who waits for which offset; what may be acknowledged | [`partition`] |
+//! | the partitions that each consumer fetches | [`fetch_session`] |
 //! | which records are committed; where the logs of two replicas diverge | [`replication`] |
 //! | what a coordinator is; consumer groups and their offsets | [`coordinator`], [`group`] |
 //! | which producer may use a transactional id, and how its transactions end | [`transaction`] |
@@ -57,6 +58,7 @@ pub mod access;
 pub mod base;
 pub mod certificates;
 pub mod coordinator;
+pub mod fetch_session;
 pub mod group;
 pub mod kraft;
 pub mod log;

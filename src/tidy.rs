@@ -9,7 +9,7 @@ mod source;
 use source::{Named, Source};
 
 /// Bytes and state machines.
-const PURE: [&str; 16] = [
+const PURE: [&str; 17] = [
     "access",
     "base",
     "certificates",
@@ -19,6 +19,7 @@ const PURE: [&str; 16] = [
     "pattern",
     "replication",
     "coordinator",
+    "fetch_session",
     "group",
     "kraft",
     "quota",

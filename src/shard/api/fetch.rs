@@ -1,6 +1,6 @@
 //! Fetch (key 1), versions 4 to 18.
 //!
-//! - Incremental sessions (KIP-227) from version 7, see [`fetch_session`](crate::shard::api::fetch_session).
+//! - Incremental sessions (KIP-227) from version 7, see [`fetch_session`](crate::fetch_session).
 //! - From version 13, requests name topics by id (KIP-516).
 //! - Long polling: the response waits for `min_bytes`, at most `max_wait_ms`. An error is returned at once.
 //! - `max_bytes` and `partition_max_bytes` limit the response. The first batch of the first partition with data is
@@ -18,6 +18,7 @@ use std::task::Poll;
 use crate::base::limits::CROWDED_WATCH_MS;
 use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset, PartitionIndex, ShardId, TopicId};
 use crate::calls::shard::{FetchItem, FetchJob, FetchPart, FetchResult, Follower, WatchJob};
+use crate::fetch_session::{Context, FetchOutcome, FetchParams, PartitionKey, TopicKey, Wanted};
 use crate::io::executor::yield_to_io;
 use crate::metadata::{ClusterImage, Route};
 use crate::protocol::ErrorCode;
@@ -26,9 +27,6 @@ use crate::protocol::messages::fetch::{
 };
 use crate::shard::Shard;
 use crate::shard::api::fetch_part::partition_data;
-use crate::shard::api::fetch_session::{
-    Context, FetchOutcome, FetchParams, PartitionKey, TopicKey, Wanted,
-};
 use crate::shard::api::named::check_named;
 use crate::shard::api::readable::Readable;
 use crate::shard::api::request::{Header, Request};

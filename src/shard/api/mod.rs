@@ -29,7 +29,6 @@ pub(crate) mod elect_leaders;
 pub(crate) mod end_txn;
 pub mod fetch;
 pub mod fetch_part;
-pub(crate) mod fetch_session;
 pub(crate) mod find_coordinator;
 pub(crate) mod get_telemetry_subscriptions;
 pub(crate) mod heartbeat;

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use crate::access::{Access, Operation};
 use crate::base::PartitionIndex;
+use crate::fetch_session::{TopicKey, Wanted};
 use crate::metadata::{ClusterImage, Route};
 use crate::protocol::ErrorCode;
-use crate::shard::api::fetch_session::{TopicKey, Wanted};
 
 /// The permissions of one fetch. A session can have thousands of partitions, mostly many of one topic.
 pub struct Readable<'a> {

@@ -15,7 +15,8 @@ pub mod session;
 use std::cell::RefCell;
 use std::sync::Arc;
 
-use crate::shard::api::fetch_session::FetchSessions;
+use crate::fetch_session::FetchSessions;
+use crate::io::random;
 use crate::shard::start::ShardStart;
 use crate::telemetry::Telemetry;
 
@@ -45,12 +46,14 @@ impl Clients {
             .settings()
             .max_incremental_fetch_session_cache_slots;
         let sessions_max = share(slots, shards);
+        let seed = u64::from_ne_bytes(random::bytes());
+        let sessions = FetchSessions::new(start.id.index(), shards, sessions_max, seed);
         Clients {
             connections: Default::default(),
             certificates: RefCell::new(start.certificates.clone()),
             descriptors: start.descriptors.connections,
             admission: admission::Admission::new(start.connection_counts.clone()),
-            sessions: RefCell::new(FetchSessions::new(start.id.index(), shards, sessions_max)),
+            sessions: RefCell::new(sessions),
             pressure: pressure::Pressure::new(shards),
             arrivals: Default::default(),
             quotas: quotas::Quotas::new(start.quota_buckets.clone()),

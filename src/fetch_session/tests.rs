@@ -48,7 +48,7 @@ fn open(sessions: &mut FetchSessions) -> i32 {
 
 #[test]
 fn an_incremental_answer_names_only_what_changed() {
-    let mut sessions = FetchSessions::new(0, 2, 10);
+    let mut sessions = FetchSessions::new(0, 2, 10, 0);
     let id = open(&mut sessions);
     let (context, all) = sessions.begin(NOW, id, 1, false, vec![], &[]).unwrap();
     assert_eq!(all, [wanted(0, 0), wanted(1, 0)]);
@@ -67,7 +67,7 @@ fn an_incremental_answer_names_only_what_changed() {
 
 #[test]
 fn a_name_once_known_stays_with_its_partition() {
-    let mut sessions = FetchSessions::new(0, 1, 10);
+    let mut sessions = FetchSessions::new(0, 1, 10, 0);
     let id = open(&mut sessions);
     let (context, mut all) = sessions.begin(NOW, id, 1, false, vec![], &[]).unwrap();
     all[1].name = Some("named".into());
@@ -82,7 +82,7 @@ fn a_name_once_known_stays_with_its_partition() {
 
 #[test]
 fn errors_come_in_kafkas_order() {
-    let mut sessions = FetchSessions::new(1, 2, 10);
+    let mut sessions = FetchSessions::new(1, 2, 10, 0);
     let id = open(&mut sessions);
     let mut error = |id, epoch, ids| {
         sessions
@@ -96,7 +96,7 @@ fn errors_come_in_kafkas_order() {
 
 #[test]
 fn a_session_without_partitions_closes() {
-    let mut sessions = FetchSessions::new(0, 1, 10);
+    let mut sessions = FetchSessions::new(0, 1, 10, 0);
     let id = open(&mut sessions);
     let begun = sessions
         .begin(NOW, id, 1, false, vec![], &[key(0), key(1)])
@@ -107,7 +107,7 @@ fn a_session_without_partitions_closes() {
 
 #[test]
 fn an_overtaken_answer_is_refused() {
-    let mut sessions = FetchSessions::new(0, 1, 10);
+    let mut sessions = FetchSessions::new(0, 1, 10, 0);
     let id = open(&mut sessions);
     let (context, _) = sessions.begin(NOW, id, 1, false, vec![], &[]).unwrap();
     sessions.begin(NOW, id, 2, false, vec![], &[]).unwrap();
@@ -117,7 +117,7 @@ fn an_overtaken_answer_is_refused() {
 
 #[test]
 fn a_full_cache_keeps_young_sessions_and_gives_up_old_ones() {
-    let mut sessions = FetchSessions::new(0, 1, 1);
+    let mut sessions = FetchSessions::new(0, 1, 1, 0);
     let first = open(&mut sessions);
     let answers = [(wanted(0, 0), outcome(0, 0))];
     let refused = sessions
@@ -137,14 +137,14 @@ fn a_full_cache_keeps_young_sessions_and_gives_up_old_ones() {
 fn ids_are_drawn_at_random_from_the_shards_own_range() {
     let mut drawn = HashSet::new();
     for shard in 0..4 {
-        for _ in 0..50 {
-            let id = open(&mut FetchSessions::new(shard, 4, 10));
+        for seed in 0..50 {
+            let id = open(&mut FetchSessions::new(shard, 4, 10, seed));
             assert_eq!((id - 1) / (i32::MAX / 4), shard as i32);
             drawn.insert(id);
         }
     }
     assert!(drawn.len() > 190, "{} of 200 differ", drawn.len());
-    let mut all = FetchSessions::new(0, 1, 10);
+    let mut all = FetchSessions::new(0, 1, 10, 0);
     assert!(open(&mut all) > 0 && open(&mut all) > 0);
 }
 
@@ -161,7 +161,7 @@ fn open_large(sessions: &mut FetchSessions, now: MonoMs) -> i32 {
 
 #[test]
 fn sessions_hold_a_bounded_amount_together() {
-    let mut sessions = FetchSessions::new(0, 1, 10);
+    let mut sessions = FetchSessions::new(0, 1, 10, 0);
     let small = open(&mut sessions);
     let large = open_large(&mut sessions, NOW);
     assert_ne!(large, 0);
@@ -179,7 +179,7 @@ fn sessions_hold_a_bounded_amount_together() {
 
 #[test]
 fn what_sessions_held_is_free_when_they_end() {
-    let mut sessions = FetchSessions::new(0, 1, 10);
+    let mut sessions = FetchSessions::new(0, 1, 10, 0);
     let by_forgetting = open(&mut sessions);
     let forgotten = [key(0), key(1)];
     let begun = sessions.begin(NOW, by_forgetting, 1, false, vec![], &forgotten);

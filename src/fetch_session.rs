@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 
+use twox_hash::XxHash3_64;
+
 use crate::base::limits::FETCH_SESSIONS_BYTES_MAX;
 use crate::base::{MonoMs, TopicId};
-use crate::io::random;
 use crate::protocol::ErrorCode;
 
 /// The memory of a session, and also of each of its partitions, without the names of topics.
@@ -185,11 +186,13 @@ pub struct FetchSessions {
     slots_max: usize,
     evict_after_ms: i64,
     ids: Range<u32>,
+    /// The seed of the next id.
+    seed: u64,
 }
 
 impl FetchSessions {
-    /// Sessions for the shard `index` of `shards`, at most `slots_max` of them.
-    pub fn new(index: usize, shards: usize, slots_max: usize) -> FetchSessions {
+    /// Sessions for the shard `index` of `shards`, at most `slots_max` of them. `seed` is a random number.
+    pub fn new(index: usize, shards: usize, slots_max: usize, seed: u64) -> FetchSessions {
         let range = i32::MAX as u32 / shards.max(1) as u32;
         let first = 1 + index as u32 * range;
         FetchSessions {
@@ -198,6 +201,7 @@ impl FetchSessions {
             slots_max,
             evict_after_ms: 120_000,
             ids: first..first + range,
+            seed,
         }
     }
 
@@ -379,9 +383,10 @@ impl FetchSessions {
     }
 
     /// A random id without a session. There are far more ids than sessions, so the first one is nearly always free.
-    fn free_id(&self) -> i32 {
+    fn free_id(&mut self) -> i32 {
         loop {
-            let drawn = u32::from_ne_bytes(random::bytes());
+            self.seed = self.seed.wrapping_add(1);
+            let drawn = XxHash3_64::oneshot(&self.seed.to_le_bytes()) as u32;
             let id = (self.ids.start + drawn % (self.ids.end - self.ids.start)) as i32;
             if !self.sessions.contains_key(&id) {
                 return id;
