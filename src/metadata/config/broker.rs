@@ -284,10 +284,7 @@ impl BrokerConfig {
         let (listeners, advertised_listeners) = v.listeners()?;
         Ok(BrokerConfig {
             node_id: v.node_id()?,
-            is_controller: v
-                .items("process.roles")
-                .iter()
-                .any(|role| role == "controller"),
+            is_controller: v.is_controller()?,
             broker_rack: v.text("broker.rack"),
             listeners,
             advertised_listeners,

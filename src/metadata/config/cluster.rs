@@ -67,6 +67,12 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_controller_that_is_no_broker_is_refused() {
+        let problems = BrokerConfig::parse(&[("process.roles", "controller")]).err();
+        assert!(problems.unwrap()[0].message.contains("always a broker"));
+    }
+
+    #[test]
     fn followers_and_heartbeats_follow_their_settings_within_bounds() {
         let (config, warnings) = BrokerConfig::parse(&[
             ("broker.heartbeat.interval.ms", "500"),

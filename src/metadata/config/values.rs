@@ -88,6 +88,16 @@ impl Values {
         Ok(NodeId(node))
     }
 
+    pub(super) fn is_controller(&self) -> Result<bool, String> {
+        let has = |role| self.items("process.roles").iter().any(|it| it == role);
+        if !has("broker") {
+            return Err("process.roles=controller is not supported: Ringlog is always a broker, so keep Apache Kafka on \
+                 the controllers of a cluster"
+                .to_owned());
+        }
+        Ok(has("controller"))
+    }
+
     pub(super) fn log_dirs(&self) -> Vec<String> {
         match self.items("log.dirs") {
             [] => self.items("log.dir").to_vec(),
