@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::limits::{ASIDE_CHECK_MS, ROOM_TO_RETURN_BYTES, ROOM_TO_RETURN_SHARE};
-use crate::base::{NodeId, TimestampMs, TopicId, TopicPartition};
+use crate::base::{NodeId, Offset, TimestampMs, TopicId, TopicPartition};
 use crate::calls::control::MovedReplicas;
 use crate::control::log_dirs::LogDir;
 use crate::io::blocking;
@@ -57,6 +57,8 @@ struct Watched {
     is_fit: bool,
     is_damaged: bool,
     is_incomplete: bool,
+    /// Its log is online, and does not end at offset 0.
+    has_records: bool,
 }
 
 /// Decides what a replica does next. It never steps aside without another replica in sync, because it still serves readers.
@@ -65,8 +67,11 @@ fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
     let (follows, is_in_sync) = (info.is_led_by_another(me), info.isr.contains(&me));
     let may_repair = watched.is_damaged && watched.is_aside && follows && !is_in_sync;
     if watched.is_incomplete || may_repair {
+        // The mark leaves a replica in the ISR only as its last member, and then nobody leads. So a member with records has
+        // copied them and joined again, even if its leader has failed since.
+        let has_copied = is_in_sync && (follows || watched.has_records && !watched.is_damaged);
         // If no replica has more, nobody is left to copy from.
-        let may_return = follows && is_in_sync || info.replicas.iter().all(is_marked);
+        let may_return = has_copied || info.replicas.iter().all(is_marked);
         return match (is_marked(&me), may_repair, may_return) {
             (false, ..) => Step::Mark,
             (true, true, _) => Step::Repair,
@@ -120,6 +125,7 @@ impl Partitions {
                 is_fit,
                 is_damaged: hosted.damages.first().is_some(),
                 is_incomplete: self.log_dirs.incomplete().contains(&hosted.id),
+                has_records: has_records(&hosted),
             };
             let is_here = self
                 .get(hosted.id)
@@ -229,6 +235,11 @@ impl Partitions {
     }
 }
 
+fn has_records(hosted: &Hosted) -> bool {
+    let state = hosted.state.borrow();
+    state.unavailable().is_none() && state.offsets().log_end > Offset::ZERO
+}
+
 /// True if a data directory has room for more than a few records. Otherwise its replicas would soon step aside again.
 async fn has_room(log_dir: &Arc<LogDir>, known: &mut HashMap<TopicId, bool>) -> bool {
     if let Some(known) = known.get(&log_dir.id) {
@@ -288,6 +299,7 @@ mod tests {
                 is_fit,
                 is_damaged: false,
                 is_incomplete: false,
+                has_records: true,
             };
             let step = next_step(&info, NodeId(1), watched);
             assert_eq!(step, expected, "{leader} {isr:?} {watched:?}");
@@ -296,16 +308,20 @@ mod tests {
 
     #[test]
     fn a_replica_that_lacks_records_returns_only_with_them() {
-        // The leader, the ISR, which of the two replicas are marked, and whether this one is damaged or incomplete.
-        for (leader, isr, marked, [is_damaged, is_incomplete], expected) in [
-            (2, &[2][..], [false, false], [true, false], Step::Mark),
-            (2, &[2], [true, false], [true, false], Step::Repair),
-            (-1, &[2], [true, false], [true, false], Step::Return),
-            (-1, &[1], [false, false], [false, true], Step::Mark),
-            (-1, &[1], [true, false], [false, true], Step::Wait),
-            (2, &[2], [true, false], [false, true], Step::Wait),
-            (2, &[1, 2], [true, false], [false, true], Step::Return),
-            (-1, &[], [true, true], [false, true], Step::Return),
+        let [damaged, empty, copying] = [[true, true], [false, false], [false, true]];
+        // The leader, the ISR, which of the two replicas are marked, and the state of this one.
+        for (leader, isr, marked, [is_damaged, has_records], expected) in [
+            (2, &[2][..], [false, false], damaged, Step::Mark),
+            (2, &[2], [true, false], damaged, Step::Repair),
+            (-1, &[2], [true, false], damaged, Step::Return),
+            (-1, &[1], [false, false], empty, Step::Mark),
+            (-1, &[1], [true, false], empty, Step::Wait),
+            (2, &[2], [true, false], copying, Step::Wait),
+            (-1, &[2], [true, false], copying, Step::Wait),
+            (2, &[1, 2], [true, false], empty, Step::Return),
+            // The leader has failed just after this replica had joined.
+            (-1, &[1], [true, false], copying, Step::Return),
+            (-1, &[], [true, true], empty, Step::Return),
         ] {
             let standing = Standing {
                 eligible: Vec::new(),
@@ -323,7 +339,8 @@ mod tests {
                 is_aside: true,
                 is_fit: !is_damaged,
                 is_damaged,
-                is_incomplete,
+                is_incomplete: !is_damaged,
+                has_records,
             };
             let step = next_step(&info, NodeId(1), watched);
             assert_eq!(step, expected, "{info:?} {watched:?}");
