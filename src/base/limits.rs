@@ -435,6 +435,9 @@ pub const SNAPSHOT_BATCH_RECORDS_MAX: usize = 200;
 /// Topics that one log line names. One request or one changed default may affect thousands.
 pub const TOPICS_NAMED_MAX: usize = 10;
 
+/// Share groups that the error of a refused start names. It is one line, and Kafka's tool lists all of them.
+pub const SHARE_GROUPS_NAMED_MAX: usize = 10;
+
 /// Connections of the admin server. A further one replaces the oldest.
 pub const ADMIN_CONNECTIONS_MAX: usize = 64;
 

@@ -11,7 +11,7 @@ use super::checks::{self, HostError};
 use super::data_dir::{self, DataDirError};
 use super::data_dirs::DataPaths;
 use super::recover::{METADATA_DIRECTORY, places};
-use super::{BootConfig, BootError, check_settings, join, listen_options};
+use super::{BootConfig, BootError, check_settings, join, listen_options, share_groups};
 use crate::control::draft::fresh_id;
 use crate::control::metadata_log::MetadataLog;
 use crate::kraft::METADATA_VERSIONS;
@@ -120,6 +120,9 @@ fn read(config: &BootConfig) -> Result<Option<(ClusterImage, Places)>, BootError
     };
     log_dirs.retain(|(_, path)| path.exists());
     check_settings(&image)?;
+    if settings.is_controller() {
+        share_groups::check(&image)?;
+    }
     let places = places::find(log_dirs, &image)?;
     Ok(Some((image, places)))
 }
@@ -128,7 +131,7 @@ fn read(config: &BootConfig) -> Result<Option<(ClusterImage, Places)>, BootError
 fn missing_features(image: &ClusterImage) -> Vec<String> {
     let features = [(
         SHARE_GROUP_STATE,
-        "share groups do not work. Their state stays, and Kafka continues with it",
+        "share groups do not work, and Kafka has served some in this cluster",
     )];
     let used = features
         .into_iter()

@@ -32,7 +32,7 @@ use crate::log::files::{
 use crate::metadata::ClusterImage;
 use lead::new_quorum;
 pub use load::Loaded;
-use load::{Names, QUORUM_STATE, log_path};
+use load::{Names, QUORUM_STATE, log_path, recovery_point};
 
 /// The size of a change of one partition's leader epoch. A start after a crash changes all epochs, even on a full disk.
 const EPOCH_CHANGE_BYTES: u64 = 64;
@@ -85,6 +85,12 @@ impl MetadataLog {
         let names = read_names(directory)?;
         let has_served = directory.join(RECOVERY_POINT).exists();
         Ok(!has_served && !names.logs.is_empty() && !upgrade::is_due(directory, &names)?)
+    }
+
+    /// True if Ringlog has written the last change of this state. Kafka adds to the log at each start, but does not move
+    /// the recovery point.
+    pub fn is_last_writer(directory: &Path, image: &ClusterImage) -> bool {
+        recovery_point(directory) == Some(Offset(image.version()))
     }
 
     /// The state that [`MetadataLog::load`] would find. It has the same errors, and changes nothing.

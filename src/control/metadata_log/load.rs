@@ -298,11 +298,14 @@ impl Loaded {
     }
 }
 
+/// The offset up to which Ringlog has synced the log, at least.
+pub(super) fn recovery_point(directory: &Path) -> Option<Offset> {
+    parse_recovery_point(&fs::read_to_string(directory.join(RECOVERY_POINT)).ok()?)
+}
+
 /// Checks that the log has all changes that were synced.
 pub(super) fn check_synced(directory: &Path, end: Offset) -> Result<(), MetadataLogError> {
-    let point = fs::read_to_string(directory.join(RECOVERY_POINT)).ok();
-    let synced = point.and_then(|text| parse_recovery_point(&text));
-    match synced.filter(|synced| end < *synced) {
+    match recovery_point(directory).filter(|synced| end < *synced) {
         None => Ok(()),
         Some(synced) => Err(MetadataLogError::Missing {
             path: directory.to_owned(),
