@@ -252,7 +252,11 @@ impl MetadataLog {
             path: path.clone(),
             why,
         };
-        self.file = open_segment(&path, 0).map_err(io)?;
+        self.file = open_segment(&path, 0).map_err(|why| {
+            // The log continues in its old segment, which no start would read while the new one exists.
+            self.poisoned |= path == self.path || remove_file(&path).is_err();
+            io(why)
+        })?;
         self.path.clone_from(&path);
         self.base = name.end;
         (self.position, self.reserved) = (0, 0);

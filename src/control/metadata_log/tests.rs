@@ -244,6 +244,20 @@ fn a_crash_at_any_step_of_a_snapshot_costs_nothing() {
 }
 
 #[test]
+#[cfg(not(feature = "sim"))]
+fn changes_after_a_snapshot_whose_segment_has_failed_are_kept() {
+    let root = tempfile::tempdir().unwrap();
+    let (mut log, image) = open(root.path()).unwrap();
+    // This file can be opened, but not synced.
+    std::os::unix::fs::symlink("/dev/null", log_path(root.path(), log.next_offset)).unwrap();
+    log.snapshot(&image, NOW).unwrap_err();
+    append(&mut log, &[topic(1)]);
+    drop(log);
+    let (_, image) = open(root.path()).unwrap();
+    assert_eq!(names(&image), ["topic-1"]);
+}
+
+#[test]
 fn a_missing_file_is_noticed() {
     let root = tempfile::tempdir().unwrap();
     let (mut log, image) = open(root.path()).unwrap();
