@@ -239,7 +239,10 @@ impl Recovery<'_> {
             }
             if let Some((topic, index)) = parse_future_directory(&name) {
                 let job = self.job(topic, index);
-                if job.is_some() || self.image.topic(topic).is_none() {
+                let is_lost = job.as_ref().is_some_and(|job| !job.directory.exists());
+                if is_lost && places::has_records(&entry.path()) {
+                    keep_copy(&entry.path(), topic, index)?;
+                } else if job.is_some() || self.image.topic(topic).is_none() {
                     remove_deleted(&entry.path());
                 }
                 // The move begins again.
@@ -419,6 +422,17 @@ impl Recovery<'_> {
             unsynced: Vec::new(),
         }
     }
+}
+
+/// Keeps the copy that a move has left of a partition whose own directory is gone. It may be complete, and the only one.
+fn keep_copy(copy: &Path, topic: &str, index: PartitionIndex) -> io::Result<()> {
+    let aside = stray::rename_to_stray(copy, topic, index)?;
+    tracing::warn!(
+        directory = partition_directory(topic, index), kept_as = %aside.display(),
+        "the directory of a partition is missing, but a move has left a copy of it: to use the copy, stop the broker and give \
+         it the name of that directory. Otherwise delete it"
+    );
+    Ok(())
 }
 
 /// Completes a deletion. This is not durable: if a power cut brings files back, the next start removes them.

@@ -203,7 +203,7 @@ fn has_old_format(directory: &Path) -> io::Result<bool> {
 }
 
 /// True if a segment has bytes, or if the files cannot be read.
-fn has_records(directory: &Path) -> bool {
+pub(super) fn has_records(directory: &Path) -> bool {
     let is_filled = |entry: io::Result<fs::DirEntry>| {
         entry.is_ok_and(|entry| {
             let is_log = entry.path().extension().is_some_and(|it| it == "log");

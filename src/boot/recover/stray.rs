@@ -18,9 +18,18 @@ const STEP_BYTES: usize = 64 << 10;
 /// Renames a partition's directory, and returns its new name.
 pub fn set_aside(data_dir: &Path, topic: &str, index: PartitionIndex) -> io::Result<PathBuf> {
     let directory = data_dir.join(partition_directory(topic, index));
+    rename_to_stray(&directory, topic, index)
+}
+
+/// The same for a directory with any name.
+pub fn rename_to_stray(
+    directory: &Path,
+    topic: &str,
+    index: PartitionIndex,
+) -> io::Result<PathBuf> {
     let unique = u128::from_be_bytes(fresh_id().0);
-    let aside = data_dir.join(stray_directory(topic, index, unique));
-    rename(&directory, &aside)?;
+    let aside = directory.with_file_name(stray_directory(topic, index, unique));
+    rename(directory, &aside)?;
     for entry in fs::read_dir(&aside)? {
         let path = entry?.path();
         if path.extension().is_some_and(|ending| ending == "log") {

@@ -189,6 +189,26 @@ fn stray_partitions_have_no_reserved_space() {
     }
 }
 
+#[test]
+fn the_copy_of_a_move_is_removed_only_if_the_partition_has_its_directory() {
+    let root = tempfile::tempdir().unwrap();
+    make_partition(root.path(), "topic-0", TOPIC, &batches(0, 30));
+    for partition in [0, 1] {
+        let name = format!("topic-{partition}.{:032x}-future", 7);
+        make_partition(root.path(), &name, TOPIC, &batches(0, 20));
+    }
+    recover_all(root.path(), &image(2), false);
+    let names = fs::read_dir(root.path()).unwrap();
+    let mut kept: Vec<PathBuf> = names.map(|entry| entry.unwrap().path()).collect();
+    kept.sort_unstable();
+    let [own, copy] = &kept[..] else {
+        panic!("{kept:?}")
+    };
+    assert!(own.ends_with("topic-0") && copy.to_string_lossy().ends_with("-stray"));
+    let log = fs::read(copy.join("00000000000000000000.log")).unwrap();
+    assert_eq!(log, batches(0, 20));
+}
+
 fn offsets_image(partitions: i32) -> ClusterImage {
     let image = image(0);
     let id = TopicId([9; 16]);
