@@ -86,6 +86,8 @@ struct Job {
     /// The recovery point in the checkpoint of the data directory.
     recovery_point: Offset,
     log_start: Offset,
+    /// The end of the last compaction, also if the topic has another `cleanup.policy` by now.
+    compacted: Option<Offset>,
     /// The data directory that the partition was moving to.
     moves_to: Option<TopicId>,
 }
@@ -296,6 +298,7 @@ impl Recovery<'_> {
             clean_end: recovery_point.filter(|_| log_dir.was_clean),
             recovery_point: recovery_point.unwrap_or(Offset::ZERO),
             log_start: log_start.unwrap_or(Offset::ZERO),
+            compacted: log_dir.checkpoints.compacted(&topic.name, index),
             moves_to: None,
         })
     }

@@ -252,7 +252,7 @@ impl<'a> Work<'a> {
                 continue;
             }
             let sound = self.scan(opened, *base)?;
-            if !self.may_be_compacted(&sound) {
+            if !self.may_be_compacted(&sound, *next_base) {
                 check_end(&sound, *next_base)?;
             }
             self.close(&sound)?;
@@ -272,10 +272,11 @@ impl<'a> Work<'a> {
         Some(sealed)
     }
 
-    /// True for a complete segment of a compacted topic. Its last records before the next segment may be missing.
-    fn may_be_compacted(&self, sound: &Sound) -> bool {
+    /// True for a complete segment of a topic that is or was compacted. Its last records before the next segment may be
+    /// missing.
+    fn may_be_compacted(&self, sound: &Sound, next_base: Offset) -> bool {
         let is_whole = u64::from(sound.active.segment.size_bytes) == sound.opened.len;
-        self.job.config.cleanup_compact && is_whole
+        is_whole && (self.job.config.cleanup_compact || Some(next_base) <= self.job.compacted)
     }
 
     fn newest_segment(&mut self, base: Offset) -> Result<Sound, Refusal> {

@@ -83,6 +83,7 @@ impl Bench {
             clean_end: clean_end.map(Offset),
             recovery_point: Offset::ZERO,
             log_start: Offset::ZERO,
+            compacted: None,
             moves_to: None,
         }
     }

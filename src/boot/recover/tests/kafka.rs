@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::group::partition_for;
 use crate::group::records::{CommittedOffset, RecordKey, offset_record, offset_tombstone};
+use crate::log::files::CLEANER_OFFSETS;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::protocol::records::Batches;
 
@@ -132,6 +133,21 @@ fn a_partition_that_was_closed_must_be_whole() {
     // The checkpoint may be older than the topic.
     let unclean = recover_all(data_dir, &image(1), false);
     assert_eq!(unclean[0][0].state.log().log_end_offset(), Offset(20));
+}
+
+#[test]
+fn gaps_of_a_compaction_are_no_damage_when_the_topic_is_no_longer_compacted() {
+    let root = tempfile::tempdir().unwrap();
+    let data_dir = root.path();
+    make_partition(data_dir, "topic-0", TOPIC, &batches(0, 20));
+    let newest = data_dir.join("topic-0/00000000000000000050.log");
+    fs::write(newest, batches(50, 60)).unwrap();
+    for (compacted, is_online) in [(40, false), (50, true)] {
+        let checkpoint = format!("0\n1\ntopic 0 {compacted}\n");
+        fs::write(data_dir.join(CLEANER_OFFSETS), checkpoint).unwrap();
+        let recovered = recover_all(data_dir, &image(1), false);
+        assert_eq!(recovered[0][0].state.unavailable().is_none(), is_online);
+    }
 }
 
 #[test]
