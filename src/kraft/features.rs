@@ -27,10 +27,10 @@ pub const KRAFT_VERSION: &str = "kraft.version";
 /// The levels of `metadata.version` that this release can run at: from Kafka 3.3 to 4.4.
 pub const METADATA_VERSIONS: RangeInclusive<i16> = 7..=33;
 
-/// The releases of Kafka, each with the first `metadata.version` that the one before it does not know.
-const RELEASES: [(i16, &str); 12] = [
-    (7, "3.3"),
-    (8, "3.4"),
+/// The releases of Kafka, each with the first `metadata.version` that the one before it does not know. Releases before
+/// 3.4.1 cannot read the offsets that Ringlog commits (KIP-915).
+const RELEASES: [(i16, &str); 11] = [
+    (7, "3.4.1"),
     (9, "3.5"),
     (12, "3.6"),
     (15, "3.7"),

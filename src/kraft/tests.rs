@@ -203,8 +203,7 @@ fn unknown_records_are_named() {
 #[test]
 fn levels_belong_to_releases() {
     for (newest_level, release) in [
-        (7, "3.3"),
-        (8, "3.4"),
+        (8, "3.4.1"),
         (11, "3.5"),
         (14, "3.6"),
         (19, "3.7"),
