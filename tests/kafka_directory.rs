@@ -20,8 +20,9 @@ use kafka_protocol::messages::offset_commit_request::{
 };
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::{
-    DeleteGroupsRequest, DescribeConfigsRequest, FindCoordinatorRequest, GroupId, MetadataRequest,
-    OffsetCommitRequest, OffsetFetchRequest, ShareGroupHeartbeatRequest, TopicName,
+    DeleteGroupsRequest, DescribeConfigsRequest, FindCoordinatorRequest, GroupId,
+    InitProducerIdRequest, MetadataRequest, OffsetCommitRequest, OffsetFetchRequest,
+    ShareGroupHeartbeatRequest, TopicName, TransactionalId,
 };
 
 const TOPIC_RESOURCE: i8 = 2;
@@ -433,55 +434,105 @@ fn share_groups_are_refused_until_kafka_has_deleted_them() {
     continue_topic(&mut Connection::open(broker.address()), "jobs", 0);
 }
 
+/// The output of one of Kafka's tools, which must succeed.
+fn tool(class: &str, arguments: &[&str]) -> String {
+    let done = kafka::java().arg(class).args(arguments).output();
+    let done = done.expect("java starts");
+    let said = String::from_utf8_lossy(&[done.stdout, done.stderr].concat()).into_owned();
+    assert!(done.status.success(), "{said}");
+    said
+}
+
+/// Has DumpLogSegments decode the segments and snapshots of an internal topic, and looks for these texts in its output.
+fn check_decoded(data: &Path, topic: &str, decoder: &str, parts: &[&str]) {
+    let is_wanted = |path: &String| {
+        path.contains(&format!("/{topic}-"))
+            && (path.ends_with(".log") || path.ends_with(".checkpoint"))
+    };
+    let paths = files(data).into_keys().map(|it| it.display().to_string());
+    let paths: Vec<String> = paths.filter(is_wanted).collect();
+    let arguments = [decoder, "--files", &paths.join(",")];
+    let text = tool("org.apache.kafka.tools.DumpLogSegments", &arguments);
+    for part in parts {
+        assert!(text.contains(part), "no {part} in {text}");
+    }
+    for fault in ["Could not", "Error at offset"] {
+        assert!(!text.contains(fault), "{text}");
+    }
+}
+
 #[test]
-fn kafkas_tools_read_the_metadata_log_of_a_new_cluster() {
+fn kafka_and_its_tools_read_a_directory_that_ringlog_created() {
     if deps::kafka_class_path().is_none() {
         return deps::skip("kafka_directory", "Apache Kafka");
     }
     let mut broker = Broker::start_kind(Kind::Ringlog, Options::default());
-    Connection::open(broker.address()).create_topic("first", 1, &[]);
+    let mut ringlog = Connection::open(broker.address());
+    ringlog.create_topic("first", 1, &[]);
+    commit(&mut ringlog, "first", 7..8);
+    let coordinator = FindCoordinatorRequest::default().with_key_type(1);
+    let coordinator = coordinator.with_key(text("writer"));
+    let producer = InitProducerIdRequest::default()
+        .with_transactional_id(Some(TransactionalId(text("writer"))))
+        .with_transaction_timeout_ms(54_321);
+    wait_for("a producer id", ANSWER_LIMIT, || {
+        ringlog.call(2, &coordinator);
+        (ringlog.call(4, &producer).error_code == 0).then_some(())
+    });
     broker.terminate("TERM");
-    let metadata = broker.data_dir().join("__cluster_metadata-0");
-    let names = fs::read_dir(&metadata).expect("the metadata log");
-    let names = names.map(|entry| entry.expect("an entry").path());
-    let files: Vec<String> = names
-        .filter(|path| {
-            path.extension()
-                .is_some_and(|it| it == "log" || it == "checkpoint")
-        })
-        .map(|path| path.display().to_string())
-        .collect();
-    let done = kafka::java()
-        .args([
-            "org.apache.kafka.tools.DumpLogSegments",
-            "--cluster-metadata-decoder",
-            "--files",
-        ])
-        .arg(files.join(","))
-        .output()
-        .expect("java starts");
-    let text = String::from_utf8_lossy(&done.stdout);
-    for part in [
+
+    let data = broker.data_dir();
+    let parts = [
         "SnapshotHeader",
         "KRaftVoters",
         "LeaderChange",
         "REGISTER_BROKER_RECORD",
-        "\"name\":\"first\"",
-    ] {
-        assert!(text.contains(part), "no {part} in {text}");
-    }
-    assert!(!text.contains("Could not"), "{text}");
-    let log = metadata.join("00000000000000000000.log");
-    let shell = kafka::java()
-        .arg("org.apache.kafka.shell.MetadataShell")
-        .arg("--snapshot")
-        .arg(log)
-        .args(["cat", "/image/topics/byName/first/0"])
-        .output()
-        .expect("java starts");
-    let text = String::from_utf8_lossy(&shell.stdout);
-    assert!(
-        text.contains("PartitionRegistration(replicas=[1]"),
-        "{text}"
+        r#""name":"first""#,
+    ];
+    check_decoded(
+        &data,
+        "__cluster_metadata",
+        "--cluster-metadata-decoder",
+        &parts,
     );
+    check_decoded(
+        &data,
+        "__consumer_offsets",
+        "--offsets-decoder",
+        &[r#""offset":7"#],
+    );
+    let parts = [r#""transactionTimeoutMs":54321"#];
+    check_decoded(
+        &data,
+        "__transaction_state",
+        "--transaction-log-decoder",
+        &parts,
+    );
+
+    let log = data.join("__cluster_metadata-0/00000000000000000000.log");
+    let log = log.display().to_string();
+    let arguments = ["--snapshot", &log, "cat", "/image/topics/byName/first/0"];
+    let said = tool("org.apache.kafka.shell.MetadataShell", &arguments);
+    assert!(
+        said.contains("PartitionRegistration(replicas=[1]"),
+        "{said}"
+    );
+
+    // This writes Kafka's settings for the directory.
+    broker.kafka_command();
+    let config = data
+        .with_file_name("kafka.properties")
+        .display()
+        .to_string();
+    let said = tool("kafka.tools.StorageTool", &["info", "-c", &config]);
+    assert!(
+        said.contains("Found metadata") && !said.contains("Found problem"),
+        "{said}"
+    );
+
+    let output = broker.restart_as(Kind::Kafka);
+    assert_eq!(complaints(&output), Vec::<&str>::new());
+    let mut kafka = Connection::open(broker.address());
+    continue_topic(&mut kafka, "first", 0);
+    check_committed(&mut kafka, "first", 7..8);
 }
