@@ -123,11 +123,7 @@ impl Controller {
         end: Offset,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ApplyError> {
-        let image = Arc::new(
-            self.image
-                .apply(changes.iter().flatten())?
-                .at_version(end.get()),
-        );
+        let image = Arc::new(self.image.apply_until(changes.iter().flatten(), end)?);
         let update = ImageUpdate::between(&self.image, image.clone());
         if image.is_alone() {
             warn_of_new_topics(&update.changes.created);
@@ -152,7 +148,7 @@ impl Controller {
         end: Offset,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ApplyError> {
-        let image = self.image.emptied().apply(records)?.at_version(end.get());
+        let image = self.image.emptied().apply_until(records, end)?;
         let image = Arc::new(image.placed_like(&self.image));
         effects.push(Effect::Publish(ImageUpdate::between(
             &self.image,

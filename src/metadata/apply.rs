@@ -8,7 +8,7 @@ use super::image::ClusterImage;
 use super::snapshot::{BROKER_RESOURCE, CLIENT_METRICS_RESOURCE, TOPIC_RESOURCE};
 use super::topic::{PartitionInfo, Topic};
 use super::topic_name;
-use crate::base::{NodeId, PartitionIndex, ProducerId, TopicId, TopicPartition};
+use crate::base::{NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicPartition};
 use crate::kraft::Record;
 use crate::protocol::messages::metadata_records::{ConfigRecord, PartitionChangeRecord};
 
@@ -47,6 +47,20 @@ impl ClusterImage {
             next.image.version += 1;
         }
         next.finish()
+    }
+
+    /// The same for the records of the metadata log up to `end`, or of a snapshot that ends there. They may be far fewer than
+    /// the offsets.
+    pub fn apply_until<'r>(
+        &self,
+        records: impl IntoIterator<Item = &'r Record>,
+        end: Offset,
+    ) -> Result<ClusterImage, ApplyError> {
+        let mut next = self.apply(records)?.at_version(end.get());
+        if next.newest_topic != self.newest_topic {
+            next.newest_topic = end.get();
+        }
+        Ok(next)
     }
 
     /// The same state with another version: the offset in the metadata log.

@@ -73,7 +73,7 @@ pub type ApiRanges = Arc<BTreeMap<i16, (i16, i16)>>;
 #[derive(Clone)]
 pub struct ClusterImage {
     pub(super) version: i64,
-    /// The version that brought the newest topic.
+    /// No topic is newer than this version.
     pub(super) newest_topic: i64,
     pub(super) cluster_id: Arc<str>,
     pub(super) brokers: BTreeMap<NodeId, Broker>,
@@ -196,7 +196,7 @@ impl ClusterImage {
         self.version
     }
 
-    /// The version that brought the newest topic.
+    /// No topic is newer than this version.
     pub fn newest_topic(&self) -> i64 {
         self.newest_topic
     }

@@ -270,10 +270,8 @@ fn next_image(
             records,
             end,
             is_current,
-        }) => (image.apply(&records)?.at_version(end.get()), is_current),
-        Some(News::Snapshot { records, end }) => {
-            (empty.apply(&records)?.at_version(end.get()), false)
-        }
+        }) => (image.apply_until(&records, end)?, is_current),
+        Some(News::Snapshot { records, end }) => (empty.apply_until(&records, end)?, false),
         Some(News::Failed(why)) => return Err(why),
         Some(_) => (image, false),
         None => {

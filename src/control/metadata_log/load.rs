@@ -229,11 +229,11 @@ impl Loaded {
     /// Applies the records of a whole file together, because each call copies parts of the state.
     fn apply(&mut self, path: &Path) -> Result<(), MetadataLogError> {
         let records = self.replay.take();
-        let image = self.image.apply(&records).map_err(|why| {
+        let image = self.image.apply_until(&records, self.end);
+        self.image = image.map_err(|why| {
             let path = path.to_owned();
             MetadataLogError::Apply { path, why }
         })?;
-        self.image = image.at_version(self.end.get());
         Ok(())
     }
 

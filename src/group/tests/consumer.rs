@@ -325,6 +325,23 @@ fn patterns_find_topics_that_exist_and_those_that_come() {
 }
 
 #[test]
+fn patterns_find_a_topic_that_a_snapshot_brings() {
+    let mut desk = Desk::new();
+    desk.image = Arc::new(empty_image(1).at_version(100));
+    let all = ConsumerHeartbeat {
+        pattern: Some(".*".into()),
+        ..joining("a", &[])
+    };
+    desk.check(all, 1, Some(""));
+    desk.wait(15_000);
+    let snapshot = [topic(ORDERS, "orders"), partition(ORDERS, 0, 0)];
+    desk.image = Arc::new(empty_image(1).apply_until(&snapshot, Offset(102)).unwrap());
+    desk.check(steady("a", 1), 1, None);
+    desk.wait(1);
+    desk.check(steady("a", 1), 2, Some("0"));
+}
+
+#[test]
 fn topics_of_patterns_count_as_memory() {
     let mut desk = Desk::among(&[("orders", ORDERS, 1)]);
     let all = ConsumerHeartbeat {
