@@ -411,7 +411,7 @@ impl ClassicGroup {
         self.protocol_type.as_deref() == Some(CONSUMER_PROTOCOL_TYPE)
     }
 
-    fn read_subscriptions(&self) -> Option<BTreeSet<u64>> {
+    pub(crate) fn read_subscriptions(&self) -> Option<BTreeSet<u64>> {
         if !self.is_consumer_group() {
             return None;
         }

@@ -87,7 +87,7 @@ impl Coordinator {
                 };
                 response.members = leaving.map(leave).collect();
                 let reply = (token, Response::LeaveGroup(response));
-                return self.write_without(now, &request.group_id, Some(reply), out);
+                return self.write_or_downgrade(now, &request.group_id, Some(reply), out);
             }
             Some(Group::Streams(_)) | None => {
                 let unknown = |who| left(who, ErrorCode::UnknownMemberId);

@@ -51,7 +51,7 @@ impl Coordinator {
         match group.join_classic(&request, &mut cx) {
             Ok(response) => {
                 let reply = (token, Response::JoinGroup(response));
-                self.write_group(&group_id, Some(reply), out);
+                self.write_or_downgrade(now, &group_id, Some(reply), out);
             }
             Err((member_id, error)) => {
                 let response = JoinGroupResponse::error(&member_id, error);

@@ -37,7 +37,9 @@ impl Coordinator {
         let is_heard = heard.is_ok();
         let response = Response::ConsumerHeartbeat(heard);
         match is_heard {
-            true if has_left => self.write_without(now, &group_id, Some((token, response)), out),
+            true if has_left => {
+                self.write_or_downgrade(now, &group_id, Some((token, response)), out)
+            }
             true => self.write_group(&group_id, Some((token, response)), out),
             false => out.push(Effect::reply(token, response)),
         }

@@ -44,7 +44,7 @@ impl Coordinator {
         if let Some(Group::Consumer(group)) = groups.get_mut(group_id) {
             group.expel(member_id, &mut cx);
         }
-        self.write_without(now, group_id, None, out);
+        self.write_or_downgrade(now, group_id, None, out);
     }
 }
 

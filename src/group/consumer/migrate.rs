@@ -1,13 +1,13 @@
 //! Groups with members change between the classic and the consumer protocol (`group.consumer.migration.policy`).
 //!
 //! A classic group of consumers becomes a consumer group when a member with the new protocol joins. It becomes a classic group
-//! again when the last such member has left.
+//! again when the last such member has left, or a static member with the classic protocol has taken its place.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::classic::{encode_assignment, read_subscription};
-use super::group::ConsumerGroup;
+use super::group::{ConsumerGroup, State as ConsumerState};
 use super::key::Key;
 use super::member::{Assignment, Classic, Current, Details, Owned};
 use super::requests::Refusal;
@@ -143,13 +143,14 @@ impl ConsumerGroup {
             classic.insert(same);
         }
         classic.protocol_name = Some(classic.select_protocol()?);
+        classic.subscribed_topics = classic.read_subscriptions();
         Some(classic)
     }
 }
 
 impl Coordinator {
-    /// Members have left. Writes that, and sends the reply. If the others use the classic protocol, the group changes to it.
-    pub(crate) fn write_without(
+    /// Writes the changes of a group, and sends the reply. If all members use the classic protocol now, the group changes to it.
+    pub(crate) fn write_or_downgrade(
         &mut self,
         now: Now,
         group_id: &str,
@@ -158,10 +159,10 @@ impl Coordinator {
     ) {
         let (groups, mut cx) = self.split(now, out);
         let classic = match groups.get(group_id) {
-            Some(Group::Consumer(group)) => group.downgraded(&cx),
+            Some(Group::Consumer(group)) => group.downgraded(&cx).map(|it| (it, group.state())),
             _ => None,
         };
-        let Some(mut classic) = classic else {
+        let Some((mut classic, state)) = classic else {
             return self.write_group(group_id, reply, out);
         };
         let id = Arc::clone(&classic.id);
@@ -180,7 +181,9 @@ impl Coordinator {
         for member in members {
             classic.renew_session(&member, &mut cx);
         }
-        classic.prepare_rebalance(&mut cx);
+        if state != ConsumerState::Stable {
+            classic.prepare_rebalance(&mut cx);
+        }
         groups.insert(id, Group::Classic(classic));
     }
 }

@@ -10,12 +10,12 @@ use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
 /// The interval between two assignments of a group.
 const ASSIGNMENT_MS: u64 = 1_000;
 
-const ORDERS: TopicId = TopicId([7; 16]);
+pub(super) const ORDERS: TopicId = TopicId([7; 16]);
 const PAYMENTS: TopicId = TopicId([8; 16]);
 
 impl Desk {
     /// A coordinator in a cluster with these topics and their partitions.
-    fn among(topics: &[(&str, TopicId, i32)]) -> Desk {
+    pub(super) fn among(topics: &[(&str, TopicId, i32)]) -> Desk {
         let mut desk = Desk::new();
         for (name, id, partitions) in topics {
             desk.create(name, *id, *partitions);
@@ -37,7 +37,7 @@ impl Desk {
         }
     }
 
-    fn consumer_group(&self) -> &ConsumerGroup {
+    pub(super) fn consumer_group(&self) -> &ConsumerGroup {
         match self.coordinator.groups.get("g") {
             Some(Group::Consumer(group)) => group,
             other => panic!("no consumer group: {other:?}"),
@@ -46,14 +46,19 @@ impl Desk {
 
     /// Sends a heartbeat, and compares the response: the epoch, and the partitions if it has them.
     #[track_caller]
-    fn check(&mut self, request: ConsumerHeartbeat, epoch: i32, assignment: Option<&str>) {
+    pub(super) fn check(
+        &mut self,
+        request: ConsumerHeartbeat,
+        epoch: i32,
+        assignment: Option<&str>,
+    ) {
         let heard = self.beat(request).expect("an accepted heartbeat");
         let text = heard.assignment.as_ref().map(text);
         assert_eq!((heard.member_epoch, text.as_deref()), (epoch, assignment));
     }
 
     #[track_caller]
-    fn refused(&mut self, request: ConsumerHeartbeat, expected: ErrorCode) {
+    pub(super) fn refused(&mut self, request: ConsumerHeartbeat, expected: ErrorCode) {
         let refusal = self.beat(request).expect_err("a refused heartbeat");
         assert_eq!(refusal.error, expected, "{}", refusal.message);
     }
@@ -83,7 +88,7 @@ pub(super) fn joining(member: &str, topics: &[&str]) -> ConsumerHeartbeat {
 }
 
 /// A heartbeat without news.
-fn steady(member: &str, member_epoch: i32) -> ConsumerHeartbeat {
+pub(super) fn steady(member: &str, member_epoch: i32) -> ConsumerHeartbeat {
     ConsumerHeartbeat {
         member_epoch,
         rebalance_timeout_ms: None,
@@ -486,99 +491,4 @@ fn many_changes_need_several_appends() {
     desk.land();
     let restarted = desk.restarted(GroupConfig::default());
     assert_eq!(restarted.consumer_group().members.len(), 5);
-}
-
-#[test]
-fn an_empty_group_changes_its_protocol() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 1)]);
-    let ids = desk.stable(1, &[("range", b"")]);
-    desk.refused(joining("a", &["orders"]), ErrorCode::GroupIdNotFound);
-    desk.leave(&[(&ids[0], None)]);
-    desk.check(joining("a", &["orders"]), 2, Some("0"));
-    assert_eq!(
-        desk.restarted(GroupConfig::default())
-            .consumer_group()
-            .members
-            .len(),
-        1
-    );
-    desk.check(steady("a", -1), -1, None);
-    desk.stable(1, &[("range", b"")]);
-    assert_eq!(desk.restarted(GroupConfig::default()).state(), "Stable");
-}
-
-/// The metadata of a consumer with the classic protocol, version 1, that has these partitions.
-fn subscription(topic: &str, owned: &[i32]) -> Vec<u8> {
-    let mut bytes = vec![0, 1, 0, 0, 0, 1, 0, topic.len() as u8];
-    bytes.extend(topic.as_bytes());
-    bytes.extend((-1i32).to_be_bytes());
-    bytes.extend((i32::from(!owned.is_empty())).to_be_bytes());
-    if !owned.is_empty() {
-        bytes.extend([0, topic.len() as u8]);
-        bytes.extend(topic.as_bytes());
-        bytes.extend((owned.len() as i32).to_be_bytes());
-        bytes.extend(owned.iter().flat_map(|it| it.to_be_bytes()));
-    }
-    bytes
-}
-
-/// The assignment of a consumer with the classic protocol, version 1.
-fn assignment(topic: &str, partitions: &[i32]) -> Vec<u8> {
-    let mut bytes = vec![0, 1, 0, 0, 0, 1, 0, topic.len() as u8];
-    bytes.extend(topic.as_bytes());
-    bytes.extend((partitions.len() as i32).to_be_bytes());
-    bytes.extend(partitions.iter().flat_map(|it| it.to_be_bytes()));
-    bytes.extend((-1i32).to_be_bytes());
-    bytes
-}
-
-#[test]
-fn a_group_with_members_changes_its_protocol_and_back() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 4)]);
-    let nothing = subscription("orders", &[]);
-    let (old, token) = desk.enter(&[("range", &nothing)]);
-    desk.wait(JOINING_MS);
-    assert_eq!(desk.joined(token).generation_id, GenerationId(1));
-    let mut first = sync(&old, 1);
-    first.assignments = vec![(old.clone(), assignment("orders", &[0, 1, 2, 3]).into())];
-    let token = desk.sync(first);
-    assert_eq!(desk.synced(token).error, ErrorCode::None);
-
-    // The first member with the new protocol gets partitions when the old one has joined again.
-    desk.check(joining("new", &["orders"]), 2, Some(""));
-    assert_eq!(desk.heartbeat(&old, 1), ErrorCode::RebalanceInProgress);
-    let all = subscription("orders", &[0, 1, 2, 3]);
-    let token = desk.join(join(&old, &[("range", &all)]));
-    assert_eq!(desk.joined(token).generation_id, GenerationId(1));
-    let token = desk.sync(sync(&old, 1));
-    assert_eq!(desk.synced(token).assignment, assignment("orders", &[0, 1]));
-    assert_eq!(desk.heartbeat(&old, 1), ErrorCode::RebalanceInProgress);
-    let half = subscription("orders", &[0, 1]);
-    let token = desk.join(join(&old, &[("range", &half)]));
-    assert_eq!(desk.joined(token).generation_id, GenerationId(2));
-    let token = desk.sync(sync(&old, 2));
-    assert_eq!(desk.synced(token).assignment, assignment("orders", &[0, 1]));
-    assert_eq!(desk.heartbeat(&old, 2), ErrorCode::None);
-    desk.check(steady("new", 2), 2, Some("2 3"));
-    assert_eq!(
-        desk.restarted(GroupConfig::default())
-            .consumer_group()
-            .members
-            .len(),
-        2
-    );
-
-    // When the new member has left, the group is a classic one again, and rebalances.
-    desk.check(steady("new", -1), -1, None);
-    assert_eq!(desk.state(), "PreparingRebalance");
-    // Nothing is left of it in the log. Otherwise Kafka cannot load the partition.
-    let left: BTreeMap<_, _> = desk.log.iter().map(|it| (&it.key, &it.value)).collect();
-    let is_of_new = |key: &[u8]| key.windows(3).any(|bytes| bytes == b"new");
-    let mut of_new = left.iter().filter(|(key, _)| is_of_new(key));
-    assert!(of_new.all(|(_, value)| value.is_none()));
-    assert_eq!(desk.heartbeat(&old, 3), ErrorCode::IllegalGeneration);
-    assert_eq!(desk.heartbeat(&old, 2), ErrorCode::RebalanceInProgress);
-    let token = desk.join(join(&old, &[("range", &half)]));
-    assert_eq!(desk.joined(token).generation_id, GenerationId(3));
-    assert_eq!(desk.restarted(GroupConfig::default()).state(), "Stable");
 }

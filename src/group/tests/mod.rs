@@ -6,6 +6,7 @@ mod consumer;
 mod consumer_random;
 mod joining;
 mod memory;
+mod migration;
 mod offsets;
 mod random;
 mod rebalancing;

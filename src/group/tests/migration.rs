@@ -1,0 +1,130 @@
+//! Groups that change between the classic and the consumer protocol.
+
+use super::consumer::{ORDERS, joining, steady};
+use super::*;
+
+#[test]
+fn an_empty_group_changes_its_protocol() {
+    let mut desk = Desk::among(&[("orders", ORDERS, 1)]);
+    let ids = desk.stable(1, &[("range", b"")]);
+    desk.refused(joining("a", &["orders"]), ErrorCode::GroupIdNotFound);
+    desk.leave(&[(&ids[0], None)]);
+    desk.check(joining("a", &["orders"]), 2, Some("0"));
+    assert_eq!(
+        desk.restarted(GroupConfig::default())
+            .consumer_group()
+            .members
+            .len(),
+        1
+    );
+    desk.check(steady("a", -1), -1, None);
+    desk.stable(1, &[("range", b"")]);
+    assert_eq!(desk.restarted(GroupConfig::default()).state(), "Stable");
+}
+
+/// The metadata of a consumer with the classic protocol, version 1, that has these partitions.
+fn subscription(topic: &str, owned: &[i32]) -> Vec<u8> {
+    let mut bytes = vec![0, 1, 0, 0, 0, 1, 0, topic.len() as u8];
+    bytes.extend(topic.as_bytes());
+    bytes.extend((-1i32).to_be_bytes());
+    bytes.extend((i32::from(!owned.is_empty())).to_be_bytes());
+    if !owned.is_empty() {
+        bytes.extend([0, topic.len() as u8]);
+        bytes.extend(topic.as_bytes());
+        bytes.extend((owned.len() as i32).to_be_bytes());
+        bytes.extend(owned.iter().flat_map(|it| it.to_be_bytes()));
+    }
+    bytes
+}
+
+/// The assignment of a consumer with the classic protocol, version 1.
+fn assignment(topic: &str, partitions: &[i32]) -> Vec<u8> {
+    let mut bytes = vec![0, 1, 0, 0, 0, 1, 0, topic.len() as u8];
+    bytes.extend(topic.as_bytes());
+    bytes.extend((partitions.len() as i32).to_be_bytes());
+    bytes.extend(partitions.iter().flat_map(|it| it.to_be_bytes()));
+    bytes.extend((-1i32).to_be_bytes());
+    bytes
+}
+
+#[test]
+fn a_group_with_members_changes_its_protocol_and_back() {
+    let mut desk = Desk::among(&[("orders", ORDERS, 4)]);
+    let nothing = subscription("orders", &[]);
+    let (old, token) = desk.enter(&[("range", &nothing)]);
+    desk.wait(JOINING_MS);
+    assert_eq!(desk.joined(token).generation_id, GenerationId(1));
+    let mut first = sync(&old, 1);
+    first.assignments = vec![(old.clone(), assignment("orders", &[0, 1, 2, 3]).into())];
+    let token = desk.sync(first);
+    assert_eq!(desk.synced(token).error, ErrorCode::None);
+
+    // The first member with the new protocol gets partitions when the old one has joined again.
+    desk.check(joining("new", &["orders"]), 2, Some(""));
+    assert_eq!(desk.heartbeat(&old, 1), ErrorCode::RebalanceInProgress);
+    let all = subscription("orders", &[0, 1, 2, 3]);
+    let token = desk.join(join(&old, &[("range", &all)]));
+    assert_eq!(desk.joined(token).generation_id, GenerationId(1));
+    let token = desk.sync(sync(&old, 1));
+    assert_eq!(desk.synced(token).assignment, assignment("orders", &[0, 1]));
+    assert_eq!(desk.heartbeat(&old, 1), ErrorCode::RebalanceInProgress);
+    let half = subscription("orders", &[0, 1]);
+    let token = desk.join(join(&old, &[("range", &half)]));
+    assert_eq!(desk.joined(token).generation_id, GenerationId(2));
+    let token = desk.sync(sync(&old, 2));
+    assert_eq!(desk.synced(token).assignment, assignment("orders", &[0, 1]));
+    assert_eq!(desk.heartbeat(&old, 2), ErrorCode::None);
+    desk.check(steady("new", 2), 2, Some("2 3"));
+    assert_eq!(
+        desk.restarted(GroupConfig::default())
+            .consumer_group()
+            .members
+            .len(),
+        2
+    );
+
+    // When the new member has left, the group is a classic one again, and rebalances.
+    desk.check(steady("new", -1), -1, None);
+    assert_eq!(desk.state(), "PreparingRebalance");
+    // Nothing is left of it in the log. Otherwise Kafka cannot load the partition.
+    let left: BTreeMap<_, _> = desk.log.iter().map(|it| (&it.key, &it.value)).collect();
+    let is_of_new = |key: &[u8]| key.windows(3).any(|bytes| bytes == b"new");
+    let mut of_new = left.iter().filter(|(key, _)| is_of_new(key));
+    assert!(of_new.all(|(_, value)| value.is_none()));
+    assert_eq!(desk.heartbeat(&old, 3), ErrorCode::IllegalGeneration);
+    assert_eq!(desk.heartbeat(&old, 2), ErrorCode::RebalanceInProgress);
+    let token = desk.join(join(&old, &[("range", &half)]));
+    assert_eq!(desk.joined(token).generation_id, GenerationId(3));
+    assert_eq!(desk.restarted(GroupConfig::default()).state(), "Stable");
+}
+
+#[test]
+fn a_static_member_that_returns_with_the_classic_protocol_changes_the_group() {
+    for (is_assigned, state) in [(true, "Stable"), (false, "PreparingRebalance")] {
+        let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+        let of = |request: ConsumerHeartbeat| ConsumerHeartbeat {
+            instance_id: Some("i".into()),
+            ..request
+        };
+        desk.check(of(joining("a", &["orders"])), 2, Some("0 1"));
+        desk.check(of(steady("a", -2)), -2, None);
+        if !is_assigned {
+            desk.check(joining("b", &["orders"]), 2, Some(""));
+            desk.check(steady("b", -1), -1, None);
+        }
+        let token = desk.join(JoinGroup {
+            group_instance_id: Some("i".into()),
+            ..join("", &[("range", &subscription("orders", &[]))])
+        });
+        let id = desk.joined(token).member_id.to_string();
+        assert_eq!(desk.joined(token).generation_id, GenerationId(2));
+        assert_eq!(desk.state(), state);
+        assert_eq!(desk.restarted(GroupConfig::default()).state(), "Stable");
+        if is_assigned {
+            let token = desk.sync(sync(&id, 2));
+            assert_eq!(desk.synced(token).assignment, assignment("orders", &[0, 1]));
+            assert_eq!(desk.heartbeat(&id, 2), ErrorCode::None);
+            assert!(!desk.coordinator.groups["g"].is_subscribed_to("payments"));
+        }
+    }
+}
