@@ -88,6 +88,7 @@ impl ConsumerGroup {
         if request.instance_id.is_some() && request.member_epoch == EPOCH_LEFT_FOR_A_MOMENT {
             let current = member.current.clone();
             self.set_current(&member_id, left_for_a_moment(current));
+            cx.timers.cancel(&self.rebalance_timer(&member_id));
         } else {
             self.expel(&member_id, cx);
         }

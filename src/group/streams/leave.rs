@@ -93,6 +93,7 @@ impl StreamsGroup {
                 ..member.current.clone()
             };
             self.set_current(&member_id, current);
+            cx.timers.cancel(&self.rebalance_timer(&member_id));
         } else {
             self.expel(&member_id, cx);
         }

@@ -290,6 +290,22 @@ fn static_members_keep_their_partitions_while_they_are_away() {
 }
 
 #[test]
+fn a_static_member_that_leaves_in_a_rebalance_has_its_whole_session() {
+    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    let of = |request: ConsumerHeartbeat| ConsumerHeartbeat {
+        instance_id: Some("i".into()),
+        ..request
+    };
+    desk.check(of(joining("a", &["orders"])), 2, Some("0 1"));
+    desk.wait(ASSIGNMENT_MS);
+    desk.check(joining("b", &["orders"]), 3, Some(""));
+    desk.check(of(steady("a", 2)), 2, Some("0"));
+    desk.check(of(steady("a", -2)), -2, None);
+    desk.wait(REBALANCE_MS as u64 + 1);
+    desk.check(steady("b", 3), 3, Some("1"));
+}
+
+#[test]
 fn patterns_find_topics_that_exist_and_those_that_come() {
     let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
     let pattern = |text: &str| ConsumerHeartbeat {

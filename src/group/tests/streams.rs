@@ -159,6 +159,23 @@ fn a_task_moves_after_its_owner_has_let_it_go() {
 }
 
 #[test]
+fn a_static_member_that_leaves_in_a_rebalance_has_its_whole_session() {
+    let mut desk = Desk::with_word_count();
+    let of = |request: StreamsHeartbeat| StreamsHeartbeat {
+        instance_id: Some("i".into()),
+        ..request
+    };
+    desk.streams_beat(of(entering("a"))).unwrap();
+    desk.wait(DELAY_MS + 1_000);
+    desk.streams_beat(of(running("a", 1, &[]))).unwrap();
+    desk.hears(entering("b"), (3, &[], Some("")));
+    desk.hears(of(running("a", 2, &ALL)), (2, &[], Some("0_0 1_0")));
+    desk.streams_beat(of(running("a", -2, &[]))).unwrap();
+    desk.wait(REBALANCE_MS as u64 + 1);
+    desk.hears(running("b", 3, &[]), (3, &[], Some("0_1 1_1")));
+}
+
+#[test]
 fn tasks_are_sent_again_after_a_failed_append() {
     let mut desk = Desk::with_word_count();
     desk.streams_beat(entering("a")).unwrap();
