@@ -10,7 +10,7 @@ use super::topology::{Configured, Topology};
 use crate::base::TimestampMs;
 use crate::coordinator::AppendId;
 use crate::group::consumer::key::Key;
-use crate::group::memory::Memory;
+use crate::group::memory::{CountedBytes, Memory};
 use crate::group::timers::{Timer, Timers};
 use crate::metadata::StreamsGroupSettings;
 
@@ -73,6 +73,9 @@ pub(crate) struct StreamsGroup {
     pub(crate) id: Arc<str>,
     pub(crate) edition: Edition,
     pub(crate) topology: Option<Topology>,
+    topology_bytes: CountedBytes,
+    /// The subtopology that reads each topic.
+    readers: BTreeMap<Arc<str>, Arc<str>>,
     pub(super) description: Description,
     /// The topology with the topics that exist.
     pub(crate) configured: Option<Configured>,
@@ -107,6 +110,7 @@ pub(crate) struct StreamsGroup {
 impl StreamsGroup {
     /// A new group on the shard of this memory.
     pub(crate) fn new(id: Arc<str>, memory: &Memory) -> StreamsGroup {
+        let memory = memory.of_new_group();
         StreamsGroup {
             id,
             edition: Edition {
@@ -117,6 +121,8 @@ impl StreamsGroup {
                 descriptions: [NO_TOPOLOGY; 2],
             },
             topology: None,
+            topology_bytes: memory.hold(0),
+            readers: BTreeMap::new(),
             description: Description::Missing,
             configured: None,
             members: BTreeMap::new(),
@@ -132,7 +138,7 @@ impl StreamsGroup {
             unwritten: BTreeSet::new(),
             uninformed: BTreeSet::new(),
             last_append: None,
-            memory: memory.of_new_group(),
+            memory,
         }
     }
 
@@ -159,6 +165,9 @@ impl StreamsGroup {
     }
 
     pub(crate) fn set_topology(&mut self, topology: Option<Topology>) {
+        let new = topology.as_ref();
+        self.topology_bytes.set(new.map_or(0, Topology::bytes));
+        self.readers = new.map(Topology::readers).unwrap_or_default();
         self.topology = topology;
         self.description = Description::Missing;
         self.configured = None;
@@ -266,15 +275,12 @@ impl StreamsGroup {
     }
 
     pub(crate) fn is_subscribed_to(&self, topic: &str) -> bool {
-        let topology = self.topology.as_ref().filter(|_| !self.members.is_empty());
-        topology.is_some_and(|topology| topology.reads(topic))
+        !self.members.is_empty() && self.readers.contains_key(topic)
     }
 
     /// The epoch at which a member got the task that reads this partition. Standby tasks read no partitions.
     pub(crate) fn task_epoch(&self, owned: &Owned, topic: &str, partition: i32) -> Option<i32> {
-        let subtopologies = self.topology.iter().flat_map(|it| &it.subtopologies);
-        let mut reading = subtopologies.filter(|(_, it)| it.reads(topic));
-        let (id, _) = reading.next()?;
+        let id = self.readers.get(topic)?;
         owned.active.get(&(Arc::clone(id), partition)).copied()
     }
 

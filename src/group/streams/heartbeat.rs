@@ -124,12 +124,8 @@ impl StreamsGroup {
         let details = updated(before.clone(), request);
         let new_topology = self.check_topology(request.topology.as_ref())?;
         self.check_tasks(request)?;
-        let bytes = known.map_or(0, |member| member.details.bytes());
-        let checked = self.memory.check_record(bytes, details.bytes());
-        checked.map_err(|error| {
-            let message = "The members of this group or this core use too much memory.";
-            Refusal::new(error, message)
-        })?;
+        let topology = request.topology.as_ref().filter(|_| new_topology);
+        self.check_memory(known, &details, topology)?;
         if self.members.is_empty() {
             self.delay_first_assignment(cx);
         }
@@ -259,6 +255,22 @@ impl StreamsGroup {
             (None, Some(_)) => Ok(true),
             _ => Ok(false),
         }
+    }
+
+    /// Checks the memory for a member's details, and for the topology if the group has none yet.
+    fn check_memory(
+        &self,
+        known: Option<&Member>,
+        details: &Details,
+        topology: Option<&Topology>,
+    ) -> Result<(), Refusal> {
+        let before = known.map_or(0, |member| member.details.bytes());
+        let checked = self.memory.check(0, topology.map_or(0, Topology::bytes));
+        let checked = checked.and_then(|()| self.memory.check_record(before, details.bytes()));
+        checked.map_err(|error| {
+            let message = "The members of this group or this core use too much memory.";
+            Refusal::new(error, message)
+        })
     }
 
     /// Checks that the reported tasks exist.

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use crate::base::limits::{STREAMS_TASKS_MAX, STREAMS_TOPICS_MAX};
+use crate::base::limits::{GROUP_MEMBER_RECORD_BYTES_MAX, STREAMS_TASKS_MAX, STREAMS_TOPICS_MAX};
 use crate::metadata::{ClusterImage, topic_name};
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -69,6 +69,11 @@ pub(crate) struct Configured {
 
 type Counts = BTreeMap<Arc<str>, i32>;
 
+/// The bytes of a name or a list in the record of a topology, without its content.
+const PART_RECORD_BYTES: usize = 8;
+/// The memory of a name or a list, without its content.
+const PART_BYTES: usize = 96;
+
 impl Topology {
     /// Checks what does not depend on the topics that exist.
     pub fn check(&self) -> Result<(), String> {
@@ -77,6 +82,11 @@ impl Topology {
         if named.sum::<usize>() > STREAMS_TOPICS_MAX {
             return Err(format!(
                 "The topology has more than {STREAMS_TOPICS_MAX} topics and subtopologies."
+            ));
+        }
+        if self.size(PART_RECORD_BYTES) > GROUP_MEMBER_RECORD_BYTES_MAX {
+            return Err(format!(
+                "The topology has more than {GROUP_MEMBER_RECORD_BYTES_MAX} bytes."
             ));
         }
         let sinks: BTreeSet<&Arc<str>> = all().flat_map(|it| &it.sinks).collect();
@@ -108,9 +118,37 @@ impl Topology {
             .collect()
     }
 
-    /// True if the application reads this topic.
-    pub(crate) fn reads(&self, topic: &str) -> bool {
-        self.subtopologies.values().any(|it| it.reads(topic))
+    /// The topics that the application reads, each with the first subtopology that does.
+    pub(crate) fn readers(&self) -> BTreeMap<Arc<str>, Arc<str>> {
+        let mut readers = BTreeMap::new();
+        for (id, it) in self.subtopologies.iter().rev() {
+            readers.extend(it.inputs().map(|topic| (Arc::clone(topic), Arc::clone(id))));
+        }
+        readers
+    }
+
+    /// The memory that it needs in a group.
+    pub(crate) fn bytes(&self) -> usize {
+        self.size(PART_BYTES)
+    }
+
+    /// The bytes of all names and lists, with `part_bytes` more for each.
+    fn size(&self, part_bytes: usize) -> usize {
+        let size = |(id, it): (&Arc<str>, &Subtopology)| -> usize {
+            let internal = it.changelogs.iter().chain(&it.repartition_sources);
+            let configs = internal.clone().flat_map(|topic| &topic.configs);
+            let named = it.sources.iter().chain(&it.source_patterns);
+            let texts = named
+                .chain(&it.sinks)
+                .chain([id])
+                .chain(internal.map(|topic| &topic.name))
+                .chain(configs.flat_map(|(key, value)| [key, value]));
+            let lists = it.copartition_groups.iter().flatten();
+            let lists = lists.map(|places| size_of_val(places.as_slice()));
+            let parts = texts.map(|text| text.len()).chain(lists);
+            parts.map(|bytes| part_bytes + bytes).sum()
+        };
+        self.subtopologies.iter().map(size).sum()
     }
 
     /// Compares the topology with the topics that exist.
@@ -267,10 +305,6 @@ impl Topology {
 }
 
 impl Subtopology {
-    pub(crate) fn reads(&self, topic: &str) -> bool {
-        self.inputs().any(|name| **name == *topic)
-    }
-
     /// The topics that it reads.
     pub(crate) fn inputs(&self) -> impl Iterator<Item = &Arc<str>> {
         let repartition = self.repartition_sources.iter().map(|topic| &topic.name);
@@ -357,7 +391,11 @@ mod tests {
         assert_eq!(chain(3_000, "t").check(), Ok(()));
         let mut unwritten = chain(3, "t");
         unwritten.subtopologies.pop_last();
+        let mut large = chain(2, "t");
+        let (_, first) = large.subtopologies.iter_mut().next().unwrap();
+        first.repartition_sources[0].configs = vec![("k".into(), "v".repeat(32_000).into()); 33];
         for wrong in [
+            large,
             chain(4_000, "t"),
             chain(1, "a b"),
             chain(1, "__consumer_offsets"),

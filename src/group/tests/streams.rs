@@ -283,3 +283,24 @@ fn descriptions_are_bounded() {
     desk.wait(30_000);
     assert!(!desk.is_asked("a"));
 }
+
+#[test]
+fn topologies_count_as_memory() {
+    let mut desk = Desk::with_word_count();
+    let mut large = word_count();
+    let count = large.subtopologies.get_mut("1").unwrap();
+    count.changelogs[0].configs = vec![("k".into(), "v".repeat(30_000).into()); 20];
+    let room = limits::SHARD_MEMBERS_BYTES_MAX / 2 - 1_000_000;
+    let _others = desk.coordinator.memory.hold(room);
+    let errors = ["first", "second"].map(|group_id| {
+        let request = StreamsHeartbeat {
+            group_id: group_id.into(),
+            topology: Some(large.clone()),
+            ..entering("a")
+        };
+        desk.streams_beat(request).err().map(|it| it.error)
+    });
+    assert_eq!(errors, [None, Some(ErrorCode::CoordinatorNotAvailable)]);
+    // An ordinary application still finds room.
+    desk.streams_beat(entering("a")).unwrap();
+}
