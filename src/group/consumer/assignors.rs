@@ -43,6 +43,27 @@ pub(super) struct Spec<'a> {
 }
 
 impl<'a> Spec<'a> {
+    /// The topics that have the same subscribers, with these members. The work does not grow with topics times members.
+    fn by_subscribers(&self) -> Vec<(Vec<usize>, Vec<TopicId>)> {
+        let mut subscribers: BTreeMap<TopicId, Vec<usize>> = BTreeMap::new();
+        for (place, topics) in self.subscriptions.iter().enumerate() {
+            for topic in topics {
+                subscribers.entry(*topic).or_default().push(place);
+            }
+        }
+        let mut alike: BTreeMap<Vec<usize>, Vec<TopicId>> = BTreeMap::new();
+        for (topic, subscriptions) in subscribers {
+            alike.entry(subscriptions).or_default().push(topic);
+        }
+        let with_members = |(subscriptions, topics): (Vec<usize>, _)| {
+            let is_in = |it: &Subject<'_>| subscriptions.binary_search(&it.subscription).is_ok();
+            let members = self.members.iter().enumerate();
+            let members = members.filter_map(|(place, it)| is_in(it).then_some(place));
+            (members.collect(), topics)
+        };
+        alike.into_iter().map(with_members).collect()
+    }
+
     /// The racks with the most replicas of this partition of the topics.
     fn best_racks(&self, topics: &[TopicId], partition: PartitionIndex) -> Vec<&'a str> {
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
@@ -72,26 +93,24 @@ pub(super) fn assign(assignor: &str, spec: &Spec<'_>) -> Vec<Assignment> {
 }
 
 fn range(spec: &Spec<'_>) -> Vec<Assignment> {
-    let mut order: Vec<usize> = (0..spec.members.len()).collect();
-    // Static members come first, so that they keep their ranges when others come and go.
-    order.sort_by_key(|place| {
-        let member = &spec.members[*place];
-        (member.instance_id.is_none(), member.instance_id, member.id)
-    });
-    let mut subscribers: BTreeMap<TopicId, Vec<usize>> = BTreeMap::new();
-    for place in order {
-        for topic in &spec.subscriptions[spec.members[place].subscription] {
-            subscribers.entry(*topic).or_default().push(place);
+    let mut alike: Vec<(Vec<usize>, i32, Vec<TopicId>)> = Vec::new();
+    for (mut members, topics) in spec.by_subscribers() {
+        // Static members come first, so that they keep their ranges when others come and go.
+        members.sort_by_key(|place| {
+            let member = &spec.members[*place];
+            (member.instance_id.is_none(), member.instance_id, member.id)
+        });
+        let mut by_size: BTreeMap<i32, Vec<TopicId>> = BTreeMap::new();
+        for topic in topics {
+            let partitions = spec.partitions[&topic];
+            by_size.entry(partitions).or_default().push(topic);
         }
-    }
-    let mut alike: BTreeMap<(Vec<usize>, i32), Vec<TopicId>> = BTreeMap::new();
-    for (topic, members) in subscribers {
-        let key = (members, spec.partitions[&topic]);
-        alike.entry(key).or_default().push(topic);
+        let sizes = by_size.into_iter();
+        alike.extend(sizes.map(|(partitions, topics)| (members.clone(), partitions, topics)));
     }
     let kept = Owners::for_racks(spec);
     let mut targets = vec![Assignment::new(); spec.members.len()];
-    for ((members, partitions), topics) in alike {
+    for (members, partitions, topics) in alike {
         let indexes = (0..partitions).map(PartitionIndex);
         let unit = |(index, owner)| Unit {
             racks: spec.best_racks(&topics, index),
@@ -152,27 +171,12 @@ struct Class {
 }
 
 fn classes(spec: &Spec<'_>) -> Vec<Class> {
-    let mut subscribers: BTreeMap<TopicId, Vec<usize>> = BTreeMap::new();
-    for (place, topics) in spec.subscriptions.iter().enumerate() {
-        for topic in topics {
-            subscribers.entry(*topic).or_default().push(place);
-        }
-    }
-    let mut classes: BTreeMap<Vec<usize>, Vec<Place>> = BTreeMap::new();
-    for (topic, subscriptions) in subscribers {
-        let partitions = (0..spec.partitions[&topic]).map(|it| (topic, PartitionIndex(it)));
-        classes.entry(subscriptions).or_default().extend(partitions);
-    }
-    let class = |(subscriptions, partitions): (Vec<usize>, _)| {
-        let members = spec.members.iter().enumerate();
-        let members =
-            members.filter(|(_, it)| subscriptions.binary_search(&it.subscription).is_ok());
-        Class {
-            members: members.map(|(place, _)| place).collect(),
-            partitions,
-        }
+    let places = |topic| (0..spec.partitions[&topic]).map(move |it| (topic, PartitionIndex(it)));
+    let class = |(members, topics): (_, Vec<TopicId>)| Class {
+        members,
+        partitions: topics.into_iter().flat_map(places).collect(),
     };
-    classes.into_iter().map(class).collect()
+    spec.by_subscribers().into_iter().map(class).collect()
 }
 
 /// The owner of each partition, and the number of partitions of each member.
@@ -364,6 +368,31 @@ mod tests {
             &members,
             &["a0 a1", "a2 b0 b1", "b2 b3", ""],
         );
+    }
+
+    /// A list of the members for each topic would need 3 GB.
+    #[test]
+    fn many_members_share_many_topics() {
+        const COUNT: u32 = 20_000;
+        let id = |number: u32| TopicId(u128::from(number).to_be_bytes());
+        let ids: Vec<Arc<str>> = (0..COUNT).map(|it| Arc::from(it.to_string())).collect();
+        let subject = |id| Subject {
+            id,
+            instance_id: None,
+            rack: None,
+            subscription: 0,
+            previous: None,
+        };
+        let spec = Spec {
+            members: ids.iter().map(subject).collect(),
+            subscriptions: vec![(0..COUNT).map(id).collect()],
+            partitions: (0..COUNT).map(|it| (id(it), 1)).collect(),
+            racks: BTreeMap::new(),
+        };
+        for (assignor, most) in [(RANGE, COUNT as usize), (UNIFORM, 1)] {
+            let targets = assign(assignor, &spec);
+            assert_eq!(targets.iter().map(BTreeMap::len).max(), Some(most));
+        }
     }
 
     #[test]
