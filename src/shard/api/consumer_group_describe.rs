@@ -23,15 +23,7 @@ use crate::protocol::messages::consumer_group_describe::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::calls::oneshot::join_all;
-use crate::shard::coordinators::route::ask_at;
-use crate::shard::coordinators::spread::{by_coordinator, once_each};
-
-const HIDDEN_TOPICS: &str =
-    "The group has described topic(s) that the client is not authorized to describe.";
-
-/// A described group, or the error with its message.
-type Described = Result<DescribedConsumerGroup, (ErrorCode, Option<String>)>;
+use crate::shard::coordinators::spread::{HIDDEN_TOPICS, describe, once_each};
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let (group_ids, with_operations) = match request.decode::<ConsumerGroupDescribeRequest<'_>>() {
@@ -43,7 +35,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     };
     let image = shard.image();
     let groups = match image.has_consumer_groups() {
-        true => describe(&shard, &request.access, group_ids).await,
+        true => describe(&shard, &request.access, group_ids, DescribeConsumerGroups).await,
         false => {
             let failed = |id| (id, Err((ErrorCode::UnsupportedVersion, None)));
             group_ids.into_iter().map(failed).collect()
@@ -82,34 +74,6 @@ fn shows(access: &Access, group: &DescribedConsumerGroup, image: &ClusterImage) 
     };
     let mut topics = topics.into_iter().filter_map(|id| image.topic_by_id(*id));
     topics.all(|topic| access.shows(Operation::Describe, ResourceType::Topic, &topic.name))
-}
-
-async fn describe(
-    shard: &Rc<Shard>,
-    access: &Access,
-    mut group_ids: Vec<String>,
-) -> Vec<(String, Described)> {
-    let empty = group_ids.extract_if(.., |id| id.is_empty());
-    let invalid = |id| (id, Err((ErrorCode::InvalidGroupId, None)));
-    let mut described: Vec<_> = empty.map(invalid).collect();
-    let describes = |id: &str| access.group(Operation::Describe, id);
-    let (spread, lost) = by_coordinator(shard, group_ids, describes);
-    described.extend(lost.into_iter().map(|(id, error)| (id, Err((error, None)))));
-    let calls = spread.into_iter().map(|(coordinator, ids)| async move {
-        let not_found = |message| (ErrorCode::GroupIdNotFound, Some(message));
-        match ask_at(shard, coordinator, DescribeConsumerGroups(ids.clone())).await {
-            Ok(groups) => {
-                let groups = groups.into_iter();
-                groups
-                    .map(|(id, group)| (id, group.map_err(not_found)))
-                    .collect()
-            }
-            Err(error) => ids.into_iter().map(|id| (id, Err((error, None)))).collect(),
-        }
-    });
-    let answers: Vec<Vec<_>> = join_all(calls).await;
-    described.extend(answers.into_iter().flatten());
-    described
 }
 
 fn bytes(group: &DescribedConsumerGroup) -> usize {

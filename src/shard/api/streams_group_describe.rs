@@ -20,9 +20,7 @@ use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::api::streams_group_topology_description_update::stored;
-use crate::shard::calls::oneshot::join_all;
-use crate::shard::coordinators::route::ask_at;
-use crate::shard::coordinators::spread::{by_coordinator, once_each};
+use crate::shard::coordinators::spread::{HIDDEN_TOPICS, describe, once_each};
 
 const NOT_REQUESTED: i8 = 0;
 const NOT_STORED: i8 = 1;
@@ -31,12 +29,6 @@ const AVAILABLE: i8 = 3;
 /// A decoded description needs at most this many times its bytes.
 const DECODED_FACTOR: usize = 16;
 
-const HIDDEN_TOPICS: &str =
-    "The group has described topic(s) that the client is not authorized to describe.";
-
-/// A described group, or the error with its message.
-type Described = Result<DescribedStreamsGroup, (ErrorCode, Option<String>)>;
-
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<wire::StreamsGroupDescribeRequest<'_>>() {
         Ok(asked) => asked,
@@ -44,7 +36,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     };
     let group_ids = once_each(&asked.group_ids);
     let groups = match shard.image().has_streams_groups() {
-        true => describe(&shard, &request.access, group_ids).await,
+        true => describe(&shard, &request.access, group_ids, DescribeStreamsGroups).await,
         false => {
             let failed = |id| (id, Err((ErrorCode::UnsupportedVersion, None)));
             group_ids.into_iter().map(failed).collect()
@@ -92,34 +84,6 @@ fn shows(access: &Access, group: &DescribedStreamsGroup) -> bool {
     let topics = group.topology.iter().flat_map(|it| it.topics());
     let mut topics = topics.filter(|_| access.is_controlled());
     topics.all(|topic| access.shows(Operation::Describe, ResourceType::Topic, topic))
-}
-
-async fn describe(
-    shard: &Rc<Shard>,
-    access: &Access,
-    mut group_ids: Vec<String>,
-) -> Vec<(String, Described)> {
-    let empty = group_ids.extract_if(.., |id| id.is_empty());
-    let invalid = |id| (id, Err((ErrorCode::InvalidGroupId, None)));
-    let mut described: Vec<_> = empty.map(invalid).collect();
-    let describes = |id: &str| access.group(Operation::Describe, id);
-    let (spread, lost) = by_coordinator(shard, group_ids, describes);
-    described.extend(lost.into_iter().map(|(id, error)| (id, Err((error, None)))));
-    let calls = spread.into_iter().map(|(coordinator, ids)| async move {
-        let not_found = |message| (ErrorCode::GroupIdNotFound, Some(message));
-        match ask_at(shard, coordinator, DescribeStreamsGroups(ids.clone())).await {
-            Ok(groups) => {
-                let groups = groups.into_iter();
-                groups
-                    .map(|(id, group)| (id, group.map_err(not_found)))
-                    .collect()
-            }
-            Err(error) => ids.into_iter().map(|id| (id, Err((error, None)))).collect(),
-        }
-    });
-    let answers: Vec<Vec<_>> = join_all(calls).await;
-    described.extend(answers.into_iter().flatten());
-    described
 }
 
 /// The approximate size of a described group.

@@ -1,11 +1,22 @@
 //! Splits a request that names several groups by coordinator.
 
 use std::collections::{HashMap, HashSet};
+use std::rc::Rc;
 
+use crate::access::{Access, Operation};
+use crate::group::GroupRequest;
 use crate::metadata::Route;
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
-use crate::shard::coordinators::route::coordinator_of;
+use crate::shard::calls::oneshot::join_all;
+use crate::shard::coordinators::route::{ask_at, coordinator_of};
+
+/// The message for a group with topics that the client may not see.
+pub const HIDDEN_TOPICS: &str =
+    "The group has described topic(s) that the client is not authorized to describe.";
+
+/// A described group, or the error with its message.
+pub type Described<G> = Result<G, (ErrorCode, Option<String>)>;
 
 /// The groups of each coordinator, with its location.
 pub type Spread = Vec<(Route, Vec<String>)>;
@@ -33,6 +44,39 @@ pub fn by_coordinator(
         }
     }
     (spread, lost)
+}
+
+/// Asks the coordinators to describe groups with the consumer or the streams protocol.
+pub async fn describe<R, G>(
+    shard: &Rc<Shard>,
+    access: &Access,
+    mut group_ids: Vec<String>,
+    request: fn(Vec<String>) -> R,
+) -> Vec<(String, Described<G>)>
+where
+    R: GroupRequest<Response = Vec<(String, Result<G, String>)>>,
+{
+    let empty = group_ids.extract_if(.., |id| id.is_empty());
+    let invalid = |id| (id, Err((ErrorCode::InvalidGroupId, None)));
+    let mut described: Vec<_> = empty.map(invalid).collect();
+    let describes = |id: &str| access.group(Operation::Describe, id);
+    let (spread, lost) = by_coordinator(shard, group_ids, describes);
+    described.extend(lost.into_iter().map(|(id, error)| (id, Err((error, None)))));
+    let calls = spread.into_iter().map(|(coordinator, ids)| async move {
+        let not_found = |message| (ErrorCode::GroupIdNotFound, Some(message));
+        match ask_at(shard, coordinator, request(ids.clone())).await {
+            Ok(groups) => {
+                let groups = groups.into_iter();
+                groups
+                    .map(|(id, group)| (id, group.map_err(not_found)))
+                    .collect()
+            }
+            Err(error) => ids.into_iter().map(|id| (id, Err((error, None)))).collect(),
+        }
+    });
+    let answers: Vec<Vec<_>> = join_all(calls).await;
+    described.extend(answers.into_iter().flatten());
+    described
 }
 
 /// The groups of a request, without duplicates and in their order.
