@@ -24,6 +24,8 @@ use kafka_protocol::messages::{
     OffsetFetchResponse, SyncGroupRequest, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
+use ringlog::protocol::messages::streams_group_heartbeat as streams;
+use ringlog::protocol::{ApiKey, Message, Reader, decode_response_header, encode_request};
 
 const NOT_COORDINATOR: i16 = 16;
 const LIMIT: Duration = Duration::from_secs(30);
@@ -283,6 +285,52 @@ fn flip_a_bit(path: &Path) -> bool {
     file.read_exact_at(&mut byte, middle).expect("a byte");
     byte[0] ^= 1;
     file.write_all_at(&byte, middle).is_ok()
+}
+
+#[test]
+fn a_streams_application_learns_why_its_topic_is_missing() {
+    let broker = Broker::start(Options::default());
+    let mut connection = Connection::open(broker.address());
+    find_coordinator(&mut connection);
+    connection.create_topic("lines", 1, &[]);
+    let subtopology = streams::Subtopology {
+        subtopology_id: "0",
+        source_topics: vec!["lines"],
+        state_changelog_topics: vec![streams::TopicInfo {
+            name: "counts",
+            replication_factor: 3,
+            ..Default::default()
+        }],
+        ..Default::default()
+    };
+    let joining = streams::StreamsGroupHeartbeatRequest {
+        group_id: "counters",
+        member_id: "first",
+        rebalance_timeout_ms: 60_000,
+        topology: Some(streams::Topology {
+            epoch: 0,
+            subtopologies: vec![subtopology],
+        }),
+        active_tasks: Some(Vec::new()),
+        standby_tasks: Some(Vec::new()),
+        warmup_tasks: Some(Vec::new()),
+        process_id: Some("process"),
+        ..Default::default()
+    };
+    let request = encode_request(0, None, 0, &joining).expect("a request");
+    wait_for("the reason in the status", LIMIT, || {
+        connection.send_raw(&request.buf);
+        let Heard::Frame(frame) = connection.hear(LIMIT) else {
+            panic!("no answer to a heartbeat")
+        };
+        let mut r = Reader::new(&frame);
+        decode_response_header(&mut r, ApiKey::StreamsGroupHeartbeat, 0).expect("a header");
+        let heard = streams::StreamsGroupHeartbeatResponse::decode(&mut r, 0).expect("a response");
+        let mut details = heard.status?.into_iter().map(|it| it.status_detail);
+        let is_reason =
+            |it: &str| it.contains("Creation failed: counts (") && it.contains("factor");
+        details.any(is_reason).then_some(())
+    });
 }
 
 /// Runs a group whose members come and go, with these protocols in turns.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::member::Task;
-use super::topology::{InternalTopic, Status, Topology};
+use super::topology::{InternalTopic, MISSING_INTERNAL_TOPICS, Status, Topology};
 use crate::group::consumer::requests::Refusal;
 
 /// A StreamsGroupHeartbeat request. A field that is `None` has not changed since the last one.
@@ -56,6 +56,16 @@ pub struct StreamsHeard {
     pub missing: Vec<InternalTopic>,
     /// True if the member should send the description of the topology.
     pub wants_description: bool,
+}
+
+impl StreamsHeard {
+    /// Adds to the status why an internal topic was not created. The application shows it in its log.
+    pub fn explain_missing(&mut self, failure: &str) {
+        let mut status = self.status.iter_mut();
+        if let Some(status) = status.find(|it| it.code == MISSING_INTERNAL_TOPICS) {
+            status.detail = format!("{}; Creation failed: {failure}.", status.detail);
+        }
+    }
 }
 
 /// The address of a member, with the partitions of its tasks.

@@ -50,7 +50,7 @@ pub struct Status {
 pub(crate) const STALE_TOPOLOGY: i8 = 0;
 const MISSING_SOURCE_TOPICS: i8 = 1;
 const INCORRECTLY_PARTITIONED_TOPICS: i8 = 2;
-const MISSING_INTERNAL_TOPICS: i8 = 3;
+pub(super) const MISSING_INTERNAL_TOPICS: i8 = 3;
 /// A member asks the whole application to stop.
 pub(crate) const SHUTDOWN_APPLICATION: i8 = 4;
 /// The assignment comes later.

@@ -3,6 +3,7 @@
 //! - A member of a Kafka Streams application joins with its topology, leaves, or reports that it is alive. The response has its
 //!   tasks, if they have changed (KIP-1071).
 //! - The broker creates the internal topics of the application. Until they exist, the response has a status instead of tasks.
+//!   If a topic cannot be created, the status has the reason.
 //! - From version 1, the response asks one member for the description of the topology, if that is missing (KIP-1331).
 //! - If the cluster has not finalized `streams.version` 1, every response is UNSUPPORTED_VERSION.
 
@@ -19,10 +20,10 @@ use crate::group::{
 };
 use crate::metadata::controller::Mutations;
 use crate::protocol::messages::create_topics::{
-    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
+    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
 };
 use crate::protocol::messages::streams_group_heartbeat as wire;
-use crate::protocol::{ApiKey, ErrorCode, Message};
+use crate::protocol::{ApiKey, Encoded, ErrorCode, Message, Reader, decode_response_header};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
@@ -54,9 +55,12 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         return refuse(&request, ErrorCode::StreamsInvalidTopology, Some(&why));
     }
     match ask(&shard, asked.group_id, heartbeat).await {
-        Ok(Ok(heard)) => {
-            if !heard.missing.is_empty() {
-                create(&shard, &request, &heard.missing).await;
+        Ok(Ok(mut heard)) => {
+            if !heard.missing.is_empty()
+                && let Some(answer) = create(&shard, &request, &heard.missing).await
+                && let Some(failure) = first_failure(&answer)
+            {
+                heard.explain_missing(&failure);
             }
             Response::encode(&request.header, &encode(&heard))
         }
@@ -90,8 +94,12 @@ fn refuse(request: &Request, error: ErrorCode, message: Option<&str>) -> Respons
     Response::encode(&request.header, &response)
 }
 
-/// Creates the internal topics that are missing. If that fails, the next heartbeat tries again.
-async fn create(shard: &Rc<Shard>, request: &Request, missing: &[InternalTopic]) {
+/// Creates the internal topics that are missing, and returns the response. If that fails, the next heartbeat tries again.
+async fn create(
+    shard: &Rc<Shard>,
+    request: &Request,
+    missing: &[InternalTopic],
+) -> Option<Encoded> {
     let topics = missing.iter().map(|topic| CreatableTopic {
         name: &topic.name,
         num_partitions: topic.partitions,
@@ -114,9 +122,7 @@ async fn create(shard: &Rc<Shard>, request: &Request, missing: &[InternalTopic])
         timeout_ms: CREATE_TIMEOUT_MS,
         validate_only: false,
     };
-    let Ok(body) = create.to_bytes(CREATE_TOPICS) else {
-        return;
-    };
+    let body = create.to_bytes(CREATE_TOPICS).ok()?;
     let create = ForwardedRequest {
         api: ApiKey::CreateTopics,
         version: CREATE_TOPICS,
@@ -127,9 +133,25 @@ async fn create(shard: &Rc<Shard>, request: &Request, missing: &[InternalTopic])
         access: request.access.clone(),
         mutations: Mutations::unlimited(),
     };
-    if let Some(Err(ForwardError::Failed(_))) = shard.briefly(shard.ask_control(create)).await {
+    let answer = shard.briefly(shard.ask_control(create)).await?;
+    if let Err(ForwardError::Failed(_)) = answer {
         tracing::warn!("cannot create the internal topics of a Kafka Streams application yet");
     }
+    answer.ok().map(|it| it.frame)
+}
+
+/// The first topic that was not created, with the reason. It is no failure if another member was faster.
+fn first_failure(answer: &Encoded) -> Option<String> {
+    let mut r = Reader::new(answer.buf.get(size_of::<i32>()..)?);
+    decode_response_header(&mut r, ApiKey::CreateTopics, CREATE_TOPICS).ok()?;
+    let response = CreateTopicsResponse::decode(&mut r, CREATE_TOPICS).ok()?;
+    response.topics.iter().find_map(|topic| {
+        let why = match ErrorCode::from_code(topic.error_code)? {
+            ErrorCode::None | ErrorCode::TopicAlreadyExists => return None,
+            error => topic.error_message.map_or(error.to_string(), str::to_owned),
+        };
+        Some(format!("{} ({why:.1000})", topic.name))
+    })
 }
 
 /// Checks what does not depend on the group, in Kafka's order.
