@@ -193,6 +193,8 @@ pub const STREAMS_TASKS_MAX: i64 = 20_000;
 
 /// Transactional ids in one partition of `__transaction_state`. They stay for a week, and take about 500 bytes each.
 pub const TRANSACTIONAL_IDS_MAX: usize = 100_000;
+/// The length of all of them. One id may have 32 KiB, so their number alone would allow 3 GB.
+pub const TRANSACTIONAL_IDS_BYTES_MAX: usize = 16 << 20;
 
 /// Transactional ids that one step of the search for unused ones visits. It takes less than a millisecond.
 pub const TRANSACTIONAL_IDS_PER_STEP: usize = 5_000;

@@ -73,6 +73,8 @@ pub struct Coordinator {
     /// The cluster's `transaction.version`.
     pub(super) version: i16,
     pub(super) ids: BTreeMap<Arc<str>, Entry>,
+    /// The length of all these ids.
+    pub(super) id_bytes: usize,
     /// The ongoing transactions, by the time at which they are aborted.
     pub(super) ongoing: BTreeSet<(TimestampMs, Arc<str>)>,
     /// The ended transactions whose markers nobody writes yet.
@@ -179,6 +181,7 @@ impl Coordinator {
             config,
             version,
             ids: BTreeMap::new(),
+            id_bytes: 0,
             ongoing: BTreeSet::new(),
             to_end: VecDeque::new(),
             taker: None,
@@ -266,7 +269,7 @@ impl Coordinator {
         };
         entry.is_changing = entry.now.state.is_ending();
         if entry.now.epoch == NO_EPOCH {
-            self.ids.remove(id);
+            self.remove(id);
         }
     }
 
@@ -279,12 +282,16 @@ impl Coordinator {
             now: next,
             is_changing: false,
         };
-        self.ids.insert(Arc::clone(id), entry);
+        if self.ids.insert(Arc::clone(id), entry).is_none() {
+            self.id_bytes += id.len();
+        }
     }
 
     pub(super) fn remove(&mut self, id: &str) {
         self.forget_deadline(id);
-        self.ids.remove(id);
+        if self.ids.remove(id).is_some() {
+            self.id_bytes -= id.len();
+        }
     }
 
     fn forget_deadline(&mut self, id: &str) {
@@ -300,6 +307,8 @@ impl Coordinator {
         let ongoing = self.ids.iter();
         let ongoing = ongoing.filter_map(|(id, it)| Some((it.now.deadline()?, Arc::clone(id))));
         assert_eq!(self.ongoing, ongoing.collect::<BTreeSet<_>>());
+        let id_bytes: usize = self.ids.keys().map(|id| id.len()).sum();
+        assert_eq!(self.id_bytes, id_bytes);
         for id in &self.to_end {
             let entry = &self.ids[id];
             assert!(entry.is_changing && entry.now.state.is_ending());

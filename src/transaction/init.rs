@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use super::coordinator::{Coordinator, Entry, Then, refuse};
+use super::coordinator::{Coordinator, Then, refuse};
 use super::state::{Assigned, LAST_EPOCH, NO_EPOCH, State, Transaction, epoch_after};
 use super::{Effects, Response};
 use crate::base::{Now, ProducerEpoch, ProducerId, limits};
@@ -34,18 +34,16 @@ impl Coordinator {
     ) {
         let id: Arc<str> = Arc::from(&*request.transactional_id);
         if !self.ids.contains_key(&id) {
-            if self.ids.len() >= limits::TRANSACTIONAL_IDS_MAX {
+            if self.ids.len() >= limits::TRANSACTIONAL_IDS_MAX
+                || self.id_bytes >= limits::TRANSACTIONAL_IDS_BYTES_MAX
+            {
                 return out.push(refuse(token, ErrorCode::PolicyViolation));
             }
             let Some(fresh) = request.fresh else {
                 let response = Response::InitProducerId(Assigned::NeedsProducerId);
                 return out.push(Effect::reply(token, response));
             };
-            let entry = Entry {
-                now: Transaction::new(fresh, request.timeout_ms, now.wall),
-                is_changing: false,
-            };
-            self.ids.insert(Arc::clone(&id), entry);
+            self.set(&id, Transaction::new(fresh, request.timeout_ms, now.wall));
         }
         let entry = &self.ids[&id];
         if entry.is_changing {

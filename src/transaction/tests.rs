@@ -445,3 +445,22 @@ fn a_transaction_in_two_phases_never_times_out() {
     assert_eq!(desk.state(), State::Ongoing);
     assert!(desk.end(P, true, EPOCH_PER_TRANSACTION).is_ok());
 }
+
+#[test]
+fn long_ids_fill_a_partition_sooner() {
+    const ID_BYTES: usize = 16 << 10;
+    let mut desk = Desk::new();
+    let mut init = |number: usize| {
+        let request = InitProducerId {
+            transactional_id: format!("{number:x>ID_BYTES$}"),
+            timeout_ms: 60_000,
+            known: None,
+            fresh: Some(ProducerId(number as i64)),
+        };
+        desk.ask(request).err()
+    };
+    let fitting = limits::TRANSACTIONAL_IDS_BYTES_MAX / ID_BYTES;
+    assert_eq!((0..fitting).find_map(&mut init), None);
+    assert_eq!(init(fitting), Some(ErrorCode::PolicyViolation));
+    assert_eq!(init(0), None);
+}
