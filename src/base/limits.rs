@@ -223,6 +223,10 @@ pub const GROUP_CATCH_UP_MS: u64 = 200;
 /// Clients send a heartbeat every 3 s by default.
 pub const GROUP_DOUBT_MS: i32 = 10_000;
 
+/// The heartbeat intervals in which a consumer may report its new partitions, before it gets them again. An ordinary one needs
+/// less than one.
+pub const ASSIGNMENT_REPEAT_HEARTBEATS: i64 = 2;
+
 /// Partitions in one OffsetFetch: more than a broker has. Each needs some memory even if it does not exist.
 pub const OFFSETS_PER_FETCH_MAX: usize = 500_000;
 

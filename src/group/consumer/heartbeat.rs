@@ -1,6 +1,7 @@
 //! ConsumerGroupHeartbeat (key 68): a member joins, reports its subscription and its partitions, and learns which partitions
 //! it should have (KIP-848). The checks are in Kafka's order.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::group::ConsumerGroup;
@@ -8,6 +9,7 @@ use super::member::{
     Assignment, Current, Details, EPOCH_LEFT, EPOCH_LEFT_FOR_A_MOMENT, Member, MemberState, Owned,
 };
 use super::requests::{ConsumerHeartbeat, Heard, Refusal, check_instance, unknown_instance};
+use crate::base::limits::ASSIGNMENT_REPEAT_HEARTBEATS;
 use crate::base::{Now, PartitionIndex, TopicId};
 use crate::coordinator::{Effect, ReplyToken};
 use crate::group::context::Context;
@@ -132,7 +134,8 @@ impl ConsumerGroup {
         let is_full = request.rebalance_timeout_ms.is_some()
             && (request.topics.is_some() || request.pattern.is_some())
             && request.owned.is_some();
-        let wants_assignment = request.member_epoch == 0 || is_full || has_changed;
+        let is_due = self.is_assignment_due(&sender.id, reported, has_changed, cx);
+        let wants_assignment = request.member_epoch == 0 || is_full || is_due;
         let current = self.members.get(&sender.id).map(|member| &member.current);
         Ok(Heard {
             member_epoch: current.map_or(0, |current| current.epoch),
@@ -142,6 +145,31 @@ impl ConsumerGroup {
                 .map(|current| without_epochs(&current.assigned)),
             member_id: sender.id,
         })
+    }
+
+    /// True if the member's partitions have changed, or if it has not reported them for too long. Then it may have missed the
+    /// response: librdkafka drops one that comes late, and does not ask again.
+    fn is_assignment_due(
+        &mut self,
+        member_id: &str,
+        reported: Option<&[(TopicId, Vec<PartitionIndex>)]>,
+        has_changed: bool,
+        cx: &Context<'_>,
+    ) -> bool {
+        let interval_ms = i64::from(self.settings(cx.image).heartbeat_interval_ms);
+        let Some(member) = self.members.get_mut(member_id) else {
+            return false;
+        };
+        if has_exactly(reported, &member.current.assigned) {
+            member.repeat_at = None;
+            return has_changed;
+        }
+        let is_due = has_changed || member.repeat_at.is_some_and(|at| at <= cx.now.mono);
+        if is_due {
+            let wait_ms = ASSIGNMENT_REPEAT_HEARTBEATS * interval_ms;
+            member.repeat_at = Some(cx.now.mono.plus_ms(wait_ms));
+        }
+        is_due
     }
 
     /// Takes over a member's new details, and then brings the member closer to its target. Returns true if its partitions have
@@ -389,6 +417,12 @@ fn has_only(reported: Option<&[(TopicId, Vec<PartitionIndex>)]>, assigned: &Owne
             })
         })
     })
+}
+
+fn has_exactly(reported: Option<&[(TopicId, Vec<PartitionIndex>)]>, assigned: &Owned) -> bool {
+    let counts = reported.into_iter().flatten().map(|(_, it)| it.len());
+    has_only(reported, assigned)
+        && counts.sum::<usize>() == assigned.values().map(BTreeMap::len).sum::<usize>()
 }
 
 fn without_epochs(owned: &Owned) -> Assignment {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::base::{PartitionIndex, TopicId};
+use crate::base::{MonoMs, PartitionIndex, TopicId};
 use crate::group::Protocol;
 use crate::group::memory::{CountedBytes, Memory};
 
@@ -100,6 +100,8 @@ pub(crate) struct Member {
     pub(crate) id: Arc<str>,
     pub(crate) details: Details,
     pub(crate) current: Current,
+    /// The time when the member gets its partitions again, unless it has reported them by then.
+    pub(crate) repeat_at: Option<MonoMs>,
     held: CountedBytes,
 }
 
@@ -167,6 +169,7 @@ impl Member {
             id,
             details: Details::default(),
             current: Current::joining(),
+            repeat_at: None,
             held: memory.hold(0),
         };
         member.count_memory();

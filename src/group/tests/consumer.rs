@@ -145,6 +145,26 @@ fn a_partition_moves_after_its_owner_has_released_it() {
 }
 
 #[test]
+fn members_that_miss_a_response_get_their_partitions_again() {
+    const REPEAT_MS: u64 = 10_000;
+    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    desk.check(joining("a", &["orders"]), 2, Some("0 1"));
+    desk.wait(ASSIGNMENT_MS);
+    desk.check(joining("b", &["orders"]), 3, Some(""));
+    // The first member misses that it must release a partition, and the second one that it gets it.
+    for (member, epoch, before, now) in [("a", 2, &[0, 1][..], 0), ("b", 3, &[], 1)] {
+        let assignment = now.to_string();
+        desk.check(steady(member, epoch), epoch, Some(&assignment));
+        desk.check(with(member, epoch, before), epoch, None);
+        desk.wait(REPEAT_MS);
+        desk.check(steady(member, epoch), epoch, Some(&assignment));
+        desk.check(with(member, epoch, &[now]), 3, None);
+        desk.wait(REPEAT_MS);
+        desk.check(steady(member, 3), 3, None);
+    }
+}
+
+#[test]
 fn a_member_keeps_the_partitions_in_its_rack() {
     for (rack, kept) in [("rack-1", "0"), ("rack-2", "1")] {
         let mut records = vec![topic(ORDERS, "orders")];
@@ -321,7 +341,7 @@ fn patterns_find_topics_that_exist_and_those_that_come() {
     desk.create("payments", PAYMENTS, 1);
     desk.wait(15_000);
     // This heartbeat begins the search, and the next one has its result.
-    desk.check(steady("a", 2), 2, None);
+    desk.check(with("a", 2, &[0, 1]), 2, None);
     desk.wait(1);
     desk.check(steady("a", 2), 3, Some("0 1 p0"));
     let restarted = desk.restarted(GroupConfig::default());
@@ -381,7 +401,7 @@ fn topics_of_patterns_count_as_memory() {
     desk.create("payments", PAYMENTS, 1);
     for _ in 0..2 {
         desk.wait(15_000);
-        desk.check(steady("a", 2), 2, None);
+        desk.check(with("a", 2, &[0]), 2, None);
     }
 }
 
