@@ -340,6 +340,10 @@ fn run_group(test: &str, protocols: &str) {
     };
     command.arg(deps::root().join("tests/clients/python/consumer_group.py"));
     command.arg(protocols);
+    let franz_go = deps::dir().join("bin/franz-go");
+    if franz_go.exists() {
+        command.env("FRANZ_GO", franz_go);
+    }
     if deps::kafka_class_path().is_some() {
         let java = kafka::java();
         command.arg(java.get_program()).args(java.get_args());

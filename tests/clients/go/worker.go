@@ -25,6 +25,8 @@ func work(protocol, topic string) {
 	}
 	client := open(kgo.ConsumerGroup("workers"), kgo.ConsumeTopics(topic), balancer, kgo.DisableAutoCommit(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(200*time.Millisecond),
+		// The default pause after an error grows to almost a whole session of this group.
+		kgo.RetryBackoffFn(func(int) time.Duration { return 250 * time.Millisecond }),
 		kgo.OnPartitionsAssigned(report("+")), kgo.OnPartitionsRevoked(report("-")), kgo.OnPartitionsLost(report("-")))
 	defer client.Close()
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)

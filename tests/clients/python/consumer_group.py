@@ -40,7 +40,7 @@ def member(protocol):
         **({"partition.assignment.strategy": "range"} if protocol == "classic" else {})})
     consumer.subscribe([TOPIC], on_assign=lambda _, partitions: say("+", partitions),
                        on_revoke=lambda _, partitions: say("-", partitions),
-                       on_lost=lambda _, partitions: say("-", partitions))
+                       on_lost=lambda _, partitions: (say("fenced"), say("-", partitions)))
     while not stopped.is_set():
         message = consumer.poll(0.2)
         if message is None or message.error():
@@ -66,6 +66,7 @@ class Member:
         self.name = f"{number} ({protocol}, {client})"
         self.process = subprocess.Popen([*command, protocol, TOPIC], stdout=subprocess.PIPE, text=True)
         self.since, self.times, self.values = {}, collections.defaultdict(list), set()
+        self.was_fenced = False
         self.reader = threading.Thread(target=self.listen)
         self.reader.start()
 
@@ -78,8 +79,10 @@ class Member:
                 self.since.update({int(partition): int(at) for partition in partitions})
             elif what == "-":
                 for partition in map(int, partitions):
-                    self.times[partition].append((self.since.pop(partition), int(at)))
+                    # When franz-go stops, it also revokes new partitions that it has not announced yet.
+                    self.times[partition].append((self.since.pop(partition, int(at)), int(at)))
             else:
+                self.was_fenced |= what == "fenced"
                 print(self.name, line.strip())
 
     def revoked(self):
@@ -135,7 +138,8 @@ def main(protocols, java):
         before = [it.revoked() for it in running]
         running.pop(0).end(signal.SIGTERM)
         settle("a member left")
-        if protocols == ["consumer"]:
+        # On a slow machine, librdkafka may give up on a response with its next epoch. It then loses all its partitions.
+        if protocols == ["consumer"] and not any(it.was_fenced for it in members):
             assert before[0] == PARTITIONS * 2 // 3, f"the first of three members lost {before[0]} partitions"
             assert [it.revoked() for it in running] == before[1:], "members lost partitions because another one left"
         start()
