@@ -191,6 +191,10 @@ pub const STREAMS_TOPICS_MAX: usize = 10_000;
 /// The tasks of a Streams application. To assign them takes the core about 50 ms.
 pub const STREAMS_TASKS_MAX: i64 = 20_000;
 
+/// Producers of one partition whose refused batches are remembered, with 64 bytes each. Beyond that, some are forgotten, and
+/// get Kafka's answers.
+pub const POSTPONED_PRODUCERS_MAX: usize = 256;
+
 /// Transactional ids in one partition of `__transaction_state`. They stay for a week, and take about 500 bytes each.
 pub const TRANSACTIONAL_IDS_MAX: usize = 100_000;
 /// The length of all of them. One id may have 32 KiB, so their number alone would allow 3 GB.

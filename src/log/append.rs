@@ -199,6 +199,11 @@ impl Log {
         self.find_duplicate(batch).is_some()
     }
 
+    /// True if the batch is new, and its producer may write it now.
+    pub fn is_next(&self, batch: &BatchInfo) -> bool {
+        !self.has_stored(batch) && self.check_producer(batch).is_ok()
+    }
+
     fn find_duplicate(&self, batch: &BatchInfo) -> Option<Duplicate> {
         let stored = self.producers.find_duplicate(batch);
         let stored = stored.or_else(|| self.find_inherited(batch))?;

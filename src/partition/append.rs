@@ -85,12 +85,18 @@ impl Partition {
         token: u64,
         out: &mut Effects,
     ) -> Result<Appended, AppendError> {
-        self.check_open(acks)?;
+        if let Err(error) = self.check_open(acks) {
+            if error == AppendError::NotEnoughReplicas {
+                self.postponed.note(batch, &self.log);
+            }
+            return Err(error);
+        }
         // A retry needs no place. If it were refused while smaller batches are accepted, the log would soon forget it.
         if !self.writes.has_place(batch.size_bytes) && !self.log.has_stored(batch) {
             return Err(AppendError::NoSpace);
         }
-        match self.log.append(now, batch, self.leader_epoch)? {
+        let appended = self.log.append(now, batch, self.leader_epoch);
+        match appended.map_err(|error| self.refused(batch, error))? {
             Append::Planned(plan) => {
                 if batch.transactional {
                     let first = &mut self.transactions.first_unstable;
@@ -106,6 +112,15 @@ impl Partition {
                 self.park(duplicate.last_offset.next(), acks, token, out);
                 Ok(Appended::Duplicate(duplicate))
             }
+        }
+    }
+
+    /// A batch that has only overtaken a postponed one gets the same error as that one.
+    fn refused(&self, batch: &BatchInfo, error: log::AppendError) -> AppendError {
+        let is_out_of_order = error.code() == ErrorCode::OutOfOrderSequenceNumber;
+        match is_out_of_order && self.postponed.precedes(batch, &self.log) {
+            true => AppendError::NotEnoughReplicas,
+            false => error.into(),
         }
     }
 

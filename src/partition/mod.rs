@@ -24,6 +24,7 @@ mod fuzz;
 mod maintenance;
 mod offsets;
 mod parked;
+mod postponed;
 mod replicate;
 mod roles;
 mod truncate;
@@ -44,6 +45,7 @@ use crate::log::{Durability, Log, LogConfig, SealedSegment, SegmentToDelete, Spa
 use crate::protocol::ErrorCode;
 use crate::replication::{Leader, Replicas};
 use parked::{ParkedAcks, Watchers};
+use postponed::Postponed;
 use roles::Role;
 use truncate::Truncating;
 
@@ -64,6 +66,7 @@ pub struct Partition {
     /// The place of the high watermark: a segment, and a position in its file. `None` if a search has to find it.
     high_watermark_place: Option<(Offset, u32)>,
     transactions: Transactions,
+    postponed: Postponed,
     wait_written: ParkedAcks,
     wait_committed: ParkedAcks,
     /// A follower waits here until its new records are safe.
@@ -111,6 +114,7 @@ impl Partition {
             earlier_high_watermark: None,
             high_watermark_place: Some((active.base_offset, active.size_bytes)),
             transactions: Transactions::default(),
+            postponed: Postponed::default(),
             wait_written: ParkedAcks::default(),
             wait_committed: ParkedAcks::default(),
             wait_safe: ParkedAcks::default(),

@@ -97,6 +97,34 @@ fn a_fetch_outside_the_log_does_not_count() {
 }
 
 #[test]
+fn a_batch_behind_one_without_enough_replicas_is_not_out_of_order() {
+    let config = LogConfig {
+        min_insync_replicas: 2,
+        ..LogConfig::default()
+    };
+    let mut bench = Bench::with_replicas(config, &[true]);
+    bench.store(Acks::All);
+    let [few, gap] = [
+        ErrorCode::NotEnoughReplicas,
+        ErrorCode::OutOfOrderSequenceNumber,
+    ];
+    let steps = [
+        (false, 0, Some(few)),
+        (false, 1, Some(few)),
+        (false, 2, Some(few)),
+        (true, 3, Some(few)),
+        (true, 1, None),
+        (true, 3, Some(gap)),
+    ];
+    for (epoch, (is_in_sync, sequence, expected)) in (1..).zip(steps) {
+        let (partition, out) = (&mut bench.partition, &mut bench.out);
+        partition.set_replicas(now(), others(epoch, &[is_in_sync]), out);
+        let error = bench.append_again(sequence, Acks::All, 9).err();
+        assert_eq!(error.map(|it| it.code()), expected, "step {epoch}");
+    }
+}
+
+#[test]
 fn acks_all_needs_enough_replicas() {
     let config = LogConfig {
         min_insync_replicas: 2,
