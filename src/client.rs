@@ -69,7 +69,7 @@ pub enum ClientError {
     #[error("{what} was refused: {why}")]
     Refused {
         what: String,
-        /// Kafka's name of the error, and the broker's message if there is one.
+        /// Kafka's name of the error, and the broker's message if it sent one.
         why: String,
     },
 }
@@ -99,7 +99,7 @@ impl Versions {
         Versions(common.collect())
     }
 
-    /// The version to use, if there is one.
+    /// The version to use, if any.
     pub fn of(&self, api: ApiKey) -> Option<i16> {
         self.0.get(&api).copied()
     }

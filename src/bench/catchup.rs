@@ -103,7 +103,7 @@ fn findings(measured: &Measured, reading: &Reading) -> Vec<(&'static str, String
     ]
 }
 
-/// Gives the cold consumers their own thread, and their own core if there is more than one. So they do not disturb the
+/// Gives the cold consumers their own thread, and their own core if `cores` has several. So they do not disturb the
 /// other connections.
 fn apart(cores: &[usize], tail: Vec<Open>, cold: Vec<Open>) -> Vec<(usize, Vec<Open>)> {
     let (for_tail, for_cold) = match cores {

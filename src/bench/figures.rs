@@ -70,7 +70,7 @@ pub fn significant(value: f64) -> String {
     grouped(&format!("{value:.decimals$}"))
 }
 
-/// A number, or a dash if there is none.
+/// A number, or a dash for `None`.
 pub fn or_dash(value: Option<f64>) -> String {
     value.map_or_else(|| "-".to_owned(), significant)
 }

@@ -32,7 +32,7 @@ pub trait Work {
     /// The API and the version of its requests.
     fn api(&self) -> (ApiKey, i16);
 
-    /// The next step. There is room for a request, which must have this correlation id.
+    /// The next step. The lane has room for a request, which must have this correlation id.
     fn next(&mut self, now_us: u64, correlation_id: i32) -> Result<Next, String>;
 
     /// Handles the body of the response to the oldest request in flight, which was sent at `sent_us`. Fails if the
@@ -167,7 +167,7 @@ impl<W: Work> Lane<W> {
         }
     }
 
-    /// Sends requests as long as they are due and there is room for them.
+    /// Sends requests as long as they are due and the lane has room for them.
     fn make_requests(&mut self) -> Result<bool, BenchError> {
         let mut progress = false;
         while !self.is_done

@@ -136,7 +136,7 @@ impl Cutter {
         self.stride
     }
 
-    /// The batch to send now, if there is one. Call it when there is room for a batch. `may` says which partitions are
+    /// The batch to send now, if any. The caller must have room for a batch. `may` says which partitions are
     /// allowed. If it is the turn of another partition, this returns no batch.
     pub fn next(&mut self, now_us: u64, may: impl Fn(u32) -> bool) -> Turn {
         let Cutting {

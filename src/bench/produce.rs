@@ -97,7 +97,7 @@ pub struct Producing {
 }
 
 impl Producing {
-    /// The producers' part of a run. Their batches are stamped if there are consumers.
+    /// The producers' part of a run. Their batches are stamped if the run has consumers.
     pub fn on(
         site: &Site,
         args: &RecordArgs,

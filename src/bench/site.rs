@@ -116,7 +116,7 @@ impl Site {
         lanes
     }
 
-    /// Runs the load. If it is interrupted before there is a result, the created topics are deleted, too.
+    /// Runs the load. If it is interrupted before it has a result, the created topics are deleted, too.
     pub fn run(&mut self, crew: Crew, watch: &mut Watch<'_>) -> Result<Measured, BenchError> {
         let run = crew::run(crew, watch);
         if let Err(BenchError::Interrupted) = run {

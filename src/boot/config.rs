@@ -28,7 +28,7 @@ pub enum ConfigError {
     /// The file cannot be read.
     #[error("cannot read {}: {why}: give --config the path of a server.properties file", path.display())]
     Unreadable { path: PathBuf, why: std::io::Error },
-    /// Settings are wrong. There is one line for each error.
+    /// Settings are wrong. The message has one line for each error.
     #[error("{}", .0.join("\n"))]
     Wrong(Vec<String>),
 }

@@ -240,7 +240,7 @@ pub fn load(config: BrokerConfig, broker: Broker, shards: usize) -> Result<Loade
     let is_kafkas = MetadataLog::is_kafkas(&data_dirs.metadata().path.join(METADATA_DIRECTORY))?;
     let (log, image) = open_metadata(&data_dirs, &log_dirs, &settings, broker, shards)?;
     if is_kafkas {
-        // Only early releases of Ringlog have misplaced groups. To look for them takes long if there are many.
+        // Only early releases of Ringlog have misplaced groups. The search for them is slow with many groups.
         recover::groups::note_placed(&log_dirs).map_err(BootError::Recovery)?;
     }
     load_partitions(MetadataLeader::Own(log), data_dirs, log_dirs, image, shards)

@@ -25,7 +25,7 @@ pub enum TopologyError {
         "--cores {0}: give a number of cores (2) or a list of them (0,2-3; a single core is 3-3)"
     )]
     Syntax(String),
-    /// There are not enough cores.
+    /// `--cores` asks for more cores than the process may use.
     #[error(
         "--cores {wanted}: this process may use {allowed} at most (see taskset, cpuset and CPU limits)"
     )]
@@ -37,7 +37,7 @@ pub enum TopologyError {
         /// The allowed cores, as a list.
         allowed: String,
     },
-    /// There are too many shards for the mesh.
+    /// The mesh cannot connect this many shards.
     #[error("--cores asks for {0} shards: at most {SHARDS_MAX} are possible")]
     TooManyShards(usize),
     /// The kernel has returned an error.

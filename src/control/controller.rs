@@ -55,7 +55,7 @@ pub struct Controller {
     queue: VecDeque<ControlRequest>,
     /// The requests at the front of the queue to propose one by one, because their common proposal was refused.
     one_by_one: usize,
-    /// The requests of the proposal in flight, with their answers. Empty if there is none.
+    /// The requests of the proposal in flight, with their answers. Empty if no proposal is in flight.
     proposed: Vec<(ControlRequest, ControlReply)>,
     /// Answers that wait for shards, in the order of their versions.
     waiting: VecDeque<Waiting>,

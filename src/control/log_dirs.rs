@@ -82,7 +82,7 @@ impl LogDir {
     /// Writes the checkpoints of a shutdown, and the mark of a clean one if all partitions are closed.
     fn close(&self, broker_epoch: i64) -> io::Result<()> {
         self.checkpoints.close()?;
-        // Kafka does not start if there is a mark although a log was not closed.
+        // Kafka does not start if it finds a mark although a log was not closed.
         let is_left_open = self.is_left_open.load(Ordering::Acquire);
         if is_left_open || !self.checkpoints.mark_clean(broker_epoch)? {
             tracing::warn!(
@@ -94,7 +94,7 @@ impl LogDir {
     }
 }
 
-/// The data directories of `log.dirs`, in their order. There is at least one.
+/// The data directories of `log.dirs`, in their order. Never empty.
 #[derive(Debug)]
 pub struct LogDirs {
     all: Vec<Arc<LogDir>>,

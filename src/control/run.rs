@@ -376,7 +376,7 @@ impl Control {
         Ok(None)
     }
 
-    /// Tells the shards to drain, and serves them until all have ended.
+    /// Asks the shards to drain, and serves them until all have ended.
     pub(crate) async fn drain(&mut self) -> Result<(), ControlError> {
         for shard in self.all_shards() {
             self.sender.reply(shard, Message::Drain);
@@ -486,7 +486,7 @@ impl Control {
         Ok(())
     }
 
-    /// Tells the cluster in which data directories this broker has its replicas: new ones, or all.
+    /// Reports to the cluster in which data directories this broker has its replicas: new ones, or all.
     fn assign_directories(&self, changes: Option<(&Changes, &ClusterImage)>) {
         let Source::Cluster(member) = &self.source else {
             return;

@@ -94,7 +94,7 @@ async fn ready(State(pages): State<Pages>) -> impl IntoResponse {
     }
 }
 
-/// Accepts every connection, and ends the oldest when there are too many.
+/// Accepts every connection, and ends the oldest when too many are open.
 struct BoundedListener {
     listener: TcpListener,
     places: Arc<Semaphore>,

@@ -38,13 +38,13 @@ impl ChunkClass {
     pub(crate) const SMALLEST: ChunkClass = ChunkClass(0);
     const LARGEST: ChunkClass = ChunkClass(CLASSES.len() as u8 - 1);
 
-    /// The smallest class that holds `bytes`, or the largest there is.
+    /// The smallest class that holds `bytes`, or else the largest class.
     pub(crate) fn holding(bytes: usize) -> ChunkClass {
         let fitting = CLASSES.iter().position(|(size, _)| *size >= bytes);
         fitting.map_or(ChunkClass::LARGEST, |class| ChunkClass(class as u8))
     }
 
-    /// The largest class that `bytes` fill, or the smallest there is.
+    /// The largest class that `bytes` fill, or else the smallest class.
     pub(crate) fn filled_by(bytes: usize) -> ChunkClass {
         let larger = CLASSES.iter().filter(|(size, _)| *size <= bytes).count();
         ChunkClass(larger.saturating_sub(1) as u8)

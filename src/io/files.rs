@@ -184,7 +184,7 @@ pub fn lock(file: &File) -> io::Result<bool> {
 pub fn has_writer(path: &Path) -> io::Result<bool> {
     let file = File::open(path)?;
     let fd = file.as_raw_fd();
-    // The kernel grants this lease only if there is no writer. If one opens the file before the lease ends, the process
+    // The kernel grants this lease only if the file has no writer. If one opens it before the lease ends, the process
     // gets a signal, so choose one that does nothing. SAFETY: these calls take no pointers, and the descriptor is open.
     let granted = unsafe {
         libc::fcntl(fd, F_SETSIG, libc::SIGURG);

@@ -100,7 +100,7 @@ impl RecvBuffer {
         self.bytes.is_empty() && self.last_frame >= LARGE_FRAME
     }
 
-    /// Room to receive the rest of a large frame in place, if there is such a frame.
+    /// Room to receive the rest of a large frame in place, if such a frame is arriving.
     #[cfg(not(feature = "sim"))]
     pub(super) fn room_for_large(&mut self) -> Option<&mut [std::mem::MaybeUninit<u8>]> {
         let missing = self.expected?.checked_sub(self.bytes.len())?;

@@ -159,7 +159,7 @@ impl Socket {
         Poll::Ready(Ok(()))
     }
 
-    /// Tells the peer that nothing more will be sent. Receiving goes on.
+    /// Signals to the peer that nothing more will be sent. Receiving goes on.
     pub fn end_sending(&self) {
         // An error means that the peer has already closed the connection.
         let _ = shutdown(self.fd.as_raw_fd(), libc::SHUT_WR);

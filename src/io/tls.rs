@@ -28,7 +28,7 @@ pub enum Channel {
 }
 
 impl Channel {
-    /// Begins a handshake if there are settings for TLS.
+    /// Begins a handshake if `tls` has settings.
     pub fn new(socket: Socket, tls: Option<Arc<ServerConfig>>) -> io::Result<Channel> {
         let Some(config) = tls else {
             return Ok(Channel::Plain(socket));
@@ -125,7 +125,7 @@ impl Channel {
         }
     }
 
-    /// Tells the peer that nothing more will be sent. Receiving goes on.
+    /// Signals to the peer that nothing more will be sent. Receiving goes on.
     pub fn end_sending(&mut self) {
         match self {
             Channel::Plain(socket) => socket.end_sending(),

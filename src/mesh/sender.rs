@@ -99,7 +99,7 @@ impl<M: Send> Sender<M> {
         self.put(lane_to(&mut lanes, place), place, message);
     }
 
-    /// Sends a request as soon as there is room for it.
+    /// Sends a request as soon as its lane has room for it.
     pub async fn send(&self, to: Address, message: M) {
         let mut message = Some(message);
         std::future::poll_fn(|cx| {
@@ -160,7 +160,7 @@ impl<M: Send> Sender<M> {
         }
     }
 
-    /// Sends parked messages for which there is room. This end's receiver calls it on every poll, and always before it
+    /// Sends parked messages whose lanes have room. This end's receiver calls it on every poll, and always before it
     /// sleeps.
     pub(super) fn refill_all(&self) {
         let mut lanes = self.shared.lanes.borrow_mut();

@@ -27,7 +27,7 @@ const ROUND: Duration = Duration::from_millis(2);
 
 /// Drains the shard. It still answers the requests of other shards.
 pub async fn drain(shard: &Rc<Shard>, receiver: &mut Receiver<Message>) {
-    // JoinGroup and SyncGroup may wait for minutes, so tell these members to find their coordinator again.
+    // JoinGroup and SyncGroup may wait for minutes, so ask these members to find their coordinator again.
     for host in shard.coordinators.all() {
         host.clone().finish(shard);
         host.unload(shard);
@@ -78,7 +78,7 @@ async fn settle(shard: Rc<Shard>, deadline: MonoMs) {
     let all = partitions.all();
     all.iter().for_each(|hosted| flush(partitions, hosted));
     let mut checkpoints = Vec::with_capacity(all.len());
-    // There may be thousands of files, so close several at the same time, with one sync for all.
+    // Thousands of files may be open, so close several at the same time, with one sync for all.
     for step in all.chunks(CLOSED_AT_ONCE) {
         let closed = join_all(
             step.iter()

@@ -155,7 +155,7 @@ impl Shard {
         }
     }
 
-    /// Sends a message to another shard, in order. If there is no room, the message is queued, and connections are not
+    /// Sends a message to another shard, in order. If the lane is full, the message is queued, and connections are not
     /// read until it is sent.
     pub fn send(self: &Rc<Self>, to: ShardId, message: Message) {
         self.metrics.mesh_messages.increment();

@@ -67,7 +67,7 @@ async fn serve_mesh(shard: &Rc<Shard>, receiver: &mut Receiver<Message>) {
     while !shard.draining.get() {
         turns = (turns + 1) % MESH_TURNS;
         if turns == 0 {
-            // While there are always messages, this task would never wait. Other tasks of the core need their turn,
+            // While messages keep arriving, this task would never wait. Other tasks of the core need their turn,
             // too.
             yield_to_io().await;
         }

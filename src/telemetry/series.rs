@@ -81,7 +81,7 @@ pub struct Series<'a> {
 }
 
 impl Telemetry {
-    /// Takes a push, for which [`Telemetry::keep`] must follow. Returns false if too many wait for that, or if there is
+    /// Takes a push, for which [`Telemetry::keep`] must follow. Returns false if too many wait for that, or if the push has
     /// nothing to read.
     pub fn admit(&self, pushed: &Pushed) -> bool {
         let len = pushed.metrics.len();

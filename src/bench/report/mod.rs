@@ -239,7 +239,7 @@ fn section(title: &str, content: &str) -> String {
     )
 }
 
-/// A section of names and values. Empty if there are none.
+/// A section of names and values. Empty if `pairs` is empty.
 fn pairs<'a>(title: &str, pairs: impl Iterator<Item = (&'a str, String)>) -> String {
     let told: Vec<Vec<String>> = pairs
         .map(|(name, value)| vec![name.to_owned(), value])
@@ -286,7 +286,7 @@ mod tests {
             .into_iter()
             .map(|chart| chart.title)
             .collect();
-        // No record was received, so there is no chart of its latency.
+        // No record was received, so the report has no chart of record latency.
         let expected = [
             "Latency by percentile",
             "Throughput over time",

@@ -12,7 +12,7 @@ use crate::io::fs::remove_file;
 use crate::log::files::{cut_file, is_cut_file};
 use crate::log::recovery::Cut;
 
-/// Copies the bytes that will be cut off a segment, durably. Removes the oldest copies if there are too many.
+/// Copies the bytes that will be cut off a segment, durably. Removes the oldest copies if too many exist.
 pub fn keep(segment: &Path, cut: &Cut, offset: Offset, now: Now) -> io::Result<PathBuf> {
     let directory = segment.parent().unwrap_or(Path::new("."));
     make_room(directory)?;
@@ -29,7 +29,7 @@ fn copy(segment: &Path, cut: &Cut, to: &Path) -> io::Result<()> {
     copy_part(segment, cut.position..cut.position + len, to, 0)?.sync_all()
 }
 
-/// Removes the oldest files, by name, so that there is room for one more.
+/// Removes the oldest files, by name, to make room for one more.
 fn make_room(directory: &Path) -> io::Result<()> {
     let mut kept = Vec::new();
     for entry in fs::read_dir(directory)? {

@@ -28,7 +28,7 @@ use crate::shard::partitions::files::tail_page;
 pub enum Found {
     /// A log, and the end of its newest segment.
     Partition(Box<Log>, Tail),
-    /// There is no segment, so the partition begins empty.
+    /// No segment exists, so the partition begins empty.
     Nothing,
     /// The directory belongs to an earlier topic with the same name.
     OtherTopic,
@@ -80,7 +80,7 @@ pub enum Refusal {
         end: Offset,
         /// Its position in the file.
         position: u64,
-        /// The reason why the batch there is invalid.
+        /// The reason why that batch is invalid.
         reason: String,
         /// The offset up to which the log was synced, at least.
         synced: Offset,
@@ -460,7 +460,7 @@ fn check_cut(sound: &Sound) -> Result<(), Refusal> {
     }
 }
 
-/// Cuts off an incomplete end, and keeps a copy of it. On a full disk there is no copy, unless intact records would be
+/// Cuts off an incomplete end, and keeps a copy of it. On a full disk it skips the copy, unless intact records would be
 /// lost.
 fn cut_off(opened: &Opened, cut: &Cut, end: Offset, now: Now) -> Result<(), Refusal> {
     let path = opened.file.path();

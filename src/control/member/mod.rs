@@ -252,7 +252,7 @@ impl Member {
         let _ = jobs.send((Instant::now(), job));
     }
 
-    /// Tells the controller which data directory has these replicas.
+    /// Reports to the controller which data directory has these replicas.
     pub fn assign(&self, directory: TopicId, replicas: Vec<TopicPartition>) {
         let job = Job::Assign(directory, replicas);
         let _ = self.partitions.send((Instant::now(), job));

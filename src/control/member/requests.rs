@@ -122,7 +122,7 @@ impl Asker<'_> {
 
     /// Calls the active controller until it answers, but not for longer than clients wait. A client that has given up may
     /// have sent its request again, so a request that has waited for too long is not sent. `read` also returns the error that
-    /// tells whether the controller is still the active one.
+    /// shows whether the controller is still the active one.
     fn ask<'m, Q: Message<'m>, T>(
         &mut self,
         request: &Q,
@@ -233,7 +233,7 @@ impl Asker<'_> {
         }
     }
 
-    /// Tells the controller which data directory has these replicas. Returns false if it does not answer.
+    /// Reports to the controller which data directory has these replicas. Returns false if it does not answer.
     fn assign(&mut self, directory: TopicId, replicas: &[TopicPartition]) -> bool {
         let mut are_known = true;
         for some in replicas.chunks(ASSIGNED_TOGETHER_MAX) {

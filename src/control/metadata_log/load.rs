@@ -99,7 +99,7 @@ pub struct Loaded {
     pub(super) end: Offset,
     /// The highest epoch that the log or `quorum-state` names.
     pub(super) epoch: LeaderEpoch,
-    /// The newest segment, if there is one.
+    /// The newest segment, if any.
     pub(super) newest: Option<Segment>,
     /// The records that `kafka-storage format` has written for the first leader.
     pub(super) first: Vec<Record>,

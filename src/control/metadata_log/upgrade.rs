@@ -58,7 +58,7 @@ pub(super) fn is_due(directory: &Path, names: &Names) -> Result<bool, MetadataLo
     Ok(!names.earlier_snapshots.is_empty() || !earlier_logs(directory, names)?.is_empty())
 }
 
-/// The state of a log that [`upgrade`] would replace, if there is one.
+/// The state of a log that [`upgrade`] would replace, if such a log exists.
 pub(super) fn preview(
     directory: &Path,
     names: &Names,

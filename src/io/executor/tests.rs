@@ -13,7 +13,7 @@ where
     on_core(0, factory).join().unwrap()
 }
 
-/// Starts a shard thread on the n-th allowed core. If there are fewer cores, it begins again at the first one.
+/// Starts a shard thread on the n-th allowed core. After the last core, it begins again at the first one.
 pub(crate) fn on_core<G, F, T>(index: usize, factory: G) -> ShardThread<T>
 where
     G: FnOnce() -> F + Send + 'static,

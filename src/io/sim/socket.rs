@@ -77,7 +77,7 @@ impl Socket {
         Poll::Ready(Ok(()))
     }
 
-    /// Tells the peer that nothing more will be sent. Receiving goes on.
+    /// Signals to the peer that nothing more will be sent. Receiving goes on.
     pub fn end_sending(&self) {
         self.end.end_sending();
     }

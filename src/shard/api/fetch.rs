@@ -193,7 +193,7 @@ impl Asked {
 
     /// Counts the memory of a waiting request after its frame is freed. Small amounts do not count, because the number
     /// of connections is limited. But with a session, a short request can fetch many partitions, so it may wait only
-    /// while there is enough memory. Otherwise the connection waits before its next request, which needs no memory.
+    /// while enough memory is free. Otherwise the connection waits before its next request, which needs no memory.
     fn hold(&mut self, shard: &Shard, mut held: Held) -> Option<Held> {
         if self.parts.len() <= UNCOUNTED_PARTITIONS_MAX {
             return None;

@@ -272,7 +272,7 @@ impl Fetched {
         }
     }
 
-    /// Subtracts the size of this group from `room`. If there is not enough, the group gets an error instead.
+    /// Subtracts the size of this group from `room`. If the group does not fit, it gets an error instead.
     fn fit_into(&mut self, room: &mut usize) {
         let of_topic = |topic: &FetchedTopic| {
             let metadata = topic.partitions.iter().map(|offset| offset.metadata.len());

@@ -338,7 +338,7 @@ impl Plan {
     }
 }
 
-/// True if every topic has partitions, and there are no duplicates.
+/// True if every topic has partitions, and no topic or partition appears twice.
 fn is_regular(asked: &[TopicProduceData<'_>]) -> bool {
     let mut topics: Vec<_> = asked.iter().map(|t| (t.name, t.topic_id)).collect();
     topics.sort_unstable();

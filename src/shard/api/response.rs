@@ -102,7 +102,7 @@ impl Frame {
         self.pieces.iter().map(Piece::len_bytes).sum()
     }
 
-    /// Tells the client to wait for at least this long. Responses in some old versions have no place for that.
+    /// Asks the client to wait for at least this long. Responses in some old versions have no place for that.
     pub fn raise_throttle_time(&mut self, ms: i32) {
         let at = self.throttle_time_at;
         if let Some(Piece::Vec(buf)) = self.pieces.first_mut()

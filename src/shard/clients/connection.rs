@@ -47,7 +47,7 @@ use crate::shard::timer::{Sleep, sleep};
 /// Serves a connection until it ends.
 pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, port: Port) {
     let Some(registered) = shard.clients.connections.register(&shard) else {
-        // There are too many connections, so close this one.
+        // Too many connections are open, so close this one.
         return shard.metrics.displace();
     };
     let listener = counted.listener().clone();
@@ -243,7 +243,7 @@ impl Connection {
         mono_us() >= self.turn_end_us
     }
 
-    /// The reason to end the connection now, if there is one. Usually all requests are answered first.
+    /// The reason to end the connection now, if any. Usually all requests are answered first.
     fn end(&mut self) -> Option<End> {
         if self.is_at_rest() && self.ending.is_some() {
             return self.ending.take();
@@ -464,7 +464,7 @@ impl Connection {
             && self.ending.is_none()
     }
 
-    /// Takes the next complete frame, if there is one, and starts its request.
+    /// Takes the next complete frame, if any, and starts its request.
     fn take_frame(&mut self, cx: &mut Context<'_>) -> bool {
         let splitter = FrameSplitter::new(self.frame_bytes_max());
         let next = self.received.next_frame(|bytes| frame_len(splitter, bytes));

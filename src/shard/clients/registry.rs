@@ -122,7 +122,7 @@ impl Connections {
         self.entries.borrow().len()
     }
 
-    /// True if there is no connection.
+    /// True if no connection is registered.
     pub fn is_empty(&self) -> bool {
         self.entries.borrow().is_empty()
     }

@@ -44,7 +44,7 @@ pub trait AnyHost {
     /// The time of the next call to [`on_timer`](Self::on_timer).
     fn next_deadline(&self) -> Option<MonoMs>;
 
-    /// Handles some of the timers that are due. Returns false if there were none.
+    /// Handles some of the timers that are due. Returns false if none were due.
     fn on_timer(self: Rc<Self>, shard: &Rc<Shard>) -> bool;
 
     /// Topics were deleted. A coordinator that is still loading checks for that afterwards.

@@ -338,7 +338,7 @@ impl Partitions {
         });
     }
 
-    /// Finishes a segment's files. Returns the error if there is no space for its index files.
+    /// Finishes a segment's files. Returns the error if the disk has no space for its index files.
     async fn sealed(&self, hosted: &Rc<Hosted>, seal: &Seal) -> io::Result<Option<io::Error>> {
         let file = self.file_in_the_end(hosted, seal.op.segment).await?;
         let size_bytes = u64::from(seal.op.size_bytes);

@@ -30,7 +30,7 @@ impl Damages {
         is_new
     }
 
-    /// Forgets damage that begins in a part of a segment which is sound now. True if there was any.
+    /// Forgets damage that begins in a part of a segment which is sound now. True if it forgot any.
     pub fn forget_in(&self, segment: Offset, sound: &Range<u32>) -> bool {
         let mut all = self.0.borrow_mut();
         let before = all.len();

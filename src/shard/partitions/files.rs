@@ -72,7 +72,7 @@ fn go_on<T, R>(
     .collect()
 }
 
-/// Syncs the whole file system if there are many sites. Returns false if each needs its own syncs.
+/// Syncs the whole file system if `sites` is long. Returns false if each site needs its own syncs.
 fn sync_many(data_dir: &Path, sites: &[Site]) -> bool {
     sites.len() * 2 > files::SINGLE_SYNCS_MAX && files::sync_file_system(data_dir).is_ok()
 }
@@ -223,7 +223,7 @@ pub fn write_indexes(
     files::sync_directory(directory)
 }
 
-/// Writes the producer snapshot of a segment that will be deleted. If there is no space, the snapshot is skipped. It is
+/// Writes the producer snapshot of a segment that will be deleted. If the disk is full, the snapshot is skipped. It is
 /// only needed to detect duplicates after a restart.
 pub fn write_snapshot(directory: &Path, sealed: &SealedSegment) -> io::Result<()> {
     let snapshot = segment_path(directory, sealed.snapshot_offset, FileKind::Snapshot);
@@ -269,7 +269,7 @@ pub fn rename_deleted(directory: &Path, base: Offset) -> io::Result<Vec<PathBuf>
         match files::rename(&from, &to) {
             Ok(()) => renamed.push(to),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            // The longer name may need another block. If there is no space, the file is removed at once.
+            // The longer name may need another block. If the disk is full, the file is removed at once.
             Err(error) if files::is_full(&error) => files::remove_file(&from)?,
             Err(error) => return Err(error),
         }

@@ -81,7 +81,7 @@ pub async fn open_ahead(
     peer.is_exclusive.set(true);
     let (checked, held) = receiver.await.unzip();
     peer.is_exclusive.set(false);
-    // If there is no result because the shard ends, the append checks the batches.
+    // If no result arrives because the shard ends, the append checks the batches.
     let checked = checked.and_then(Result::ok).unwrap_or_default();
     for (item, checked) in opened.into_iter().zip(checked) {
         item.checked = Some(Box::new(checked));

@@ -19,7 +19,7 @@ use crate::shard::timer::sleep;
 pub struct Watchers {
     next: Cell<u64>,
     waiting: RefCell<HashMap<u64, Weak<Signal>>>,
-    /// True during a shutdown: fetches return what there is.
+    /// True during a shutdown: fetches return the available records without waiting.
     are_over: Cell<bool>,
 }
 

@@ -181,7 +181,7 @@ pub async fn run_asides(shard: Rc<Shard>) {
 }
 
 impl Shard {
-    /// Tells the controller where these replicas are. Without an answer, the next check does it again.
+    /// Reports to the controller where these replicas are. Without an answer, the next check does it again.
     async fn report_directory(&self, directory: TopicId, replicas: &[Rc<Hosted>]) {
         let moved = MovedReplicas {
             partitions: replicas.iter().map(|hosted| hosted.id).collect(),

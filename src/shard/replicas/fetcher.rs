@@ -45,7 +45,7 @@ struct Leader {
     followed: RefCell<BTreeMap<TopicPartition, Followed>>,
     /// The last partition with records in the last response. The next request begins after it.
     last_served: Cell<Option<TopicPartition>>,
-    /// Rings when there is a new partition.
+    /// Rings when a partition is added.
     bell: TaskBell,
     /// True while the leader cannot be reached. Only the first failure is logged.
     is_lost: Cell<bool>,
@@ -71,7 +71,7 @@ struct Asked {
 }
 
 impl Partitions {
-    /// Copies a partition from its leader from now on. A negative id means that there is none.
+    /// Copies a partition from its leader from now on. A negative id means that the partition has no leader.
     pub fn fetch_from(self: &Rc<Self>, hosted: &Rc<Hosted>, leader: NodeId, epoch: LeaderEpoch) {
         self.stop_fetching(hosted.id);
         if leader.get() < 0 {

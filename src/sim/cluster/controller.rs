@@ -78,7 +78,7 @@ pub struct Controller {
     /// The batches of the metadata log, each with the offset after it.
     log: Vec<(i64, Vec<u8>)>,
     end: i64,
-    /// Tells brokers the new end of the log.
+    /// Announces the new end of the log to brokers.
     pub appended: watch::Sender<i64>,
     brokers: BTreeMap<i32, Broker>,
     partitions: BTreeMap<Key, Partition>,

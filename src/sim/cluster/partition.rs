@@ -15,7 +15,7 @@ pub struct Partition {
     pub isr: Vec<i32>,
     /// Replicas outside of the ISR that have all committed records (KIP-966).
     pub eligible: Vec<i32>,
-    /// The last leader, while there is none.
+    /// The last leader, while the partition has none.
     pub last_leader: Vec<i32>,
     pub leader: i32,
     pub leader_epoch: i32,

@@ -261,7 +261,7 @@ struct Draft {
     written: ActiveSegment,
     /// The segments that were read for it.
     sources: Vec<Source>,
-    /// The next segment does not fit, or there is none.
+    /// The next segment does not fit, or no segment follows.
     is_full: bool,
     is_complete: bool,
 }

@@ -348,7 +348,7 @@ impl Partitions {
             self.count_copied(hosted, Copies::BetweenDirectories, bytes);
             self.rest(hosted, this).await?;
             if bytes == MOVE_STEP_BYTES {
-                continue; // There is more.
+                continue; // More remains to copy.
             }
             if !is_prepared {
                 // The disk may have much to write, also for others. Writes are not held back for that.
