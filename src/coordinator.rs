@@ -38,14 +38,14 @@ pub enum Effect<R> {
     /// the call, and report through `on_appended` when they are durable or have failed.
     Append {
         append_id: AppendId,
-        /// The records to write, in order. There is at least one.
+        /// The records to write, in order. Never empty.
         records: Vec<CoordinatorRecord>,
     },
     /// The same for records that are part of a producer's transaction.
     AppendInTransaction {
         append_id: AppendId,
         producer: (ProducerId, ProducerEpoch),
-        /// The records to write, in order. There is at least one.
+        /// The records to write, in order. Never empty.
         records: Vec<CoordinatorRecord>,
     },
 }

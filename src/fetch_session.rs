@@ -302,7 +302,7 @@ impl FetchSessions {
         }
     }
 
-    /// Forgets a session, if there is one with this id.
+    /// Forgets the session with this id, if it exists.
     pub fn close(&mut self, id: i32) {
         if let Some(session) = self.sessions.remove(&id) {
             self.held_bytes -= session.held_bytes;
@@ -382,7 +382,7 @@ impl FetchSessions {
         now.0.saturating_sub(moment.0) as i64 > self.evict_after_ms
     }
 
-    /// A random id without a session. There are far more ids than sessions, so the first one is nearly always free.
+    /// A random id without a session. Ids far outnumber sessions, so the first one is nearly always free.
     fn free_id(&mut self) -> i32 {
         loop {
             self.seed = self.seed.wrapping_add(1);

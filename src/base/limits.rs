@@ -34,7 +34,7 @@ pub const SEARCH_BYTES_MAX: usize = 32 << 20;
 /// The largest batch that is read from a log into memory. No request can bring in a larger one.
 pub const LOG_BATCH_BYTES_MAX: usize = 256 << 20;
 
-/// The bytes that recovery reads at a time after the end of the valid batches, to tell an incomplete write from damage.
+/// The bytes that recovery reads at a time after the end of the valid batches, to distinguish an incomplete write from damage.
 /// It needs no more memory than a large batch.
 pub const RECOVERY_LOOKAHEAD_BYTES: usize = 4 << 20;
 
@@ -399,7 +399,7 @@ pub const COMPACTION_KEYS_BYTES_MIN: usize = 1 << 20;
 /// The bytes that are checked for damage in one step. A step delays other work of the same thread, such as a compaction.
 pub const SCRUB_STEP_BYTES: u32 = 1 << 20;
 
-/// The time after which the pause between two such steps is computed again, because there may be more segments.
+/// The time after which the pause between two such steps is computed again, because more segments may exist by then.
 pub const SCRUB_CHECK_MS_MAX: u64 = 5_000;
 
 /// How long a waiting compaction takes at most to notice changed settings, a deletion or a shutdown.
@@ -476,7 +476,7 @@ pub const RETIRE_WAIT_MS_MAX: i64 = 5_000;
 /// time out later (30 s).
 pub const READABLE_WAIT_MS_MAX: i64 = 5_000;
 
-/// How long a fetch waits before it checks again, if its partition has too many watchers, or if there is no memory for
+/// How long a fetch waits before it checks again, if its partition has too many watchers, or if memory is short for
 /// its many partitions while it waits.
 pub const CROWDED_WATCH_MS: u64 = 1000;
 

@@ -114,7 +114,7 @@ pub struct ForwardedResponse {
 pub enum ForwardError {
     /// The request could not be read, so its connection has to go.
     Malformed(DecodeError),
-    /// The controller has not answered, or there was an internal error.
+    /// The controller has not answered, or an internal error occurred.
     Failed(ErrorCode),
 }
 

@@ -55,7 +55,7 @@ pub enum Reply {
     Produce(Vec<ProduceResult>),
     /// For [`Call::Fetch`].
     Fetch(FetchResult),
-    /// For [`Call::Watch`]: there may be new records.
+    /// For [`Call::Watch`]: new records may have arrived.
     Watch(()),
     /// For [`Call::Offsets`].
     Offsets(Vec<OffsetAnswer>),

@@ -113,7 +113,7 @@ impl Rule {
     }
 }
 
-/// Replaces `$1` and the like. The number of a group ends before the digit with which there is no such group.
+/// Replaces `$1` and the like. A group's number ends before the first digit that would name a missing group.
 fn expand(replacement: &str, found: &Captures<'_>) -> String {
     let mut name = String::new();
     let mut letters = replacement.chars().peekable();

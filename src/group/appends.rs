@@ -228,7 +228,7 @@ impl Appends {
         }
     }
 
-    /// Delays a fetch until the appends in flight have completed. Returns the fetch if there are none.
+    /// Delays a fetch until the appends in flight have completed. Returns the fetch if none are in flight.
     pub(super) fn park_fetch(
         &mut self,
         token: ReplyToken,

@@ -82,7 +82,7 @@ impl Coordinator {
         self.write(tombstones, out);
     }
 
-    /// Writes the tombstones if there are enough for one append. A clean-up does not have to be atomic.
+    /// Writes the tombstones if they fill one append. A clean-up does not have to be atomic.
     pub(super) fn write_if_full(&mut self, tombstones: &mut Tombstones, out: &mut Effects) {
         if tombstones.is_full() {
             self.write(std::mem::take(tombstones), out);

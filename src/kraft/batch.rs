@@ -107,7 +107,6 @@ impl Batch {
         }
     }
 
-    /// True if there are none.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }

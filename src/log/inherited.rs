@@ -14,7 +14,7 @@ const DISTANCE_MAX: i64 = 1 << 30;
 /// The state of producers at the election, for those that have written since.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Inherited {
-    /// The log's end at the election, if there was one.
+    /// The log's end at the election, if one took place.
     below: Option<Offset>,
     entries: BTreeMap<ProducerId, ProducerEntry>,
 }

@@ -72,7 +72,7 @@ impl LeaderEpochs {
 
     /// The end of the largest epoch at or below `requested` (`LeaderEpochFileCache.endOffsetFor`): the start of the
     /// next epoch, or the log's end for the latest. For an epoch below the first known one, this is the start of the
-    /// first one, with the requested epoch. For an epoch above the last one, there is no answer.
+    /// first one, with the requested epoch. Returns `None` for an epoch above the last one.
     pub fn end_offset_for(&self, requested: LeaderEpoch, log_end: Offset) -> Option<EpochEnd> {
         if requested.0 == -1 {
             return None;

@@ -27,7 +27,7 @@ pub trait ReadAt {
     fn read_at(&self, buf: &mut [u8], position: u64) -> io::Result<usize>;
 
     /// The first position at or after `position` that may hold data, without reading. All bytes before it are zeros.
-    /// `None` if there is no such position.
+    /// `None` if no such position exists.
     fn next_data(&self, position: u64) -> io::Result<Option<u64>> {
         Ok(Some(position))
     }
@@ -434,7 +434,7 @@ impl<'f, R: ReadAt + ?Sized> Window<'f, R> {
         }
     }
 
-    /// The first position at or after `position` with data, or `None` if there is none before the end of the window.
+    /// The first position at or after `position` with data, or `None` if the rest of the window has no data.
     pub(super) fn next_data(&self, position: u64) -> io::Result<Option<u64>> {
         if position >= self.end {
             return Ok(None);

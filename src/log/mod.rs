@@ -190,7 +190,7 @@ impl Log {
         self.epochs.assign(epoch, self.log_end_offset)
     }
 
-    /// Removes the epochs that begin at the log's end, because they have no records. Returns true if there were any.
+    /// Removes the epochs that begin at the log's end, because they have no records. Returns true if it removed any.
     pub fn forget_empty_epochs(&mut self) -> bool {
         self.epochs.truncate_from_end(self.log_end_offset)
     }

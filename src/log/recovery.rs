@@ -150,7 +150,7 @@ pub fn recover(
     })
 }
 
-/// Returns the batch at `position`, or the reason why there is none.
+/// Returns the batch at `position`, or the reason why no valid batch begins there.
 fn next_batch<'w, R: ReadAt + ?Sized>(
     window: &'w mut Window<'_, R>,
     position: u32,

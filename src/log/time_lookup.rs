@@ -29,7 +29,7 @@ impl Log {
         Some(self.time_search(segment, timestamp, self.log_start_offset))
     }
 
-    /// The search for the batch with the log's largest timestamp; the first one, if there are several. `None` if no
+    /// The search for the batch with the log's largest timestamp; the first one, if several have it. `None` if no
     /// record has a timestamp.
     pub fn lookup_max_timestamp(&self) -> Option<TimeSearch> {
         let first_of_max = |best: &'_ Segment, s: &'_ Segment| s.max_timestamp > best.max_timestamp;

@@ -305,7 +305,7 @@ impl WriteQueue {
         Some(op.segment)
     }
 
-    /// The segment is cut and synced, but there is no disk space for its index files. The disk counts as full until
+    /// The segment is cut and synced, but the disk has no space for its index files. The disk counts as full until
     /// [`retry_reserve`](Self::retry_reserve) and another seal.
     pub fn on_seal_without_space(&mut self) {
         if let Some(op) = self.seal.take()
@@ -327,7 +327,7 @@ impl WriteQueue {
         let lane = self.lanes.front().filter(|lane| !lane.is_to_seal())?;
         let needed = page_up(u64::from(lane.appended));
         let limit = self.segment_bytes.max(needed);
-        // After a clean shutdown, a file ends with its records. Leave it so until there are new ones.
+        // After a clean shutdown, a file ends with its records. Leave it so until new ones arrive.
         let low = u64::from(lane.appended) != lane.reserved
             && needed > lane.reserved - (lane.reserved / 4).min(RESERVE_STEP_MAX_BYTES / 4);
         let to = if lane.complete {

@@ -14,7 +14,7 @@ use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
 /// The start of each incarnation id of Ringlog. Kafka's are UUIDs of version 4, whose seventh byte is never a `g`.
 const OWN_INCARNATIONS: &[u8] = b"ringlog";
 
-/// The id with which this process registers. It tells other brokers that this one is Ringlog.
+/// The id with which this process registers. It shows other brokers that this one is Ringlog.
 pub fn own_incarnation(mut random: TopicId) -> TopicId {
     random.0[..OWN_INCARNATIONS.len()].copy_from_slice(OWN_INCARNATIONS);
     random
@@ -38,7 +38,7 @@ impl ClusterImage {
         is_active.then_some(registration.broker_epoch)
     }
 
-    /// The process that is registered with this node's id. `None` if there is none.
+    /// The process that is registered with this node's id. `None` if the id is not registered.
     pub fn incarnation(&self) -> Option<TopicId> {
         let registration = self.carried.registration(self.settings.node_id);
         registration.map(|registration| registration.incarnation_id)

@@ -19,7 +19,7 @@ pub enum Change {
     Configure,
     /// This node is now the leader of the partition.
     Lead { epoch: LeaderEpoch },
-    /// Another node is the leader, or there is none.
+    /// Another node is the leader, or the partition has no leader.
     Follow { leader: NodeId, epoch: LeaderEpoch },
     /// Another shard of this node takes over the partition and its files.
     HandOver { to: ShardId },

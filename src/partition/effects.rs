@@ -39,7 +39,7 @@ pub struct Seal {
     pub op: SealOp,
     /// The contents of the files to write. The partition reads from it until they exist.
     pub sealed: Arc<SealedSegment>,
-    /// The segment will be deleted at once. Only its producer snapshot is needed, if there is space for it.
+    /// The segment will be deleted at once. Only its producer snapshot is needed, if the disk has space for it.
     pub condemned: bool,
 }
 
@@ -68,7 +68,6 @@ impl Effects {
         self.list.drain(..)
     }
 
-    /// True if there are no effects.
     pub fn is_empty(&self) -> bool {
         self.list.is_empty()
     }

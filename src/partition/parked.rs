@@ -65,7 +65,7 @@ pub(super) struct Watchers {
 }
 
 impl Watchers {
-    /// Adds a watcher, or moves it to another offset. Returns false if there are too many.
+    /// Adds a watcher, or moves it to another offset. Returns false if the partition has too many watchers.
     pub fn watch(&mut self, token: u64, offset: Offset) -> bool {
         self.unwatch(token);
         if self.by_token.len() >= PARKED_MAX {

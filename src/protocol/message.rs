@@ -76,7 +76,6 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// True if there are no bytes.
     pub fn is_empty(self) -> bool {
         self.len() == 0
     }

@@ -317,7 +317,7 @@ impl<'a> Reader<'a> {
             let Some((field, after)) = self.rest.split_at_checked(size) else {
                 return Err(self.truncated(size));
             };
-            // Use this reader for the field, with a shorter range, so that there is only one budget.
+            // Use this reader for the field, with a shorter range, so that both share one budget.
             self.rest = field;
             self.end -= after.len();
             if known(tag, self)? && !self.rest.is_empty() {

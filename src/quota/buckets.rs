@@ -97,7 +97,6 @@ impl Buckets {
         self.lock().buckets.len()
     }
 
-    /// True if there are none.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }

@@ -171,13 +171,13 @@ impl ClientQuotas {
         Arc::ptr_eq(&self.0, &other.0)
     }
 
-    /// True if there is a quota for users or client ids.
+    /// True if a quota is set for users or client ids.
     pub fn limits_clients(&self) -> bool {
         let is_client = |entity: &Arc<Entity>| !entity.0.contains_key(IP);
         self.0.entities.keys().any(is_client)
     }
 
-    /// True if there is a quota for addresses.
+    /// True if a quota is set for addresses.
     pub fn limits_addresses(&self) -> bool {
         !self.0.addresses.is_empty()
     }

@@ -198,7 +198,7 @@ impl Leader {
     }
 
     /// Handles the passing of time: the high watermark no longer waits for followers that lag behind. Returns true if
-    /// there were any.
+    /// it stopped waiting for any.
     pub fn tick(&mut self, now: MonoMs, log_end: Offset) -> bool {
         let mut any = false;
         for follower in self.followers.iter_mut().filter(|f| f.is_joining) {

@@ -462,7 +462,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Answers a member's parked JoinGroup, if there is one.
+    /// Answers a member's parked JoinGroup, if it has one.
     pub(crate) fn complete_join(
         &mut self,
         member_id: &str,
@@ -477,7 +477,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Answers a member's parked SyncGroup, if there is one.
+    /// Answers a member's parked SyncGroup, if it has one.
     pub(crate) fn complete_sync(
         &mut self,
         member_id: &str,

@@ -1,7 +1,7 @@
 //! Members of a consumer group that use the classic protocol. They are consumers that have not been changed yet, while others
 //! of the group have.
 //!
-//! The coordinator assigns partitions to them, too. They learn their partitions with SyncGroup, and a heartbeat tells them to
+//! The coordinator assigns partitions to them, too. They learn their partitions with SyncGroup, and a heartbeat asks them to
 //! join again when they should have others.
 
 use std::collections::BTreeSet;

@@ -71,7 +71,7 @@ impl Coordinator {
         Ok(heard)
     }
 
-    /// The new group for a member that joins, if there is no consumer group yet.
+    /// The new group for a member that joins, if no consumer group exists yet.
     fn new_consumer_group(
         &self,
         request: &ConsumerHeartbeat,

@@ -66,7 +66,7 @@ pub(super) fn assign(members: &[Subject<'_>], tasks: &[Tasks<'_>], replicas: usi
                 .find(|member| seats.load(*member) < quota.each && !seats.has(*member, &task));
             match sticky.or_else(|| seats.idlest(&task)) {
                 Some(member) => quota.count(seats.give(member, &task, false)),
-                // There are not enough processes.
+                // The group has too few processes.
                 None => break,
             }
         }

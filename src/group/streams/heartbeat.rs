@@ -69,7 +69,7 @@ impl Coordinator {
         Ok(heard)
     }
 
-    /// The new group for a member that joins, if there is no streams group yet.
+    /// The new group for a member that joins, if no streams group exists yet.
     fn new_streams_group(
         &self,
         request: &StreamsHeartbeat,

@@ -24,7 +24,7 @@ impl Survey {
         }
     }
 
-    /// Adds the keys of the next batch. Returns false if there is no memory for all of them. The compaction then ends
+    /// Adds the keys of the next batch. Returns false if they do not all fit in memory. The compaction then ends
     /// before this batch.
     pub fn note(&mut self, batch: &BatchView<'_>) -> Result<bool, RecordFault> {
         let is_control = batch.header().attributes.is_control();

@@ -265,7 +265,7 @@ proptest! {
             let untouched = |records: &[Seen]| records.iter().filter(|it| it.0 >= end).count();
             prop_assert_eq!(untouched(&after), untouched(&before));
         }
-        // In the end, there is one value for each key, and no tombstone.
+        // In the end, each key has one value and no tombstone.
         let compacted: Vec<_> = log.committed().into_iter().filter(|it| it.0 < from).collect();
         let keys: BTreeSet<u8> = compacted.iter().map(|it| it.1).collect();
         prop_assert_eq!(compacted.len(), keys.len());

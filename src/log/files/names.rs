@@ -58,7 +58,7 @@ pub const LOCK: &str = ".lock";
 pub const DELETED_SUFFIX: &str = ".deleted";
 
 /// Exists in a partition's directory while a newer copy in another data directory takes its place. Recovery removes it,
-/// like all temporary files, if there is no such copy.
+/// like all temporary files, if no such copy exists.
 pub const MOVED: &str = "moved.tmp";
 
 /// The suffix of files that a compaction writes.

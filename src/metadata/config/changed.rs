@@ -110,7 +110,7 @@ impl BrokerConfig {
         ))
     }
 
-    /// A line about the stored settings that have no effect, if there are any.
+    /// A line about the stored settings that have no effect, if any exist.
     pub fn stored_without_effect(&self) -> Option<String> {
         let stored = self.dynamic.merged().into_keys();
         let idle = stored

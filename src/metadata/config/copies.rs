@@ -4,7 +4,7 @@ use super::broker::BrokerConfig;
 use crate::quota::Copies;
 
 impl BrokerConfig {
-    /// The limit for these copies in bytes per second, if there is one.
+    /// The limit for these copies in bytes per second, if one is set.
     pub fn copies_per_second(&self, copies: Copies) -> Option<f64> {
         let name = match copies {
             Copies::ToFollowers => "leader.replication.throttled.rate",

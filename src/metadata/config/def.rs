@@ -235,7 +235,7 @@ impl ConfigDef {
         }
     }
 
-    /// The default as a value, if there is one.
+    /// The default as a value, if the setting has one.
     pub fn default_value(&self) -> Option<Value> {
         let text = self.default?;
         Some(

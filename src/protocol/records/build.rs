@@ -168,7 +168,7 @@ impl BatchBuilder {
         self.count
     }
 
-    /// True if there are no records.
+    /// True if the batch has no records.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }

@@ -158,7 +158,7 @@ mod snappy {
         // The two versions after the magic have no effect.
         let mut rest = framed.get(8..).ok_or(InflateError::Corrupt)?;
         while !rest.is_empty() {
-            // There may be several streams, each with its own header.
+            // The input may hold several streams, each with its own header.
             if let Some(next) = rest.strip_prefix(MAGIC) {
                 rest = next.get(8..).ok_or(InflateError::Corrupt)?;
                 continue;

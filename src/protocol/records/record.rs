@@ -40,7 +40,7 @@ impl<'a> Headers<'a> {
         usize::try_from(self.count).unwrap_or(0)
     }
 
-    /// True if there are no headers.
+    /// True if the record has no headers.
     pub fn is_empty(&self) -> bool {
         self.count <= 0
     }
