@@ -7,7 +7,9 @@ use std::io;
 
 use thiserror::Error;
 
+use super::files::FileKind;
 use super::locate::ReadAt;
+use super::transactions::{AbortedTxn, encode_aborted};
 use super::{OFFSET_ENTRY_BYTES, OffsetEntry, SparseIndex, TIME_ENTRY_BYTES, TimeEntry};
 use crate::base::{Offset, TimestampMs};
 
@@ -28,6 +30,18 @@ pub enum IndexError {
     Entry(u64),
 }
 
+/// The index files of a closed segment, with their contents. Only a segment with aborted transactions has a `.txnindex`.
+pub fn index_files(index: &SparseIndex, aborted: &[AbortedTxn]) -> Vec<(FileKind, Vec<u8>)> {
+    let mut files = vec![
+        (FileKind::Index, encode_offsets(index.offset_entries())),
+        (FileKind::TimeIndex, encode_times(index.time_entries())),
+    ];
+    if !aborted.is_empty() {
+        files.push((FileKind::TxnIndex, encode_aborted(aborted)));
+    }
+    files
+}
+
 /// The contents of an `.index` file.
 pub fn encode_offsets(entries: &[OffsetEntry]) -> Vec<u8> {
     let fields = |entry: &OffsetEntry| [entry.relative_offset, entry.position];
@@ -36,7 +50,7 @@ pub fn encode_offsets(entries: &[OffsetEntry]) -> Vec<u8> {
 }
 
 /// The contents of a `.timeindex` file.
-pub fn encode_times(entries: &[TimeEntry]) -> Vec<u8> {
+fn encode_times(entries: &[TimeEntry]) -> Vec<u8> {
     let mut out = Vec::with_capacity(entries.len() * TIME_ENTRY);
     for entry in entries {
         out.extend_from_slice(&entry.timestamp.0.to_be_bytes());

@@ -10,10 +10,10 @@ use crate::base::{Offset, TimestampMs};
 use crate::io::files::replace;
 use crate::io::segment_file::SegmentFile;
 use crate::log::files::FileKind;
-use crate::log::index::{self, OffsetIndexFile, TimeIndexFile, encode_offsets, encode_times};
+use crate::log::index::{self, OffsetIndexFile, TimeIndexFile, index_files};
 use crate::log::locate::{Extent, ReadAt, Scan};
 use crate::log::recovery::{Recovered, recover};
-use crate::log::{ActiveSegment, LogConfig, Segment, TimeEntry};
+use crate::log::{ActiveSegment, LogConfig, Segment};
 use crate::protocol::records::{BatchHeader, BatchView, HEADER_BYTES, NO_TIMESTAMP};
 
 /// An open segment file with its length and modification time.
@@ -139,24 +139,10 @@ fn open_index(path: PathBuf) -> Option<(SegmentFile, u64)> {
 
 /// Writes the indexes of a closed segment.
 pub fn write_indexes(directory: &Directory<'_>, scanned: &ActiveSegment) -> io::Result<()> {
-    let Segment {
-        base_offset: base,
-        max_timestamp: timestamp,
-        max_timestamp_offset,
-        ..
-    } = scanned.segment;
-    let mut times = scanned.index.time_entries().to_vec();
-    // The last entry has the segment's largest timestamp, so that the index alone is enough.
-    if timestamp.0 >= 0 && times.last().is_none_or(|entry| entry.timestamp < timestamp) {
-        times.push(TimeEntry {
-            timestamp,
-            relative_offset: u32::try_from(max_timestamp_offset.0 - base.0).unwrap_or(0),
-        });
+    let mut index = scanned.index.clone();
+    index.finish(scanned.segment.max_time_entry());
+    for (kind, bytes) in index_files(&index, &[]) {
+        replace(&directory.file(scanned.segment.base_offset, kind), &bytes)?;
     }
-    let offsets = encode_offsets(scanned.index.offset_entries());
-    replace(&directory.file(base, FileKind::Index), &offsets)?;
-    replace(
-        &directory.file(base, FileKind::TimeIndex),
-        &encode_times(&times),
-    )
+    Ok(())
 }

@@ -11,9 +11,8 @@ use crate::io::fs;
 use crate::io::segment_file::SegmentFile;
 use crate::log::SealedSegment;
 use crate::log::files::{self as names, FileKind, FileName};
-use crate::log::index::{encode_offsets, encode_times};
+use crate::log::index::index_files;
 use crate::log::locate::ReadAt;
-use crate::log::transactions::encode_aborted;
 use crate::shard::partitions::open_files::segment_path;
 
 /// A new partition without files.
@@ -239,13 +238,8 @@ fn write_beside(
     write: impl Fn(&Path, &[u8]) -> io::Result<()>,
 ) -> io::Result<()> {
     let base = sealed.segment.base_offset;
-    let index = encode_offsets(sealed.index.offset_entries());
-    let times = encode_times(sealed.index.time_entries());
-    write(&segment_path(directory, base, FileKind::Index), &index)?;
-    write(&segment_path(directory, base, FileKind::TimeIndex), &times)?;
-    if !sealed.aborted.is_empty() {
-        let aborted = encode_aborted(&sealed.aborted);
-        write(&segment_path(directory, base, FileKind::TxnIndex), &aborted)?;
+    for (kind, bytes) in index_files(&sealed.index, &sealed.aborted) {
+        write(&segment_path(directory, base, kind), &bytes)?;
     }
     let snapshot = segment_path(directory, sealed.snapshot_offset, FileKind::Snapshot);
     write(&snapshot, &sealed.producer_snapshot)

@@ -15,9 +15,9 @@ use crate::log::compaction::{
     SwapStep,
 };
 use crate::log::files::{CLEANED_SUFFIX, FileKind, FileName};
-use crate::log::index::{encode_offsets, encode_times};
+use crate::log::index::index_files;
 use crate::log::locate::{Extent, LocateError, Scan};
-use crate::log::transactions::{AbortedTxn, encode_aborted};
+use crate::log::transactions::AbortedTxn;
 use crate::log::{ActiveSegment, BatchInfo, LogConfig};
 use crate::protocol::records::{BatchView, BuildError, NO_TIMESTAMP};
 use crate::shard::partitions::open_files::segment_path;
@@ -333,15 +333,10 @@ impl Draft {
         self.log.sync_all()?;
         let mut index = std::mem::take(&mut self.written.index);
         index.finish(segment.max_time_entry());
-        let write = |kind, bytes: &[u8]| {
+        for (kind, bytes) in index_files(&index, &aborted) {
             let path = draft_path(&self.directory, segment.base_offset, kind);
             fs::write(&path, bytes)?;
-            fs::sync(&path)
-        };
-        write(FileKind::Index, &encode_offsets(index.offset_entries()))?;
-        write(FileKind::TimeIndex, &encode_times(index.time_entries()))?;
-        if !aborted.is_empty() {
-            write(FileKind::TxnIndex, &encode_aborted(&aborted))?;
+            fs::sync(&path)?;
         }
         let path = draft_path(&self.directory, segment.base_offset, FileKind::Log);
         let file = SegmentFile::open(&path)?;
