@@ -112,8 +112,6 @@ fn check_changes(old: &ClusterImage, new: &ClusterImage) {
         ids(&mut old.topics().filter(is_gone))
     );
     assert_eq!(changes.brokers, !old.brokers().eq(new.brokers()));
-    assert_eq!(changes.features, old.features() != new.features());
-    assert!(!changes.settings);
 }
 
 /// Carries out the plans of all shards, and compares their partitions with the new image.

@@ -28,16 +28,13 @@ impl ImageUpdate {
 pub struct Changes {
     /// Topics that only the new image has.
     pub created: Vec<Arc<Topic>>,
-    /// Topics with other partitions, leaders or settings, as they are in the new image.
+    /// Topics with other partitions, leaders or settings, as they are in the new image. A change of the broker's settings
+    /// changes all topics.
     pub changed: Vec<Arc<Topic>>,
     /// Topics that only the old image has.
     pub removed: Vec<Arc<Topic>>,
     /// True if a broker was added, or has another address or registration.
     pub brokers: bool,
-    /// True if the broker's settings changed. All topics are then in `changed`.
-    pub settings: bool,
-    /// True if a feature has another level.
-    pub features: bool,
     /// True if a client quota changed.
     pub quotas: bool,
     /// True if clients should push other metrics.
@@ -57,8 +54,6 @@ impl Changes {
             changed,
             removed,
             brokers: old.brokers != new.brokers || old.active_epochs() != new.active_epochs(),
-            settings: !Arc::ptr_eq(&old.settings, &new.settings),
-            features: old.features != new.features,
             quotas: !old.quotas.is_same(&new.quotas),
             subscriptions: old.subscriptions.edition() != new.subscriptions.edition(),
         }

@@ -368,7 +368,7 @@ fn topics_follow_the_settings_of_brokers() {
         let after = altered(&image, false, change);
         let changes =
             crate::metadata::ImageUpdate::between(&image, Arc::new(after.clone())).changes;
-        assert!(changes.settings);
+        assert_eq!(changes.changed.len(), after.topics().count());
         assert_eq!(retention_ms(&after, "t"), Some(expected));
         assert_eq!(retention_ms(&after, "a.b"), Some(5));
         let empty = ClusterImage::empty(after.static_settings().clone());
