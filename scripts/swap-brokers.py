@@ -261,7 +261,7 @@ class Trial:
         # Answers of the earlier broker may still arrive in `note`.
         is_new = lambda answer: answer > ended + 0.02
         wait_for("an answer to the producer", CLIENT_LIMIT, lambda: is_new(answers[-1]) or self.node.check_alive())
-        first = next(filter(is_new, answers[-20_000:]))
+        first = next(filter(is_new, answers))
         change = f"{before} {how}, then {kind}"
         self.pauses[change].append(first - last)
         faults = self.check(f"made-by-{kind}-{self.node.starts}")
