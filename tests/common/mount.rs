@@ -7,8 +7,9 @@ use std::io::Write;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
-use super::{Broker, Options, announce};
+use super::{Broker, Options, announce, wait_for};
 
 /// Shuts down the file system of a path with `EXT4_IOC_SHUTDOWN`, which is the same as XFS's `XFS_IOC_GOINGDOWN`. The
 /// flag drops all parts of the journal that are not written yet.
@@ -107,7 +108,10 @@ impl Mount {
 
     /// Mounts the same file system again, as after a reboot. No process may use it.
     pub fn remount(&self) {
-        run("umount", [self.at.as_os_str()]).expect("nobody uses the file system");
+        // The kernel closes the files of a ring some time after its process has ended.
+        wait_for("a free file system", Duration::from_secs(60), || {
+            run("umount", [self.at.as_os_str()]).ok()
+        });
         self.again_or_why().expect("what could be mounted once");
     }
 }
