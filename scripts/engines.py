@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Copies a topic with stream processors, kills them and the broker, and compares the copies with the topic.
 
-    scripts/engines.py [--kills N] [--engines flink flink-pooling spark franz-go] [--broker kafka]
-                       [--ringlog target/debug/ringlog]
+    scripts/engines.py [--kills N | --minutes N] [--engines flink flink-pooling spark java librdkafka franz-go]
+                       [--power-cuts] [--broker kafka] [--ringlog target/debug/ringlog]
 
 Numbers are written into the topic `in`, each exactly once. Meanwhile, an engine or the broker is killed with SIGKILL and
 started again. At the end, a consumer with read_committed must find every number in every copy:
@@ -12,17 +12,24 @@ started again. At the end, a consumer with read_committed must find every number
 - `spark` makes two copies with Apache Spark. Spark's own sink writes `spark-sink`, and promises "at least once": numbers may
   come twice, and the script prints how many. `spark-batches` gets each of Spark's batches in a transaction, and so exactly
   once.
-- `franz-go` copies exactly once with two members of a group whose partitions the broker assigns (KIP-848).
+- `java`, `librdkafka` and `franz-go` each copy exactly once with two members of a group. Half the time, a member is frozen
+  instead of killed, until the other one has its partitions. It then goes on with its old transaction, which must fail.
+
+With --power-cuts, the data is on a file system of its own, which loses its power at every other kill. That needs root.
 
 With --broker kafka, Apache Kafka is the broker. That shows whose fault a failure is. The script needs the clients that
 scripts/test.sh installs: run it with .test-deps/python/bin/python. Maven downloads Flink and Spark, about 400 MB.
 """
 
 import argparse
+import fcntl
 import itertools
 import os
 import random
+import signal
+import struct
 import subprocess
+import sys
 import tempfile
 import time
 from pathlib import Path
@@ -31,8 +38,9 @@ from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from brokers import Node
+from namespaces import run
 from pipeline import LOG4J
-from trials import PARTITIONS, ROOT, Writer, quick, read_all, wait_for
+from trials import PARTITIONS, ROOT, Writer, java_command, quick, read_all, wait_for
 
 # The time limit for an engine to start, or to copy what is new.
 LIMIT = 600
@@ -43,6 +51,8 @@ group.consumer.session.timeout.ms=6000
 group.consumer.min.heartbeat.interval.ms=1000
 group.consumer.heartbeat.interval.ms=1000
 """
+# Longer than a session of these groups.
+FREEZE_SECONDS = 10
 # Spark uses these packages of Java, and so does Flink's serializer.
 OPENED = ("java.io", "java.lang", "java.lang.invoke", "java.lang.reflect", "java.net", "java.nio", "java.util",
           "java.util.concurrent", "java.util.concurrent.atomic", "jdk.internal.ref", "sun.nio.ch", "sun.nio.cs",
@@ -58,6 +68,33 @@ class Feed(Writer):
     def serve(self):
         time.sleep(0.05)
         super().serve()
+
+
+class Disk:
+    """ext4 in a file, whose power can be cut."""
+
+    # The request EXT4_IOC_SHUTDOWN, and its flag that drops all parts of the journal that are not written yet.
+    SHUTDOWN, NO_LOG_FLUSH = 0x8004587d, 2
+
+    def __init__(self, image, at):
+        self.image, self.at = image, at
+        at.mkdir()
+        run("mkfs.ext4", "-q", str(image), "8G")
+        self.mount()
+        (at / "lost+found").rmdir()
+
+    def mount(self):
+        run("mount", "-o", "loop", str(self.image), str(self.at))
+
+    def unmount(self):
+        # The kernel closes the files of a ring some time after its process has ended.
+        is_unmounted = lambda: subprocess.run(["umount", self.at], stderr=subprocess.DEVNULL).returncode == 0
+        wait_for("the file system to be free", LIMIT, is_unmounted)
+
+    def cut_power(self):
+        directory = os.open(self.at, os.O_RDONLY)
+        fcntl.ioctl(directory, self.SHUTDOWN, struct.pack("I", self.NO_LOG_FLUSH))
+        os.close(directory)
 
 
 class Engine:
@@ -78,6 +115,11 @@ class Engine:
         if any(process.poll() is not None for process in self.processes.values()):
             raise SystemExit(f"the engine of {self.copies[0]} has ended by itself:\n{self.log.read_text()[-3000:]}")
 
+    def freeze(self, number):
+        self.processes[number].send_signal(signal.SIGSTOP)
+        time.sleep(FREEZE_SECONDS)
+        self.processes[number].send_signal(signal.SIGCONT)
+
     def end(self, number):
         process = self.processes.pop(number)
         process.kill()
@@ -86,9 +128,14 @@ class Engine:
 
 def engine_of(name, home, address):
     log, checkpoints = home / f"{name}.log", home / f"checkpoints-{name}"
-    if name == "franz-go":
-        command = ["env", f"BOOTSTRAP={address}", ROOT / ".test-deps/bin/franz-go", "copy", name]
-        return Engine(log, [name], [[*command, "first"], [*command, "second"]])
+    members = {
+        "java": java_command(home, ROOT / ".test-deps/kafka-4.4.0", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+                             ROOT / "tests/clients/java/Copy.java", address),
+        "librdkafka": [sys.executable, ROOT / "tests/clients/python/copy_topic.py", address],
+        "franz-go": ["env", f"BOOTSTRAP={address}", ROOT / ".test-deps/bin/franz-go", "copy"],
+    }
+    if name in members:
+        return Engine(log, [name], [[*members[name], name, f"{name}-{number}"] for number in (1, 2)])
     if name == "spark":
         copies = ["spark-sink", "spark-batches"]
         return Engine(log, copies, [job(home, "SparkCopy", address, *copies, checkpoints)])
@@ -120,8 +167,8 @@ def build(program):
 
 
 class Trial:
-    def __init__(self, node, engines, kind):
-        self.node, self.engines, self.kind = node, engines, kind
+    def __init__(self, node, engines, kind, disk):
+        self.node, self.engines, self.kind, self.disk = node, engines, kind, disk
         self.feed = Feed(node.address, "in", enable_idempotence=True)
         self.reader = Consumer(quick(node.address, group_id="checks"))
         self.copies = [copy for engine in engines.values() for copy in engine.copies]
@@ -159,15 +206,30 @@ class Trial:
                 before = self.committed(copy)
                 wait_for(f"new records in {copy}", LIMIT, lambda: self.committed(copy) > before)
 
-    def kill(self, victim):
-        if victim == "broker":
-            self.node.end("killed")
-            time.sleep(random.choice([0, 0, 5]))
-            self.node.start(self.kind)
-        else:
-            number = random.choice(list(self.engines[victim].processes))
-            self.engines[victim].end(number)
-            self.engines[victim].run(number)
+    def hit_broker(self):
+        """Returns what it did, like `hit_engine`."""
+        has_no_power = self.disk and random.random() < 0.5
+        if has_no_power:
+            # Without power, a broker cannot tell its clients about errors of the disk.
+            self.node.process.send_signal(signal.SIGSTOP)
+            self.disk.cut_power()
+        self.node.end("killed")
+        if has_no_power:
+            self.disk.unmount()
+            self.disk.mount()
+        time.sleep(random.choice([0, 0, 5]))
+        self.node.start(self.kind)
+        return "lost its power" if has_no_power else "was killed"
+
+    @staticmethod
+    def hit_engine(engine):
+        number = random.choice(list(engine.processes))
+        if len(engine.processes) > 1 and random.random() < 0.5:
+            engine.freeze(number)
+            return "was frozen"
+        engine.end(number)
+        engine.run(number)
+        return "was killed"
 
     def end(self):
         for engine in self.engines.values():
@@ -176,6 +238,8 @@ class Trial:
         if self.node.process and self.node.process.poll() is None:
             self.node.process.kill()
             self.node.process.wait()
+        if self.disk:
+            self.disk.unmount()
 
     def finish(self):
         """Compares the copies with the topic."""
@@ -201,10 +265,21 @@ class Trial:
         return faults
 
 
+def victims(options):
+    """The broker and the engines in turns. The broker is every other one."""
+    turns = itertools.cycle(victim for engine in options.engines for victim in ("broker", engine))
+    if options.minutes is None:
+        return itertools.islice(turns, options.kills)
+    end = time.monotonic() + options.minutes * 60
+    return itertools.takewhile(lambda _: time.monotonic() < end, turns)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    names = ["flink", "flink-pooling", "spark", "franz-go"]
-    parser.add_argument("--kills", type=int, default=8, help="how often something is killed [%(default)s]")
+    names = ["flink", "flink-pooling", "spark", "java", "librdkafka", "franz-go"]
+    parser.add_argument("--kills", type=int, default=12, help="how often something is killed [%(default)s]")
+    parser.add_argument("--minutes", type=float, help="go on for this long instead")
+    parser.add_argument("--power-cuts", action="store_true")
     parser.add_argument("--engines", nargs="+", choices=names, default=names)
     parser.add_argument("--broker", choices=["ringlog", "kafka"], default="ringlog")
     parser.add_argument("--ringlog", default=ROOT / "target/debug/ringlog")
@@ -219,14 +294,15 @@ def main():
         node = Node(home, options.ringlog, [ROOT / ".test-deps/kafka-4.4.0"])
         with open(node.config, "a") as config:
             config.write(GROUPS)
-        trial = Trial(node, {name: engine_of(name, home, node.address) for name in options.engines}, options.broker)
+        engines = {name: engine_of(name, home, node.address) for name in options.engines}
+        trial = Trial(node, engines, options.broker, Disk(home / "disk.img", home / "data") if options.power_cuts else None)
         try:
             trial.begin()
-            for victim in itertools.islice(itertools.cycle(["broker", *options.engines]), options.kills):
+            for victim in victims(options):
                 trial.wait_for_progress()
                 time.sleep(random.uniform(0, 2))
-                trial.kill(victim)
-                print(f"{trial.feed.sent} numbers sent, {victim} killed and started again", flush=True)
+                what = trial.hit_broker() if victim == "broker" else trial.hit_engine(engines[victim])
+                print(f"{time.strftime('%H:%M:%S')} {trial.feed.sent} numbers sent, {victim} {what}", flush=True)
             trial.wait_for_progress()
             faults = trial.finish()
         finally:
