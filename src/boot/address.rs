@@ -112,7 +112,7 @@ impl Addresses {
     ) -> Result<Vec<ListenerSockets>, AddressError> {
         let bind = |(listener, address): &(Listener, SocketAddr)| {
             let shared = patiently(|| bind_group(*address, shards, options));
-            let shared = shared.map_err(|why| AddressError::Bind(by_whom(why, address.port())))?;
+            let shared = shared.map_err(|why| AddressError::Bind(by_whom(why, *address)))?;
             let first = shared.first().ok_or(io::ErrorKind::InvalidInput.into());
             let bound = first.and_then(BoundListener::local_address);
             Ok(ListenerSockets {
@@ -137,7 +137,7 @@ impl Addresses {
             };
             AddressError::BindAdmin {
                 address: self.admin,
-                why: by_whom(why, self.admin.port()),
+                why: by_whom(why, self.admin),
             }
         })
     }
@@ -157,7 +157,7 @@ fn bind_cores(
     let bind = |port| {
         let address = SocketAddr::new(shared.ip(), port);
         let bound = patiently(|| bind_group(address, 1, options));
-        let mut bound = bound.map_err(|why| by_whom(why, port))?;
+        let mut bound = bound.map_err(|why| by_whom(why, address))?;
         bound.pop().ok_or(io::ErrorKind::InvalidInput.into())
     };
     let bound: io::Result<Vec<BoundListener>> = ports.into_iter().map(bind).collect();
@@ -241,11 +241,11 @@ fn patiently<T>(bind: impl Fn() -> io::Result<T>) -> io::Result<T> {
 }
 
 /// Adds the process that uses the address to the error.
-fn by_whom(error: io::Error, port: u16) -> io::Error {
+fn by_whom(error: io::Error, address: SocketAddr) -> io::Error {
     if error.kind() != io::ErrorKind::AddrInUse {
         return error;
     }
-    let holder = port_holder::holder(port);
+    let holder = port_holder::holder(address);
     let holder = holder
         .as_deref()
         .unwrap_or("another user's process, or as the near end of a connection");
