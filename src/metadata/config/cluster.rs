@@ -49,6 +49,12 @@ impl BrokerConfig {
                  controller.quorum.bootstrap.servers, or add the role controller for a cluster of one node"
                 .to_owned());
         }
+        if self.controllers.contains(&self.node_id) {
+            let id = self.node_id;
+            return Err(format!(
+                "controller.quorum.voters has a controller with the id {id}: choose another node.id for the broker"
+            ));
+        }
         let name = &self.inter_broker_listener;
         if self.listeners.iter().all(|it| it.name != *name) {
             return Err(format!(
@@ -70,6 +76,21 @@ mod tests {
     fn a_controller_that_is_no_broker_is_refused() {
         let problems = BrokerConfig::parse(&[("process.roles", "controller")]).err();
         assert!(problems.unwrap()[0].message.contains("always a broker"));
+    }
+
+    #[test]
+    fn a_broker_with_the_id_of_a_controller_is_refused() {
+        let parse = |id| {
+            BrokerConfig::parse(&[
+                ("process.roles", "broker"),
+                ("node.id", id),
+                ("controller.quorum.voters", "7@localhost:9093"),
+                ("controller.listener.names", "CONTROLLER"),
+            ])
+        };
+        assert!(parse("1").is_ok());
+        let problems = parse("7").unwrap_err();
+        assert!(problems[0].message.contains("choose another node.id"));
     }
 
     #[test]
