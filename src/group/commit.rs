@@ -12,7 +12,7 @@ pub(super) const VERSION_MEMBER_EPOCH: i16 = 9;
 pub struct OffsetCommit {
     /// The group. Old simple consumers may send an empty id.
     pub group_id: String,
-    /// From version 9, an unknown group is `GROUP_ID_NOT_FOUND`, and before that `ILLEGAL_GENERATION`.
+    /// The version of OffsetCommit, or of TxnOffsetCommit. It decides which errors the client knows.
     pub api_version: i16,
     /// The generation of the member, negative for a simple consumer.
     pub generation_id: GenerationId,

@@ -5,6 +5,7 @@
 //! - From version 5, it also adds the group's partition of `__consumer_offsets` to the transaction (KIP-890).
 //! - Version 6 names topics by id, and an unknown id is UNKNOWN_TOPIC_ID. In earlier versions, an unknown name or partition is
 //!   UNKNOWN_TOPIC_OR_PARTITION.
+//! - Before version 6, STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND are ILLEGAL_GENERATION (KIP-1319).
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -29,6 +30,8 @@ use crate::shard::api::response::Response;
 use crate::shard::coordinators::joining::{Arrival, ClientTransaction, join};
 use crate::shard::coordinators::route::{ask_at, coordinator_of};
 
+/// The first version whose clients retry COORDINATOR_LOAD_IN_PROGRESS.
+const LOADING_SINCE: i16 = 2;
 /// The first version with topic ids.
 const TOPIC_IDS_SINCE: i16 = 6;
 /// The first version that knows TRANSACTION_ABORTABLE.
@@ -44,19 +47,20 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let version = request.header.api_version;
     // OffsetCommit has the same fields, with topic ids from version 10.
     let of_commit = if version >= TOPIC_IDS_SINCE { 10 } else { 8 };
-    let (mut answers, commit) = split(
+    let (mut answers, mut commit) = split(
         &shard.image(),
         &request.access,
         of_commit,
         &as_commit(&asked),
     );
+    commit.api_version = version;
     let access = request
         .access
         .transactional_id(Operation::Write, asked.transactional_id)
         .and_then(|()| request.access.group(Operation::Read, asked.group_id));
     if let Err(error) = access {
         refuse(&mut answers, error);
-    } else if answers.is_empty() || !commit.topics.is_empty() {
+    } else if !commit.topics.is_empty() {
         let joining = ClientTransaction {
             transactional_id: asked.transactional_id.to_owned(),
             producer: (
@@ -67,6 +71,9 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         };
         match commit_to(&shard, version, joining, commit).await {
             Ok(results) => merge(&mut answers, results),
+            Err(ErrorCode::CoordinatorLoadInProgress) if version < LOADING_SINCE => {
+                fail(&mut answers, ErrorCode::CoordinatorNotAvailable);
+            }
             Err(error) => fail(&mut answers, error),
         }
     }

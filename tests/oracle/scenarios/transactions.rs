@@ -9,9 +9,10 @@ use ringlog::protocol::messages::txn_offset_commit::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
 use ringlog::protocol::messages::{
-    AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, DescribeTransactionsRequest,
-    DescribeTransactionsResponse, EndTxnRequest, FindCoordinatorRequest, FindCoordinatorResponse,
-    InitProducerIdResponse, ListTransactionsRequest, TxnOffsetCommitRequest,
+    AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, ConsumerGroupHeartbeatRequest,
+    DescribeTransactionsRequest, DescribeTransactionsResponse, EndTxnRequest,
+    FindCoordinatorRequest, FindCoordinatorResponse, InitProducerIdResponse,
+    ListTransactionsRequest, TxnOffsetCommitRequest,
 };
 
 use super::find_coordinator::settle_coordinators;
@@ -201,6 +202,7 @@ fn offsets(pair: &mut Pair, version: i16, id: &str) {
             producer_id: side.number("producer"),
             producer_epoch: epoch,
             generation_id: generation,
+            member_id: if generation < 0 { "" } else { "m" },
             topics: vec![TxnOffsetCommitRequestTopic {
                 name: if version >= 6 { "" } else { topic },
                 topic_id: if version >= 6 {
@@ -231,10 +233,23 @@ fn offsets(pair: &mut Pair, version: i16, id: &str) {
             });
         }
     }
+    if version >= 3 {
+        pair.ask("an unknown group", |side| commit(side, "tx", 1, 7));
+    }
     pair.ask("an offset", |side| commit(side, "tx", 1, -1));
     pair.ask("an unknown topic", |side| commit(side, "tx-x", 1, -1));
     if version >= 3 {
         pair.ask("an unknown generation", |side| commit(side, "tx", 1, 7));
+        let joining = ConsumerGroupHeartbeatRequest {
+            group_id: &group,
+            member_id: "m",
+            rebalance_timeout_ms: 60_000,
+            subscribed_topic_names: Some(vec!["tx"]),
+            topic_partitions: Some(Vec::new()),
+            ..Default::default()
+        };
+        pair.ask("a member", |_| request(1, &joining));
+        pair.ask("a stale member epoch", |side| commit(side, "tx", 1, 1));
     }
     pair.ask("the end", |side| end(side, 3, id, 1, COMMIT));
     settle(pair, id);
