@@ -2,7 +2,7 @@
 
 use super::Partition;
 use crate::base::defects::{Defect, has};
-use crate::base::{LeaderEpoch, Offset, TimestampMs};
+use crate::base::{LeaderEpoch, Offset, ProducerId, TimestampMs};
 use crate::log::{EpochEnd, ReadStep, ScanFrom, SparseIndex, TimeSearch};
 use crate::protocol::ErrorCode;
 use crate::replication::divergence;
@@ -137,6 +137,25 @@ impl Partition {
         unstable.map_or(self.high_watermark, |offset| {
             offset.min(self.high_watermark)
         })
+    }
+
+    /// The aborted transactions among records that were read, each with its producer and its first offset.
+    ///
+    /// # Errors
+    /// The records were deleted while the read waited for the disk. Their transactions may be forgotten, and a consumer would
+    /// take aborted records for committed ones.
+    pub fn aborted_between(
+        &self,
+        from: Offset,
+        end: Offset,
+    ) -> Result<Vec<(ProducerId, Offset)>, ErrorCode> {
+        if from < self.log.log_start_offset() {
+            return Err(ErrorCode::OffsetOutOfRange);
+        }
+        let aborted = self.transactions.aborted_between(from, end);
+        Ok(aborted
+            .map(|it| (it.producer_id, it.first_offset))
+            .collect())
     }
 
     pub fn offsets(&self) -> Offsets {

@@ -93,3 +93,28 @@ fn readers_of_committed_records_can_begin_within_an_open_transaction() {
     assert_eq!(deleted, Ok(Offset(1)));
     assert_eq!(bench.partition.last_stable_offset(), Offset(1));
 }
+
+/// Retention may run while a read waits for the disk.
+#[test]
+fn deleted_records_do_not_pass_for_committed_ones() {
+    let mut bench = Bench::with_transaction();
+    let abort = EndTxnMarker {
+        committed: false,
+        coordinator_epoch: 0,
+    };
+    let (partition, out) = (&mut bench.partition, &mut bench.out);
+    let ended = partition.end_transaction(now(), &batch(1, true), abort, true, 1, out);
+    assert!(ended.is_ok());
+    partition.pump(out);
+    bench.written();
+    bench.written();
+    bench.synced();
+    let (partition, out) = (&mut bench.partition, &mut bench.out);
+    let aborted = |partition: &Partition| partition.aborted_between(Offset(0), Offset(2));
+    assert_eq!(aborted(partition), Ok(vec![(PRODUCER, Offset(0))]));
+    let mut later = now();
+    later.wall.0 += 30 * 24 * 60 * 60 * 1_000;
+    partition.retention(later, out);
+    assert_eq!(partition.transactions().aborted, []);
+    assert_eq!(aborted(partition), Err(ErrorCode::OffsetOutOfRange));
+}

@@ -9,7 +9,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::defects::{Defect, has};
-use crate::base::{LeaderEpoch, Offset, ProducerId};
+use crate::base::{LeaderEpoch, Offset};
 use crate::calls::shard::{FetchItem, FetchJob, FetchPart, FetchResult, Follower, Reply, WatchJob};
 use crate::io::blocking;
 use crate::io::executor::yield_to_io;
@@ -151,7 +151,11 @@ async fn read_one(
         partitions.count_copied(&hosted, Copies::ToFollowers, part.record_bytes as u64);
     }
     if job.read_committed {
-        part.aborted = aborted(&hosted, item.offset, found.end);
+        let state = hosted.state.borrow();
+        match state.aborted_between(item.offset, found.end) {
+            Ok(aborted) => part.aborted = aborted,
+            Err(error) => return FetchPart::failed(error),
+        }
     }
     part
 }
@@ -197,14 +201,6 @@ fn begin(
     })
 }
 
-fn aborted(hosted: &Hosted, from: Offset, end: Offset) -> Vec<(ProducerId, Offset)> {
-    let state = hosted.state.borrow();
-    let aborted = state.transactions().aborted_between(from, end);
-    aborted
-        .map(|it| (it.producer_id, it.first_offset))
-        .collect()
-}
-
 /// An epoch of a fetch request. A negative one means "no epoch".
 fn known(epoch: i32) -> Option<LeaderEpoch> {
     (epoch >= 0).then_some(LeaderEpoch(epoch))
@@ -227,8 +223,8 @@ struct Found {
     offsets: Offsets,
 }
 
-/// Reads the batches from an offset on. The partition has not changed since then, so its aborted transactions are those of
-/// the batches.
+/// Reads the batches from an offset on. No truncation or compaction has changed them since, but retention may have deleted
+/// them.
 ///
 /// A read that has waited for the disk may have to plan again. By then the log may be that of another leader epoch.
 async fn read_pieces(
