@@ -1,7 +1,7 @@
 //! AddPartitionsToTxn (key 24), versions 0 to 5.
 //!
 //! - Versions 0 to 3 are for clients. If a partition does not exist, none is added, and the others get
-//!   OPERATION_NOT_ATTEMPTED.
+//!   OPERATION_NOT_ATTEMPTED. An internal topic is TOPIC_AUTHORIZATION_FAILED.
 //! - From version 4, brokers send them for several transactions at once, and may only ask whether partitions belong to them
 //!   (KIP-890).
 //! - Before version 2, PRODUCER_FENCED is INVALID_PRODUCER_EPOCH (KIP-588).
@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use crate::access::{Access, Operation};
 use crate::base::{PartitionIndex, ProducerEpoch, ProducerId};
-use crate::metadata::ClusterImage;
+use crate::metadata::{ClusterImage, topic_name};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnClientPartitionResult, AddPartitionsToTxnClientTopicResult,
@@ -163,7 +163,10 @@ fn named(asked: &Asked<'_>) -> Vec<Named> {
 fn refused(image: &ClusterImage, asked: &Asked<'_>) -> Option<Vec<ErrorCode>> {
     let topics = asked.topics.iter();
     let errors = topics.flat_map(|(name, indexes)| {
-        let writes = |access: &Access| access.topic(Operation::Write, name);
+        let writes = |access: &Access| match topic_name::is_internal(name) {
+            true => Err(ErrorCode::TopicAuthorizationFailed),
+            false => access.topic(Operation::Write, name),
+        };
         let access = asked.access.map_or(Ok(()), writes);
         let topic = image.topic(name);
         indexes.iter().map(move |index| {

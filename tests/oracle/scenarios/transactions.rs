@@ -164,6 +164,11 @@ fn additions(pair: &mut Pair, version: i16, id: &str) {
     if version >= 4 {
         pair.ask("is it there", |side| add(side, version, id, 1, "tx", true));
     }
+    if version < 4 {
+        pair.ask("an internal topic", |side| {
+            add(side, version, id, 1, "__consumer_offsets", false)
+        });
+    }
     pair.ask("an unknown topic", |side| {
         add(side, version, id, 1, "tx-x", false)
     });
