@@ -23,6 +23,7 @@ use crate::shard::api::init_producer_id::for_version;
 use crate::shard::api::named::check_named;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
+use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::ask_transaction;
 use crate::transaction::{AddPartitions, EPOCH_PER_TRANSACTION, Named, VerifyPartitions};
 
@@ -85,8 +86,8 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         };
         return Response::encode(&request.header, &response);
     }
-    let mut results = Vec::with_capacity(asked.transactions.len());
-    for it in &asked.transactions {
+    let shard = &shard;
+    let results = asked.transactions.iter().map(|it| async move {
         let topics = it.topics.iter();
         let transaction = Asked {
             transactional_id: it.transactional_id,
@@ -95,14 +96,14 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             topics: topics.map(|it| (it.name, &it.partitions[..])).collect(),
             access: None,
         };
-        let errors = answer(&shard, version, &transaction).await;
-        results.push(AddPartitionsToTxnResult {
+        let errors = answer(shard, version, &transaction).await;
+        AddPartitionsToTxnResult {
             transactional_id: it.transactional_id,
             topic_results: encode(&transaction, errors),
-        });
-    }
+        }
+    });
     let response = AddPartitionsToTxnResponse {
-        results_by_transaction: results,
+        results_by_transaction: join_all(results).await,
         ..Default::default()
     };
     Response::encode(&request.header, &response)
