@@ -433,6 +433,7 @@ fn not_in_transaction(version: i16, error: ErrorCode) -> ProduceResult {
             let message = "Partition was not added to the transaction";
             (E::InvalidTxnState, Some(message.to_owned()))
         }
+        E::ConcurrentTransactions if version >= ADDS_PARTITIONS_SINCE => (error, None),
         E::ConcurrentTransactions
         | E::NetworkException
         | E::CoordinatorLoadInProgress
