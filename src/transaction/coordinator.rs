@@ -62,6 +62,8 @@ pub(super) enum Then {
 pub(super) enum Change {
     /// A transactional id has a new state.
     Set(Arc<str>, Box<Transaction>, Then),
+    /// The markers of a transaction are written. Nobody waits for this record.
+    Completed,
     /// These ids were not used for a long time.
     Remove(Vec<Arc<str>>),
 }
@@ -141,7 +143,7 @@ impl Machine for Coordinator {
         match change {
             Some(Change::Set(id, next, then)) => self.on_set(&id, *next, then, result, out),
             Some(Change::Remove(ids)) => self.on_expired(ids, result),
-            None => {}
+            Some(Change::Completed) | None => {}
         }
     }
 
@@ -262,12 +264,12 @@ impl Coordinator {
         }
     }
 
-    /// A new state could not be written. The markers of an ended transaction are still not confirmed then.
+    /// A new state could not be written.
     fn keep(&mut self, id: &Arc<str>) {
         let Some(entry) = self.ids.get_mut(id) else {
             return;
         };
-        entry.is_changing = entry.now.state.is_ending();
+        entry.is_changing = false;
         if entry.now.epoch == NO_EPOCH {
             self.remove(id);
         }

@@ -7,7 +7,8 @@
 
 use std::sync::Arc;
 
-use super::coordinator::{Coordinator, Then, refuse};
+use super::coordinator::{Change, Coordinator, Then, refuse};
+use super::records;
 use super::state::{
     Assigned, EPOCH_PER_TRANSACTION, LAST_EPOCH, NO_EPOCH, Named, State, Transaction, epoch_after,
 };
@@ -44,7 +45,7 @@ pub struct Ending {
     pub partitions: Vec<Named>,
 }
 
-/// All markers of a transaction are written. If the answer is an error, send it again later.
+/// All markers of a transaction are written.
 #[derive(Clone, Debug)]
 pub struct Complete {
     pub transactional_id: Arc<str>,
@@ -189,6 +190,8 @@ impl Coordinator {
         }
     }
 
+    /// The new state counts at once. If its record is lost, the next coordinator only repeats the markers: no later transaction
+    /// can have begun, because the record of that would replace the decision.
     pub(super) fn complete(
         &mut self,
         now: Now,
@@ -198,13 +201,15 @@ impl Coordinator {
     ) {
         let id = request.transactional_id;
         let entry = self.ids.get(&id);
-        match entry.filter(|entry| entry.now.state.is_ending()) {
-            Some(entry) => {
-                let (next, response) = (entry.now.ended(now.wall), Response::Complete(()));
-                self.change(&id, next, Then::Reply(token, response), out);
-            }
-            None => out.push(refuse(token, ErrorCode::InvalidTxnState)),
+        let Some(entry) = entry.filter(|entry| entry.now.state.is_ending()) else {
+            return out.push(refuse(token, ErrorCode::InvalidTxnState));
+        };
+        let next = entry.now.ended(now.wall);
+        if let Ok(record) = records::record(&id, &next, self.version) {
+            self.append(vec![record], Change::Completed, out);
         }
+        self.set(&id, next);
+        out.push(Effect::reply(token, Response::Complete(())));
     }
 }
 

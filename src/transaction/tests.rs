@@ -352,18 +352,28 @@ fn a_state_that_cannot_be_written_does_not_count() {
     assert_eq!(desk.end(first, true, 2), Err(ErrorCode::NotCoordinator));
     desk.refusal = None;
     assert_eq!(desk.end(first, true, 2), Ok((P.0, 1)));
-    // The markers are written, but that is not in the log yet.
-    let ending = desk.ask(TakeEnding).expect("an ended transaction");
-    let complete = Complete {
-        transactional_id: ending.transactional_id,
+}
+
+#[test]
+fn markers_are_repeated_only_until_the_next_transaction_begins() {
+    let mut desk = Desk::new();
+    assert_eq!((desk.init(None), desk.add(P, 0)), (Ok(P), Ok(())));
+    let next = desk.end(P, true, 0).expect("a commit");
+    // The log never learns that the markers are written.
+    let lose_the_end = |desk: &mut Desk| {
+        desk.refusal = Some(ErrorCode::NotEnoughReplicas);
+        assert_eq!(desk.write_markers().partitions, [named(0)]);
+        assert_eq!(desk.state(), State::CompleteCommit);
+        assert_eq!(desk.add(next, 1), Err(ErrorCode::CoordinatorNotAvailable));
+        desk.refusal = None;
     };
-    desk.refusal = Some(ErrorCode::NotEnoughReplicas);
-    let refused = desk.ask(complete.clone());
-    assert_eq!(refused, Err(ErrorCode::CoordinatorNotAvailable));
-    assert_eq!(desk.init(None), Err(ErrorCode::ConcurrentTransactions));
-    desk.refusal = None;
-    assert_eq!(desk.ask(complete), Ok(()));
-    assert_eq!(desk.state(), State::CompleteCommit);
+    lose_the_end(&mut desk);
+    desk.restart();
+    lose_the_end(&mut desk);
+    assert_eq!(desk.add(next, 1), Ok(()));
+    desk.restart();
+    assert_eq!(desk.state(), State::Ongoing);
+    assert!(desk.coordinator.to_end.is_empty());
 }
 
 #[test]

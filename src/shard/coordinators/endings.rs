@@ -57,17 +57,10 @@ async fn write(shard: Rc<Shard>, host: Rc<Host<Coordinator>>, mut ending: Ending
             return;
         }
     }
-    loop {
-        let complete = Complete {
-            transactional_id: ending.transactional_id.clone(),
-        };
-        match host.ask(&shard, Request::Complete(complete)).await {
-            Some(Err(error)) if error != ErrorCode::InvalidTxnState && host.is_open() => {
-                sleep(RETRY).await;
-            }
-            _ => return,
-        }
-    }
+    let complete = Complete {
+        transactional_id: ending.transactional_id,
+    };
+    drop(host.ask(&shard, Request::Complete(complete)));
 }
 
 /// Writes all markers that are left. Returns an error for each partition.
