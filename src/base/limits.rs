@@ -203,6 +203,9 @@ pub const TRANSACTIONAL_IDS_BYTES_MAX: usize = 16 << 20;
 /// Transactional ids that one step of the search for unused ones visits. It takes less than a millisecond.
 pub const TRANSACTIONAL_IDS_PER_STEP: usize = 5_000;
 
+/// How long a transaction waits for the markers of the one before: the default of `add.partitions.to.txn.retry.backoff.max.ms`.
+pub const TRANSACTION_WAIT_MS_MAX: i64 = 100;
+
 /// Transactions that a coordinator aborts before requests get their turn.
 pub const TRANSACTION_TIMERS_PER_STEP: usize = 1_000;
 

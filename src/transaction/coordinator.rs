@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::records::{self, ReplayError};
 use super::state::{NO_EPOCH, Transaction};
+use super::waiting::Waiting;
 use super::{Effects, Request, Response};
 use crate::base::{MonoMs, Now, TimestampMs};
 use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Machine, ReplyToken, TopicIds};
@@ -83,6 +84,7 @@ pub struct Coordinator {
     pub(super) to_end: VecDeque<Arc<str>>,
     /// The driver waits for the next ended transaction.
     pub(super) taker: Option<ReplyToken>,
+    pub(super) waiting: Waiting,
     pub(super) next_abort_check: MonoMs,
     pub(super) expiry: Expiry,
     next_append: u64,
@@ -150,10 +152,12 @@ impl Machine for Coordinator {
     fn next_deadline(&self) -> Option<MonoMs> {
         let abort_check = (!self.ongoing.is_empty()).then_some(self.next_abort_check);
         let expiry = (!self.ids.is_empty()).then_some(self.expiry.due);
-        abort_check.into_iter().chain(expiry).min()
+        let deadlines = [abort_check, expiry, self.waiting.next_deadline()];
+        deadlines.into_iter().flatten().min()
     }
 
     fn on_timer(&mut self, now: Now, _topic_ids: TopicIds<'_>, out: &mut Effects) {
+        self.end_waits(now, out);
         if self.next_abort_check <= now.mono {
             self.abort_timed_out(now, out);
         }
@@ -170,7 +174,7 @@ impl Machine for Coordinator {
             Change::Set(_, _, Then::Reply(token, _) | Then::End(Some((token, _)))) => Some(*token),
             _ => None,
         });
-        let waiting = waiting.chain(self.taker.take());
+        let waiting = waiting.chain(self.taker).chain(self.waiting.tokens());
         out.extend(waiting.map(|token| refuse(token, error)));
         *self = Coordinator::new(self.config.clone(), self.version);
     }
@@ -187,6 +191,7 @@ impl Coordinator {
             ongoing: BTreeSet::new(),
             to_end: VecDeque::new(),
             taker: None,
+            waiting: Waiting::default(),
             next_abort_check: MonoMs::default(),
             expiry: Expiry::default(),
             next_append: 0,

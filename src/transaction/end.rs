@@ -1,7 +1,7 @@
 //! EndTxn: commits or aborts a transaction.
 //!
 //! - The answer comes once the decision is durable. The markers follow, and until then the producer must wait with its next
-//!   transaction: CONCURRENT_TRANSACTIONS.
+//!   transaction.
 //! - With `transaction.version` 2, each end gives the producer its next epoch (KIP-890). A retry names the epoch before.
 //! - A transaction that lasts too long is aborted, and its producer is fenced.
 
@@ -210,6 +210,9 @@ impl Coordinator {
         }
         self.set(&id, next);
         out.push(Effect::reply(token, Response::Complete(())));
+        if let Some(waiter) = self.waiting.take(&id) {
+            self.add_partitions(now, waiter.request, waiter.token, out);
+        }
     }
 }
 

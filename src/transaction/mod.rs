@@ -12,6 +12,7 @@ mod look_up;
 mod partitions;
 mod records;
 mod state;
+mod waiting;
 
 #[cfg(test)]
 mod tests;

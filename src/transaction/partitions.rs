@@ -7,8 +7,9 @@ use std::sync::Arc;
 
 use super::coordinator::{Coordinator, Then, refuse};
 use super::state::{Named, State, Transaction};
+use super::waiting::Waiter;
 use super::{Effects, Response};
-use crate::base::{Now, ProducerEpoch, ProducerId};
+use crate::base::{Now, ProducerEpoch, ProducerId, limits};
 use crate::coordinator::{Effect, ReplyToken};
 use crate::protocol::ErrorCode;
 
@@ -19,6 +20,8 @@ pub struct AddPartitions {
     pub partitions: Vec<Named>,
     /// The `transaction.version` that the client uses.
     pub client_version: i16,
+    /// True if the answer may wait a moment for the markers of the transaction before.
+    pub may_wait: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -37,9 +40,21 @@ impl Coordinator {
         out: &mut Effects,
     ) {
         // This comes first. While the markers of its last transaction are written, a producer may have its next id already.
-        let entry = self.ids.get(&*request.transactional_id);
-        if entry.is_some_and(|entry| entry.is_changing) {
-            return out.push(refuse(token, ErrorCode::ConcurrentTransactions));
+        let found = self.ids.get_key_value(&*request.transactional_id);
+        if let Some((id, entry)) = found.filter(|(_, entry)| entry.is_changing) {
+            let refused = match request.may_wait && entry.now.state.is_ending() {
+                true => {
+                    let until = now.mono.plus_ms(limits::TRANSACTION_WAIT_MS_MAX);
+                    let waiter = Waiter {
+                        request,
+                        token,
+                        until,
+                    };
+                    self.waiting.replace(id, waiter).map(|before| before.token)
+                }
+                false => Some(token),
+            };
+            return out.extend(refused.map(|it| refuse(it, ErrorCode::ConcurrentTransactions)));
         }
         let (id, current) = match self.check_producer(&request.transactional_id, request.producer) {
             Ok(found) => found,
@@ -52,6 +67,13 @@ impl Coordinator {
         let next = current.with(request.partitions, request.client_version, now.wall);
         let then = Then::Reply(token, Response::AddPartitions(()));
         self.change(&id, next, then, out);
+    }
+
+    /// Refuses some of the requests that have waited too long for markers.
+    pub(super) fn end_waits(&mut self, now: Now, out: &mut Effects) {
+        let due = std::iter::from_fn(|| self.waiting.take_due(now.mono));
+        let due = due.take(limits::TRANSACTION_TIMERS_PER_STEP);
+        out.extend(due.map(|it| refuse(it.token, ErrorCode::ConcurrentTransactions)));
     }
 
     /// Answers for each partition.

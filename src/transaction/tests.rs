@@ -109,6 +109,7 @@ impl Desk {
             producer: (id, ProducerEpoch(epoch)),
             partitions: vec![named(partition)],
             client_version: EPOCH_PER_TRANSACTION,
+            may_wait: false,
         })
     }
 
@@ -229,6 +230,38 @@ fn a_transaction_ends_once_its_markers_are_written() {
         );
         assert_eq!(desk.add(next, 0), Ok(()));
     }
+}
+
+#[test]
+fn the_next_transaction_waits_a_moment_for_the_markers() {
+    let mut desk = Desk::new();
+    assert_eq!((desk.init(None), desk.add(P, 0)), (Ok(P), Ok(())));
+    assert_eq!(desk.end(P, true, 2), Ok((P.0, 1)));
+    let next = |epoch| AddPartitions {
+        transactional_id: "t".into(),
+        producer: (P.0, ProducerEpoch(epoch)),
+        partitions: vec![named(1)],
+        client_version: EPOCH_PER_TRANSACTION,
+        may_wait: true,
+    };
+    let busy = Some(Err(ErrorCode::ConcurrentTransactions));
+    let (replaced, late) = (desk.send(next(1)), desk.send(next(1)));
+    assert_eq!(desk.replies.remove(&replaced), busy);
+    desk.pass(limits::TRANSACTION_WAIT_MS_MAX - 1);
+    assert!(desk.replies.is_empty());
+    desk.pass(1);
+    assert_eq!(desk.replies.remove(&late), busy);
+    let served = desk.send(next(1));
+    assert_eq!(desk.write_markers().partitions, [named(0)]);
+    assert_eq!(desk.replies[&served], Ok(Response::AddPartitions(())));
+    assert_eq!(desk.end((P.0, 1), true, 2), Ok((P.0, 2)));
+    let zombie = desk.send(next(1));
+    assert_eq!(desk.write_markers().partitions, [named(1)]);
+    assert_eq!(desk.replies[&zombie], Err(ErrorCode::ProducerFenced));
+    assert_eq!(desk.end((P.0, 2), false, 2), Ok((P.0, 3)));
+    let moved = desk.send(next(3));
+    desk.run(|c, _, out| c.on_unloaded(out));
+    assert_eq!(desk.replies[&moved], Err(ErrorCode::NotCoordinator));
 }
 
 /// The table in Kafka's `TransactionCoordinator.endTransaction`.

@@ -64,6 +64,7 @@ async fn add(
         ),
         partitions: vec![(Arc::from(name), partition)],
         client_version: 0,
+        may_wait: true,
     };
     ask_transaction(shard, asked.transactional_id, request).await
 }

@@ -142,6 +142,8 @@ async fn answer(shard: &Rc<Shard>, version: i16, asked: &Asked<'_>) -> Vec<Error
                     true => EPOCH_PER_TRANSACTION,
                     false => 0,
                 },
+                // The other transactions of a broker would wait, too.
+                may_wait: version < 4,
             };
             let added = ask_transaction(shard, asked.transactional_id, request).await;
             added.map(|()| vec![ErrorCode::None; count])

@@ -9,6 +9,7 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use crate::base::limits::TRANSACTION_WAIT_MS_MAX;
 use crate::base::{NodeId, ProducerEpoch, ProducerId, ShardId, TopicPartition};
 use crate::calls::shard::JoinTransaction;
 use crate::log::{JoiningProducer, Ticket};
@@ -25,10 +26,8 @@ use crate::shard::coordinators::route::{ask_transactions_at, find_coordinator};
 use crate::shard::timer::sleep;
 use crate::transaction::{AddPartitions, EPOCH_PER_TRANSACTION, Named, VerifyPartitions};
 
-/// The pause before the coordinator is asked again while it ends the transaction before.
+/// The pause before a busy coordinator is asked again.
 const RETRY: Duration = Duration::from_millis(5);
-/// The number of attempts: 100 ms together, Kafka's default of `add.partitions.to.txn.retry.backoff.max.ms`.
-const ATTEMPTS: usize = 20;
 
 /// The version of AddPartitionsToTxn that also adds partitions. All versions from 4 can check them.
 const ADDS_PARTITIONS: i16 = 5;
@@ -107,14 +106,13 @@ async fn ask(
     joining: &ClientTransaction,
     partitions: Vec<Named>,
 ) -> Vec<ErrorCode> {
-    let mut attempts = 1;
+    let until = shard.now().mono.plus_ms(TRANSACTION_WAIT_MS_MAX);
     loop {
         let errors = ask_once(shard, joining, &partitions).await;
         let is_busy = errors.contains(&ErrorCode::ConcurrentTransactions);
-        if !joining.adds || !is_busy || attempts == ATTEMPTS {
+        if !joining.adds || !is_busy || shard.now().mono >= until {
             return errors;
         }
-        attempts += 1;
         sleep(RETRY).await;
     }
 }
@@ -141,6 +139,7 @@ async fn ask_once(
                 producer: joining.producer,
                 partitions,
                 client_version: EPOCH_PER_TRANSACTION,
+                may_wait: true,
             };
             let added = ask_transactions_at(shard, coordinator, add).await;
             added.map(|()| vec![ErrorCode::None; count])
