@@ -212,10 +212,7 @@ pub async fn run_group_timers(shard: Rc<Shard>) {
         // notice when the core was blocked.
         let left = |next: MonoMs| next.0.saturating_sub(now.0).clamp(1, UPKEEP_INTERVAL_MS);
         let wait = next.map(left);
-        shard
-            .coordinators
-            .timer_change(wait.map(Duration::from_millis))
-            .await;
+        shard.coordinators.timer_change(now, wait).await;
         let latest = wait.map(|wait| now.plus_ms(wait as i64 + GROUP_TIMERS_LATE_MS));
         let was_blocked = latest.is_some_and(|latest| shard.now().mono > latest);
         if was_blocked && !has(Defect::LateMembersExpire) {

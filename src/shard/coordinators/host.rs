@@ -205,7 +205,9 @@ impl<M: Machine> Host<M> {
                 }
             }
         }
-        shard.coordinators.timers_changed();
+        if let Some(deadline) = self.next_deadline() {
+            shard.coordinators.check_timers_by(deadline);
+        }
     }
 
     /// Appends one batch of records and reports when it is durable.

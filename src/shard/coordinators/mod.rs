@@ -12,12 +12,12 @@ pub(crate) mod spread;
 #[cfg(test)]
 mod tests;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::{ProducerId, TopicPartition};
+use crate::base::{MonoMs, ProducerId, TopicPartition};
 use crate::calls::shard::{GroupJob, TransactionJob};
 use crate::coordinator::Machine;
 use crate::group::{self, EndOffsets, GroupRequest, Memory};
@@ -40,6 +40,8 @@ pub struct Coordinators {
     transactions: Hosts<transaction::Coordinator>,
     group_memory: Memory,
     timers: TaskBell,
+    /// The time until which the task of the timers sleeps.
+    next_check: Cell<Option<MonoMs>>,
     /// The producer ids that this shard may assign.
     pub producer_ids: ProducerIds,
 }
@@ -140,14 +142,21 @@ impl Coordinators {
         }
     }
 
-    /// Checks the timers again, because one has changed.
-    pub fn timers_changed(&self) {
-        self.timers.ring();
+    /// Makes sure that the timers are checked by this time. A check visits all coordinators, so most requests must not cause
+    /// one.
+    fn check_timers_by(&self, deadline: MonoMs) {
+        if self.next_check.get().is_none_or(|next| deadline < next) {
+            self.timers.ring();
+        }
     }
 
-    /// Waits until a timer has changed, but no longer than this.
-    pub async fn timer_change(&self, within: Option<Duration>) {
+    /// Waits for this time, or until an earlier timer is set.
+    pub async fn timer_change(&self, now: MonoMs, within_ms: Option<u64>) {
+        let until = within_ms.map(|ms| now.plus_ms(ms as i64));
+        self.next_check.set(until);
+        let within = within_ms.map(Duration::from_millis);
         self.timers.rung_within(within).await;
+        self.next_check.set(None);
     }
 }
 
