@@ -492,6 +492,9 @@ pub const PEER_CONNECT_MS_MAX: u64 = 5_000;
 /// How long another broker may take for a response: Kafka's default of `replica.socket.timeout.ms`.
 pub const PEER_RESPONSE_MS_MAX: u64 = 30_000;
 
+/// The single requests of a shard that are in flight to one other broker, each on a connection of its own. Further ones wait.
+pub const BUSY_LINKS_MAX: usize = 128;
+
 /// The connections to another broker that a shard keeps for its next single requests. More are opened when many
 /// transactions end at the same time, and closed afterwards.
 pub const IDLE_LINKS_MAX: usize = 32;

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use crate::base::{NodeId, ShardId, TopicPartition};
 use crate::calls::shard::TxnMarker;
+use crate::io::executor;
 use crate::kraft::markers_version;
 use crate::metadata::{ClusterImage, Elsewhere};
 use crate::protocol::ErrorCode;
@@ -67,11 +68,11 @@ async fn write(shard: Rc<Shard>, host: Rc<Host<Coordinator>>, mut ending: Ending
 async fn write_once(shard: &Rc<Shard>, ending: &Ending, marker: EndTxnMarker) -> Vec<ErrorCode> {
     let image = shard.image();
     let mut scatter = Scatter::default();
-    let mut of_peers: BTreeMap<NodeId, Vec<&Named>> = BTreeMap::new();
+    let mut of_peers: BTreeMap<NodeId, Vec<Named>> = BTreeMap::new();
     for partition in &ending.partitions {
         let found = place(&image, partition);
         if let Err(Elsewhere::LedBy(node)) = found {
-            of_peers.entry(node).or_default().push(partition);
+            of_peers.entry(node).or_default().push(partition.clone());
         }
         let marker = |(owner, partition)| {
             let marker = TxnMarker {
@@ -85,14 +86,22 @@ async fn write_once(shard: &Rc<Shard>, ending: &Ending, marker: EndTxnMarker) ->
         };
         scatter.push(found.map(marker).map_err(ErrorCode::from));
     }
-    let mut errors = scatter.gather(shard, |error| error).await;
-    let calls = of_peers.into_iter().map(|(node, partitions)| async move {
-        let written = ask_peer(shard, node, ending, marker, &partitions).await;
-        let written = written.unwrap_or_default();
-        partitions.into_iter().zip(written).collect::<Vec<_>>()
+    // Each broker has a task, so that none waits for another one or for this broker's disk.
+    let calls = of_peers.into_iter().map(|(node, partitions)| {
+        let shard = shard.clone();
+        let part = Ending {
+            transactional_id: ending.transactional_id.clone(),
+            partitions,
+            ..*ending
+        };
+        executor::spawn(async move {
+            let written = ask_peer(&shard, node, &part, marker).await;
+            part.partitions.into_iter().zip(written.unwrap_or_default())
+        })
     });
-    let written: BTreeMap<&Named, ErrorCode> =
-        join_all(calls).await.into_iter().flatten().collect();
+    let calls: Vec<_> = calls.collect();
+    let mut errors = scatter.gather(shard, |error| error).await;
+    let written: BTreeMap<Named, ErrorCode> = join_all(calls).await.into_iter().flatten().collect();
     for (partition, error) in ending.partitions.iter().zip(&mut errors) {
         *error = match place(&image, partition) {
             // The topic was deleted, so nothing is left to do.
@@ -127,10 +136,10 @@ async fn ask_peer(
     node: NodeId,
     ending: &Ending,
     marker: EndTxnMarker,
-    partitions: &[&Named],
 ) -> io::Result<Vec<ErrorCode>> {
     let image = shard.image();
-    let topics = partitions
+    let topics = ending
+        .partitions
         .iter()
         .map(|(topic, partition)| WritableTxnMarkerTopic {
             name: topic,
@@ -155,6 +164,5 @@ async fn ask_peer(
         partitions.map(|it| ((topic.name, it.partition_index), it.error_code))
     });
     let missing = ErrorCode::UnknownServerError.code();
-    let partitions = partitions.iter().copied();
-    Ok(in_order(partitions, answered.collect(), missing))
+    Ok(in_order(&ending.partitions, answered.collect(), missing))
 }

@@ -3,17 +3,22 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::io;
+use std::rc::Rc;
+
+use tokio::sync::Semaphore;
 
 use crate::base::NodeId;
-use crate::base::limits::IDLE_LINKS_MAX;
+use crate::base::limits::{BUSY_LINKS_MAX, IDLE_LINKS_MAX, PEER_CONNECT_MS_MAX};
 use crate::metadata::ClusterImage;
 use crate::protocol::Message;
-use crate::shard::replicas::link::{Answer, Link};
+use crate::shard::replicas::link::{Answer, Link, within};
 
 /// The connections of a shard that wait for their next request.
 #[derive(Default)]
 pub struct Links {
     idle: RefCell<BTreeMap<NodeId, Vec<Link>>>,
+    /// Thousands of transactions may end at once. They must not use up the descriptors of both brokers.
+    places: RefCell<BTreeMap<NodeId, Rc<Semaphore>>>,
 }
 
 impl Links {
@@ -25,6 +30,9 @@ impl Links {
         version: i16,
         request: &Q,
     ) -> io::Result<Answer> {
+        let places = self.places(node);
+        let place = async { places.acquire().await.map_err(io::Error::other) };
+        let _place = within(PEER_CONNECT_MS_MAX, place).await?;
         let mut link = match self.take(node).await {
             Some(link) => link,
             None => Link::to_broker(image, node, "txn").await?,
@@ -36,6 +44,11 @@ impl Links {
             idle.push(link);
         }
         Ok(answer)
+    }
+
+    fn places(&self, node: NodeId) -> Rc<Semaphore> {
+        let new = || Rc::new(Semaphore::new(BUSY_LINKS_MAX));
+        Rc::clone(self.places.borrow_mut().entry(node).or_insert_with(new))
     }
 
     /// An idle connection that the other broker has not closed. It closes them after `connections.max.idle.ms`.
