@@ -99,7 +99,8 @@ impl Transactions {
 
     /// Notes that a transaction has ended with the marker at this offset. It counts when the marker is committed.
     pub fn end(&mut self, start: Offset, marker: Offset, high_watermark: Offset) {
-        self.ending.retain(|(_, marker)| *marker >= high_watermark);
+        let committed = self.ending.partition_point(|it| it.1 < high_watermark);
+        self.ending.drain(..committed);
         self.ending.push((start, marker));
     }
 
