@@ -1,6 +1,6 @@
 //! Appends that the coordinator has requested, and the steps that follow when they complete.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -80,6 +80,15 @@ impl InFlight {
             ..InFlight::default()
         }
     }
+
+    /// Takes the request that waits for this append.
+    fn take_reply(&mut self) -> Option<ReplyToken> {
+        let Then::Reply(token, _) = self.then else {
+            return None;
+        };
+        self.then = Then::Nothing;
+        Some(token)
+    }
 }
 
 #[derive(Debug)]
@@ -88,6 +97,13 @@ struct Parked {
     after: AppendId,
     token: ReplyToken,
     released: Released,
+}
+
+/// The place of a reply that may show changes of its group.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Place {
+    InFlight(AppendId),
+    Parked(u64),
 }
 
 /// Work that continues when appends complete.
@@ -117,7 +133,10 @@ pub(super) struct Appends {
     /// The same changes by group, so that a lookup for one group does not search all appends.
     changes: BTreeMap<Arc<str>, Changes>,
     /// In the order in which their appends end.
-    parked: VecDeque<Parked>,
+    parked: BTreeMap<u64, Parked>,
+    next_parked: u64,
+    /// The replies that fail with an append of their group.
+    behind: BTreeSet<(Arc<str>, Place)>,
 }
 
 impl Appends {
@@ -154,6 +173,10 @@ impl Appends {
         debug_assert!(!records.is_empty());
         let append_id = self.number();
         self.count(&in_flight);
+        if let Some((group, _)) = &in_flight.of_group {
+            let place = Place::InFlight(append_id);
+            self.behind.insert((Arc::clone(group), place));
+        }
         self.in_flight.insert(append_id, in_flight);
         append_id
     }
@@ -190,6 +213,10 @@ impl Appends {
         let result = oldest.get().result?;
         let (append_id, in_flight) = oldest.remove_entry();
         self.discount(&in_flight);
+        if let Some((group, _)) = &in_flight.of_group {
+            let place = Place::InFlight(append_id);
+            self.behind.remove(&(Arc::clone(group), place));
+        }
         Some((append_id, in_flight, result))
     }
 
@@ -237,12 +264,25 @@ impl Appends {
         let Some((&after, _)) = self.in_flight.last_key_value() else {
             return Some(request);
         };
-        self.parked.push_back(Parked {
-            after,
-            token,
-            released: Released::Fetch(request),
-        });
+        self.park(after, token, Released::Fetch(request));
         None
+    }
+
+    fn park(&mut self, after: AppendId, token: ReplyToken, released: Released) {
+        let number = self.next_parked;
+        self.next_parked += 1;
+        if let Released::Reply(group, _) = &released {
+            self.behind
+                .insert((Arc::clone(group), Place::Parked(number)));
+        }
+        self.parked.insert(
+            number,
+            Parked {
+                after,
+                token,
+                released,
+            },
+        );
     }
 
     /// Sends a reply when this append of the group has completed, or at once.
@@ -257,37 +297,38 @@ impl Appends {
         let is_in_flight = append.is_some_and(|append| self.in_flight.contains_key(&append));
         match self.in_flight.last_key_value() {
             // All that wait are in the order of their appends, so this waits for the last one.
-            Some((&after, _)) if is_in_flight => self.parked.push_back(Parked {
-                after,
-                token,
-                released: Released::Reply(group, response),
-            }),
+            Some((&after, _)) if is_in_flight => {
+                self.park(after, token, Released::Reply(group, response));
+            }
             _ => out.push(Effect::reply(token, response)),
         }
     }
 
     /// An append of this group has failed. Refuses the replies that wait behind it, because they may show its changes.
     pub(super) fn fail_behind(&mut self, group: &Arc<str>, error: ErrorCode, out: &mut Effects) {
-        for later in self.in_flight.values_mut() {
-            if let (Some((id, _)), Then::Reply(token, _)) = (&later.of_group, &later.then)
-                && id == group
-            {
-                out.push(refuse(*token, error));
-                later.then = Then::Nothing;
-            }
+        let at = |place| (Arc::clone(group), place);
+        let all = at(Place::InFlight(AppendId(0)))..=at(Place::Parked(u64::MAX));
+        for (_, place) in self.behind.extract_if(all, |_| true) {
+            let token = match place {
+                Place::InFlight(id) => self.in_flight.get_mut(&id).and_then(InFlight::take_reply),
+                Place::Parked(number) => self.parked.remove(&number).map(|parked| parked.token),
+            };
+            out.extend(token.map(|token| refuse(token, error)));
         }
-        self.parked.retain(|parked| {
-            let fails = matches!(&parked.released, Released::Reply(id, _) if id == group);
-            out.extend(fails.then(|| refuse(parked.token, error)));
-            !fails
-        });
     }
 
     /// The next one that no longer has to wait.
     pub(super) fn next_released(&mut self) -> Option<(ReplyToken, Released)> {
         let oldest = self.in_flight.keys().next().copied();
-        let is_ready = |parked: &mut Parked| oldest.is_none_or(|oldest| oldest > parked.after);
-        let parked = self.parked.pop_front_if(is_ready)?;
+        let first = self.parked.first_entry()?;
+        if oldest.is_some_and(|oldest| oldest <= first.get().after) {
+            return None;
+        }
+        let (number, parked) = first.remove_entry();
+        if let Released::Reply(group, _) = &parked.released {
+            self.behind
+                .remove(&(Arc::clone(group), Place::Parked(number)));
+        }
         Some((parked.token, parked.released))
     }
 
@@ -312,12 +353,13 @@ impl Appends {
     /// Drops everything, and answers all waiting requests with the error.
     pub(super) fn fail_all(&mut self, error: ErrorCode, out: &mut Effects) {
         self.changes.clear();
+        self.behind.clear();
         for in_flight in std::mem::take(&mut self.in_flight).into_values() {
             if let Then::Reply(token, _) = in_flight.then {
                 out.push(refuse(token, error));
             }
         }
-        for parked in std::mem::take(&mut self.parked) {
+        for parked in std::mem::take(&mut self.parked).into_values() {
             out.push(refuse(parked.token, error));
         }
     }
