@@ -376,9 +376,10 @@ fn refuse(token: ReplyToken, error: ErrorCode) -> Effect<Response> {
 pub(super) fn client_error(error: ErrorCode) -> ErrorCode {
     use ErrorCode as E;
     match error {
-        E::UnknownTopicOrPartition | E::NotEnoughReplicas | E::RequestTimedOut => {
-            E::CoordinatorNotAvailable
-        }
+        E::UnknownTopicOrPartition
+        | E::NotEnoughReplicas
+        | E::NotEnoughReplicasAfterAppend
+        | E::RequestTimedOut => E::CoordinatorNotAvailable,
         E::NotLeaderOrFollower | E::KafkaStorageError => E::NotCoordinator,
         E::MessageTooLarge | E::RecordListTooLarge | E::InvalidFetchSize => E::UnknownServerError,
         other => other,
