@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::classic::requests::Protocol;
+use super::consumer::group::ConsumerGroup;
 use super::consumer::key::Key;
 use super::groups::Group;
 use super::offset_fetch::OffsetFetch;
@@ -63,6 +64,8 @@ pub(super) struct InFlight {
     pub(super) offsets: Vec<OffsetChange>,
     /// Groups that were already removed. They return if the append fails.
     pub(super) removed: Vec<Group>,
+    /// The consumer group that has become a classic one. It returns if the append fails.
+    pub(super) downgraded: Option<Box<ConsumerGroup>>,
     pub(super) then: Then,
     /// The records of a consumer group. They must be written again if the append fails.
     pub(super) of_group: Option<(Arc<str>, BTreeSet<Key>)>,

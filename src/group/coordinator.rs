@@ -151,6 +151,9 @@ impl Machine for Coordinator {
                     group.write_again(keys);
                 }
             }
+            if let (Err(_), Some(group)) = (result, in_flight.downgraded) {
+                self.undo_downgrade(now, *group, out);
+            }
             self.follow_up(now, append_id, in_flight.then, result, out);
             for group in in_flight.removed {
                 // Earlier tombstones of its offsets may have failed. The next clean-up then finds the offsets by their

@@ -48,10 +48,16 @@ impl Coordinator {
         let Some(Group::Consumer(group)) = groups.get_mut(group_id.as_str()) else {
             return;
         };
+        let instance_id = request.group_instance_id.as_deref();
+        let replaces = request.member_id.is_empty()
+            && instance_id.is_some_and(|id| group.static_members.contains_key(id));
         match group.join_classic(&request, &mut cx) {
             Ok(response) => {
                 let reply = (token, Response::JoinGroup(response));
-                self.write_or_downgrade(now, &group_id, Some(reply), out);
+                match replaces {
+                    true => self.write_or_downgrade(now, &group_id, Some(reply), out),
+                    false => self.write_group(&group_id, Some(reply), out),
+                }
             }
             Err((member_id, error)) => {
                 let response = JoinGroupResponse::error(&member_id, error);

@@ -166,17 +166,19 @@ impl Coordinator {
             return self.write_group(group_id, reply, out);
         };
         let id = Arc::clone(&classic.id);
-        let mut records = Vec::new();
-        if let Some(mut old) = groups.remove(&id) {
-            old.cancel_timers(cx.timers);
-            records = old.tombstones();
-        }
+        let Some(Group::Consumer(mut old)) = groups.remove(&id) else {
+            unreachable!("only a consumer group is downgraded");
+        };
+        old.cancel_timers(cx.timers);
+        let mut records = old.tombstones();
         let value = classic.as_value(|member| member.assignment.clone());
         records.push(group_record(&id, &value));
         let then = reply.map_or(Then::Nothing, |(token, response)| {
             Then::Reply(token, response)
         });
-        cx.appends.push(records, InFlight::then(then), cx.out);
+        let mut in_flight = InFlight::then(then);
+        in_flight.downgraded = Some(Box::new(old));
+        cx.appends.push(records, in_flight, cx.out);
         let members: Vec<Arc<str>> = classic.members.keys().cloned().collect();
         for member in members {
             classic.renew_session(&member, &mut cx);
@@ -185,6 +187,30 @@ impl Coordinator {
             classic.prepare_rebalance(&mut cx);
         }
         groups.insert(id, Group::Classic(classic));
+    }
+
+    /// The change to the classic protocol could not be written, so the group stays a consumer group, as in Kafka. Otherwise the
+    /// log would get the records of both. The group changes when the next member leaves.
+    pub(in crate::group) fn undo_downgrade(
+        &mut self,
+        now: Now,
+        mut group: ConsumerGroup,
+        out: &mut Effects,
+    ) {
+        let (groups, mut cx) = self.split(now, out);
+        let Some(classic @ Group::Classic(_)) = groups.get_mut(&group.id) else {
+            return;
+        };
+        classic.fail_parked(ErrorCode::RebalanceInProgress, cx.out);
+        classic.cancel_timers(cx.timers);
+        // A failed append may be in the log all the same.
+        group.unwritten = group.keys();
+        group.unwritten.insert(Key::Classic);
+        // Members with the classic protocol join again only for new targets, so these must not wait.
+        group.assigned_at = TimestampMs(0);
+        group.update_targets(&cx);
+        group.begin_sessions(&mut cx);
+        *classic = Group::Consumer(group);
     }
 }
 

@@ -140,8 +140,8 @@ impl ConsumerGroup {
         records
     }
 
-    /// The records that delete the group. Those of members that have just left may not be written yet.
-    pub(crate) fn tombstones(&self) -> Vec<CoordinatorRecord> {
+    /// The keys of all records of the group. Those of members that have just left may not be deleted yet.
+    pub(super) fn keys(&self) -> BTreeSet<Key> {
         let members = self.members.keys();
         let of_members = members.flat_map(|id| {
             let id = || Arc::clone(id);
@@ -151,6 +151,12 @@ impl ConsumerGroup {
         let of_group = [Key::Group, Key::Topics, Key::Targets];
         let mut keys: BTreeSet<Key> = of_members.chain(patterns).chain(of_group).collect();
         keys.extend(self.unwritten.iter().cloned());
+        keys
+    }
+
+    /// The records that delete the group.
+    pub(crate) fn tombstones(&self) -> Vec<CoordinatorRecord> {
+        let keys = self.keys();
         let keys = keys.iter().rev().filter_map(|key| self.key(key).ok());
         let tombstone = |key| CoordinatorRecord { key, value: None };
         keys.map(tombstone).collect()

@@ -128,3 +128,25 @@ fn a_static_member_that_returns_with_the_classic_protocol_changes_the_group() {
         }
     }
 }
+
+#[test]
+fn a_group_stays_a_consumer_group_if_its_change_cannot_be_written() {
+    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    desk.check(joining("new", &["orders"]), 2, Some("0 1"));
+    let nothing = subscription("orders", &[]);
+    let token = desk.join(join("old", &[("range", &nothing)]));
+    assert_eq!(desk.joined(token).generation_id, GenerationId(2));
+    desk.is_prompt = false;
+    let leaving = steady("new", -1);
+    let token = desk.ask(|c, now, token, out| c.consumer_heartbeat(now, leaving, token, out));
+    desk.fail(ErrorCode::NotEnoughReplicas);
+    assert_eq!(*desk.reply(token), Err(ErrorCode::CoordinatorNotAvailable));
+    desk.is_prompt = true;
+    assert_eq!(desk.heartbeat("old", 2), ErrorCode::RebalanceInProgress);
+    let token = desk.join(join("old", &[("range", &nothing)]));
+    assert_eq!(desk.joined(token).generation_id, GenerationId(4));
+    let mut desk = desk.restarted(GroupConfig::default());
+    assert_eq!(desk.consumer_group().members.len(), 1);
+    let token = desk.sync(sync("old", 4));
+    assert_eq!(desk.synced(token).assignment, assignment("orders", &[0, 1]));
+}
