@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use super::group::StreamsGroup;
 use super::heartbeat::other_type;
-use super::member::{Current, Details, Target};
+use super::member::{Current, Details, Target, TaskOffsets};
 use super::topology::Topology;
 use crate::base::Now;
 use crate::coordinator::{Effect, ReplyToken};
@@ -42,6 +42,8 @@ pub struct DescribedStreamsMember {
     pub details: Details,
     pub current: Current,
     pub target: Target,
+    /// The offsets of its tasks, and their end offsets.
+    pub offsets: [TaskOffsets; 2],
 }
 
 /// A StreamsGroupTopologyDescriptionUpdate request.
@@ -122,6 +124,7 @@ impl StreamsGroup {
             id: Arc::clone(&member.id),
             details: member.details.clone(),
             current: member.current.clone(),
+            offsets: member.offsets.clone(),
             target: self.targets.get(&member.id).cloned().unwrap_or_default(),
         });
         DescribedStreamsGroup {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::group::StreamsGroup;
-use super::member::{Current, Details, Member, Owned, Task};
+use super::member::{Current, Details, Member, Owned, Task, TaskOffsets};
 use super::requests::{Endpoint, StreamsHeard, StreamsHeartbeat};
 use super::topology::{SHUTDOWN_APPLICATION, STALE_TOPOLOGY, Status, Topology};
 use crate::base::Now;
@@ -124,6 +124,7 @@ impl StreamsGroup {
         let details = updated(before.clone(), request);
         let new_topology = self.check_topology(request.topology.as_ref())?;
         self.check_tasks(request)?;
+        let offsets = task_offsets(request)?;
         let topology = request.topology.as_ref().filter(|_| new_topology);
         self.check_memory(known, &details, topology)?;
         if self.members.is_empty() {
@@ -140,6 +141,9 @@ impl StreamsGroup {
             is_changed && (details.instance_id.is_none() || is_relevant(before.as_ref(), &details));
         if is_changed {
             self.set_details(&sender.id, details);
+        }
+        if let Some(member) = self.members.get_mut(&sender.id) {
+            member.note_offsets(offsets, &self.memory);
         }
         if new_topology {
             self.set_topology(request.topology.clone());
@@ -381,6 +385,27 @@ impl StreamsGroup {
 fn tasks(owned: &Owned) -> [Vec<Task>; 2] {
     let active = owned.active.keys().cloned();
     [active.collect(), owned.standby.iter().cloned().collect()]
+}
+
+/// The offsets and the end offsets in a heartbeat.
+fn task_offsets(request: &StreamsHeartbeat) -> Result<[Option<TaskOffsets>; 2], Refusal> {
+    let by_task = |reported: &Vec<(Task, i64)>| {
+        let mut offsets = TaskOffsets::new();
+        for (task @ (id, partition), offset) in reported {
+            if offsets.insert(task.clone(), *offset).is_some() {
+                let message = format!(
+                    "Task offsets contain a duplicate entry for subtopology {id} and partition {partition}."
+                );
+                return Err(Refusal::new(ErrorCode::InvalidRequest, message));
+            }
+        }
+        Ok(offsets)
+    };
+    let [offsets, ends] = request
+        .offsets
+        .each_ref()
+        .map(|it| it.as_ref().map(by_task));
+    Ok([offsets.transpose()?, ends.transpose()?])
 }
 
 /// True if a change of a static member needs a new assignment.

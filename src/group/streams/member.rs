@@ -14,6 +14,13 @@ const TASK_BYTES: usize = 128;
 /// A partition of a subtopology.
 pub type Task = (Arc<str>, i32);
 
+/// How far the state of each task has come in its changelogs, or where these end.
+pub type TaskOffsets = BTreeMap<Task, i64>;
+
+pub(crate) fn offsets_bytes(offsets: &TaskOffsets) -> usize {
+    offsets.keys().map(|(id, _)| TASK_BYTES + id.len()).sum()
+}
+
 /// The tasks that a member should have.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Target {
@@ -120,6 +127,8 @@ pub(crate) struct Member {
     pub(crate) id: Arc<str>,
     pub(crate) details: Details,
     pub(crate) current: Current,
+    /// The offsets and the end offsets that it has reported last. No record has them.
+    pub(crate) offsets: [TaskOffsets; 2],
     held: CountedBytes,
 }
 
@@ -129,6 +138,7 @@ impl Member {
             id,
             details: Details::default(),
             current: Current::joining(),
+            offsets: Default::default(),
             held: memory.hold(0),
         };
         member.count_memory();
@@ -137,7 +147,22 @@ impl Member {
 
     pub(crate) fn bytes(&self) -> usize {
         let tasks = self.current.assigned.len() + self.current.revoking.len();
-        self.id.len() + self.details.bytes() + tasks * TASK_BYTES
+        let offsets: usize = self.offsets.iter().map(offsets_bytes).sum();
+        self.id.len() + self.details.bytes() + tasks * TASK_BYTES + offsets
+    }
+
+    /// Keeps the reported offsets, if the group has memory to spare. They are only for tools.
+    pub(crate) fn note_offsets(&mut self, reported: [Option<TaskOffsets>; 2], memory: &Memory) {
+        for (kind, reported) in reported.into_iter().enumerate() {
+            if let Some(reported) = reported {
+                self.offsets[kind].clear();
+                self.count_memory();
+                if memory.has_spare(offsets_bytes(&reported)) {
+                    self.offsets[kind] = reported;
+                    self.count_memory();
+                }
+            }
+        }
     }
 
     /// Updates the counted memory. Call it when the member has changed.

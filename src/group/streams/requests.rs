@@ -22,6 +22,8 @@ pub struct StreamsHeartbeat {
     pub topology: Option<Topology>,
     /// The tasks that the member has: the active ones and the standby tasks.
     pub owned: Option<[Vec<Task>; 2]>,
+    /// The offsets of its tasks, and their end offsets.
+    pub offsets: [Option<Vec<(Task, i64)>>; 2],
     pub process_id: Option<String>,
     pub endpoint: Option<(String, u16)>,
     pub tags: Option<BTreeMap<String, String>>,

@@ -91,7 +91,9 @@ fn bytes(group: &DescribedStreamsGroup, with_description: bool) -> usize {
     let member = |member: &DescribedStreamsMember| {
         let (assigned, target) = (&member.current.assigned, &member.target);
         let tasks = assigned.len() + target.active.len() + target.standby.len();
-        member.details.bytes() + 40 * tasks
+        let offsets = member.offsets.iter().flatten();
+        let offsets: usize = offsets.map(|((id, _), _)| 40 + id.len()).sum();
+        member.details.bytes() + 40 * tasks + offsets
     };
     let subtopologies = group
         .topology
@@ -215,7 +217,19 @@ fn encode_member(member: &DescribedStreamsMember) -> wire::Member<'_> {
     let (details, assigned) = (&member.details, &member.current.assigned);
     let endpoint = details.endpoint.as_ref();
     let tags = details.tags.iter();
+    let [task_offsets, task_end_offsets] = member.offsets.each_ref().map(|offsets| {
+        let offsets = offsets
+            .iter()
+            .map(|((id, partition), offset)| wire::TaskOffset {
+                subtopology_id: id,
+                partition: *partition,
+                offset: *offset,
+            });
+        offsets.collect()
+    });
     wire::Member {
+        task_offsets,
+        task_end_offsets,
         member_id: &member.id,
         member_epoch: member.current.epoch,
         instance_id: details.instance_id.as_deref(),

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::access::{Access, Operation};
+use crate::base::limits::STREAMS_TASKS_MAX;
 use crate::calls::control::{ForwardError, ForwardedRequest};
 use crate::group::{
     InternalTopic, Refusal, StreamsEndpoint, StreamsHeard, StreamsHeartbeat, Subtopology, Topology,
@@ -234,6 +235,11 @@ fn owned_request(
     };
     let active = asked.active_tasks.as_ref().map(tasks);
     let standby = asked.standby_tasks.as_ref().map(tasks);
+    let offsets = |offsets: &Vec<wire::TaskOffset<'_>>| {
+        let offsets = offsets.iter().take(STREAMS_TASKS_MAX as usize);
+        let offsets = offsets.map(|it| ((Arc::from(it.subtopology_id), it.partition), it.offset));
+        offsets.collect()
+    };
     let tags = asked.client_tags.as_ref();
     StreamsHeartbeat {
         group_id: asked.group_id.to_owned(),
@@ -247,6 +253,7 @@ fn owned_request(
         owned: active
             .zip(standby)
             .map(|(active, standby)| [active, standby]),
+        offsets: [&asked.task_offsets, &asked.task_end_offsets].map(|it| it.as_ref().map(offsets)),
         process_id: owned(asked.process_id),
         endpoint: asked
             .user_endpoint

@@ -7,7 +7,7 @@ use ringlog::protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig,
 };
 use ringlog::protocol::messages::streams_group_heartbeat::{
-    Endpoint, KeyValue, Subtopology, TaskIds, TopicInfo, Topology,
+    Endpoint, KeyValue, Subtopology, TaskIds, TaskOffset, TopicInfo, Topology,
 };
 use ringlog::protocol::messages::streams_group_topology_description_update as update;
 use ringlog::protocol::messages::{
@@ -271,6 +271,26 @@ fn members(pair: &mut Pair, version: i16) {
         "the second one gets them",
         &steady(group, "m2", 4),
     );
+    let offsets = |partitions: &[i32]| {
+        let offsets = partitions.iter().map(|partition| TaskOffset {
+            subtopology_id: "1",
+            partition: *partition,
+            offset: 40 + i64::from(*partition),
+        });
+        Some(offsets.collect())
+    };
+    for (what, task_offsets, task_end_offsets) in [
+        ("offsets of tasks", offsets(&[1, 0]), offsets(&[0])),
+        ("only end offsets", None, offsets(&[1])),
+        ("a task twice", offsets(&[0, 0]), None),
+    ] {
+        let beat = Heartbeat {
+            task_offsets,
+            task_end_offsets,
+            ..steady(group, "m1", 4)
+        };
+        ask(pair, version, what, &beat);
+    }
     describe(pair, "a stable group", &[group]);
     let foreign = having(steady(group, "m1", 4), &[("7", &[0])]);
     ask(pair, version, "a foreign subtopology", &foreign);
