@@ -395,8 +395,8 @@ fn the_log_names_clients_that_ask_for_what_is_missing() {
 
     let mut consumer = Connection::open(broker.address());
     consumer.call(3, &introduction);
-    // CreateDelegationToken has the key 38.
-    consumer.send_raw(&[0, 0, 0, 10, 0, 38, 0, 0, 0, 0, 0, 9, 0, 0]);
+    // LeaderAndIsr, which Kafka 4 has removed, has the key 4.
+    consumer.send_raw(&[0, 0, 0, 10, 0, 4, 0, 0, 0, 0, 0, 9, 0, 0]);
     assert_eq!(consumer.hear(REFUSAL_LIMIT), Heard::Closed);
     for (first_bytes, protocol) in [
         (&b"GET / HTTP/1.1\r\n"[..], "HTTP"),

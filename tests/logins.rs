@@ -2,6 +2,8 @@
 #![cfg(feature = "broker")]
 
 mod common;
+#[path = "logins/tokens.rs"]
+mod tokens;
 
 use std::fs;
 use std::process::Command;

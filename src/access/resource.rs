@@ -15,6 +15,10 @@ pub enum ResourceType {
     Group = 3,
     Cluster = 4,
     TransactionalId = 5,
+    /// A delegation token, by its id.
+    DelegationToken = 6,
+    /// The owner of delegation tokens, such as `User:alice`.
+    User = 7,
 }
 
 /// The operations of clients on a resource.
@@ -30,6 +34,8 @@ pub enum Operation {
     DescribeConfigs = 10,
     AlterConfigs = 11,
     IdempotentWrite = 12,
+    CreateTokens = 13,
+    DescribeTokens = 14,
     TwoPhaseCommit = 15,
 }
 
@@ -61,6 +67,8 @@ impl ResourceType {
             ResourceType::TransactionalId => {
                 O::Describe.bit() | O::Write.bit() | O::TwoPhaseCommit.bit()
             }
+            ResourceType::DelegationToken => O::Describe.bit(),
+            ResourceType::User => O::CreateTokens.bit() | O::DescribeTokens.bit(),
         }
     }
 
@@ -89,6 +97,9 @@ impl ResourceType {
             ResourceType::Group => ErrorCode::GroupAuthorizationFailed,
             ResourceType::Cluster => ErrorCode::ClusterAuthorizationFailed,
             ResourceType::TransactionalId => ErrorCode::TransactionalIdAuthorizationFailed,
+            ResourceType::DelegationToken | ResourceType::User => {
+                ErrorCode::DelegationTokenAuthorizationFailed
+            }
         }
     }
 
@@ -99,6 +110,9 @@ impl ResourceType {
             ResourceType::Group => "Group authorization failed.",
             ResourceType::Cluster => "Cluster authorization failed.",
             ResourceType::TransactionalId => "Transactional Id authorization failed.",
+            ResourceType::DelegationToken | ResourceType::User => {
+                "Delegation Token authorization failed."
+            }
         }
     }
 }

@@ -59,6 +59,18 @@ pub const CERTIFICATE_CHECK_MS: u64 = 10_000;
 /// The shortest time between two logins of one connection, as in Kafka.
 pub const LOGIN_INTERVAL_MS_MIN: i64 = 1000;
 
+/// The delegation tokens of a node of its own. Every user may create tokens, and each change copies their index.
+pub const DELEGATION_TOKENS_MAX: usize = 20_000;
+
+/// The renewers of one token. Tools name one or two.
+pub const TOKEN_RENEWERS_MAX: usize = 32;
+
+/// The bytes of all names in one token: owner, requester and renewers.
+pub const TOKEN_NAMES_BYTES_MAX: usize = 4096;
+
+/// The expired tokens that one batch of the metadata log removes, as in Kafka.
+pub const TOKENS_REMOVED_TOGETHER_MAX: usize = 1000;
+
 /// Bytes of a string on the wire: Kafka's own limit, which the old 16-bit lengths set.
 pub const STRING_BYTES_MAX: usize = i16::MAX as usize;
 

@@ -30,6 +30,7 @@ pub enum ControlCall {
     /// Allocate producer ids for the shard.
     AllocateProducerIds(NextProducerIds),
     Moved(MovedReplicas),
+    RemoveTokens(ExpiredTokens),
     /// Change the ISR of partitions that the shard leads.
     AlterIsr(Vec<IsrChange>),
 }
@@ -43,6 +44,8 @@ pub enum ControlReply {
     EnsureTopic(Result<(), ErrorCode>),
     AllocateProducerIds(Result<ProducerIdBlock, ErrorCode>),
     Moved(Result<(), ErrorCode>),
+    /// True if more expired tokens may be left.
+    RemoveTokens(bool),
     AlterIsr(IsrAltered),
 }
 
@@ -52,6 +55,7 @@ questions! { ControlCall => ControlReply;
     CoordinatorTopic: EnsureTopic -> Result<(), ErrorCode>;
     NextProducerIds: AllocateProducerIds -> Result<ProducerIdBlock, ErrorCode>;
     MovedReplicas: Moved -> Result<(), ErrorCode>;
+    ExpiredTokens: RemoveTokens -> bool;
     Vec<IsrChange>: AlterIsr -> IsrAltered;
 }
 
@@ -66,6 +70,10 @@ pub struct CoordinatorTopic(pub &'static str);
 
 #[derive(Clone, Debug)]
 pub struct NextProducerIds;
+
+/// Remove delegation tokens that have expired.
+#[derive(Clone, Debug)]
+pub struct ExpiredTokens;
 
 /// This node's replicas of these partitions are in another data directory now.
 #[derive(Clone, Debug)]

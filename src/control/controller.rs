@@ -21,9 +21,11 @@ use super::metadata_log::MetadataLogError;
 use crate::base::limits::TOPICS_NAMED_MAX;
 use crate::base::{Offset, ShardId};
 use crate::calls::control::{ControlCall, ControlReply, ControlRequest, IsrAltered};
+use crate::io::clock;
 use crate::kraft::Record;
 use crate::metadata::controller::{
     ApiError, Outcome, ProducerIdBlock, allocate_producer_ids, auto_create, create_internal_topic,
+    remove_expired_tokens,
 };
 use crate::metadata::{ApplyError, ClusterImage, ImageUpdate, Topic, relocated};
 use crate::protocol::ErrorCode;
@@ -293,6 +295,12 @@ fn decide(draft: &mut Draft, request: &ControlRequest) -> ControlReply {
                 .collect();
             let changed = draft.change(records);
             ControlReply::Moved(changed.map_err(|_| ErrorCode::UnknownServerError))
+        }
+        ControlCall::RemoveTokens(_) => {
+            let Outcome { result, records } =
+                remove_expired_tokens(draft.image(), clock::now().wall);
+            let is_removed = draft.change(records).is_ok() && draft.told(Ok(())).is_ok();
+            ControlReply::RemoveTokens(result && is_removed)
         }
         // A node of its own has no other replicas.
         ControlCall::AlterIsr(changes) => ControlReply::AlterIsr(IsrAltered {

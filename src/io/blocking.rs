@@ -28,6 +28,7 @@ struct Pools {
     searches: Rc<Pool>,
     batches: Rc<Pool>,
     background: Rc<Pool>,
+    logins: Rc<Pool>,
 }
 
 type Job = Box<dyn FnOnce() + Send>;
@@ -62,6 +63,7 @@ pub(super) fn start(name: &str, spawn: Spawn) -> io::Result<()> {
         searches: start_pool(&format!("{name}-find"), 1, work, spawn)?,
         batches: start_pool(&format!("{name}-open"), 1, work, spawn)?,
         background: start_pool(&format!("{name}-back"), 1, work_last, spawn)?,
+        logins: start_pool(&format!("{name}-auth"), 1, work, spawn)?,
     };
     POOLS.set(Some(Rc::new(pools)));
     Ok(())
@@ -199,6 +201,15 @@ where
     R: Send + 'static,
 {
     run_on(|pools| &pools.background, job).await
+}
+
+/// Like [`run`], for a job that checks a login. Strangers can cause these jobs, so no other work waits for them.
+pub async fn login<F, R>(job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    run_on(|pools| &pools.logins, job).await
 }
 
 async fn run_on<F, R>(choose: fn(&Pools) -> &Rc<Pool>, job: F) -> io::Result<R>

@@ -122,6 +122,8 @@ impl Draft {
             Record::ClientQuota(it) => self.image.quotas.apply(it),
             Record::AccessControlEntry(it) => self.image.acls.add(it),
             Record::RemoveAccessControlEntry(it) => self.image.acls.remove(it),
+            Record::DelegationToken(it) => self.image.tokens.put(it, &self.image.settings),
+            Record::RemoveDelegationToken(it) => self.image.tokens.remove(&it.token_id),
             other => {
                 self.image.carried.apply(other);
                 if let Some(node) = broker_of(other) {

@@ -1,5 +1,5 @@
-//! The part of the cluster's state that Ringlog does not use, such as delegation tokens. Snapshots must keep it,
-//! because Kafka needs it when it takes over.
+//! The part of the cluster's state that Ringlog does not use, such as the registrations of controllers. Snapshots must
+//! keep it, because Kafka needs it when it takes over.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -118,8 +118,6 @@ fn key(record: &Record) -> Option<(Key, bool)> {
         }
         Record::UserScramCredential(it) => (credential(it.mechanism, &it.name), true),
         Record::RemoveUserScramCredential(it) => (credential(it.mechanism, &it.name), false),
-        Record::DelegationToken(it) => (format!("token {}", it.token_id), true),
-        Record::RemoveDelegationToken(it) => (format!("token {}", it.token_id), false),
         Record::ZkMigrationState(_) => ("zk".to_owned(), true),
         _ => return None,
     };

@@ -9,6 +9,7 @@ use super::config::{
     BrokerConfig, ConsumerGroupSettings, InvalidValue, StreamsGroupSettings, TopicConfig,
 };
 use super::spread::{Spread, spread};
+use super::tokens::Tokens;
 use super::topic::{PartitionInfo, Topic};
 use super::topics::Topics;
 use crate::access::Acls;
@@ -88,6 +89,7 @@ pub struct ClusterImage {
     pub(super) next_producer_id: ProducerId,
     pub(super) quotas: ClientQuotas,
     pub(super) acls: Acls,
+    pub(super) tokens: Tokens,
     pub(super) subscriptions: Subscriptions,
     pub(super) carried: Carried,
     /// The settings of brokers that were changed at run time: of one broker, or of all brokers (`None`).
@@ -125,6 +127,7 @@ impl ClusterImage {
             next_producer_id: ProducerId(0),
             quotas: ClientQuotas::default(),
             acls: Acls::default(),
+            tokens: Tokens::default(),
             subscriptions: Subscriptions::default(),
             carried: Carried::default(),
             broker_configs: BTreeMap::new(),
@@ -364,6 +367,11 @@ impl ClusterImage {
         &self.acls
     }
 
+    /// The delegation tokens. They count if `delegation.token.secret.key` is set.
+    pub fn tokens(&self) -> &Tokens {
+        &self.tokens
+    }
+
     /// The metrics that clients should push.
     pub fn subscriptions(&self) -> &Subscriptions {
         &self.subscriptions
@@ -385,6 +393,7 @@ impl fmt::Debug for ClusterImage {
             .field("features", &self.features)
             .field("next_producer_id", &self.next_producer_id)
             .field("quotas", &self.quotas)
+            .field("tokens", &self.tokens)
             .field("carried", &self.carried)
             .finish_non_exhaustive()
     }

@@ -28,6 +28,7 @@ impl ClusterImage {
         records.extend(self.carried.records().cloned());
         records.extend(self.quotas().records());
         records.extend(self.acls().records().map(Record::AccessControlEntry));
+        records.extend(self.tokens().records());
         for (broker, configs) in &self.broker_configs {
             let configs = configs.iter();
             records.extend(configs.map(|(name, value)| broker_config(*broker, name, Some(value))));

@@ -88,6 +88,10 @@ api_table! {
     DescribeLogDirs = 35: 1-5, flexible Some(2);
     SaslAuthenticate = 36: 0-2, flexible Some(2);
     CreatePartitions = 37: 0-3, flexible Some(2);
+    CreateDelegationToken = 38: 1-3, flexible Some(2);
+    RenewDelegationToken = 39: 1-2, flexible Some(2);
+    ExpireDelegationToken = 40: 1-2, flexible Some(2);
+    DescribeDelegationToken = 41: 1-3, flexible Some(2);
     DeleteGroups = 42: 0-3, flexible Some(2);
     ElectLeaders = 43: 0-2, flexible Some(2);
     IncrementalAlterConfigs = 44: 0-1, flexible Some(1);
@@ -169,7 +173,7 @@ mod tests {
             assert!(api.code() > last, "{api:?} is out of order");
             last = api.code();
         }
-        for unknown in [-1, 4, 38, 95, i16::MAX] {
+        for unknown in [-1, 4, 7, 95, i16::MAX] {
             assert_eq!(ApiKey::from_code(unknown), None);
         }
     }

@@ -11,6 +11,7 @@ pub mod scram;
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::base::TimestampMs;
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 use scram::{Exchange, Hash};
 
@@ -80,6 +81,19 @@ pub trait Users {
 
     /// Any SCRAM credential with this hash. An unknown user gets an answer that looks like the one for this.
     fn any_credential(&self, hash: Hash) -> Option<&UserScramCredentialRecord>;
+
+    /// The delegation token with this id, if it is valid now.
+    fn delegation(&self, _id: &str) -> Option<Delegation<'_>> {
+        None
+    }
+}
+
+/// A delegation token, with which a client logs in as its owner.
+pub struct Delegation<'a> {
+    /// The user's name.
+    pub owner: &'a str,
+    pub hmac: &'a [u8],
+    pub expires: TimestampMs,
 }
 
 /// The reason why a login fails.
@@ -99,7 +113,8 @@ impl Refusal {
         }
     }
 
-    fn untold(reason: impl Into<String>) -> Refusal {
+    /// A refusal whose reason only the log gets.
+    pub fn untold(reason: impl Into<String>) -> Refusal {
         Refusal {
             told: None,
             reason: reason.into(),
@@ -129,6 +144,19 @@ impl Login {
         match mechanism {
             Mechanism::Plain => Login::Plain,
             Mechanism::Scram(hash) => Login::Scram(Box::new(Exchange::new(hash, nonce))),
+        }
+    }
+
+    /// True if [`step`](Self::step) takes too long for a core of the broker with this message.
+    pub fn is_slow(&self, message: &[u8]) -> bool {
+        matches!(self, Login::Scram(_)) && message.split(|it| *it == b',').any(scram::names_token)
+    }
+
+    /// The expiry of the delegation token with which the client logs in, if it uses one.
+    pub fn delegation_expiry(&self) -> Option<TimestampMs> {
+        match self {
+            Login::Scram(exchange) => exchange.delegation_expiry,
+            _ => None,
         }
     }
 

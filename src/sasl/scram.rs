@@ -8,6 +8,7 @@ use base64::prelude::BASE64_STANDARD;
 use ring::{digest, hmac, pbkdf2};
 
 use super::{Refusal, Step, Users};
+use crate::base::TimestampMs;
 use crate::base::limits::{SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN};
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 
@@ -98,6 +99,8 @@ pub struct Exchange {
     hash: Hash,
     nonce: String,
     proven: Option<Challenge>,
+    /// The expiry of the client's delegation token, if it has named one instead of a user.
+    pub(super) delegation_expiry: Option<TimestampMs>,
 }
 
 /// The server's state between the client's two messages.
@@ -123,6 +126,7 @@ impl Exchange {
             hash,
             nonce,
             proven: None,
+            delegation_expiry: None,
         }
     }
 
@@ -148,9 +152,7 @@ impl Exchange {
         let nonce = fields.next().and_then(|field| field.strip_prefix("r="));
         let user = unescape(name.ok_or_else(wrong)?).ok_or_else(wrong)?;
         let nonce = nonce.filter(|nonce| !nonce.is_empty()).ok_or_else(wrong)?;
-        if fields.any(|field| field == "tokenauth=true") {
-            return Err(Refusal::untold("delegation tokens are not supported"));
-        }
+        let is_token = fields.any(|field| names_token(field.as_bytes()));
         let wanted = match wanted.strip_prefix("a=") {
             Some(wanted) => unescape(wanted).ok_or_else(wrong)?,
             None if wanted.is_empty() => user.clone(),
@@ -161,7 +163,10 @@ impl Exchange {
                 "Authentication failed: Client requested an authorization id that is different from username",
             ));
         }
-        let credential = users.credential(self.hash, &user).cloned();
+        let (user, credential) = match is_token {
+            true => self.delegate(&user, users)?,
+            false => (user.clone(), users.credential(self.hash, &user).cloned()),
+        };
         let (salt, iterations) = match &credential {
             Some(known) => (known.salt.clone(), known.iterations),
             None => decoy(self.hash, &user, users.any_credential(self.hash)),
@@ -176,6 +181,23 @@ impl Exchange {
             signed: format!("{bare},{challenge}"),
         });
         Ok(Step::Challenge(challenge.into_bytes()))
+    }
+
+    /// The owner of a delegation token, and a credential for the token's password. An unknown token is refused at once: ids
+    /// cannot be guessed, and so strangers cannot have keys derived.
+    fn delegate(
+        &mut self,
+        id: &str,
+        users: &impl Users,
+    ) -> Result<(String, Option<UserScramCredentialRecord>), Refusal> {
+        const ROUNDS: NonZeroU32 = NonZeroU32::new(SCRAM_ITERATIONS_MIN.unsigned_abs()).unwrap();
+        let unknown = || Refusal::untold("its delegation token is unknown or has expired");
+        let token = users.delegation(id).ok_or_else(unknown)?;
+        let (hash, salt) = (self.hash, self.nonce.as_bytes());
+        let salted = hash.salted_password(&BASE64_STANDARD.encode(token.hmac), salt, ROUNDS);
+        let credential = hash.credential(id, salt, SCRAM_ITERATIONS_MIN, &salted);
+        self.delegation_expiry = Some(token.expires);
+        Ok((token.owner.to_owned(), Some(credential)))
     }
 
     /// Handles `c=biws,r=nonces,p=proof`.
@@ -214,6 +236,12 @@ impl Exchange {
             last: format!("v={}", BASE64_STANDARD.encode(signature)).into_bytes(),
         })
     }
+}
+
+/// True for the extension which says that the name in the first message is the id of a delegation token (KIP-48).
+pub(super) fn names_token(field: &[u8]) -> bool {
+    let value = field.strip_prefix(b"tokenauth=");
+    value.is_some_and(|value| value.eq_ignore_ascii_case(b"true"))
 }
 
 /// The salt and the iterations for an unknown user. They look like those of a real one, and stay the same, so that a

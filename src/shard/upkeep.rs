@@ -9,6 +9,7 @@ use crate::base::limits::{
     CHECKPOINT_INTERVAL_MS, GROUP_CATCH_UP_MS, GROUP_TIMERS_LATE_MS, QUOTA_CLEANUP_INTERVAL_MS,
     UPKEEP_INTERVAL_MS,
 };
+use crate::calls::control::ExpiredTokens;
 use crate::io::executor::yield_to_io;
 use crate::io::{blocking, clock, memory};
 use crate::log::compaction::Inflow;
@@ -38,6 +39,11 @@ pub async fn run_periodic(shard: Rc<Shard>) {
         due: start.plus_ms(QUOTA_CLEANUP_INTERVAL_MS),
         interval_ms: QUOTA_CLEANUP_INTERVAL_MS,
     };
+    let removes_tokens = shard.id.index() == 0 && shard.image().is_alone();
+    if let Some(tokens) = config.tokens().filter(|_| removes_tokens) {
+        let interval_ms = tokens.expiry_check_interval_ms.unsigned_abs();
+        shard.spawn(remove_expired_tokens(shard.clone(), interval_ms));
+    }
     let mut freed_much = false;
     loop {
         sleep(Duration::from_millis(UPKEEP_INTERVAL_MS)).await;
@@ -69,6 +75,16 @@ pub async fn run_periodic(shard: Rc<Shard>) {
         if checkpoints.is_due(now.mono) && !shard.draining.get() {
             write_checkpoints(&shard).await;
         }
+    }
+}
+
+/// Has expired delegation tokens removed from the metadata. Nobody can log in with them even before that.
+async fn remove_expired_tokens(shard: Rc<Shard>, interval_ms: u64) {
+    // A timer cannot count to every value of the setting.
+    let interval = Duration::from_millis(interval_ms.min(u32::MAX.into()));
+    loop {
+        sleep(interval).await;
+        while !shard.draining.get() && shard.ask_control(ExpiredTokens).await == Some(true) {}
     }
 }
 

@@ -4,10 +4,12 @@ use super::source::{self, Source};
 use crate::protocol::api::ApiKey;
 
 /// The APIs that everyone may use, as in Kafka, with the reason.
-const FREE: [(ApiKey, &str); 5] = [
+const FREE: [(ApiKey, &str); 7] = [
     (ApiKey::SaslHandshake, "it begins a login"),
     (ApiKey::SaslAuthenticate, "it is a login"),
     (ApiKey::ApiVersions, "clients ask it before they log in"),
+    (ApiKey::RenewDelegationToken, "the token names who may"),
+    (ApiKey::ExpireDelegationToken, "the token names who may"),
     (
         ApiKey::GetTelemetrySubscriptions,
         "a client tells only about itself",

@@ -159,6 +159,8 @@ theirs! {
     ConsumerProtocolSubscription
     CreateAclsRequest
     CreateAclsResponse
+    CreateDelegationTokenRequest
+    CreateDelegationTokenResponse
     CreatePartitionsRequest
     CreatePartitionsResponse
     CreateTopicsRequest
@@ -179,6 +181,8 @@ theirs! {
     DescribeClusterResponse
     DescribeConfigsRequest
     DescribeConfigsResponse
+    DescribeDelegationTokenRequest
+    DescribeDelegationTokenResponse
     DescribeGroupsRequest
     DescribeGroupsResponse
     DescribeLogDirsRequest
@@ -199,6 +203,8 @@ theirs! {
     EndTxnResponse
     EnvelopeRequest
     EnvelopeResponse
+    ExpireDelegationTokenRequest
+    ExpireDelegationTokenResponse
     FetchRequest
     FetchResponse
     FetchSnapshotRequest
@@ -241,6 +247,8 @@ theirs! {
     ProduceResponse
     PushTelemetryRequest
     PushTelemetryResponse
+    RenewDelegationTokenRequest
+    RenewDelegationTokenResponse
     SaslAuthenticateRequest
     SaslAuthenticateResponse
     SaslHandshakeRequest

@@ -52,7 +52,10 @@ fn ringlog_answers_as_apache_kafka_does() {
         .set("allow.everyone.if.no.acl.found", true);
     let open = compare(subject, options, scenarios::ALL, &only);
     let controlled = compare(subject, with_acls, scenarios::CONTROLLED, &only);
-    report::judge(&[open, controlled].concat(), subject, only.is_empty());
+    let with_logins = scenarios::with_logins().set("authorizer.class.name", AUTHORIZER);
+    let logged_in = compare(subject, with_logins, scenarios::WITH_LOGINS, &only);
+    let all = [open, controlled, logged_in].concat();
+    report::judge(&all, subject, only.is_empty());
 }
 
 /// Runs scenarios on two new brokers.

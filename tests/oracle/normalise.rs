@@ -38,6 +38,7 @@ const KEYS: &[&str] = &[
     "index",
     "member_id",
     "group_instance_id",
+    "token_id",
 ];
 
 /// A timestamp that is at most this old comes from the broker. The records of the tests are older.
@@ -122,6 +123,10 @@ impl Names {
             }
             // An empty list has no fields, because the type of its elements is unknown here.
             Tree::List(elements) if elements.is_empty() => {}
+            // The password of a token follows from its random id.
+            Tree::List(bytes) if name == "hmac" => {
+                out.insert(path.to_owned(), format!("<{} bytes>", bytes.len()));
+            }
             Tree::List(elements) if elements.iter().all(|e| matches!(e, Tree::Leaf(_))) => {
                 out.insert(path.to_owned(), format!("{:?}", self.leaves(elements)));
             }

@@ -7,6 +7,7 @@ mod alter_user_scram_credentials;
 mod create_acls;
 mod create_partitions;
 mod create_topics;
+mod delegation_tokens;
 mod delete_acls;
 mod delete_topics;
 mod incremental_alter_configs;
@@ -54,6 +55,9 @@ pub fn handle(
         ApiKey::CreatePartitions => create_partitions::handle(draft, request, &mut mutations),
         ApiKey::AlterClientQuotas => alter_client_quotas::handle(draft, request),
         ApiKey::AlterUserScramCredentials => alter_user_scram_credentials::handle(draft, request),
+        ApiKey::CreateDelegationToken => delegation_tokens::create(draft, request),
+        ApiKey::RenewDelegationToken => delegation_tokens::renew(draft, request),
+        ApiKey::ExpireDelegationToken => delegation_tokens::expire(draft, request),
         ApiKey::AlterConfigs => alter_configs::handle(draft, request),
         ApiKey::IncrementalAlterConfigs => incremental_alter_configs::handle(draft, request),
         ApiKey::UpdateFeatures => update_features::handle(draft, request),

@@ -116,6 +116,8 @@ impl Asker<'_> {
                 let answered = is_known.then_some(()).ok_or(ErrorCode::RequestTimedOut);
                 ControlReply::Moved(answered)
             }
+            // The cluster's controller removes them by itself.
+            ControlCall::RemoveTokens(_) => ControlReply::RemoveTokens(false),
             ControlCall::AlterIsr(changes) => ControlReply::AlterIsr(self.alter_isr(changes)),
         }
     }

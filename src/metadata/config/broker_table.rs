@@ -48,6 +48,14 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The data directories that get no new partitions, or * for all.");
     int "default.replication.factor" = "1", at_least(1),
         in_effect("The default number of replicas of a new topic.");
+    long "delegation.token.expiry.check.interval.ms" = "3600000", at_least(1),
+        in_effect("The time between two removals of expired delegation tokens.");
+    long "delegation.token.expiry.time.ms" = "86400000", at_least(1),
+        in_effect("How long a delegation token is valid after its creation or renewal.");
+    long "delegation.token.max.lifetime.ms" = "604800000", at_least(1),
+        in_effect("The time after its creation at which a delegation token expires despite renewals.");
+    password "delegation.token.secret.key",
+        in_effect("The key from which the passwords of delegation tokens derive. Without it, tokens are off.");
     boolean "delete.topic.enable" = "true",
         in_effect("Allows clients to delete topics.");
     int "fetch.max.bytes" = "57671680", at_least(1024),

@@ -28,10 +28,6 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     int "controller.quorum.retry.backoff.ms" = "20", at_least(0);
     int "controller.socket.timeout.ms" = "30000";
     class "create.topic.policy.class.name";
-    long "delegation.token.expiry.check.interval.ms" = "3600000", at_least(1);
-    long "delegation.token.expiry.time.ms" = "86400000", at_least(1);
-    long "delegation.token.max.lifetime.ms" = "604800000", at_least(1);
-    password "delegation.token.secret.key";
     int "delete.records.purgatory.purge.interval.requests" = "1";
     list "early.start.listeners", distinct;
     int "fetch.purgatory.purge.interval.requests" = "1000";

@@ -12,6 +12,7 @@ mod alter_scram_credentials;
 mod broker_checks;
 mod create_partitions;
 mod create_topics;
+mod delegation_tokens;
 mod delete_topics;
 mod describe_configs;
 mod group_configs;
@@ -35,6 +36,9 @@ pub use alter_configs::{
 pub use alter_scram_credentials::{AlterCredential, NewCredential, alter_scram_credentials};
 pub use create_partitions::{CreatePartitions, create_partitions};
 pub use create_topics::{CreateTopic, CreatedTopic, ReplicaAssignment, create_topics};
+pub use delegation_tokens::{
+    NewToken, TokenChange, create_token, expire_token, remove_expired_tokens, renew_token,
+};
 pub use delete_topics::{DeleteTopic, DeletedTopic, delete_topics};
 pub use describe_configs::describe_configs;
 pub use housekeeping::{

@@ -19,6 +19,7 @@ pub mod consumer_group_records;
 pub mod consumer_protocol_assignment;
 pub mod consumer_protocol_subscription;
 pub mod create_acls;
+pub mod create_delegation_token;
 pub mod create_partitions;
 pub mod create_topics;
 pub mod default_principal_data;
@@ -30,6 +31,7 @@ pub mod describe_acls;
 pub mod describe_client_quotas;
 pub mod describe_cluster;
 pub mod describe_configs;
+pub mod describe_delegation_token;
 pub mod describe_groups;
 pub mod describe_log_dirs;
 pub mod describe_producers;
@@ -40,6 +42,7 @@ pub mod describe_user_scram_credentials;
 pub mod elect_leaders;
 pub mod end_txn;
 pub mod envelope;
+pub mod expire_delegation_token;
 pub mod fetch;
 pub mod fetch_snapshot;
 pub mod find_coordinator;
@@ -64,6 +67,7 @@ pub mod offset_for_leader_epoch;
 pub mod produce;
 pub mod push_telemetry;
 pub mod quorum_records;
+pub mod renew_delegation_token;
 pub mod sasl_authenticate;
 pub mod sasl_handshake;
 pub mod streams_group_describe;
@@ -105,6 +109,7 @@ pub use consumer_group_records::{
 pub use consumer_protocol_assignment::ConsumerProtocolAssignment;
 pub use consumer_protocol_subscription::ConsumerProtocolSubscription;
 pub use create_acls::{CreateAclsRequest, CreateAclsResponse};
+pub use create_delegation_token::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 pub use create_partitions::{CreatePartitionsRequest, CreatePartitionsResponse};
 pub use create_topics::{CreateTopicsRequest, CreateTopicsResponse};
 pub use default_principal_data::DefaultPrincipalData;
@@ -116,6 +121,9 @@ pub use describe_acls::{DescribeAclsRequest, DescribeAclsResponse};
 pub use describe_client_quotas::{DescribeClientQuotasRequest, DescribeClientQuotasResponse};
 pub use describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
 pub use describe_configs::{DescribeConfigsRequest, DescribeConfigsResponse};
+pub use describe_delegation_token::{
+    DescribeDelegationTokenRequest, DescribeDelegationTokenResponse,
+};
 pub use describe_groups::{DescribeGroupsRequest, DescribeGroupsResponse};
 pub use describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 pub use describe_producers::{DescribeProducersRequest, DescribeProducersResponse};
@@ -130,6 +138,7 @@ pub use describe_user_scram_credentials::{
 pub use elect_leaders::{ElectLeadersRequest, ElectLeadersResponse};
 pub use end_txn::{EndTxnRequest, EndTxnResponse};
 pub use envelope::{EnvelopeRequest, EnvelopeResponse};
+pub use expire_delegation_token::{ExpireDelegationTokenRequest, ExpireDelegationTokenResponse};
 pub use fetch::{FetchRequest, FetchResponse};
 pub use fetch_snapshot::{FetchSnapshotRequest, FetchSnapshotResponse};
 pub use find_coordinator::{FindCoordinatorRequest, FindCoordinatorResponse};
@@ -172,6 +181,7 @@ pub use quorum_records::{
     KRaftVersionRecord, LeaderChangeMessage, SnapshotFooterRecord, SnapshotHeaderRecord,
     VotersRecord,
 };
+pub use renew_delegation_token::{RenewDelegationTokenRequest, RenewDelegationTokenResponse};
 pub use sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 pub use sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 pub use streams_group_describe::{StreamsGroupDescribeRequest, StreamsGroupDescribeResponse};
@@ -212,6 +222,7 @@ macro_rules! every_message {
         ConsumerGroupDescribeRequest,
         ConsumerGroupHeartbeatRequest,
         CreateAclsRequest,
+        CreateDelegationTokenRequest,
         CreatePartitionsRequest,
         CreateTopicsRequest,
         DeleteAclsRequest,
@@ -222,6 +233,7 @@ macro_rules! every_message {
         DescribeClientQuotasRequest,
         DescribeClusterRequest,
         DescribeConfigsRequest,
+        DescribeDelegationTokenRequest,
         DescribeGroupsRequest,
         DescribeLogDirsRequest,
         DescribeProducersRequest,
@@ -232,6 +244,7 @@ macro_rules! every_message {
         ElectLeadersRequest,
         EndTxnRequest,
         EnvelopeRequest,
+        ExpireDelegationTokenRequest,
         FetchRequest,
         FetchSnapshotRequest,
         FindCoordinatorRequest,
@@ -253,6 +266,7 @@ macro_rules! every_message {
         OffsetForLeaderEpochRequest,
         ProduceRequest,
         PushTelemetryRequest,
+        RenewDelegationTokenRequest,
         SaslAuthenticateRequest,
         SaslHandshakeRequest,
         StreamsGroupDescribeRequest,
@@ -281,6 +295,7 @@ macro_rules! every_message {
         ConsumerGroupDescribeResponse,
         ConsumerGroupHeartbeatResponse,
         CreateAclsResponse,
+        CreateDelegationTokenResponse,
         CreatePartitionsResponse,
         CreateTopicsResponse,
         DeleteAclsResponse,
@@ -291,6 +306,7 @@ macro_rules! every_message {
         DescribeClientQuotasResponse,
         DescribeClusterResponse,
         DescribeConfigsResponse,
+        DescribeDelegationTokenResponse,
         DescribeGroupsResponse,
         DescribeLogDirsResponse,
         DescribeProducersResponse,
@@ -301,6 +317,7 @@ macro_rules! every_message {
         ElectLeadersResponse,
         EndTxnResponse,
         EnvelopeResponse,
+        ExpireDelegationTokenResponse,
         FetchResponse,
         FetchSnapshotResponse,
         FindCoordinatorResponse,
@@ -322,6 +339,7 @@ macro_rules! every_message {
         OffsetForLeaderEpochResponse,
         ProduceResponse,
         PushTelemetryResponse,
+        RenewDelegationTokenResponse,
         SaslAuthenticateResponse,
         SaslHandshakeResponse,
         StreamsGroupDescribeResponse,

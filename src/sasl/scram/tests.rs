@@ -1,5 +1,5 @@
 use super::*;
-use crate::sasl::{Login, Mechanism, Passwords};
+use crate::sasl::{Delegation, Login, Mechanism, Passwords};
 
 struct Known(Vec<UserScramCredentialRecord>, Passwords);
 
@@ -21,6 +21,14 @@ impl Users for Known {
 
     fn any_credential(&self, hash: Hash) -> Option<&UserScramCredentialRecord> {
         self.0.iter().find(|it| it.mechanism == hash.code())
+    }
+
+    fn delegation(&self, id: &str) -> Option<Delegation<'_>> {
+        (id == "token").then_some(Delegation {
+            owner: "alice",
+            hmac: b"abc",
+            expires: TimestampMs(7),
+        })
     }
 }
 
@@ -52,8 +60,11 @@ fn the_example_of_the_rfc_is_followed() {
 
 /// Logs in as a client does, and returns the user's name or the refusal.
 fn log_in(hash: Hash, name: &str, password: &str, users: &Known) -> Result<String, Refusal> {
+    log_in_with(hash, &format!("n={name},r=client"), password, users)
+}
+
+fn log_in_with(hash: Hash, bare: &str, password: &str, users: &Known) -> Result<String, Refusal> {
     let mut login = Login::new(Mechanism::Scram(hash), "server".to_owned());
-    let bare = format!("n={name},r=client");
     let Step::Challenge(challenge) = login.step(format!("n,,{bare}").as_bytes(), users)? else {
         panic!("a challenge");
     };
@@ -89,6 +100,32 @@ fn only_the_right_password_is_accepted() {
         for (name, password) in [("alice", "odd"), ("bob", "wonder"), ("bob", "")] {
             let refusal = log_in(hash, name, password, &users).unwrap_err();
             assert_eq!(refusal.told, None, "{refusal:?}");
+        }
+    }
+}
+
+#[test]
+fn a_token_logs_in_as_its_owner() {
+    for hash in [Hash::Sha256, Hash::Sha512] {
+        let users = Known::of(vec![credential(hash, "alice", "wonder", b"salt")]);
+        for (bare, password, is_accepted) in [
+            ("n=token,r=x,tokenauth=true", "YWJj", true),
+            ("n=token,r=x,other=1,tokenauth=TRUE", "YWJj", true),
+            ("n=token,r=x,tokenauth=true", "wonder", false),
+            ("n=token,r=x,tokenauth=false", "YWJj", false),
+            ("n=alice,r=x,tokenauth=true", "wonder", false),
+            ("n=alice,r=x,tokenauth=false", "wonder", true),
+        ] {
+            let user = log_in_with(hash, bare, password, &users).ok();
+            assert_eq!(user.as_deref(), is_accepted.then_some("alice"), "{bare}");
+            let mut login = Login::new(Mechanism::Scram(hash), "server".to_owned());
+            let first = format!("n,,{bare}").into_bytes();
+            assert_eq!(login.is_slow(&first), !bare.ends_with("false"), "{bare}");
+            let is_token = login.step(&first, &users).is_ok() && !bare.ends_with("false");
+            assert_eq!(
+                login.delegation_expiry(),
+                is_token.then_some(TimestampMs(7))
+            );
         }
     }
 }

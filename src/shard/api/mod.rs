@@ -10,6 +10,7 @@ mod config_changes;
 pub(crate) mod consumer_group_describe;
 pub(crate) mod consumer_group_heartbeat;
 pub(crate) mod create_acls;
+pub(crate) mod create_delegation_token;
 pub(crate) mod delete_acls;
 pub(crate) mod delete_groups;
 pub(crate) mod delete_records;
@@ -17,6 +18,7 @@ pub(crate) mod describe_acls;
 pub(crate) mod describe_client_quotas;
 pub(crate) mod describe_cluster;
 pub(crate) mod describe_configs;
+pub(crate) mod describe_delegation_token;
 pub(crate) mod describe_groups;
 pub(crate) mod describe_log_dirs;
 pub(crate) mod describe_producers;
@@ -27,6 +29,7 @@ pub(crate) mod describe_user_scram_credentials;
 pub(crate) mod dispatch;
 pub(crate) mod elect_leaders;
 pub(crate) mod end_txn;
+pub(crate) mod expire_delegation_token;
 pub mod fetch;
 pub mod fetch_part;
 pub(crate) mod find_coordinator;
@@ -50,6 +53,7 @@ pub mod offset_for_leader_epoch;
 pub mod produce;
 pub(crate) mod push_telemetry;
 pub(crate) mod readable;
+pub(crate) mod renew_delegation_token;
 pub mod request;
 pub mod response;
 pub(crate) mod sasl_authenticate;
@@ -109,6 +113,12 @@ fn answer(shard: Rc<Shard>, request: Request) -> Answer {
         ApiKey::DescribeAcls => Box::pin(describe_acls::handle(shard, request)),
         ApiKey::CreateAcls => Box::pin(create_acls::handle(shard, request)),
         ApiKey::DeleteAcls => Box::pin(delete_acls::handle(shard, request)),
+        ApiKey::CreateDelegationToken => Box::pin(create_delegation_token::handle(shard, request)),
+        ApiKey::RenewDelegationToken => Box::pin(renew_delegation_token::handle(shard, request)),
+        ApiKey::ExpireDelegationToken => Box::pin(expire_delegation_token::handle(shard, request)),
+        ApiKey::DescribeDelegationToken => {
+            Box::pin(describe_delegation_token::handle(shard, request))
+        }
         ApiKey::DescribeConfigs => Box::pin(describe_configs::handle(shard, request)),
         ApiKey::DeleteGroups => Box::pin(delete_groups::handle(shard, request)),
         ApiKey::OffsetDelete => Box::pin(offset_delete::handle(shard, request)),

@@ -38,7 +38,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         };
         return Response::encode(&request.header, &response);
     }
-    match log_in(&shard, &request.peer, asked.auth_bytes) {
+    match log_in(&shard, &request.peer, asked.auth_bytes).await {
         Ok(progress) => {
             let response = SaslAuthenticateResponse {
                 auth_bytes: &progress.message,
@@ -61,16 +61,17 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
 
 /// Handles a message of the login that has no request around it.
 pub async fn handle_bare(shard: Rc<Shard>, peer: Rc<Peer>, message: Bytes) -> Response {
-    match log_in(&shard, &peer, &message) {
+    match log_in(&shard, &peer, &message).await {
         Ok(progress) => Response::Send(Frame::bare(&progress.message)),
         Err(refused) => after_delay(&shard, Response::Nothing, &refused.reason).await,
     }
 }
 
-fn log_in(shard: &Shard, peer: &Peer, message: &[u8]) -> Result<Progress, Refused> {
+async fn log_in(shard: &Shard, peer: &Peer, message: &[u8]) -> Result<Progress, Refused> {
     let progress = peer
         .session
-        .log_in(message, &shard.image(), shard.now().mono)?;
+        .log_in(message, shard.image(), shard.now())
+        .await?;
     if let Some(user) = &progress.user {
         peer.principal.replace(Arc::new(Principal::user(user)));
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use crate::access::{self, Access, Principal};
 use crate::metadata::ClusterImage;
-use crate::protocol::ApiKey;
+use crate::protocol::{ApiKey, ErrorCode};
 use crate::shard::clients::allowance::Allowance;
 use crate::shard::clients::session::Session;
 use crate::telemetry::InstanceId;
@@ -62,6 +62,19 @@ impl Peer {
     pub fn address(&self) -> IpAddr {
         let address = self.host.parse();
         address.unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED))
+    }
+
+    /// Checks that the client may use the APIs for delegation tokens: it has proven who it is, but not with a token. Otherwise
+    /// a token could prolong itself for ever.
+    pub fn check_token_requests(&self) -> Result<(), ErrorCode> {
+        let is_allowed = match self.session.logins() {
+            Some(_) => !self.session.is_by_token(),
+            None => **self.principal.borrow() != Principal::anonymous(),
+        };
+        match is_allowed {
+            true => Ok(()),
+            false => Err(ErrorCode::DelegationTokenRequestNotAllowed),
+        }
     }
 
     /// The access of a request to this API.

@@ -3,15 +3,15 @@
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
-use crate::base::MonoMs;
 use crate::base::limits::LOGIN_INTERVAL_MS_MIN;
-use crate::io::random;
-use crate::metadata::ClusterImage;
+use crate::base::{MonoMs, Now, TimestampMs};
+use crate::io::{blocking, random};
 use crate::metadata::config::{ListenerSecurity, Logins};
+use crate::metadata::{ClusterImage, split_principal};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 use crate::sasl::scram::Hash;
-use crate::sasl::{Login, Mechanism, Passwords, Refusal, Step, Users};
+use crate::sasl::{Delegation, Login, Mechanism, Passwords, Refusal, Step, Users};
 
 /// The login of a connection.
 pub struct Session {
@@ -26,6 +26,8 @@ enum State {
     /// The client has not chosen a mechanism.
     New,
     Begun(Begun),
+    /// A message of the login is being checked, or was refused.
+    Checking,
     /// The client has logged in, or the listener has no logins.
     Open,
 }
@@ -41,6 +43,7 @@ struct Known {
     user: String,
     /// The time at which the client must have logged in again (KIP-368).
     expires: Option<MonoMs>,
+    is_by_token: bool,
 }
 
 /// The form of the login's messages.
@@ -95,6 +98,14 @@ impl Session {
         !self.is_open() && self.known.borrow().is_none()
     }
 
+    /// True if the client has logged in with a delegation token.
+    pub fn is_by_token(&self) -> bool {
+        self.known
+            .borrow()
+            .as_ref()
+            .is_some_and(|it| it.is_by_token)
+    }
+
     /// True if the next frame is a message of the login, without a request around it.
     pub fn expects_bare(&self) -> bool {
         matches!(&*self.state.borrow(), State::Begun(begun) if begun.form == Form::Bare)
@@ -105,6 +116,7 @@ impl Session {
         let is_allowed = match &*self.state.borrow() {
             State::New => matches!(api, ApiKey::ApiVersions | ApiKey::SaslHandshake),
             State::Begun(_) => api == ApiKey::SaslAuthenticate,
+            State::Checking => false,
             State::Open => api == ApiKey::SaslHandshake || !self.is_expired(now),
         };
         let protocol = self.security.as_ref().map_or("", |it| it.protocol.name());
@@ -148,15 +160,15 @@ impl Session {
         true
     }
 
-    /// Handles the client's next message.
-    pub fn log_in(
+    /// Handles the client's next message. The connection starts no other request meanwhile.
+    pub async fn log_in(
         &self,
         message: &[u8],
-        image: &ClusterImage,
-        now: MonoMs,
+        image: Arc<ClusterImage>,
+        now: Now,
     ) -> Result<Progress, Refused> {
-        let mut state = self.state.borrow_mut();
-        let (Some(logins), State::Begun(begun)) = (self.logins(), &mut *state) else {
+        let state = self.state.replace(State::Checking);
+        let (Some(security), State::Begun(mut begun)) = (self.security.clone(), state) else {
             let told = "no login has begun".to_owned();
             return Err(Refused {
                 reason: told.clone(),
@@ -165,24 +177,34 @@ impl Session {
         };
         let mechanism = begun.mechanism;
         self.check_mechanism(mechanism)?;
-        let users = Listed { image, logins };
-        let step = begun.login.step(message, &users);
-        match step.map_err(|refusal| self.refused(mechanism, refusal))? {
-            Step::Challenge(message) => Ok(Progress {
-                message,
-                user: None,
-                lifetime_ms: 0,
-            }),
+        let users = Listed {
+            image,
+            security,
+            now: now.wall,
+        };
+        let stepped = step(begun.login, message, users).await;
+        let outcome;
+        (begun.login, outcome) = stepped.map_err(|refusal| self.refused(mechanism, refusal))?;
+        match outcome {
+            Step::Challenge(message) => {
+                self.state.replace(State::Begun(begun));
+                Ok(Progress {
+                    message,
+                    user: None,
+                    lifetime_ms: 0,
+                })
+            }
             Step::Done { user, last } => {
                 self.check_user(&user)?;
-                let mut offered = logins.mechanisms.iter();
-                let lifetime_ms = offered.find(|it| it.0 == mechanism).map_or(0, |it| it.1);
+                let token_expiry = begun.login.delegation_expiry();
+                let lifetime_ms = self.lifetime_ms(mechanism, token_expiry, now.wall);
                 self.known.replace(Some(Known {
                     mechanism,
                     user: user.clone(),
-                    expires: (lifetime_ms > 0).then(|| now.plus_ms(lifetime_ms)),
+                    expires: (lifetime_ms > 0).then(|| now.mono.plus_ms(lifetime_ms)),
+                    is_by_token: token_expiry.is_some(),
                 }));
-                *state = State::Open;
+                self.state.replace(State::Open);
                 Ok(Progress {
                     message: last,
                     user: Some(user),
@@ -190,6 +212,21 @@ impl Session {
                 })
             }
         }
+    }
+
+    /// The time after which the client must log in again, or 0. A login ends with its credential at the latest.
+    fn lifetime_ms(
+        &self,
+        mechanism: Mechanism,
+        expiry: Option<TimestampMs>,
+        now: TimestampMs,
+    ) -> i64 {
+        let mut offered = self.logins().into_iter().flat_map(|it| &it.mechanisms);
+        let limit = offered
+            .find(|it| it.0 == mechanism && it.1 > 0)
+            .map(|it| it.1);
+        let left = expiry.map(|expiry| expiry.0.saturating_sub(now.0).max(1));
+        limit.into_iter().chain(left).min().unwrap_or(0)
     }
 
     fn check_mechanism(&self, mechanism: Mechanism) -> Result<(), Refused> {
@@ -241,15 +278,45 @@ impl Session {
     }
 }
 
-/// The users of a listener: those of PLAIN in its settings, and all others in the cluster's metadata.
-struct Listed<'a> {
-    image: &'a ClusterImage,
-    logins: &'a Logins,
+/// Passes a message to the login: on the core, or on a blocking thread if that takes long.
+async fn step(mut login: Login, message: &[u8], users: Listed) -> Result<(Login, Step), Refusal> {
+    if !login.is_slow(message) {
+        return login.step(message, &users).map(|step| (login, step));
+    }
+    let message = message.to_vec();
+    let job = move || Ok(login.step(&message, &users).map(|step| (login, step)));
+    let stepped = blocking::login(job).await;
+    stepped.map_err(|error| Refusal::untold(error.to_string()))?
 }
 
-impl Users for Listed<'_> {
+/// The users of a listener: those of PLAIN in its settings, and all others in the cluster's metadata.
+struct Listed {
+    image: Arc<ClusterImage>,
+    security: Arc<ListenerSecurity>,
+    now: TimestampMs,
+}
+
+impl Listed {
+    fn logins(&self) -> &Logins {
+        let logins = self.security.logins.as_ref();
+        logins.expect("only listeners with logins begin one")
+    }
+}
+
+impl Users for Listed {
     fn passwords(&self) -> &Passwords {
-        &self.logins.passwords
+        &self.logins().passwords
+    }
+
+    fn delegation(&self, id: &str) -> Option<Delegation<'_>> {
+        self.image.settings().tokens()?;
+        let token = self.image.tokens().by_id(id)?;
+        let (kind, owner) = split_principal(&token.record.owner);
+        (kind == "User" && token.expires() >= self.now).then(|| Delegation {
+            owner,
+            hmac: &token.hmac,
+            expires: token.expires(),
+        })
     }
 
     fn credential(&self, hash: Hash, name: &str) -> Option<&UserScramCredentialRecord> {

@@ -26,6 +26,7 @@ mod produce;
 mod quotas;
 mod streams_group;
 mod telemetry;
+mod tokens;
 mod topics;
 mod transactions;
 mod users;
@@ -65,3 +66,8 @@ pub const ALL: &[Scenario] = &[
 
 /// The scenarios for brokers with an authorizer.
 pub const CONTROLLED: &[Scenario] = &[("access", access::run)];
+
+/// The scenarios for brokers with an authorizer, whose clients log in.
+pub const WITH_LOGINS: &[Scenario] = &[("delegation tokens", tokens::run)];
+
+pub use tokens::options as with_logins;

@@ -7,6 +7,7 @@ mod deletion;
 mod growth;
 mod quotas;
 mod replicas;
+mod tokens;
 
 use std::sync::Arc;
 

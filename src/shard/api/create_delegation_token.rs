@@ -1,0 +1,61 @@
+//! CreateDelegationToken (key 38), versions 1 to 3 (KIP-48).
+//!
+//! - A client that has proven who it is, but not with a token, may create tokens for itself. Others get
+//!   DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
+//! - From version 3, the token can have another owner (KIP-373). That needs CreateTokens on this user.
+//! - The controller decides the rest: see `metadata::controller::create_token`.
+
+use std::rc::Rc;
+
+use crate::access::{Operation, ResourceType};
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
+use crate::shard::Shard;
+use crate::shard::api::request::Request;
+use crate::shard::api::response::Response;
+use crate::shard::api::to_control;
+
+pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+    match refusal(&request) {
+        Some(response) => response,
+        None => to_control::handle(shard, request).await,
+    }
+}
+
+/// The response, unless the request is for the controller.
+fn refusal(request: &Request) -> Option<Response> {
+    let asked = match request.decode::<CreateDelegationTokenRequest<'_>>() {
+        Ok(asked) => asked,
+        Err(error) => return Some(Response::malformed(error)),
+    };
+    let requester = request.peer.principal();
+    let own = (&*requester.kind, &*requester.name);
+    let owner = match asked.owner_principal_name {
+        None | Some("") => own,
+        Some(name) => (asked.owner_principal_type.unwrap_or_default(), name),
+    };
+    let check = || {
+        request.peer.check_token_requests()?;
+        if owner != own {
+            let (access, name) = (&request.access, format!("{}:{}", owner.0, owner.1));
+            access.check(Operation::CreateTokens, ResourceType::User, &name)?;
+        }
+        let are_users = asked.renewers.iter().all(|it| it.principal_type == "User");
+        match are_users && !owner.0.is_empty() {
+            true => Ok(()),
+            false => Err(ErrorCode::InvalidPrincipalType),
+        }
+    };
+    let response = CreateDelegationTokenResponse {
+        error_code: check().err()?.code(),
+        principal_type: owner.0,
+        principal_name: owner.1,
+        token_requester_principal_type: own.0,
+        token_requester_principal_name: own.1,
+        issue_timestamp_ms: -1,
+        expiry_timestamp_ms: -1,
+        max_timestamp_ms: -1,
+        ..Default::default()
+    };
+    Some(Response::encode(&request.header, &response))
+}
