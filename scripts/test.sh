@@ -68,6 +68,9 @@ system_packages() {
 	kcat     kcat                 kcat                kcat            kcat
 	valgrind valgrind             valgrind            valgrind        valgrind
 	mkfs.xfs xfsprogs             xfsprogs            xfsprogs        xfsprogs
+	krb5kdc  krb5-kdc             krb5-server         krb5            krb5-server
+	kadmin.local krb5-admin-server krb5-server        krb5            krb5-server
+	sasl-gssapi libsasl2-modules-gssapi-mit cyrus-sasl-gssapi cyrus-sasl-gssapi cyrus-sasl-gssapiv2
 	venv     python3-venv         python3             python          python3
 	javac    default-jdk-headless java-21-openjdk-devel jdk-openjdk   openjdk21
 	mvn      maven                maven               maven           maven
@@ -85,6 +88,8 @@ system_packages() {
 present() {
     case $1 in
         venv) python3 -c 'import venv, ensurepip' 2> /dev/null ;;
+        krb5kdc | kadmin.local) PATH=$PATH:/usr/sbin have "$1" ;;
+        sasl-gssapi) compgen -G '/usr/lib*/sasl2/libgssapiv2.so*' > /dev/null || compgen -G '/usr/lib/*/sasl2/libgssapiv2.so*' > /dev/null ;;
         *) have "$1" ;;
     esac
 }

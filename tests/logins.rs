@@ -2,6 +2,8 @@
 #![cfg(feature = "broker")]
 
 mod common;
+#[path = "logins/kerberos.rs"]
+mod kerberos;
 #[path = "logins/tokens.rs"]
 mod tokens;
 

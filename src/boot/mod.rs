@@ -29,6 +29,7 @@ use crate::base::ShardId;
 use crate::base::limits::{OPEN_FILES_PER_SHARD_MAX, PARTITIONS_PER_REQUEST_MAX, TOPICS_NAMED_MAX};
 use crate::control::controller::Controller;
 use crate::control::draft::fresh_id;
+use crate::control::kerberos;
 use crate::control::log_dirs::LogDirs;
 use crate::control::member::MemberError;
 use crate::control::metadata_log::{MetadataLog, MetadataLogError};
@@ -79,6 +80,9 @@ pub enum BootError {
     /// A listener cannot use TLS.
     #[error("{0}")]
     Certificates(String),
+    /// The broker cannot use Kerberos.
+    #[error("{0}")]
+    Kerberos(String),
     /// The cluster has stored settings that ask for other protection.
     #[error("{0}")]
     Protection(String),
@@ -150,6 +154,7 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
         );
     }
     let certificates = certificates::load(&config.broker).map_err(BootError::Certificates)?;
+    kerberos::check(&config.broker).map_err(BootError::Kerberos)?;
     let addresses = Addresses::resolve(&config.broker, &config.admin)?;
     let options = listen_options(&config.broker);
     let per_core = config.broker.advertise_per_core;

@@ -13,6 +13,7 @@ use super::data_dirs::DataPaths;
 use super::recover::{METADATA_DIRECTORY, places};
 use super::{BootConfig, BootError, check_settings, join, listen_options, share_groups};
 use crate::control::draft::fresh_id;
+use crate::control::kerberos;
 use crate::control::metadata_log::MetadataLog;
 use crate::kraft::METADATA_VERSIONS;
 use crate::metadata::topic_name::SHARE_GROUP_STATE;
@@ -56,6 +57,11 @@ pub fn preview(config: &BootConfig) -> Preview {
         certificates::load(&config.broker)
             .err()
             .map(BootError::Certificates),
+    );
+    refusals.extend(
+        kerberos::check(&config.broker)
+            .err()
+            .map(BootError::Kerberos),
     );
     refusals.extend(listen(config).err().map(AddressError::into));
     for (path, probed) in DataPaths::of(&config.broker).probe(config.broker.node_id) {

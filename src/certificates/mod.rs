@@ -9,6 +9,7 @@ mod rules;
 mod subject;
 
 pub use rules::Rules;
+pub(crate) use rules::expand;
 pub use subject::subject;
 
 use std::fmt;

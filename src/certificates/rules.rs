@@ -114,7 +114,7 @@ impl Rule {
 }
 
 /// Replaces `$1` and the like. A group's number ends before the first digit that would name a missing group.
-fn expand(replacement: &str, found: &Captures<'_>) -> String {
+pub(crate) fn expand(replacement: &str, found: &Captures<'_>) -> String {
     let mut name = String::new();
     let mut letters = replacement.chars().peekable();
     while let Some(letter) = letters.next() {

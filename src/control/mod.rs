@@ -15,6 +15,7 @@ pub(crate) mod controller;
 pub(crate) mod draft;
 pub(crate) mod exposition;
 mod handlers;
+pub(crate) mod kerberos;
 pub(crate) mod log_dirs;
 pub(crate) mod log_writer;
 pub(crate) mod member;

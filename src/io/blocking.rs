@@ -29,6 +29,7 @@ struct Pools {
     batches: Rc<Pool>,
     background: Rc<Pool>,
     logins: Rc<Pool>,
+    visits: Rc<Pool>,
 }
 
 type Job = Box<dyn FnOnce() + Send>;
@@ -64,6 +65,7 @@ pub(super) fn start(name: &str, spawn: Spawn) -> io::Result<()> {
         batches: start_pool(&format!("{name}-open"), 1, work, spawn)?,
         background: start_pool(&format!("{name}-back"), 1, work_last, spawn)?,
         logins: start_pool(&format!("{name}-auth"), 1, work, spawn)?,
+        visits: start_pool(&format!("{name}-peer"), 1, work, spawn)?,
     };
     POOLS.set(Some(Rc::new(pools)));
     Ok(())
@@ -210,6 +212,15 @@ where
     R: Send + 'static,
 {
     run_on(|pools| &pools.logins, job).await
+}
+
+/// Like [`run`], for a step of a login at another node. It may wait for a third server, which must not hold up other work.
+pub async fn visit<F, R>(job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    run_on(|pools| &pools.visits, job).await
 }
 
 async fn run_on<F, R>(choose: fn(&Pools) -> &Rc<Pool>, job: F) -> io::Result<R>

@@ -10,6 +10,7 @@
 //! | wait for another thread | [`event`] |
 //! | open, accept and use connections | [`connect`], [`dial`], [`listener`], [`socket`], [`recv_buffer`], [`send_queue`] |
 //! | encrypt a connection | [`tls`] |
+//! | verify and get tickets of Kerberos | [`gssapi`] |
 //! | name the process that has a port | [`port_holder`] |
 //! | hold the tail of a segment in memory | [`chunk`], [`tail_buffer`] |
 //! | write and sync a segment | [`disk`] |
@@ -46,6 +47,7 @@ pub mod executor;
 pub mod files;
 #[cfg_attr(feature = "sim", path = "sim/fs.rs")]
 pub mod fs;
+pub mod gssapi;
 #[cfg_attr(feature = "sim", path = "sim/listener.rs")]
 pub mod listener;
 pub mod loggers;

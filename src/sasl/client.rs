@@ -5,6 +5,7 @@ use std::num::NonZeroU32;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 
+use super::kerberos::{self, Caller, Initiator};
 use super::scram::{Hash, is_legal};
 use super::{Mechanism, Secret};
 
@@ -14,6 +15,8 @@ pub struct Account {
     pub mechanism: Mechanism,
     pub user: String,
     pub password: Secret,
+    /// With GSSAPI, this replaces the user and the password.
+    pub kerberos: Option<Caller>,
 }
 
 /// A login at another node.
@@ -29,6 +32,8 @@ enum State {
     Asked { nonce: String, bare: String },
     /// The password is sent, or proven. The server's last message must be this, if it has to prove something, too.
     Proven { expected: Option<String> },
+    /// Kerberos has states of its own.
+    Kerberos(kerberos::Visit),
 }
 
 impl Visit {
@@ -39,10 +44,22 @@ impl Visit {
         }
     }
 
+    /// A login with GSSAPI, whose tokens come from this context.
+    pub fn with_kerberos(account: &Account, context: Box<dyn Initiator>) -> Visit {
+        Visit {
+            account: account.clone(),
+            state: State::Kerberos(kerberos::Visit::new(context)),
+        }
+    }
+
     /// Returns the next message after the server's answer, which is empty at first. `None` when the login is complete.
     ///
-    /// With SCRAM, the second call derives a key from the password, which takes milliseconds.
+    /// With SCRAM, the second call derives a key from the password, which takes milliseconds. With GSSAPI, the first call
+    /// may wait for the KDC.
     pub fn step(&mut self, heard: &[u8]) -> Result<Option<Vec<u8>>, String> {
+        if let State::Kerberos(visit) = &mut self.state {
+            return visit.step(heard);
+        }
         let (state, message) = match (&self.state, self.account.mechanism) {
             (State::New { .. }, Mechanism::Plain) => {
                 let (user, password) = (&self.account.user, &self.account.password.0);

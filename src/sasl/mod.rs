@@ -4,7 +4,9 @@
 //! No answer says whether a user exists, and secrets are compared in constant time.
 
 pub mod client;
+pub mod fuzz;
 pub mod jaas;
+pub mod kerberos;
 mod plain;
 pub mod scram;
 
@@ -22,13 +24,16 @@ pub enum Mechanism {
     Plain,
     /// A proof of the password, with credentials in the cluster's metadata (RFC 5802).
     Scram(Hash),
+    /// A ticket of Kerberos (RFC 4752).
+    Gssapi,
 }
 
 impl Mechanism {
-    pub const ALL: [Mechanism; 3] = [
+    pub const ALL: [Mechanism; 4] = [
         Mechanism::Plain,
         Mechanism::Scram(Hash::Sha256),
         Mechanism::Scram(Hash::Sha512),
+        Mechanism::Gssapi,
     ];
 
     /// The registered name.
@@ -37,6 +42,7 @@ impl Mechanism {
             Mechanism::Plain => "PLAIN",
             Mechanism::Scram(Hash::Sha256) => "SCRAM-SHA-256",
             Mechanism::Scram(Hash::Sha512) => "SCRAM-SHA-512",
+            Mechanism::Gssapi => "GSSAPI",
         }
     }
 
@@ -85,6 +91,11 @@ pub trait Users {
     /// The delegation token with this id, if it is valid now.
     fn delegation(&self, _id: &str) -> Option<Delegation<'_>> {
         None
+    }
+
+    /// Verifies a client's first token of Kerberos. An error is the reason for the log.
+    fn accept_ticket(&self, _token: &[u8]) -> Result<kerberos::Accepted, String> {
+        Err("the listener has no keytab".to_owned())
     }
 }
 
@@ -136,6 +147,7 @@ pub enum Step {
 pub enum Login {
     Plain,
     Scram(Box<Exchange>),
+    Gssapi(Box<kerberos::Exchange>),
 }
 
 impl Login {
@@ -144,12 +156,17 @@ impl Login {
         match mechanism {
             Mechanism::Plain => Login::Plain,
             Mechanism::Scram(hash) => Login::Scram(Box::new(Exchange::new(hash, nonce))),
+            Mechanism::Gssapi => Login::Gssapi(Box::default()),
         }
     }
 
     /// True if [`step`](Self::step) takes too long for a core of the broker with this message.
     pub fn is_slow(&self, message: &[u8]) -> bool {
-        matches!(self, Login::Scram(_)) && message.split(|it| *it == b',').any(scram::names_token)
+        match self {
+            Login::Scram(_) => message.split(|it| *it == b',').any(scram::names_token),
+            Login::Gssapi(_) => true,
+            _ => false,
+        }
     }
 
     /// The expiry of the delegation token with which the client logs in, if it uses one.
@@ -169,6 +186,7 @@ impl Login {
                 Ok(Step::Done { user, last })
             }
             Login::Scram(exchange) => exchange.step(message, users),
+            Login::Gssapi(exchange) => exchange.step(message, users),
         }
     }
 }

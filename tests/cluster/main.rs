@@ -5,6 +5,7 @@ mod admin;
 #[path = "../common/mod.rs"]
 mod common;
 mod disks;
+mod kerberos;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
@@ -37,6 +38,8 @@ struct Cluster {
     port: u16,
     has_logins: bool,
     kcat_settings: Vec<String>,
+    /// Variables for all nodes.
+    environment: Vec<(&'static str, String)>,
 }
 
 impl Cluster {
@@ -57,6 +60,7 @@ impl Cluster {
             port: free_ports(),
             has_logins: settings.contains("sasl"),
             kcat_settings: Vec::new(),
+            environment: Vec::new(),
         };
         std::fs::write(cluster.home.path().join("settings"), settings).expect("writable");
         cluster
@@ -70,6 +74,7 @@ impl Cluster {
         let log = std::fs::File::create(self.home.path().join("script.log")).expect("writable");
         let status = Command::new("scripts/cluster.sh")
             .args(arguments)
+            .envs(self.environment.clone())
             .env("CLUSTER_DIR", self.home.path())
             .env("CONTROLLERS", "1")
             .env("CORES", "1")

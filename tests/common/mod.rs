@@ -14,6 +14,7 @@ pub mod client;
 pub mod deps;
 pub mod history;
 pub mod kafka;
+pub mod kdc;
 pub mod metrics;
 pub mod mount;
 pub mod proc;

@@ -9,9 +9,9 @@ use rustls::StreamOwned;
 use crate::base::limits::{
     CONTROLLER_CHECK_MS, CONTROLLER_SILENCE_MS_MAX, PEER_RESPONSE_BYTES_MAX,
 };
+use crate::control::kerberos::begin_visit;
 use crate::control::tls::client_session;
 use crate::io::dial::dial;
-use crate::io::random;
 use crate::metadata::config::PeerSecurity;
 use crate::protocol::frame::LENGTH_BYTES;
 use crate::protocol::messages::{
@@ -19,7 +19,7 @@ use crate::protocol::messages::{
     SaslHandshakeRequest, SaslHandshakeResponse,
 };
 use crate::protocol::{Message, Reader, decode_header_for, encode_request};
-use crate::sasl::client::{Account, Visit};
+use crate::sasl::client::Account;
 
 /// A socket, with or without TLS.
 trait Stream: Read + Write {}
@@ -66,13 +66,13 @@ impl Connection {
             .map(|it| (it.api_key, (it.min_version, it.max_version)))
             .collect();
         if let Some(account) = &security.account {
-            connection.log_in(account)?;
+            connection.log_in(account, host_of(address))?;
         }
         Ok(connection)
     }
 
     /// Logs in with SASL.
-    fn log_in(&mut self, account: &Account) -> io::Result<()> {
+    fn log_in(&mut self, account: &Account, host: &str) -> io::Result<()> {
         let mechanism = account.mechanism.name();
         let answer = self.exchange(1, &SaslHandshakeRequest { mechanism }, &SOON)?;
         let response: SaslHandshakeResponse<'_> = answer.read()?;
@@ -81,7 +81,7 @@ impl Connection {
             let why = format!("it does not offer the SASL mechanism {mechanism}, but {offered}");
             return Err(io::Error::other(why));
         }
-        let mut visit = Visit::new(account, random::text());
+        let mut visit = begin_visit(account, host)?;
         let mut heard = Vec::new();
         while let Some(message) = visit.step(&heard).map_err(io::Error::other)? {
             let request = SaslAuthenticateRequest {
@@ -197,8 +197,7 @@ fn open_stream(address: &str, security: &PeerSecurity) -> io::Result<Box<dyn Str
     let Some(tls) = &security.tls else {
         return Ok(Box::new(socket));
     };
-    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-    let (mut session, begun) = (client_session(tls, host)?, Instant::now());
+    let (mut session, begun) = (client_session(tls, host_of(address))?, Instant::now());
     while session.is_handshaking() {
         match session.complete_io(&mut socket) {
             Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error),
@@ -206,6 +205,10 @@ fn open_stream(address: &str, security: &PeerSecurity) -> io::Result<Box<dyn Str
         }
     }
     Ok(Box::new(StreamOwned::new(session, socket)))
+}
+
+fn host_of(address: &str) -> &str {
+    address.rsplit_once(':').map_or(address, |(host, _)| host)
 }
 
 /// How long to wait for a response.

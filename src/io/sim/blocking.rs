@@ -49,3 +49,4 @@ pub use run as search;
 pub use run as open;
 pub use run as background;
 pub use run as login;
+pub use run as visit;

@@ -257,13 +257,17 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     int "replication.quota.window.size.seconds" = "1", at_least(1),
         in_effect("With replication.quota.window.num: how long replication can save up its throttled rate.");
     list "sasl.enabled.mechanisms" = "GSSAPI", distinct, dynamic,
-        in_effect("How clients may log in: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512.");
+        in_effect("How clients may log in: GSSAPI, PLAIN, SCRAM-SHA-256, SCRAM-SHA-512.");
     password "sasl.jaas.config", dynamic,
         in_effect("With the prefix listener.name.NAME.plain.: the users of PLAIN, as user_NAME=PASSWORD.");
+    list "sasl.kerberos.principal.to.local.rules" = "DEFAULT", distinct, dynamic,
+        in_effect("The rules that turn a principal of Kerberos into a user's name.");
+    string "sasl.kerberos.service.name", dynamic,
+        in_effect("The first part of the principals of other nodes, for logins there with GSSAPI.");
     string "sasl.mechanism.controller.protocol" = "GSSAPI",
-        in_effect("How this broker logs in at controllers: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.");
+        in_effect("How this broker logs in at controllers: GSSAPI, PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.");
     string "sasl.mechanism.inter.broker.protocol" = "GSSAPI", dynamic,
-        in_effect("How this broker logs in at other brokers: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.");
+        in_effect("How this broker logs in at other brokers: GSSAPI, PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.");
     int "sasl.server.max.receive.size" = "524288",
         in_effect("The largest request before the login.");
     string "security.inter.broker.protocol" = "PLAINTEXT", one_of(&["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]),

@@ -17,6 +17,7 @@ mod describe;
 mod dynamic;
 mod group_settings;
 mod group_table;
+mod kerberos;
 mod listener;
 mod not_yet_table;
 mod peers;

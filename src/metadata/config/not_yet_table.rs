@@ -147,8 +147,6 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     class "sasl.client.callback.handler.class";
     string "sasl.kerberos.kinit.cmd" = "/usr/bin/kinit", dynamic;
     long "sasl.kerberos.min.time.before.relogin" = "60000", dynamic;
-    list "sasl.kerberos.principal.to.local.rules" = "DEFAULT", distinct, dynamic;
-    string "sasl.kerberos.service.name", dynamic;
     double "sasl.kerberos.ticket.renew.jitter" = "0.05", dynamic;
     double "sasl.kerberos.ticket.renew.window.factor" = "0.8", dynamic;
     class "sasl.login.callback.handler.class";

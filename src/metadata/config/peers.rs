@@ -61,6 +61,9 @@ impl Settings<'_> {
                 format!("{setting} is {name}, which Ringlog does not support: choose from {known}");
             self.problem(setting, why)
         })?;
+        if mechanism == Mechanism::Gssapi {
+            return self.kerberos_account(setting);
+        }
         let jaas = self.own_name(&format!("{}.{JAAS}", name.to_ascii_lowercase()));
         let given = self
             .given(&jaas)
@@ -81,6 +84,7 @@ impl Settings<'_> {
             mechanism,
             user: option("username")?,
             password: Secret(option("password")?),
+            kerberos: None,
         })
     }
 }
@@ -114,7 +118,7 @@ mod tests {
         for (settings, part) in [
             (
                 &[secured][..],
-                "sasl.mechanism.controller.protocol is GSSAPI",
+                "choose another mechanism in sasl.mechanism.controller.protocol",
             ),
             (&[secured, scram], "the broker needs it to log in"),
             (

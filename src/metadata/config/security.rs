@@ -8,6 +8,7 @@ use super::listener::{Listener, security_protocol};
 use super::tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
 use super::values::all_defs;
 use crate::sasl::jaas::Entry;
+use crate::sasl::kerberos::Service;
 use crate::sasl::{Mechanism, Passwords, Secret};
 
 /// The prefix of settings for one listener, before its name.
@@ -82,6 +83,8 @@ pub struct Logins {
     pub mechanisms: Vec<(Mechanism, i64)>,
     /// The users of the mechanism PLAIN.
     pub passwords: Passwords,
+    /// `None` if the listener does not offer GSSAPI.
+    pub kerberos: Option<Service>,
     /// The most bytes of a request before the login.
     pub receive_bytes_max: usize,
 }
@@ -221,19 +224,21 @@ impl Settings<'_> {
             return Err(self.problem(ENABLED, why));
         }
         let has_plain = mechanisms.iter().any(|(it, _)| *it == Mechanism::Plain);
+        let has_gssapi = mechanisms.iter().any(|(it, _)| *it == Mechanism::Gssapi);
         let received = self.number(None, "sasl.server.max.receive.size")?;
         Ok(Logins {
             passwords: match has_plain {
                 true => self.passwords()?,
                 false => Passwords::default(),
             },
+            kerberos: has_gssapi.then(|| self.kerberos_service()).transpose()?,
             receive_bytes_max: usize::try_from(received).unwrap_or_default(),
             mechanisms,
         })
     }
 
     /// The text of a setting, unless it is empty.
-    fn text(&self, name: &str) -> Option<String> {
+    pub(super) fn text(&self, name: &str) -> Option<String> {
         let given = self
             .given(&self.own_name(name))
             .or_else(|| self.given(name));
@@ -241,7 +246,7 @@ impl Settings<'_> {
         (!text.is_empty()).then(|| text.to_owned())
     }
 
-    fn items(&self, name: &str) -> Result<Vec<String>, ConfigProblem> {
+    pub(super) fn items(&self, name: &str) -> Result<Vec<String>, ConfigProblem> {
         match self.value(None, name)? {
             Value::List(items) => Ok(items),
             other => unreachable!("{name} is a list, not {other:?}"),
@@ -489,7 +494,7 @@ mod tests {
         const JAAS: &str = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
         const ENABLED: &str = "sasl.enabled.mechanisms";
         for (settings, part) in [
-            (&[][..], "has GSSAPI, which Ringlog does not support"),
+            (&[][..], "uses GSSAPI, which is Kafka's default"),
             (&[(ENABLED, "PLAIN,OAUTHBEARER")], "has OAUTHBEARER"),
             (&[(ENABLED, "")], "nobody could log in"),
             (&[(ENABLED, "PLAIN")], JAAS),

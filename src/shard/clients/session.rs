@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use crate::base::limits::LOGIN_INTERVAL_MS_MIN;
 use crate::base::{MonoMs, Now, TimestampMs};
+use crate::control::kerberos;
 use crate::io::{blocking, random};
 use crate::metadata::config::{ListenerSecurity, Logins};
 use crate::metadata::{ClusterImage, split_principal};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
+use crate::sasl::kerberos::Accepted;
 use crate::sasl::scram::Hash;
 use crate::sasl::{Delegation, Login, Mechanism, Passwords, Refusal, Step, Users};
 
@@ -306,6 +308,11 @@ impl Listed {
 impl Users for Listed {
     fn passwords(&self) -> &Passwords {
         &self.logins().passwords
+    }
+
+    fn accept_ticket(&self, token: &[u8]) -> Result<Accepted, String> {
+        let service = self.logins().kerberos.as_ref();
+        kerberos::accept(service.ok_or("the listener has no keytab")?, token)
     }
 
     fn delegation(&self, id: &str) -> Option<Delegation<'_>> {

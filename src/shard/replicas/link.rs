@@ -8,10 +8,10 @@ use bytes::Bytes;
 
 use crate::base::NodeId;
 use crate::base::limits::{PEER_CONNECT_MS_MAX, PEER_RESPONSE_BYTES_MAX, PEER_RESPONSE_MS_MAX};
+use crate::control::kerberos::begin_visit;
 use crate::control::tls::client_session;
 use crate::io::blocking;
 use crate::io::connect::connect;
-use crate::io::random;
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Piece, SendQueue};
 use crate::io::socket::Socket;
@@ -23,7 +23,7 @@ use crate::protocol::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
 };
 use crate::protocol::{Message, Reader, decode_header_for, encode_request};
-use crate::sasl::client::{Account, Visit};
+use crate::sasl::client::Account;
 use crate::shard::clients::connection::frame_len;
 use crate::shard::timer::in_time;
 
@@ -63,7 +63,7 @@ impl Link {
         let security = &image.settings().peers().brokers;
         let mut link = Link::open(endpoint, name, security.tls.clone()).await?;
         if let Some(account) = &security.account {
-            link.log_in(account).await?;
+            link.log_in(account, &endpoint.host).await?;
         }
         Ok(link)
     }
@@ -89,7 +89,7 @@ impl Link {
     }
 
     /// Logs in with SASL.
-    async fn log_in(&mut self, account: &Account) -> io::Result<()> {
+    async fn log_in(&mut self, account: &Account, host: &str) -> io::Result<()> {
         let mechanism = account.mechanism.name();
         let answer = self.call(1, &SaslHandshakeRequest { mechanism }).await?;
         let response: SaslHandshakeResponse<'_> = answer.read()?;
@@ -97,11 +97,12 @@ impl Link {
             let why = format!("the broker does not offer the SASL mechanism {mechanism}");
             return Err(io::Error::other(why));
         }
-        let mut visit = Visit::new(account, random::text());
+        let (account, host) = (account.clone(), host.to_owned());
+        let mut visit = blocking::visit(move || begin_visit(&account, &host)).await?;
         let mut heard = Vec::new();
         loop {
-            // To derive a key from the password takes too long for the core.
-            let step = blocking::run(move || {
+            // To derive a key from the password, or to get a ticket, takes too long for the core.
+            let step = blocking::visit(move || {
                 let message = visit.step(&heard).map_err(io::Error::other)?;
                 Ok((visit, message))
             });
