@@ -35,8 +35,8 @@ pub struct Client {
     is_super_user: bool,
     opens_unprotected: bool,
     acls: Acls,
-    /// The rules for this principal, and those for everyone.
-    rules: [Option<Arc<Rules>>; 2],
+    /// The rules for this principal, for its groups, and for everyone.
+    rules: Vec<Arc<Rules>>,
 }
 
 impl Client {
@@ -47,13 +47,17 @@ impl Client {
         address: IpAddr,
     ) -> Client {
         let name = principal.to_string();
+        let own = || principal.groups.iter().chain([&name]).map(String::as_str);
+        let rules = own().chain([EVERYONE]).filter_map(|name| acls.rules(name));
+        let rules = rules.cloned().collect();
+        let is_super_user = own().any(|name| authorizer.super_users.contains(name));
         let address = address.to_canonical();
         Client {
             address,
             host: java_text(address),
-            is_super_user: authorizer.super_users.contains(&name),
+            is_super_user,
             opens_unprotected: authorizer.opens_unprotected,
-            rules: [&name, EVERYONE].map(|name| acls.rules(name).cloned()),
+            rules,
             acls: acls.clone(),
             principal,
         }
@@ -107,7 +111,7 @@ impl Client {
     }
 
     fn patterns(&self, resource: ResourceType) -> impl Iterator<Item = &Patterns<Hosts>> {
-        let rules = self.rules.iter().flatten();
+        let rules = self.rules.iter();
         rules.filter_map(move |rules| rules.get(&(resource as i8)))
     }
 

@@ -51,6 +51,40 @@ fn access(authorizer: &Authorizer, acls: &Acls, user: &str, host: &str) -> Acces
 }
 
 #[test]
+fn the_rules_of_all_groups_count_together() {
+    let of_group = |name: &str, acl: Acl| Acl {
+        principal: name.to_owned(),
+        ..acl
+    };
+    let acls = acls(&[
+        acl("ann", ALLOW, READ, "own..."),
+        acl("ann", DENY, READ, "ops-secret"),
+        of_group("Group:ops", acl("", ALLOW, READ, "ops...")),
+        of_group("Role:guest", acl("", DENY, READ, "own-secret")),
+    ]);
+    let authorizer = Authorizer {
+        super_users: ["Role:root".to_owned()].into(),
+        opens_unprotected: false,
+    };
+    for (groups, topic, is_allowed) in [
+        ("Group:ops", "ops", true),
+        ("Group:ops", "own-secret", true),
+        ("Group:ops", "ops-secret", false),
+        ("Role:ops", "ops", false),
+        ("Group:ops Role:guest", "own", true),
+        ("Group:ops Role:guest", "own-secret", false),
+        ("Role:guest Role:root", "own-secret", true),
+    ] {
+        let all = groups.split(' ').map(str::to_owned).collect();
+        let ann = Arc::new(Principal::user("ann").in_groups(all));
+        let client = Client::new(&authorizer, &acls, ann, [127, 0, 0, 1].into());
+        let access = Access::new(Some(Arc::new(client)), ApiKey::Fetch);
+        let checked = access.topic(Operation::Read, topic);
+        assert_eq!(checked.is_ok(), is_allowed, "{groups}: {topic}");
+    }
+}
+
+#[test]
 fn a_denial_counts_more_than_any_permission() {
     use Operation as O;
     let acls = acls(&[

@@ -5,7 +5,7 @@
 //! | --- | --- |
 //! | how the metadata log arrives | [`follow`] |
 //! | registration, heartbeats, shutdown | [`presence`] |
-//! | requests that the controller decides | [`requests`] |
+//! | requests that the controller decides | [`requests`], [`stand_in`] |
 //! | connections to controllers | [`link`], [`connection`] |
 
 mod connection;
@@ -13,6 +13,7 @@ mod follow;
 pub(crate) mod link;
 pub(crate) mod presence;
 pub(crate) mod requests;
+mod stand_in;
 
 use std::io;
 use std::sync::Arc;
@@ -233,7 +234,15 @@ impl Member {
     }
 
     /// Sends a shard's request to the controller. [`News::Reply`] follows.
-    pub fn request(&self, request: ControlRequest, image: &ClusterImage) {
+    pub fn request(&self, mut request: ControlRequest, image: &ClusterImage) {
+        if let ControlCall::Forward(forwarded) = &mut request.call
+            && let Err(error) = stand_in::name_principal(forwarded, image)
+        {
+            let (to, token) = (request.from, request.token);
+            let reply = ControlReply::Forward(Err(error));
+            self.cluster.tell(News::Reply { to, token, reply });
+            return;
+        }
         let (jobs, job) = match request.call {
             // Changes of the ISR must not wait for requests of clients.
             ControlCall::AlterIsr(_) | ControlCall::Moved(_) => {

@@ -1,0 +1,209 @@
+//! Chooses the principal for a request that goes to Kafka's controllers.
+//!
+//! The controller checks the ACLs for one principal, but a client with a token can have several. So the broker checks the
+//! request for all of them together. It then names one that may do as much as possible of the request, and nothing that
+//! the client may not do. The user comes first, because the controller's log shows the principal.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use crate::access::{Access, CLUSTER, Client, Operation, Principal, ResourceType};
+use crate::calls::control::{ForwardError, ForwardedRequest};
+use crate::metadata::ClusterImage;
+use crate::protocol::messages::{
+    AlterConfigsRequest, CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest,
+    IncrementalAlterConfigsRequest,
+};
+use crate::protocol::{ApiKey, DecodeError, ErrorCode, LossyStrings, Message, Reader};
+
+/// A part of a request that the controller allows or refuses.
+struct Need {
+    operation: Operation,
+    resource: ResourceType,
+    name: String,
+}
+
+/// Replaces the principal of a client with groups by the one for the controller.
+///
+/// # Errors
+/// If the controller would allow too much to each principal of the client.
+pub fn name_principal(
+    request: &mut ForwardedRequest,
+    image: &ClusterImage,
+) -> Result<(), ForwardError> {
+    let authorizer = image.settings().authorizer.as_ref();
+    let Some(authorizer) = authorizer.filter(|_| !request.principal.groups.is_empty()) else {
+        return Ok(());
+    };
+    let needs = needs(request, image).map_err(ForwardError::Malformed)?;
+    let access = |principal: &Arc<Principal>| {
+        let client = Client::new(authorizer, image.acls(), principal.clone(), request.host);
+        Access::new(Some(Arc::new(client)), request.api)
+    };
+    let chosen = choose(&request.principal, &needs, access);
+    request.principal =
+        chosen.ok_or(ForwardError::Failed(ErrorCode::ClusterAuthorizationFailed))?;
+    Ok(())
+}
+
+fn choose(
+    client: &Arc<Principal>,
+    needs: &[Need],
+    access: impl Fn(&Arc<Principal>) -> Access,
+) -> Option<Arc<Principal>> {
+    let grades = |principal: &Arc<Principal>| -> Vec<u8> {
+        let access = access(principal);
+        needs.iter().map(|need| need.grade(&access)).collect()
+    };
+    let together = grades(client);
+    let mut fitting = Vec::new();
+    for principal in client.each_alone().map(Arc::new) {
+        let alone = grades(&principal);
+        if alone == together {
+            return Some(principal);
+        }
+        if alone.iter().zip(&together).all(|(one, all)| one <= all) {
+            let allowed = alone.iter().filter(|grade| **grade > 0).count();
+            fitting.push((allowed, principal));
+        }
+    }
+    let best = fitting.into_iter().min_by_key(|it| Reverse(it.0));
+    best.map(|(_, principal)| principal)
+}
+
+impl Need {
+    /// 0 for a refusal, 1 for a permission, and 2 if the answer also shows the settings of a new topic.
+    fn grade(&self, access: &Access) -> u8 {
+        let may = |operation| access.shows(operation, self.resource, &self.name);
+        let may_all = matches!(self.operation, Operation::Create | Operation::Delete)
+            && access.shows(self.operation, ResourceType::Cluster, CLUSTER);
+        match may_all || may(self.operation) {
+            false => 0,
+            true if self.operation == Operation::Create && may(Operation::DescribeConfigs) => 2,
+            true => 1,
+        }
+    }
+}
+
+fn needs(request: &ForwardedRequest, image: &ClusterImage) -> Result<Vec<Need>, DecodeError> {
+    use Operation as O;
+    let need = |operation, resource: ResourceType, name: &str| Need {
+        operation,
+        resource,
+        name: resource.name(name).to_owned(),
+    };
+    let topic = |operation, name: &str| need(operation, ResourceType::Topic, name);
+    let configs = |kind, name: &str| need(O::AlterConfigs, ResourceType::with_configs(kind), name);
+    let cluster = |operation| vec![need(operation, ResourceType::Cluster, CLUSTER)];
+    let lossy = LossyStrings::default();
+    let (r, version) = (
+        &mut Reader::of_request(&request.body, &lossy),
+        request.version,
+    );
+    Ok(match request.api {
+        ApiKey::CreateTopics => {
+            let asked = CreateTopicsRequest::decode(r, version)?.topics;
+            asked.iter().map(|it| topic(O::Create, it.name)).collect()
+        }
+        ApiKey::CreatePartitions => {
+            let asked = CreatePartitionsRequest::decode(r, version)?.topics;
+            asked.iter().map(|it| topic(O::Alter, it.name)).collect()
+        }
+        ApiKey::DeleteTopics => {
+            let asked = DeleteTopicsRequest::decode(r, version)?;
+            let by_id = |id| image.topic_by_id(id).map(|topic| &*topic.name);
+            let either = asked.topics.iter();
+            let either = either.filter_map(|it| it.name.or_else(|| by_id(it.topic_id)));
+            let names = asked.topic_names.iter().copied().chain(either);
+            names.map(|name| topic(O::Delete, name)).collect()
+        }
+        ApiKey::AlterConfigs => {
+            let asked = AlterConfigsRequest::decode(r, version)?.resources;
+            let each = asked.iter();
+            each.map(|it| configs(it.resource_type, it.resource_name))
+                .collect()
+        }
+        ApiKey::IncrementalAlterConfigs => {
+            let asked = IncrementalAlterConfigsRequest::decode(r, version)?.resources;
+            let each = asked.iter();
+            each.map(|it| configs(it.resource_type, it.resource_name))
+                .collect()
+        }
+        ApiKey::AlterClientQuotas => cluster(O::AlterConfigs),
+        ApiKey::DescribeQuorum | ApiKey::ListPartitionReassignments => cluster(O::Describe),
+        ApiKey::AlterPartitionReassignments
+        | ApiKey::AlterUserScramCredentials
+        | ApiKey::CreateAcls
+        | ApiKey::DeleteAcls
+        | ApiKey::ElectLeaders
+        | ApiKey::UnregisterBroker
+        | ApiKey::UpdateFeatures => cluster(O::Alter),
+        // Other requests act for the user in person, who stays their principal.
+        _ => Vec::new(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::access::{ALLOW, Acl, Acls, Authorizer, DENY, LITERAL};
+    use crate::base::TopicId;
+
+    #[test]
+    fn the_controller_allows_no_more_than_all_principals_together() {
+        let rules = [
+            ("User:ann", ALLOW, "own"),
+            ("User:ann", ALLOW, "denied"),
+            ("Group:ops", ALLOW, "ops"),
+            ("Group:ops", ALLOW, "ops-too"),
+            ("Role:guest", DENY, "denied"),
+            ("User:*", ALLOW, "x"),
+            ("User:*", ALLOW, "y"),
+            ("User:ann", DENY, "x"),
+            ("Group:ops", DENY, "y"),
+        ];
+        let mut acls = Acls::default();
+        for (n, (principal, permission_type, name)) in rules.into_iter().enumerate() {
+            let acl = Acl {
+                resource_type: ResourceType::Topic as i8,
+                resource_name: name.to_owned(),
+                pattern_type: LITERAL,
+                principal: principal.to_owned(),
+                host: "*".to_owned(),
+                operation: Operation::Delete as i8,
+                permission_type,
+            };
+            acls.add(&acl.record(TopicId([n as u8 + 1; 16])));
+        }
+        let authorizer = Authorizer {
+            super_users: ["Role:root".to_owned()].into(),
+            opens_unprotected: false,
+        };
+        let access = |principal: &Arc<Principal>| {
+            let host = [127, 0, 0, 1].into();
+            let client = Client::new(&authorizer, &acls, principal.clone(), host);
+            Access::new(Some(Arc::new(client)), ApiKey::DeleteTopics)
+        };
+        for (role, topics, expected) in [
+            ("guest", "own", Some("User:ann")),
+            ("guest", "other", Some("User:ann")),
+            ("guest", "ops", Some("Group:ops")),
+            ("guest", "denied", Some("Group:ops")),
+            ("guest", "own ops", Some("User:ann")),
+            ("guest", "own ops ops-too", Some("Group:ops")),
+            ("guest", "x y", None),
+            ("root", "denied x other", Some("Role:root")),
+        ] {
+            let groups = vec!["Group:ops".to_owned(), format!("Role:{role}")];
+            let ann = Arc::new(Principal::user("ann").in_groups(groups));
+            let need = |name: &str| Need {
+                operation: Operation::Delete,
+                resource: ResourceType::Topic,
+                name: name.to_owned(),
+            };
+            let needs: Vec<Need> = topics.split(' ').map(need).collect();
+            let chosen = choose(&ann, &needs, access).map(|it| it.to_string());
+            assert_eq!(chosen.as_deref(), expected, "{role}: {topics}");
+        }
+    }
+}
