@@ -4,6 +4,10 @@
 mod common;
 #[path = "logins/kerberos.rs"]
 mod kerberos;
+#[path = "logins/oauth.rs"]
+mod oauth;
+#[path = "logins/provider.rs"]
+mod provider;
 #[path = "logins/tokens.rs"]
 mod tokens;
 

@@ -34,6 +34,7 @@ use crate::control::log_dirs::LogDirs;
 use crate::control::member::MemberError;
 use crate::control::metadata_log::{MetadataLog, MetadataLogError};
 use crate::control::metrics::ShardMetrics;
+use crate::control::provider;
 use crate::control::run::{ControlError, ControlStart, MetadataLeader, ShardNews};
 use crate::io::clock;
 use crate::io::executor::spawn_shard;
@@ -83,6 +84,9 @@ pub enum BootError {
     /// The broker cannot use Kerberos.
     #[error("{0}")]
     Kerberos(String),
+    /// The identity provider does not deliver keys or a token.
+    #[error("{0}")]
+    Provider(String),
     /// The cluster has stored settings that ask for other protection.
     #[error("{0}")]
     Protection(String),
@@ -155,6 +159,7 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
     }
     let certificates = certificates::load(&config.broker).map_err(BootError::Certificates)?;
     kerberos::check(&config.broker).map_err(BootError::Kerberos)?;
+    provider::start(&config.broker).map_err(BootError::Provider)?;
     let addresses = Addresses::resolve(&config.broker, &config.admin)?;
     let options = listen_options(&config.broker);
     let per_core = config.broker.advertise_per_core;

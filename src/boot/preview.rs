@@ -15,6 +15,7 @@ use super::{BootConfig, BootError, check_settings, join, listen_options, share_g
 use crate::control::draft::fresh_id;
 use crate::control::kerberos;
 use crate::control::metadata_log::MetadataLog;
+use crate::control::provider;
 use crate::kraft::METADATA_VERSIONS;
 use crate::metadata::topic_name::SHARE_GROUP_STATE;
 use crate::metadata::{Broker, ClusterImage, Places};
@@ -63,6 +64,8 @@ pub fn preview(config: &BootConfig) -> Preview {
             .err()
             .map(BootError::Kerberos),
     );
+    let fetched = provider::start(&config.broker);
+    refusals.extend(fetched.err().map(BootError::Provider));
     refusals.extend(listen(config).err().map(AddressError::into));
     for (path, probed) in DataPaths::of(&config.broker).probe(config.broker.node_id) {
         match probed {

@@ -6,6 +6,7 @@
 //! | how a request becomes a change | [`controller`], [`draft`], one file per API in `handlers/` |
 //! | how a change becomes durable | [`log_writer`], [`metadata_log`] |
 //! | a cluster with other controllers | [`member`] |
+//! | the identity provider of OAUTHBEARER | [`provider`] |
 //! | the loop, signals, clean shutdown | [`run`](mod@run), [`log_dirs`], [`checkpoints`] |
 //! | the admin server | [`web`], [`exposition`], [`metrics`], [`client_metrics`] |
 
@@ -21,6 +22,7 @@ pub(crate) mod log_writer;
 pub(crate) mod member;
 pub mod metadata_log;
 pub mod metrics;
+pub mod provider;
 pub mod run;
 pub mod tls;
 pub mod turns;

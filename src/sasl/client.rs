@@ -8,15 +8,22 @@ use base64::prelude::BASE64_STANDARD;
 use super::kerberos::{self, Caller, Initiator};
 use super::scram::{Hash, is_legal};
 use super::{Mechanism, Secret};
+use crate::base::limits::LOGIN_INTERVAL_MS_MIN;
 
 /// The user as whom the broker logs in.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Account {
     pub mechanism: Mechanism,
     pub user: String,
+    /// With OAUTHBEARER, the message with the newest token. The driver fills it in before each login.
     pub password: Secret,
     /// With GSSAPI, this replaces the user and the password.
     pub kerberos: Option<Caller>,
+}
+
+/// The time after which the broker logs in again on a connection, if the other node has limited the login (KIP-368).
+pub fn renewal_ms(lifetime_ms: i64) -> Option<i64> {
+    (lifetime_ms > 0).then(|| (lifetime_ms / 10 * 9).max(LOGIN_INTERVAL_MS_MIN))
 }
 
 /// A login at another node.
@@ -65,6 +72,13 @@ impl Visit {
                 let (user, password) = (&self.account.user, &self.account.password.0);
                 let message = format!("\0{user}\0{password}");
                 (State::Proven { expected: None }, message)
+            }
+            (State::New { .. }, Mechanism::OAuthBearer) => {
+                let message = self.account.password.0.clone();
+                (State::Proven { expected: None }, message)
+            }
+            (State::Proven { .. }, Mechanism::OAuthBearer) if !heard.is_empty() => {
+                return Err("it refuses the broker's token: its log has the reason".to_owned());
             }
             (State::New { nonce }, Mechanism::Scram(_)) => {
                 let user = self.account.user.replace('=', "=3D").replace(',', "=2C");

@@ -7,6 +7,7 @@ pub mod client;
 pub mod fuzz;
 pub mod jaas;
 pub mod kerberos;
+pub mod oauth;
 mod plain;
 pub mod scram;
 
@@ -15,6 +16,7 @@ use std::fmt;
 
 use crate::base::TimestampMs;
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
+use oauth::token::Identity;
 use scram::{Exchange, Hash};
 
 /// A SASL mechanism that Ringlog supports.
@@ -26,14 +28,17 @@ pub enum Mechanism {
     Scram(Hash),
     /// A ticket of Kerberos (RFC 4752).
     Gssapi,
+    /// A token that an identity provider has signed (RFC 7628).
+    OAuthBearer,
 }
 
 impl Mechanism {
-    pub const ALL: [Mechanism; 4] = [
+    pub const ALL: [Mechanism; 5] = [
         Mechanism::Plain,
         Mechanism::Scram(Hash::Sha256),
         Mechanism::Scram(Hash::Sha512),
         Mechanism::Gssapi,
+        Mechanism::OAuthBearer,
     ];
 
     /// The registered name.
@@ -43,6 +48,7 @@ impl Mechanism {
             Mechanism::Scram(Hash::Sha256) => "SCRAM-SHA-256",
             Mechanism::Scram(Hash::Sha512) => "SCRAM-SHA-512",
             Mechanism::Gssapi => "GSSAPI",
+            Mechanism::OAuthBearer => "OAUTHBEARER",
         }
     }
 
@@ -81,6 +87,11 @@ impl fmt::Debug for Passwords {
 pub trait Users {
     /// The users of the mechanism PLAIN.
     fn passwords(&self) -> &Passwords;
+
+    /// The client that a token of OAUTHBEARER stands for, or the reason why it is not valid.
+    fn bearer(&self, _token: &str) -> Result<Identity, String> {
+        Err("no tokens are accepted".to_owned())
+    }
 
     /// The SCRAM credential of a user.
     fn credential(&self, hash: Hash, name: &str) -> Option<&UserScramCredentialRecord>;
@@ -148,6 +159,7 @@ pub enum Login {
     Plain,
     Scram(Box<Exchange>),
     Gssapi(Box<kerberos::Exchange>),
+    Bearer(oauth::exchange::Exchange),
 }
 
 impl Login {
@@ -156,6 +168,7 @@ impl Login {
         match mechanism {
             Mechanism::Plain => Login::Plain,
             Mechanism::Scram(hash) => Login::Scram(Box::new(Exchange::new(hash, nonce))),
+            Mechanism::OAuthBearer => Login::Bearer(Default::default()),
             Mechanism::Gssapi => Login::Gssapi(Box::default()),
         }
     }
@@ -187,6 +200,23 @@ impl Login {
             }
             Login::Scram(exchange) => exchange.step(message, users),
             Login::Gssapi(exchange) => exchange.step(message, users),
+            Login::Bearer(exchange) => exchange.step(message, |token| users.bearer(token)),
+        }
+    }
+
+    /// The client's description in its token, after a login with OAUTHBEARER.
+    pub fn identity(&self) -> Option<&Identity> {
+        match self {
+            Login::Bearer(oauth::exchange::Exchange::Accepted(identity)) => Some(identity),
+            _ => None,
+        }
+    }
+
+    /// The reason why the login will fail, if the client has got an error that it still has to confirm.
+    pub fn pending_refusal(&self) -> Option<&str> {
+        match self {
+            Login::Bearer(oauth::exchange::Exchange::Refused(reason)) => Some(reason),
+            _ => None,
         }
     }
 }

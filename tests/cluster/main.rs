@@ -6,6 +6,10 @@ mod admin;
 mod common;
 mod disks;
 mod kerberos;
+mod oauth;
+#[path = "../logins/provider.rs"]
+#[expect(dead_code, reason = "the tests of logins use the rest")]
+mod provider;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};

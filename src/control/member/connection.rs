@@ -6,11 +6,14 @@ use std::time::{Duration, Instant};
 
 use rustls::StreamOwned;
 
+use crate::base::MonoMs;
 use crate::base::limits::{
     CONTROLLER_CHECK_MS, CONTROLLER_SILENCE_MS_MAX, PEER_RESPONSE_BYTES_MAX,
 };
 use crate::control::kerberos::begin_visit;
+use crate::control::provider;
 use crate::control::tls::client_session;
+use crate::io::clock;
 use crate::io::dial::dial;
 use crate::metadata::config::PeerSecurity;
 use crate::protocol::frame::LENGTH_BYTES;
@@ -19,7 +22,7 @@ use crate::protocol::messages::{
     SaslHandshakeRequest, SaslHandshakeResponse,
 };
 use crate::protocol::{Message, Reader, decode_header_for, encode_request};
-use crate::sasl::client::Account;
+use crate::sasl::client::renewal_ms;
 
 /// A socket, with or without TLS.
 trait Stream: Read + Write {}
@@ -33,6 +36,8 @@ pub struct Connection {
     /// The client id for the controller's logs.
     name: String,
     last_id: i32,
+    /// The time of the next login, its settings, and the other host.
+    renewal: Option<(MonoMs, PeerSecurity, String)>,
 }
 
 /// The body of a response.
@@ -57,6 +62,7 @@ impl Connection {
             versions: BTreeMap::new(),
             name: name.to_owned(),
             last_id: 0,
+            renewal: None,
         };
         // Version 0 names all APIs, and everyone supports it.
         let answer = connection.exchange(0, &ApiVersionsRequest::default(), &SOON)?;
@@ -65,14 +71,15 @@ impl Connection {
         connection.versions = versions
             .map(|it| (it.api_key, (it.min_version, it.max_version)))
             .collect();
-        if let Some(account) = &security.account {
-            connection.log_in(account, host_of(address))?;
-        }
+        connection.log_in(security, host_of(address))?;
         Ok(connection)
     }
 
-    /// Logs in with SASL.
-    fn log_in(&mut self, account: &Account, host: &str) -> io::Result<()> {
+    /// Logs in with SASL, if the controller wants that.
+    fn log_in(&mut self, security: &PeerSecurity, host: &str) -> io::Result<()> {
+        let Some(account) = &provider::account(security)? else {
+            return Ok(());
+        };
         let mechanism = account.mechanism.name();
         let answer = self.exchange(1, &SaslHandshakeRequest { mechanism }, &SOON)?;
         let response: SaslHandshakeResponse<'_> = answer.read()?;
@@ -94,6 +101,13 @@ impl Connection {
                 return Err(io::Error::other(why.to_owned()));
             }
             heard = response.auth_bytes.to_vec();
+            self.renewal = renewal_ms(response.session_lifetime_ms).map(|ms| {
+                (
+                    clock::now().mono.plus_ms(ms),
+                    security.clone(),
+                    host.to_owned(),
+                )
+            });
         }
         Ok(())
     }
@@ -128,6 +142,9 @@ impl Connection {
         let version = highest.min(Q::MAX_VERSION);
         if version < lowest.max(Q::MIN_VERSION) {
             return Err(unsupported::<Q>());
+        }
+        if let Some((_, security, host)) = self.renewal.take_if(|it| it.0 < clock::now().mono) {
+            self.log_in(&security, &host)?;
         }
         self.exchange(version, request, patience)
     }
@@ -269,6 +286,7 @@ mod tests {
             versions: BTreeMap::from([(18, (0, 4))]),
             name: String::new(),
             last_id: 0,
+            renewal: None,
         };
         let begun = Instant::now();
         let request = ApiVersionsRequest::default();

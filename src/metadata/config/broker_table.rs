@@ -257,17 +257,65 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     int "replication.quota.window.size.seconds" = "1", at_least(1),
         in_effect("With replication.quota.window.num: how long replication can save up its throttled rate.");
     list "sasl.enabled.mechanisms" = "GSSAPI", distinct, dynamic,
-        in_effect("How clients may log in: GSSAPI, PLAIN, SCRAM-SHA-256, SCRAM-SHA-512.");
+        in_effect("How clients may log in: GSSAPI, PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER.");
     password "sasl.jaas.config", dynamic,
         in_effect("With the prefix listener.name.NAME.plain.: the users of PLAIN, as user_NAME=PASSWORD.");
     list "sasl.kerberos.principal.to.local.rules" = "DEFAULT", distinct, dynamic,
         in_effect("The rules that turn a principal of Kerberos into a user's name.");
     string "sasl.kerberos.service.name", dynamic,
         in_effect("The first part of the principals of other nodes, for logins there with GSSAPI.");
+    class "sasl.login.callback.handler.class",
+        in_effect("For OAUTHBEARER: Kafka's OAuthBearerLoginCallbackHandler, or none.");
+    int "sasl.login.connect.timeout.ms",
+        in_effect("The time limit for a connection to the identity provider. Default: 10 seconds.");
+    int "sasl.login.read.timeout.ms",
+        in_effect("The time limit for an answer of the identity provider. Default: 10 seconds.");
+    double "sasl.login.refresh.window.factor" = "0.8", dynamic,
+        in_effect("The part of its token's life after which this broker gets a new one.");
+    long "sasl.login.retry.backoff.max.ms" = "10000",
+        in_effect("The longest pause between failed requests for this broker's token.");
+    long "sasl.login.retry.backoff.ms" = "100",
+        in_effect("The first pause after a failed request for this broker's token.");
     string "sasl.mechanism.controller.protocol" = "GSSAPI",
-        in_effect("How this broker logs in at controllers: GSSAPI, PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.");
+        in_effect("How this broker logs in at controllers: GSSAPI, PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER.");
     string "sasl.mechanism.inter.broker.protocol" = "GSSAPI", dynamic,
-        in_effect("How this broker logs in at other brokers: GSSAPI, PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.");
+        in_effect("How this broker logs in at other brokers: GSSAPI, PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER.");
+    boolean "sasl.oauthbearer.allow.unverified.audience" = "false",
+        in_effect("Accepts tokens for any audience if sasl.oauthbearer.expected.audience is empty.");
+    boolean "sasl.oauthbearer.allow.unverified.issuer" = "false",
+        in_effect("Accepts tokens of any issuer if sasl.oauthbearer.expected.issuer is not set.");
+    string "sasl.oauthbearer.client.credentials.client.id",
+        in_effect("The name of this broker at the identity provider.");
+    password "sasl.oauthbearer.client.credentials.client.secret",
+        in_effect("The secret of this broker at the identity provider.");
+    int "sasl.oauthbearer.clock.skew.seconds" = "30",
+        in_effect("The most that the identity provider's clock may differ from the broker's.");
+    list "sasl.oauthbearer.expected.audience" = "", distinct,
+        in_effect("A token must name one of these in its claim aud.");
+    string "sasl.oauthbearer.expected.issuer",
+        in_effect("A token must have this in its claim iss.");
+    long "sasl.oauthbearer.jwks.endpoint.refresh.ms" = "3600000",
+        in_effect("The time between two requests for the keys that verify tokens.");
+    long "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms" = "10000",
+        in_effect("The longest pause between failed requests for these keys.");
+    long "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms" = "100",
+        in_effect("The first pause after a failed request for these keys.");
+    string "sasl.oauthbearer.jwks.endpoint.url",
+        in_effect("The keys that verify tokens: a URL with https, http or file.");
+    class "sasl.oauthbearer.jwt.retriever.class" = "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever",
+        in_effect("Kafka's DefaultJwtRetriever, ClientCredentialsJwtRetriever or FileJwtRetriever.");
+    class "sasl.oauthbearer.jwt.validator.class" = "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator",
+        in_effect("Kafka's DefaultJwtValidator or BrokerJwtValidator.");
+    string "sasl.oauthbearer.scope",
+        in_effect("The scope that this broker asks for in its token.");
+    string "sasl.oauthbearer.scope.claim.name" = "scope",
+        in_effect("The claim with the scopes of a token.");
+    string "sasl.oauthbearer.sub.claim.name" = "sub",
+        in_effect("The claim with the user's name.");
+    string "sasl.oauthbearer.token.endpoint.url",
+        in_effect("The source of this broker's token for other nodes: a URL with https, http or file.");
+    class "sasl.server.callback.handler.class",
+        in_effect("With the prefixes of listener and mechanism: Kafka's own handler, or none.");
     int "sasl.server.max.receive.size" = "524288",
         in_effect("The largest request before the login.");
     string "security.inter.broker.protocol" = "PLAINTEXT", one_of(&["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]),
@@ -340,6 +388,10 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("acks=all waits for fsync (records survive a power cut) or write (records survive a crash of the process).");
     string "ringlog.advertise" = "broker", one_of(&["broker", "per-core"]),
         in_effect("Clients see the broker as one node, or each core as a node with its own port.");
+    string "ringlog.oauthbearer.groups.claim.name",
+        in_effect("The claim with the groups of a token. ACLs and super.users name them as Group:NAME.");
+    string "ringlog.oauthbearer.roles.claim.name",
+        in_effect("The claim with the roles of a token. ACLs and super.users name them as Role:NAME.");
     long "ringlog.scrub.interval.ms" = "2419200000",
         in_effect("The time in which all closed segments are checked for damage once. 0 or less: never.");
     long "ringlog.scrub.max.bytes.per.second" = "2097152", at_least(1),

@@ -2,6 +2,7 @@
 
 use super::def::{ConfigProblem, Value};
 use super::listener::security_protocol;
+use super::provider::Grant;
 use super::security::{JAAS, SecurityProtocol, Settings};
 use super::tls::PeerTls;
 use crate::sasl::client::Account;
@@ -21,6 +22,8 @@ pub struct PeerSecurity {
     pub tls: Option<PeerTls>,
     /// The user as whom the broker logs in. `None` if the others want no login.
     pub account: Option<Account>,
+    /// The source of the account's token, if it uses OAUTHBEARER.
+    pub grant: Option<Grant>,
 }
 
 /// Reads the settings for the listeners of brokers and of controllers.
@@ -36,9 +39,13 @@ pub(super) fn read(
         let protocol = protocol.unwrap_or(SecurityProtocol::Plaintext);
         let tls = protocol.has_tls().then(|| settings.peer_tls());
         let account = protocol.has_logins().then(|| settings.account(mechanism));
+        let (tls, account) = (tls.transpose()?, account.transpose()?);
+        let needs_token = |it: &&Account| it.mechanism == Mechanism::OAuthBearer;
+        let grant = account.iter().find(needs_token).map(|_| settings.grant());
         Ok(PeerSecurity {
-            tls: tls.transpose()?,
-            account: account.transpose()?,
+            grant: grant.transpose()?,
+            tls,
+            account,
         })
     };
     Ok(Peers {
@@ -63,6 +70,14 @@ impl Settings<'_> {
         })?;
         if mechanism == Mechanism::Gssapi {
             return self.kerberos_account(setting);
+        }
+        if mechanism == Mechanism::OAuthBearer {
+            return Ok(Account {
+                mechanism,
+                user: String::new(),
+                password: Secret::default(),
+                kerberos: None,
+            });
         }
         let jaas = self.own_name(&format!("{}.{JAAS}", name.to_ascii_lowercase()));
         let given = self

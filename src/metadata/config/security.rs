@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::def::{ConfigProblem, Value};
 use super::listener::{Listener, security_protocol};
+use super::provider::Tokens;
 use super::tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
 use super::values::all_defs;
 use crate::sasl::jaas::Entry;
@@ -87,6 +88,8 @@ pub struct Logins {
     pub kerberos: Option<Service>,
     /// The most bytes of a request before the login.
     pub receive_bytes_max: usize,
+    /// `None` if the listener does not offer OAUTHBEARER.
+    pub tokens: Option<Tokens>,
 }
 
 /// Reads the protection of every listener, by name.
@@ -233,6 +236,7 @@ impl Settings<'_> {
             },
             kerberos: has_gssapi.then(|| self.kerberos_service()).transpose()?,
             receive_bytes_max: usize::try_from(received).unwrap_or_default(),
+            tokens: self.tokens(&mechanisms)?,
             mechanisms,
         })
     }
@@ -495,7 +499,7 @@ mod tests {
         const ENABLED: &str = "sasl.enabled.mechanisms";
         for (settings, part) in [
             (&[][..], "uses GSSAPI, which is Kafka's default"),
-            (&[(ENABLED, "PLAIN,OAUTHBEARER")], "has OAUTHBEARER"),
+            (&[(ENABLED, "PLAIN,NTLM")], "has NTLM"),
             (&[(ENABLED, "")], "nobody could log in"),
             (&[(ENABLED, "PLAIN")], JAAS),
             (&[(ENABLED, "PLAIN"), ("sasl.jaas.config", PLAIN)], JAAS),

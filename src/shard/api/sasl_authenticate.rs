@@ -3,6 +3,7 @@
 //! - Each request has one message of the client's login, and its answer the server's next one (KIP-152).
 //! - The answer to a failed login is SASL_AUTHENTICATION_FAILED. It comes after a delay, and the connection is closed. The
 //!   message does not say whether the user exists.
+//! - A token of OAUTHBEARER that is not valid first gets an answer with an error in its message (RFC 7628, KIP-255).
 //! - From version 1, the last answer says when the client must log in again (KIP-368).
 
 use std::rc::Rc;
@@ -68,12 +69,14 @@ pub async fn handle_bare(shard: Rc<Shard>, peer: Rc<Peer>, message: Bytes) -> Re
 }
 
 async fn log_in(shard: &Shard, peer: &Peer, message: &[u8]) -> Result<Progress, Refused> {
+    peer.session.await_key(message).await;
     let progress = peer
         .session
         .log_in(message, shard.image(), shard.now())
         .await?;
     if let Some(user) = &progress.user {
-        peer.principal.replace(Arc::new(Principal::user(user)));
+        let principal = Principal::user(user).in_groups(progress.groups.clone());
+        peer.principal.replace(Arc::new(principal));
     }
     Ok(progress)
 }

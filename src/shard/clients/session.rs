@@ -5,15 +5,18 @@ use std::sync::Arc;
 
 use crate::base::limits::LOGIN_INTERVAL_MS_MIN;
 use crate::base::{MonoMs, Now, TimestampMs};
-use crate::control::kerberos;
+use crate::control::{kerberos, provider};
 use crate::io::{blocking, random};
 use crate::metadata::config::{ListenerSecurity, Logins};
 use crate::metadata::{ClusterImage, split_principal};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 use crate::sasl::kerberos::Accepted;
+use crate::sasl::oauth::exchange::Opening;
+use crate::sasl::oauth::token::Identity;
 use crate::sasl::scram::Hash;
 use crate::sasl::{Delegation, Login, Mechanism, Passwords, Refusal, Step, Users};
+use crate::shard::timer::sleep;
 
 /// The login of a connection.
 pub struct Session {
@@ -62,6 +65,8 @@ pub struct Progress {
     pub message: Vec<u8>,
     /// The user, if the login is complete.
     pub user: Option<String>,
+    /// The user's further principals.
+    pub groups: Vec<String>,
     /// The time after which the client must log in again, or 0.
     pub lifetime_ms: i64,
 }
@@ -117,16 +122,23 @@ impl Session {
     pub fn admit(&self, api: ApiKey, now: MonoMs) -> Result<(), String> {
         let is_allowed = match &*self.state.borrow() {
             State::New => matches!(api, ApiKey::ApiVersions | ApiKey::SaslHandshake),
-            State::Begun(_) => api == ApiKey::SaslAuthenticate,
+            State::Begun(begun) => match begun.login.pending_refusal() {
+                // Some clients take the error for a success.
+                Some(reason) if api != ApiKey::SaslAuthenticate => {
+                    return Err(format!("its login failed: {reason}"));
+                }
+                _ => api == ApiKey::SaslAuthenticate,
+            },
             State::Checking => false,
             State::Open => api == ApiKey::SaslHandshake || !self.is_expired(now),
         };
         let protocol = self.security.as_ref().map_or("", |it| it.protocol.name());
         match is_allowed {
             true => Ok(()),
-            false if self.is_open() => {
-                Err("its login has expired (connections.max.reauth.ms)".to_owned())
-            }
+            false if self.is_open() => Err(
+                "its login has expired (connections.max.reauth.ms, or the end of its token)"
+                    .to_owned(),
+            ),
             false => Err(format!(
                 "{api:?} without a login: the client needs security.protocol={protocol} here"
             )),
@@ -162,6 +174,18 @@ impl Session {
         true
     }
 
+    /// Waits for the provider's newest keys if the message has a token with an unknown one.
+    pub async fn await_key(&self, message: &[u8]) {
+        let tokens = self.logins().and_then(|logins| logins.tokens.as_ref());
+        let is_due = matches!(&*self.state.borrow(), State::Begun(begun)
+            if begun.mechanism == Mechanism::OAuthBearer && begun.login.pending_refusal().is_none());
+        if let Some(tokens) = tokens.filter(|_| is_due)
+            && let Some(opening) = Opening::parse(message)
+        {
+            provider::await_key(tokens, opening.token, sleep).await;
+        }
+    }
+
     /// Handles the client's next message. The connection starts no other request meanwhile.
     pub async fn log_in(
         &self,
@@ -193,13 +217,17 @@ impl Session {
                 Ok(Progress {
                     message,
                     user: None,
+                    groups: Vec::new(),
                     lifetime_ms: 0,
                 })
             }
             Step::Done { user, last } => {
                 self.check_user(&user)?;
                 let token_expiry = begun.login.delegation_expiry();
-                let lifetime_ms = self.lifetime_ms(mechanism, token_expiry, now.wall);
+                let identity = begun.login.identity();
+                let groups = identity.map(|it| it.groups.clone()).unwrap_or_default();
+                let expiry = identity.map(|it| it.expires).or(token_expiry);
+                let lifetime_ms = self.lifetime_ms(mechanism, expiry, now.wall);
                 self.known.replace(Some(Known {
                     mechanism,
                     user: user.clone(),
@@ -210,6 +238,7 @@ impl Session {
                 Ok(Progress {
                     message: last,
                     user: Some(user),
+                    groups,
                     lifetime_ms,
                 })
             }
@@ -328,6 +357,11 @@ impl Users for Listed {
 
     fn credential(&self, hash: Hash, name: &str) -> Option<&UserScramCredentialRecord> {
         self.image.credential(hash.code(), name)
+    }
+
+    fn bearer(&self, token: &str) -> Result<Identity, String> {
+        let tokens = self.logins().tokens.as_ref();
+        provider::verify(tokens.ok_or("the listener accepts none")?, token)
     }
 
     fn any_credential(&self, hash: Hash) -> Option<&UserScramCredentialRecord> {

@@ -6,24 +6,26 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::base::NodeId;
 use crate::base::limits::{PEER_CONNECT_MS_MAX, PEER_RESPONSE_BYTES_MAX, PEER_RESPONSE_MS_MAX};
+use crate::base::{MonoMs, NodeId};
 use crate::control::kerberos::begin_visit;
+use crate::control::provider;
 use crate::control::tls::client_session;
 use crate::io::blocking;
+use crate::io::clock;
 use crate::io::connect::connect;
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Piece, SendQueue};
 use crate::io::socket::Socket;
 use crate::io::tls::Channel;
-use crate::metadata::config::PeerTls;
+use crate::metadata::config::{PeerSecurity, PeerTls};
 use crate::metadata::{ClusterImage, Endpoint};
 use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES};
 use crate::protocol::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
 };
 use crate::protocol::{Message, Reader, decode_header_for, encode_request};
-use crate::sasl::client::Account;
+use crate::sasl::client::renewal_ms;
 use crate::shard::clients::connection::frame_len;
 use crate::shard::timer::in_time;
 
@@ -33,6 +35,8 @@ pub struct Link {
     /// The client id for the other broker's logs.
     name: String,
     last_id: i32,
+    /// The time of the next login, its settings, and the other host.
+    renewal: Option<(MonoMs, PeerSecurity, String)>,
 }
 
 /// The body of a response.
@@ -62,9 +66,7 @@ impl Link {
         let name = format!("broker-{}-{role}", image.settings().node_id);
         let security = &image.settings().peers().brokers;
         let mut link = Link::open(endpoint, name, security.tls.clone()).await?;
-        if let Some(account) = &security.account {
-            link.log_in(account, &endpoint.host).await?;
-        }
+        link.log_in(security, &endpoint.host).await?;
         Ok(link)
     }
 
@@ -85,20 +87,26 @@ impl Link {
             received: RecvBuffer::new(),
             name,
             last_id: 0,
+            renewal: None,
         })
     }
 
-    /// Logs in with SASL.
-    async fn log_in(&mut self, account: &Account, host: &str) -> io::Result<()> {
+    /// Logs in with SASL, if the other broker wants that.
+    async fn log_in(&mut self, security: &PeerSecurity, host: &str) -> io::Result<()> {
+        let Some(account) = &provider::account(security)? else {
+            return Ok(());
+        };
         let mechanism = account.mechanism.name();
-        let answer = self.call(1, &SaslHandshakeRequest { mechanism }).await?;
+        let answer = self
+            .exchange(1, &SaslHandshakeRequest { mechanism })
+            .await?;
         let response: SaslHandshakeResponse<'_> = answer.read()?;
         if response.error_code != 0 {
             let why = format!("the broker does not offer the SASL mechanism {mechanism}");
             return Err(io::Error::other(why));
         }
-        let (account, host) = (account.clone(), host.to_owned());
-        let mut visit = blocking::visit(move || begin_visit(&account, &host)).await?;
+        let (account, visited) = (account.clone(), host.to_owned());
+        let mut visit = blocking::visit(move || begin_visit(&account, &visited)).await?;
         let mut heard = Vec::new();
         loop {
             // To derive a key from the password, or to get a ticket, takes too long for the core.
@@ -114,7 +122,7 @@ impl Link {
             let request = SaslAuthenticateRequest {
                 auth_bytes: &message,
             };
-            let answer = self.call(1, &request).await?;
+            let answer = self.exchange(1, &request).await?;
             let response: SaslAuthenticateResponse<'_> = answer.read()?;
             if response.error_code != 0 {
                 let why = response
@@ -123,11 +131,29 @@ impl Link {
                 return Err(io::Error::other(why.to_owned()));
             }
             heard = response.auth_bytes.to_vec();
+            self.renewal = renewal_ms(response.session_lifetime_ms).map(|ms| {
+                (
+                    clock::now().mono.plus_ms(ms),
+                    security.clone(),
+                    host.to_owned(),
+                )
+            });
         }
     }
 
     /// Sends a request and waits for its response. After an error, the connection must not be used again.
     pub async fn call<'m, Q: Message<'m>>(
+        &mut self,
+        version: i16,
+        request: &Q,
+    ) -> io::Result<Answer> {
+        if let Some((_, security, host)) = self.renewal.take_if(|it| it.0 < clock::now().mono) {
+            self.log_in(&security, &host).await?;
+        }
+        self.exchange(version, request).await
+    }
+
+    async fn exchange<'m, Q: Message<'m>>(
         &mut self,
         version: i16,
         request: &Q,

@@ -55,6 +55,8 @@ func main() {
 	case "copy":
 		commit := func() kgo.TransactionEndTry { return kgo.TryCommit }
 		transfer(arguments[1], arguments[2], 500, commit, func() bool { return false })
+	case "oauth":
+		showTokens()
 	case "load":
 		load(arguments[1], arguments[2])
 	default:

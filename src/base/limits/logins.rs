@@ -1,0 +1,39 @@
+//! The bounds of logins with tokens, of requests to their provider, and of logins at the admin port.
+
+use super::LOGIN_REQUEST_BYTES_MAX;
+
+/// The most bytes of a token of OAUTHBEARER: as many as a first login can have.
+pub const TOKEN_BYTES_MAX: usize = LOGIN_REQUEST_BYTES_MAX;
+
+/// The groups and roles of a token. Each one that has ACLs is another lookup for each resource of a request. Microsoft Entra
+/// puts up to 200 groups into a token.
+pub const TOKEN_GROUPS_MAX: usize = 256;
+
+/// The keys that are tried for a token that names none. Each costs a core up to a millisecond. A rotation needs two.
+pub const TOKEN_KEYS_TRIED_MAX: usize = 2;
+
+/// The bytes of an identity provider's answer, and the keys in it. Providers have about ten keys of 2 KiB.
+pub const PROVIDER_ANSWER_BYTES_MAX: usize = 1 << 20;
+pub const PROVIDER_KEYS_MAX: usize = 1000;
+
+/// The time limit for a connection to the provider, and for its answer, unless `sasl.login.*.timeout.ms` is set.
+pub const PROVIDER_ANSWER_MS_DEFAULT: u64 = 10_000;
+
+/// The shortest pause between requests to the provider, whatever the settings say.
+pub const PROVIDER_PAUSE_MS_MIN: u64 = 100;
+
+/// The shortest pause before a refresh that an unknown key id causes. Strangers can invent ids without end.
+pub const PROVIDER_ASKED_MS_MIN: u64 = 3000;
+
+/// The longest time for which a login waits for that refresh, and the time between its checks.
+pub const PROVIDER_KEY_WAIT_MS_MAX: u64 = 2 * PROVIDER_ASKED_MS_MIN;
+pub const PROVIDER_KEY_POLL_MS: u64 = 50;
+
+/// The time between two readings of a file with keys or a token, and between requests for a token of unknown lifetime.
+pub const PROVIDER_FILE_CHECK_MS: u64 = 10_000;
+
+/// The shortest time between two requests for the broker's own token, even if it expires sooner.
+pub const PROVIDER_TOKEN_MS_MIN: u64 = 1000;
+
+/// The different sources of keys, or of tokens. Each has a thread. A broker needs at most one for each listener.
+pub const PROVIDER_SOURCES_MAX: usize = 64;

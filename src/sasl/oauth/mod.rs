@@ -1,0 +1,38 @@
+//! The mechanism OAUTHBEARER: the client shows a token that an identity provider has signed.
+//!
+//! | to see | look at |
+//! | --- | --- |
+//! | the messages of a login (RFC 7628) | [`exchange`] |
+//! | when a token is valid (RFC 7519) | [`token`] |
+//! | the provider's public keys, and signatures (RFC 7517, RFC 7518) | [`keys`] |
+//! | how this broker gets a token of its own (RFC 6749) | [`grant`] |
+
+pub mod exchange;
+pub mod fuzz;
+pub mod grant;
+pub mod keys;
+pub mod token;
+
+#[cfg(test)]
+mod tests;
+
+use base64::Engine;
+use base64::alphabet::URL_SAFE;
+use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
+
+/// A JSON object.
+type Object = serde_json::Map<String, serde_json::Value>;
+
+/// Decodes base64url. The standards forbid padding, but some providers write it.
+fn decoded(text: &str) -> Option<Vec<u8>> {
+    const ENGINE: GeneralPurpose = GeneralPurpose::new(
+        &URL_SAFE,
+        GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
+    );
+    ENGINE.decode(text).ok()
+}
+
+/// A stranger's text for the log: short, and without control characters.
+fn quoted(text: &str) -> String {
+    format!("{:?}", text.chars().take(100).collect::<String>())
+}
