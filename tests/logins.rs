@@ -1,6 +1,8 @@
 //! Clients log in with SASL, and strangers are refused.
 #![cfg(feature = "broker")]
 
+#[path = "logins/admin_port.rs"]
+mod admin_port;
 mod common;
 #[path = "logins/kerberos.rs"]
 mod kerberos;

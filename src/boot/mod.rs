@@ -34,8 +34,8 @@ use crate::control::log_dirs::LogDirs;
 use crate::control::member::MemberError;
 use crate::control::metadata_log::{MetadataLog, MetadataLogError};
 use crate::control::metrics::ShardMetrics;
-use crate::control::provider;
 use crate::control::run::{ControlError, ControlStart, MetadataLeader, ShardNews};
+use crate::control::{gate, provider};
 use crate::io::clock;
 use crate::io::executor::spawn_shard;
 use crate::io::listener::ListenOptions;
@@ -165,6 +165,10 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
     let per_core = config.broker.advertise_per_core;
     let listeners = addresses.bind_kafka(shards, per_core, options)?;
     let admin = addresses.bind_admin()?;
+    let exposed = admin.local_addr().map_err(AddressError::Bind)?;
+    if let Some(warning) = gate::warning(&config.broker, exposed) {
+        tracing::warn!("{warning}");
+    }
     let ready_line = ready_line(&listeners, &admin, shards).map_err(AddressError::Bind)?;
     let broker = address::advertised(&config.broker, &listeners)?;
 

@@ -8,13 +8,14 @@
 //! | a cluster with other controllers | [`member`] |
 //! | the identity provider of OAUTHBEARER | [`provider`] |
 //! | the loop, signals, clean shutdown | [`run`](mod@run), [`log_dirs`], [`checkpoints`] |
-//! | the admin server | [`web`], [`exposition`], [`metrics`], [`client_metrics`] |
+//! | the admin server | [`web`], [`gate`], [`exposition`], [`metrics`], [`client_metrics`] |
 
 pub(crate) mod checkpoints;
 pub(crate) mod client_metrics;
 pub(crate) mod controller;
 pub(crate) mod draft;
 pub(crate) mod exposition;
+pub mod gate;
 mod handlers;
 pub(crate) mod kerberos;
 pub(crate) mod log_dirs;

@@ -10,6 +10,7 @@ use std::time::Duration;
 use thiserror::Error;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc::UnboundedReceiver;
+use tokio::sync::watch;
 use tokio::task::yield_now;
 use tokio::time::{sleep, timeout};
 
@@ -112,7 +113,6 @@ async fn serve(start: ControlStart) -> Result<(), ControlError> {
         telemetry: start.telemetry,
         ready: ready.clone(),
     };
-    web::spawn(start.admin, pages)?;
     let source = match start.leader {
         MetadataLeader::Own(log) => Source::Own(LogWriter::start(log)?),
         MetadataLeader::Cluster(member) => Source::Cluster(member),
@@ -126,6 +126,7 @@ async fn serve(start: ControlStart) -> Result<(), ControlError> {
         start.shards,
         start.log_dirs,
     );
+    web::spawn(start.admin, pages, control.published.subscribe())?;
     control.wait_for_starts().await?;
     let failure = tokio::select! {
         ended = control.serve_clients(&ready, &start.ready_line) => match ended {
@@ -233,6 +234,8 @@ pub(crate) struct Control {
     drained: usize,
     log_dirs: Arc<LogDirs>,
     batch: Vec<Message>,
+    /// The newest image, for the admin server.
+    published: watch::Sender<Arc<ClusterImage>>,
 }
 
 impl Control {
@@ -245,6 +248,7 @@ impl Control {
         log_dirs: Arc<LogDirs>,
     ) -> Control {
         Control {
+            published: watch::Sender::new(controller.image().clone()),
             controller,
             source,
             is_unfenced: false,
@@ -540,6 +544,7 @@ impl Control {
                     Source::Cluster(_) => debug_assert!(false, "the controller decides"),
                 },
                 Effect::Publish(update) => {
+                    self.published.send_replace(update.image.clone());
                     for shard in self.all_shards() {
                         self.sender.reply(shard, Message::Image(update.clone()));
                     }

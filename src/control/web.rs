@@ -1,35 +1,45 @@
 //! The admin server: /metrics, /health/live and /health/ready. The number of connections and their duration are
 //! bounded. Beyond the limit, a new connection replaces the oldest one. So idle or slow clients never block a health
 //! probe.
+//!
+//! The health pages are for everyone, with and without TLS. The [`gate`] protects all others.
 
 use std::collections::VecDeque;
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
-use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use axum::Router;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
+use axum::middleware::from_fn;
 use axum::response::IntoResponse;
 use axum::routing::get;
-use axum::serve::Listener;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use hyper::server::conn::http1;
+use hyper::service::{Service, service_fn};
+use hyper_util::rt::TokioIo;
+use hyper_util::service::TowerToHyperService;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
-use tokio::time::{Sleep, sleep};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
+use tokio::time::sleep;
+use tokio_rustls::TlsAcceptor;
 
 use super::exposition;
+use super::gate::{self, Gate, Origin};
 use super::metrics::ShardMetrics;
-use crate::base::limits::{ADMIN_CONNECTION_MS_MAX, ADMIN_CONNECTIONS_MAX};
+use crate::base::limits::{ADMIN_CONNECTION_MS_MAX, ADMIN_CONNECTIONS_MAX, ADMIN_HEAD_BYTES_MAX};
+use crate::metadata::ClusterImage;
 use crate::telemetry::Telemetry;
 
 /// The pause between attempts to accept while the process has no free descriptor.
 const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
+
+/// The first byte of every TLS connection.
+const TLS_HANDSHAKE: u8 = 22;
 
 /// The data that the pages show.
 #[derive(Clone, Debug)]
@@ -44,14 +54,19 @@ pub struct Pages {
 
 /// Serves the pages on its own thread until the process ends. The control thread may wait for the disk, but a broker
 /// with a hanging disk must still answer health probes.
-pub fn spawn(listener: std::net::TcpListener, pages: Pages) -> io::Result<()> {
+pub fn spawn(
+    listener: std::net::TcpListener,
+    pages: Pages,
+    image: watch::Receiver<Arc<ClusterImage>>,
+) -> io::Result<()> {
+    let gate = Arc::new(Gate::new(image).map_err(io::Error::other)?);
     listener.set_nonblocking(true)?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
     let serve = async {
         let served = match TcpListener::from_std(listener) {
-            Ok(listener) => serve(listener, pages).await,
+            Ok(listener) => serve(listener, pages, gate).await,
             Err(error) => Err(error),
         };
         if let Err(error) = served {
@@ -66,18 +81,59 @@ pub fn spawn(listener: std::net::TcpListener, pages: Pages) -> io::Result<()> {
     Ok(())
 }
 
-async fn serve(listener: TcpListener, pages: Pages) -> io::Result<()> {
+async fn serve(listener: TcpListener, pages: Pages, gate: Arc<Gate>) -> io::Result<()> {
     let router = Router::new()
         .route("/metrics", get(metrics))
+        .route_layer(from_fn(gate::describes_cluster))
         .route("/health/live", get(|| async { "live\n" }))
         .route("/health/ready", get(ready))
         .with_state(pages);
-    let listener = BoundedListener {
+    let mut listener = BoundedListener {
         listener,
         places: Arc::new(Semaphore::new(ADMIN_CONNECTIONS_MAX)),
         holders: VecDeque::new(),
     };
-    axum::serve(listener, router).await
+    loop {
+        let (stream, peer, place) = listener.accept().await;
+        let origin = Origin {
+            gate: gate.clone(),
+            address: peer.ip(),
+            is_encrypted: false,
+            certificate: None,
+        };
+        tokio::spawn(place.hold(serve_connection(stream, origin, router.clone())));
+    }
+}
+
+async fn serve_connection(stream: TcpStream, mut origin: Origin, router: Router) -> io::Result<()> {
+    let mut first = [0];
+    stream.peek(&mut first).await?;
+    if first == [TLS_HANDSHAKE]
+        && let Some(tls) = origin.gate.tls().await
+    {
+        let stream = TlsAcceptor::from(tls).accept(stream).await?;
+        let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
+        origin.certificate = chain.first().map(|own| Arc::from(&own[..]));
+        origin.is_encrypted = true;
+        return serve_requests(stream, origin, router).await;
+    }
+    serve_requests(stream, origin, router).await
+}
+
+async fn serve_requests(
+    stream: impl AsyncRead + AsyncWrite + Unpin,
+    origin: Origin,
+    router: Router,
+) -> io::Result<()> {
+    let router = TowerToHyperService::new(router);
+    let service = service_fn(move |mut request: hyper::Request<hyper::body::Incoming>| {
+        request.extensions_mut().insert(origin.clone());
+        router.call(request)
+    });
+    let served = http1::Builder::new()
+        .max_buf_size(ADMIN_HEAD_BYTES_MAX)
+        .serve_connection(TokioIo::new(stream), service);
+    served.await.map_err(io::Error::other)
 }
 
 async fn metrics(State(pages): State<Pages>) -> impl IntoResponse {
@@ -104,7 +160,7 @@ struct BoundedListener {
 
 impl BoundedListener {
     /// A place for an accepted connection. While the oldest connection ends, the places are exceeded by one.
-    async fn place(&mut self) -> (OwnedSemaphorePermit, oneshot::Receiver<()>) {
+    async fn place(&mut self) -> Place {
         self.holders.retain(|holder| !holder.is_closed());
         if self.places.available_permits() == 0
             && let Some(oldest) = self.holders.pop_front()
@@ -115,28 +171,16 @@ impl BoundedListener {
         let place = self.places.clone().acquire_owned().await;
         let (holder, needed) = oneshot::channel();
         self.holders.push_back(holder);
-        (place.expect("the semaphore is never closed"), needed)
+        Place {
+            needed,
+            _permit: place.expect("the semaphore is never closed"),
+        }
     }
-}
 
-impl Listener for BoundedListener {
-    type Io = BoundedStream;
-    type Addr = SocketAddr;
-
-    async fn accept(&mut self) -> (BoundedStream, SocketAddr) {
+    async fn accept(&mut self) -> (TcpStream, SocketAddr, Place) {
         loop {
             match self.listener.accept().await {
-                Ok((stream, peer)) => {
-                    let (place, needed) = self.place().await;
-                    let stream = BoundedStream {
-                        stream,
-                        deadline: Box::pin(sleep(Duration::from_millis(ADMIN_CONNECTION_MS_MAX))),
-                        needed,
-                        is_over: false,
-                        _place: place,
-                    };
-                    return (stream, peer);
-                }
+                Ok((stream, peer)) => return (stream, peer, self.place().await),
                 Err(error) => {
                     tracing::debug!(%error, "cannot accept an admin connection");
                     sleep(EXHAUSTED_PAUSE).await;
@@ -144,61 +188,22 @@ impl Listener for BoundedListener {
             }
         }
     }
-
-    fn local_addr(&self) -> io::Result<SocketAddr> {
-        self.listener.local_addr()
-    }
 }
 
-/// A connection that ends at its deadline, or when a newer one needs its place.
-struct BoundedStream {
-    stream: TcpStream,
-    deadline: Pin<Box<Sleep>>,
+/// The right of a connection to stay open.
+struct Place {
     needed: oneshot::Receiver<()>,
-    is_over: bool,
-    _place: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
-impl BoundedStream {
-    fn check_end(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
-        // A finished channel must not be polled again.
-        self.is_over = self.is_over
-            || self.deadline.as_mut().poll(cx).is_ready()
-            || Pin::new(&mut self.needed).poll(cx).is_ready();
-        match self.is_over {
-            true => Err(io::ErrorKind::TimedOut.into()),
-            false => Ok(()),
+impl Place {
+    /// Serves a connection until its deadline, or until a newer one needs its place. That also ends a login that waits.
+    async fn hold(mut self, serving: impl Future) {
+        tokio::select! {
+            _ = serving => {}
+            _ = &mut self.needed => {}
+            () = sleep(Duration::from_millis(ADMIN_CONNECTION_MS_MAX)) => {}
         }
-    }
-}
-
-impl AsyncRead for BoundedStream {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        buf: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        self.check_end(cx)?;
-        Pin::new(&mut self.stream).poll_read(cx, buf)
-    }
-}
-
-impl AsyncWrite for BoundedStream {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        buf: &[u8],
-    ) -> Poll<io::Result<usize>> {
-        self.check_end(cx)?;
-        Pin::new(&mut self.stream).poll_write(cx, buf)
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(cx)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(cx)
     }
 }
 
@@ -218,7 +223,8 @@ mod tests {
             telemetry: Arc::default(),
             ready: Arc::new(AtomicBool::new(true)),
         };
-        spawn(listener, pages).unwrap();
+        let image = Arc::new(ClusterImage::empty(Arc::default()));
+        spawn(listener, pages, watch::channel(image).1).unwrap();
         let open = || TcpStream::connect(address).unwrap();
         let mut idle: Vec<TcpStream> = (0..ADMIN_CONNECTIONS_MAX).map(|_| open()).collect();
         for begun in idle.iter_mut().step_by(2) {

@@ -5,6 +5,7 @@
 
 pub mod client;
 pub mod fuzz;
+pub mod http;
 pub mod jaas;
 pub mod kerberos;
 pub mod oauth;

@@ -37,3 +37,12 @@ pub const PROVIDER_TOKEN_MS_MIN: u64 = 1000;
 
 /// The different sources of keys, or of tokens. Each has a thread. A broker needs at most one for each listener.
 pub const PROVIDER_SOURCES_MAX: usize = 64;
+
+/// The most bytes of an admin request's head: the longest token, and as much again.
+pub const ADMIN_HEAD_BYTES_MAX: usize = 2 * TOKEN_BYTES_MAX;
+
+/// The longest time for which an admin connection waits for a renewed certificate. Health probes give up after a second.
+pub const ADMIN_RELOAD_MS_MAX: u64 = 200;
+
+/// The shortest time between two lines in the log about failed logins at the admin port.
+pub const ADMIN_REFUSAL_LOG_MS_MIN: u64 = 1000;

@@ -384,6 +384,7 @@ impl BrokerConfig {
     fn check_together(&self) -> Result<(), String> {
         self.check_cluster()?;
         self.check_cordoned()?;
+        self.check_admin()?;
         let topic_ms = |name| match self.topic_default(name) {
             Some(Value::Number(n)) => *n,
             other => unreachable!("{name} is a number, not {other:?}"),

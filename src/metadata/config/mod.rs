@@ -4,6 +4,7 @@
 //! and flags), or the default. The tables follow Kafka's `LogConfig`, `AbstractKafkaConfig` and
 //! `ServerTopicConfigSynonyms`, but the descriptions are Ringlog's own.
 
+mod admin;
 mod authorizer;
 mod broker;
 mod broker_table;

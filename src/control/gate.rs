@@ -1,0 +1,365 @@
+//! Who calls the admin port, and what they may do. The port has the certificate and the users of the listener that
+//! `ringlog.admin.listener.name` names.
+//!
+//! A handler takes a [`Caller`] as an argument, and calls [`Caller::authorize`].
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use axum::extract::{FromRequestParts, Request};
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use rustls::ServerConfig;
+use tokio::sync::{Semaphore, watch};
+use tokio::task::spawn_blocking;
+use tokio::time::{sleep, timeout};
+
+use super::provider;
+use super::tls::server_config;
+use crate::access::{Access, CLUSTER, Client, Operation, Principal, ResourceType};
+use crate::base::limits::{ADMIN_REFUSAL_LOG_MS_MIN, ADMIN_RELOAD_MS_MAX, CERTIFICATE_CHECK_MS};
+use crate::certificates::{Rules, subject};
+use crate::metadata::ClusterImage;
+use crate::metadata::config::{BrokerConfig, ClientCertificates, Logins, Tls};
+use crate::protocol::ApiKey;
+use crate::sasl::Mechanism;
+use crate::sasl::http::{Authorization, Basic};
+
+/// The protection of the admin port.
+pub struct Gate {
+    image: watch::Receiver<Arc<ClusterImage>>,
+    /// `None` if the port has no TLS.
+    certificate: Option<Arc<Certificate>>,
+    /// Only one password is checked at a time, because that uses a whole core.
+    derivations: Arc<Semaphore>,
+    last_logged: Mutex<Option<Instant>>,
+}
+
+struct Certificate {
+    config: Mutex<Arc<ServerConfig>>,
+    /// The time of the last reading of the files. It is locked during the next one.
+    read_at: Arc<tokio::sync::Mutex<Instant>>,
+}
+
+/// The connection of a request. The server adds it to each one.
+#[derive(Clone)]
+pub struct Origin {
+    pub gate: Arc<Gate>,
+    pub address: IpAddr,
+    pub is_encrypted: bool,
+    /// The client's certificate, if it has shown a trusted one.
+    pub certificate: Option<Arc<[u8]>>,
+}
+
+/// The client of a request, which has logged in if the port asks for that.
+pub struct Caller {
+    pub principal: Arc<Principal>,
+    address: IpAddr,
+    /// The cluster's state at the time of the request.
+    pub image: Arc<ClusterImage>,
+}
+
+/// The answer to a request that is not served.
+pub enum Denied {
+    /// The port has TLS, but the request came without.
+    Unencrypted,
+    /// The client has not logged in. It can do so with a password, with a token, or with both.
+    Unknown { passwords: bool, tokens: bool },
+    /// No ACL allows the request.
+    Forbidden(String),
+}
+
+/// The reason why the port is not safe at this address, in one line.
+pub fn warning(config: &BrokerConfig, address: SocketAddr) -> Option<String> {
+    let security = config.admin_security();
+    let tls = security.and_then(|it| it.tls.as_ref());
+    let has_login = security.is_some_and(|it| it.logins.is_some())
+        || tls.is_some_and(|tls| tls.client_certificates == ClientCertificates::Required);
+    let danger = match (tls.is_some(), has_login) {
+        _ if address.ip().to_canonical().is_loopback() => return None,
+        (true, true) => return None,
+        (false, true) => "has no TLS, so others in the network can read its passwords and tokens",
+        (_, false) => "has no login, so everyone who reaches it can read the metrics",
+    };
+    Some(format!(
+        "the admin port {address} {danger}: set ringlog.admin.listener.name to a listener with SASL_SSL"
+    ))
+}
+
+impl Gate {
+    pub fn new(image: watch::Receiver<Arc<ClusterImage>>) -> Result<Gate, String> {
+        let tls = tls_of(&image.borrow());
+        let config = tls.as_ref().map(server_config).transpose()?;
+        let certificate = config.map(|config| Certificate {
+            config: Mutex::new(Arc::new(config)),
+            read_at: Arc::new(Instant::now().into()),
+        });
+        Ok(Gate {
+            image,
+            certificate: certificate.map(Arc::new),
+            derivations: Arc::new(Semaphore::new(1)),
+            last_logged: Mutex::default(),
+        })
+    }
+
+    /// The settings for a new connection with TLS. The files are read again if that is due, and if the disk is quick.
+    pub async fn tls(&self) -> Option<Arc<ServerConfig>> {
+        let certificate = self.certificate.as_ref()?;
+        if let Ok(mut read_at) = certificate.read_at.clone().try_lock_owned()
+            && read_at.elapsed() >= Duration::from_millis(CERTIFICATE_CHECK_MS)
+            && let Some(tls) = tls_of(&self.image())
+        {
+            let certificate = certificate.clone();
+            let reading = spawn_blocking(move || {
+                // The listener has the same files, and reports their defects.
+                if let Ok(new) = server_config(&tls) {
+                    let config = certificate.config.lock();
+                    *config.unwrap_or_else(PoisonError::into_inner) = Arc::new(new);
+                }
+                *read_at = Instant::now();
+            });
+            let _ = timeout(Duration::from_millis(ADMIN_RELOAD_MS_MAX), reading).await;
+        }
+        let config = certificate.config.lock();
+        Some(config.unwrap_or_else(PoisonError::into_inner).clone())
+    }
+
+    fn image(&self) -> Arc<ClusterImage> {
+        self.image.borrow().clone()
+    }
+
+    /// Checks the header of a request. The error is the reason for the log.
+    async fn log_in(
+        &self,
+        header: &HeaderValue,
+        logins: &Logins,
+        image: &Arc<ClusterImage>,
+    ) -> Result<Principal, String> {
+        let parsed = Authorization::parse(header.as_bytes());
+        match parsed.ok_or("the header Authorization is malformed")? {
+            Authorization::Basic(basic) => match self.knows(&basic, logins, image).await {
+                true => Ok(Principal::user(&basic.user)),
+                false => Err("the user or the password is wrong".to_owned()),
+            },
+            Authorization::Bearer(token) => {
+                let tokens = logins.tokens.as_ref();
+                let tokens = tokens.ok_or("its listener does not offer OAUTHBEARER")?;
+                provider::await_key(tokens, &token.0, sleep).await;
+                let identity = provider::verify(tokens, &token.0);
+                let identity = identity.map_err(|why| format!("the token is not valid: {why}"))?;
+                Ok(Principal::user(&identity.user).in_groups(identity.groups))
+            }
+        }
+    }
+
+    /// True if the password is right for one of the listener's mechanisms.
+    async fn knows(&self, basic: &Basic, logins: &Logins, image: &Arc<ClusterImage>) -> bool {
+        if basic.is_among(&logins.passwords) {
+            return true;
+        }
+        let Ok(turn) = self.derivations.clone().acquire_owned().await else {
+            return false;
+        };
+        let (basic, image, offered) = (basic.clone(), image.clone(), logins.mechanisms.clone());
+        let fits = spawn_blocking(move || {
+            let _turn = turn;
+            offered.iter().any(|(mechanism, _)| {
+                let Mechanism::Scram(hash) = *mechanism else {
+                    return false;
+                };
+                let model = image.credentials().find(|it| it.mechanism == hash.code());
+                basic.fits(hash, image.credential(hash.code(), &basic.user), model)
+            })
+        });
+        fits.await.unwrap_or(false)
+    }
+
+    /// Logs a failed login, but not so often that strangers can fill the log.
+    fn log_refusal(&self, host: IpAddr, why: &str) {
+        let last = self.last_logged.lock();
+        let mut last = last.unwrap_or_else(PoisonError::into_inner);
+        let pause = Duration::from_millis(ADMIN_REFUSAL_LOG_MS_MIN);
+        if last.is_none_or(|last| last.elapsed() >= pause) {
+            *last = Some(Instant::now());
+            tracing::info!(%host, "a login at the admin port failed: {why}");
+        }
+    }
+}
+
+fn tls_of(image: &ClusterImage) -> Option<Tls> {
+    image.settings().admin_security()?.tls.clone()
+}
+
+impl Origin {
+    async fn principal(
+        &self,
+        headers: &HeaderMap,
+        image: &Arc<ClusterImage>,
+    ) -> Result<Principal, Denied> {
+        let Some(security) = image.settings().admin_security() else {
+            return Ok(Principal::anonymous());
+        };
+        if security.tls.is_some() && !self.is_encrypted {
+            return Err(Denied::Unencrypted);
+        }
+        let Some(logins) = &security.logins else {
+            return self.certified(security.tls.as_ref());
+        };
+        let has_password =
+            |it: &(Mechanism, i64)| matches!(it.0, Mechanism::Plain | Mechanism::Scram(_));
+        let unknown = || Denied::Unknown {
+            passwords: logins.mechanisms.iter().any(has_password),
+            tokens: logins.tokens.is_some(),
+        };
+        let header = headers.get(header::AUTHORIZATION).ok_or_else(unknown)?;
+        let why = match self.gate.log_in(header, logins, image).await {
+            Ok(principal) => return Ok(principal),
+            Err(why) => why,
+        };
+        self.gate.log_refusal(self.address, &why);
+        let delay_ms = image.settings().connection_failed_authentication_delay_ms;
+        sleep(Duration::from_millis(delay_ms.max(0).unsigned_abs())).await;
+        Err(unknown())
+    }
+
+    /// The user of the client's certificate, as on a listener with SSL.
+    fn certified(&self, tls: Option<&Tls>) -> Result<Principal, Denied> {
+        let (Some(tls), Some(certificate)) = (tls, &self.certificate) else {
+            return Ok(Principal::anonymous());
+        };
+        let subject = subject(certificate).unwrap_or_default();
+        let user = Rules::parse(&tls.rules)
+            .ok()
+            .and_then(|it| it.user(&subject));
+        user.map(|user| Principal::user(&user)).ok_or_else(|| {
+            let why = format!("no rule of ssl.principal.mapping.rules fits {subject}");
+            Denied::Forbidden(why)
+        })
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for Caller {
+    type Rejection = Denied;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Caller, Denied> {
+        let origin = parts.extensions.get::<Origin>();
+        let origin = origin.expect("the server adds it to each request");
+        let image = origin.gate.image();
+        Ok(Caller {
+            principal: Arc::new(origin.principal(&parts.headers, &image).await?),
+            address: origin.address,
+            image,
+        })
+    }
+}
+
+impl Caller {
+    /// The caller's permissions. `api` is the request of Kafka's protocol that does the same, for the audit log.
+    pub fn access(&self, api: ApiKey) -> Access {
+        let (image, principal) = (&self.image, self.principal.clone());
+        let authorizer = image.settings().authorizer.as_ref();
+        let client = authorizer.map(|it| Client::new(it, image.acls(), principal, self.address));
+        Access::new(client.map(Arc::new), api)
+    }
+
+    /// Checks an operation by the same ACLs as on the listeners.
+    pub fn authorize(
+        &self,
+        api: ApiKey,
+        operation: Operation,
+        resource: ResourceType,
+        name: &str,
+    ) -> Result<(), Denied> {
+        let checked = self.access(api).check(operation, resource, name);
+        checked.map_err(|_| {
+            let principal = &self.principal;
+            Denied::Forbidden(format!(
+                "{principal} lacks the permission {operation:?} on {resource:?} {name}"
+            ))
+        })
+    }
+}
+
+/// A layer for pages about the whole broker. They are open unless the port has the protection of a listener.
+pub async fn describes_cluster(
+    caller: Caller,
+    request: Request,
+    next: Next,
+) -> Result<Response, Denied> {
+    if caller.image.settings().admin_security().is_some() {
+        let api = ApiKey::DescribeCluster;
+        caller.authorize(api, Operation::Describe, ResourceType::Cluster, CLUSTER)?;
+    }
+    Ok(next.run(request).await)
+}
+
+impl IntoResponse for Denied {
+    fn into_response(self) -> Response {
+        match self {
+            Denied::Unencrypted => {
+                (StatusCode::FORBIDDEN, "this page needs https\n").into_response()
+            }
+            Denied::Forbidden(why) => (StatusCode::FORBIDDEN, why + "\n").into_response(),
+            Denied::Unknown { passwords, tokens } => {
+                let mut headers = HeaderMap::new();
+                for (is_offered, challenge) in [
+                    (passwords, r#"Basic realm="ringlog", charset="UTF-8""#),
+                    (tokens, r#"Bearer realm="ringlog""#),
+                ] {
+                    if is_offered {
+                        headers.append(
+                            header::WWW_AUTHENTICATE,
+                            HeaderValue::from_static(challenge),
+                        );
+                    }
+                }
+                (
+                    StatusCode::UNAUTHORIZED,
+                    headers,
+                    "this page needs a login\n",
+                )
+                    .into_response()
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_port_beyond_loopback_says_what_it_lacks() {
+        for (listener, address, expected) in [
+            ("", "127.0.0.1:1", None),
+            ("", "[::1]:1", None),
+            ("", "0.0.0.0:1", Some("has no login")),
+            ("ssl", "10.0.0.1:1", Some("has no login")),
+            ("SASL_PLAINTEXT", "[::]:1", Some("has no TLS")),
+            ("SASL_SSL", "0.0.0.0:1", None),
+        ] {
+            let pairs = [
+                ("listeners", "SSL://:1,SASL_PLAINTEXT://:2,SASL_SSL://:3"),
+                ("sasl.enabled.mechanisms", "SCRAM-SHA-256"),
+                ("ssl.keystore.location", "k"),
+                ("ringlog.admin.listener.name", listener),
+            ];
+            let (config, _) = BrokerConfig::parse(&pairs).unwrap();
+            let said = warning(&config, address.parse().unwrap());
+            assert_eq!(said.is_some(), expected.is_some(), "{listener} {address}");
+            assert!(
+                said.unwrap_or_default()
+                    .contains(expected.unwrap_or_default())
+            );
+        }
+        let missing = BrokerConfig::parse(&[("ringlog.admin.listener.name", "OTHER")]);
+        assert!(
+            missing.unwrap_err()[0]
+                .message
+                .contains("not one of listeners")
+        );
+    }
+}

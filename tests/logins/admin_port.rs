@@ -1,0 +1,55 @@
+//! The admin port has the certificate, the users and the ACLs of a listener.
+
+use serde_json::json;
+
+use crate::LIMIT;
+use crate::common::{Broker, Options, client, deps};
+use crate::oauth::with_groups;
+use crate::provider::Provider;
+
+fn run(options: Options, protocol: &str, tokens: &[(&str, String)]) {
+    let Some(mut command) = deps::python("confluent_kafka") else {
+        return deps::skip("logins::admin_port", "confluent_kafka");
+    };
+    let certificates = deps::root().join("tests/certificates");
+    let map = format!("CONTROLLER:PLAINTEXT,PLAINTEXT:{protocol}");
+    let keystore = certificates.join("broker.pem");
+    let options = options
+        .set("listener.security.protocol.map", map)
+        .set("ssl.keystore.location", keystore.display())
+        .set("ringlog.admin.listener.name", "PLAINTEXT");
+    let mut broker = Broker::start(options);
+    let admin = broker.admin().expect("Ringlog has an admin port");
+    command
+        .arg(deps::root().join("tests/clients/python/admin_port.py"))
+        .arg(protocol)
+        .env("ADMIN", admin.to_string())
+        .env("CERTIFICATES", certificates)
+        .envs(tokens.iter().cloned());
+    client::run(&mut broker, command, LIMIT);
+}
+
+#[test]
+fn metrics_need_a_login_and_an_acl() {
+    let provider = Provider::start();
+    let tokens = [
+        ("OF_OPS", provider.token("ann", json!({"groups": ["ops"]}))),
+        ("OF_NOBODY", provider.token("ann", json!({}))),
+        ("EXPIRED", provider.token("admin", json!({"exp": 1}))),
+    ];
+    let options = with_groups(&provider).set("super.users", "User:admin");
+    run(options, "SASL_SSL", &tokens);
+}
+
+#[test]
+fn a_certificate_is_a_login() {
+    let authority = deps::root().join("tests/certificates/authority.pem");
+    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let options = Options::quick_groups()
+        .set("ssl.client.auth", "requested")
+        .set("ssl.truststore.location", authority.display())
+        .set("ssl.principal.mapping.rules", "RULE:^CN=(.*?),.*$/$1/")
+        .set("authorizer.class.name", authorizer)
+        .set("super.users", "User:alice");
+    run(options, "SSL", &[]);
+}
