@@ -1,7 +1,17 @@
 //! Clients log in with SASL, and strangers are refused.
 #![cfg(feature = "broker")]
 
+#[path = "logins/admin_port.rs"]
+mod admin_port;
 mod common;
+#[path = "logins/kerberos.rs"]
+mod kerberos;
+#[path = "logins/oauth.rs"]
+mod oauth;
+#[path = "logins/provider.rs"]
+mod provider;
+#[path = "logins/tokens.rs"]
+mod tokens;
 
 use std::fs;
 use std::process::Command;

@@ -29,11 +29,13 @@ use crate::base::ShardId;
 use crate::base::limits::{OPEN_FILES_PER_SHARD_MAX, PARTITIONS_PER_REQUEST_MAX, TOPICS_NAMED_MAX};
 use crate::control::controller::Controller;
 use crate::control::draft::fresh_id;
+use crate::control::kerberos;
 use crate::control::log_dirs::LogDirs;
 use crate::control::member::MemberError;
 use crate::control::metadata_log::{MetadataLog, MetadataLogError};
 use crate::control::metrics::ShardMetrics;
 use crate::control::run::{ControlError, ControlStart, MetadataLeader, ShardNews};
+use crate::control::{gate, provider};
 use crate::io::clock;
 use crate::io::executor::spawn_shard;
 use crate::io::listener::ListenOptions;
@@ -79,6 +81,12 @@ pub enum BootError {
     /// A listener cannot use TLS.
     #[error("{0}")]
     Certificates(String),
+    /// The broker cannot use Kerberos.
+    #[error("{0}")]
+    Kerberos(String),
+    /// The identity provider does not deliver keys or a token.
+    #[error("{0}")]
+    Provider(String),
     /// The cluster has stored settings that ask for other protection.
     #[error("{0}")]
     Protection(String),
@@ -150,11 +158,17 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
         );
     }
     let certificates = certificates::load(&config.broker).map_err(BootError::Certificates)?;
+    kerberos::check(&config.broker).map_err(BootError::Kerberos)?;
+    provider::start(&config.broker).map_err(BootError::Provider)?;
     let addresses = Addresses::resolve(&config.broker, &config.admin)?;
     let options = listen_options(&config.broker);
     let per_core = config.broker.advertise_per_core;
     let listeners = addresses.bind_kafka(shards, per_core, options)?;
     let admin = addresses.bind_admin()?;
+    let exposed = admin.local_addr().map_err(AddressError::Bind)?;
+    if let Some(warning) = gate::warning(&config.broker, exposed) {
+        tracing::warn!("{warning}");
+    }
     let ready_line = ready_line(&listeners, &admin, shards).map_err(AddressError::Bind)?;
     let broker = address::advertised(&config.broker, &listeners)?;
 

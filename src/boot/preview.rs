@@ -13,7 +13,9 @@ use super::data_dirs::DataPaths;
 use super::recover::{METADATA_DIRECTORY, places};
 use super::{BootConfig, BootError, check_settings, join, listen_options, share_groups};
 use crate::control::draft::fresh_id;
+use crate::control::kerberos;
 use crate::control::metadata_log::MetadataLog;
+use crate::control::provider;
 use crate::kraft::METADATA_VERSIONS;
 use crate::metadata::topic_name::SHARE_GROUP_STATE;
 use crate::metadata::{Broker, ClusterImage, Places};
@@ -57,6 +59,13 @@ pub fn preview(config: &BootConfig) -> Preview {
             .err()
             .map(BootError::Certificates),
     );
+    refusals.extend(
+        kerberos::check(&config.broker)
+            .err()
+            .map(BootError::Kerberos),
+    );
+    let fetched = provider::start(&config.broker);
+    refusals.extend(fetched.err().map(BootError::Provider));
     refusals.extend(listen(config).err().map(AddressError::into));
     for (path, probed) in DataPaths::of(&config.broker).probe(config.broker.node_id) {
         match probed {

@@ -5,15 +5,25 @@ use std::num::NonZeroU32;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 
+use super::kerberos::{self, Caller, Initiator};
 use super::scram::{Hash, is_legal};
 use super::{Mechanism, Secret};
+use crate::base::limits::LOGIN_INTERVAL_MS_MIN;
 
 /// The user as whom the broker logs in.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Account {
     pub mechanism: Mechanism,
     pub user: String,
+    /// With OAUTHBEARER, the message with the newest token. The driver fills it in before each login.
     pub password: Secret,
+    /// With GSSAPI, this replaces the user and the password.
+    pub kerberos: Option<Caller>,
+}
+
+/// The time after which the broker logs in again on a connection, if the other node has limited the login (KIP-368).
+pub fn renewal_ms(lifetime_ms: i64) -> Option<i64> {
+    (lifetime_ms > 0).then(|| (lifetime_ms / 10 * 9).max(LOGIN_INTERVAL_MS_MIN))
 }
 
 /// A login at another node.
@@ -29,6 +39,8 @@ enum State {
     Asked { nonce: String, bare: String },
     /// The password is sent, or proven. The server's last message must be this, if it has to prove something, too.
     Proven { expected: Option<String> },
+    /// Kerberos has states of its own.
+    Kerberos(kerberos::Visit),
 }
 
 impl Visit {
@@ -39,15 +51,34 @@ impl Visit {
         }
     }
 
+    /// A login with GSSAPI, whose tokens come from this context.
+    pub fn with_kerberos(account: &Account, context: Box<dyn Initiator>) -> Visit {
+        Visit {
+            account: account.clone(),
+            state: State::Kerberos(kerberos::Visit::new(context)),
+        }
+    }
+
     /// Returns the next message after the server's answer, which is empty at first. `None` when the login is complete.
     ///
-    /// With SCRAM, the second call derives a key from the password, which takes milliseconds.
+    /// With SCRAM, the second call derives a key from the password, which takes milliseconds. With GSSAPI, the first call
+    /// may wait for the KDC.
     pub fn step(&mut self, heard: &[u8]) -> Result<Option<Vec<u8>>, String> {
+        if let State::Kerberos(visit) = &mut self.state {
+            return visit.step(heard);
+        }
         let (state, message) = match (&self.state, self.account.mechanism) {
             (State::New { .. }, Mechanism::Plain) => {
                 let (user, password) = (&self.account.user, &self.account.password.0);
                 let message = format!("\0{user}\0{password}");
                 (State::Proven { expected: None }, message)
+            }
+            (State::New { .. }, Mechanism::OAuthBearer) => {
+                let message = self.account.password.0.clone();
+                (State::Proven { expected: None }, message)
+            }
+            (State::Proven { .. }, Mechanism::OAuthBearer) if !heard.is_empty() => {
+                return Err("it refuses the broker's token: its log has the reason".to_owned());
             }
             (State::New { nonce }, Mechanism::Scram(_)) => {
                 let user = self.account.user.replace('=', "=3D").replace(',', "=2C");

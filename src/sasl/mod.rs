@@ -4,14 +4,20 @@
 //! No answer says whether a user exists, and secrets are compared in constant time.
 
 pub mod client;
+pub mod fuzz;
+pub mod http;
 pub mod jaas;
+pub mod kerberos;
+pub mod oauth;
 mod plain;
 pub mod scram;
 
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::base::TimestampMs;
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
+use oauth::token::Identity;
 use scram::{Exchange, Hash};
 
 /// A SASL mechanism that Ringlog supports.
@@ -21,13 +27,19 @@ pub enum Mechanism {
     Plain,
     /// A proof of the password, with credentials in the cluster's metadata (RFC 5802).
     Scram(Hash),
+    /// A ticket of Kerberos (RFC 4752).
+    Gssapi,
+    /// A token that an identity provider has signed (RFC 7628).
+    OAuthBearer,
 }
 
 impl Mechanism {
-    pub const ALL: [Mechanism; 3] = [
+    pub const ALL: [Mechanism; 5] = [
         Mechanism::Plain,
         Mechanism::Scram(Hash::Sha256),
         Mechanism::Scram(Hash::Sha512),
+        Mechanism::Gssapi,
+        Mechanism::OAuthBearer,
     ];
 
     /// The registered name.
@@ -36,6 +48,8 @@ impl Mechanism {
             Mechanism::Plain => "PLAIN",
             Mechanism::Scram(Hash::Sha256) => "SCRAM-SHA-256",
             Mechanism::Scram(Hash::Sha512) => "SCRAM-SHA-512",
+            Mechanism::Gssapi => "GSSAPI",
+            Mechanism::OAuthBearer => "OAUTHBEARER",
         }
     }
 
@@ -75,11 +89,34 @@ pub trait Users {
     /// The users of the mechanism PLAIN.
     fn passwords(&self) -> &Passwords;
 
+    /// The client that a token of OAUTHBEARER stands for, or the reason why it is not valid.
+    fn bearer(&self, _token: &str) -> Result<Identity, String> {
+        Err("no tokens are accepted".to_owned())
+    }
+
     /// The SCRAM credential of a user.
     fn credential(&self, hash: Hash, name: &str) -> Option<&UserScramCredentialRecord>;
 
     /// Any SCRAM credential with this hash. An unknown user gets an answer that looks like the one for this.
     fn any_credential(&self, hash: Hash) -> Option<&UserScramCredentialRecord>;
+
+    /// The delegation token with this id, if it is valid now.
+    fn delegation(&self, _id: &str) -> Option<Delegation<'_>> {
+        None
+    }
+
+    /// Verifies a client's first token of Kerberos. An error is the reason for the log.
+    fn accept_ticket(&self, _token: &[u8]) -> Result<kerberos::Accepted, String> {
+        Err("the listener has no keytab".to_owned())
+    }
+}
+
+/// A delegation token, with which a client logs in as its owner.
+pub struct Delegation<'a> {
+    /// The user's name.
+    pub owner: &'a str,
+    pub hmac: &'a [u8],
+    pub expires: TimestampMs,
 }
 
 /// The reason why a login fails.
@@ -99,7 +136,8 @@ impl Refusal {
         }
     }
 
-    fn untold(reason: impl Into<String>) -> Refusal {
+    /// A refusal whose reason only the log gets.
+    pub fn untold(reason: impl Into<String>) -> Refusal {
         Refusal {
             told: None,
             reason: reason.into(),
@@ -121,6 +159,8 @@ pub enum Step {
 pub enum Login {
     Plain,
     Scram(Box<Exchange>),
+    Gssapi(Box<kerberos::Exchange>),
+    Bearer(oauth::exchange::Exchange),
 }
 
 impl Login {
@@ -129,6 +169,25 @@ impl Login {
         match mechanism {
             Mechanism::Plain => Login::Plain,
             Mechanism::Scram(hash) => Login::Scram(Box::new(Exchange::new(hash, nonce))),
+            Mechanism::OAuthBearer => Login::Bearer(Default::default()),
+            Mechanism::Gssapi => Login::Gssapi(Box::default()),
+        }
+    }
+
+    /// True if [`step`](Self::step) takes too long for a core of the broker with this message.
+    pub fn is_slow(&self, message: &[u8]) -> bool {
+        match self {
+            Login::Scram(_) => message.split(|it| *it == b',').any(scram::names_token),
+            Login::Gssapi(_) => true,
+            _ => false,
+        }
+    }
+
+    /// The expiry of the delegation token with which the client logs in, if it uses one.
+    pub fn delegation_expiry(&self) -> Option<TimestampMs> {
+        match self {
+            Login::Scram(exchange) => exchange.delegation_expiry,
+            _ => None,
         }
     }
 
@@ -141,6 +200,24 @@ impl Login {
                 Ok(Step::Done { user, last })
             }
             Login::Scram(exchange) => exchange.step(message, users),
+            Login::Gssapi(exchange) => exchange.step(message, users),
+            Login::Bearer(exchange) => exchange.step(message, |token| users.bearer(token)),
+        }
+    }
+
+    /// The client's description in its token, after a login with OAUTHBEARER.
+    pub fn identity(&self) -> Option<&Identity> {
+        match self {
+            Login::Bearer(oauth::exchange::Exchange::Accepted(identity)) => Some(identity),
+            _ => None,
+        }
+    }
+
+    /// The reason why the login will fail, if the client has got an error that it still has to confirm.
+    pub fn pending_refusal(&self) -> Option<&str> {
+        match self {
+            Login::Bearer(oauth::exchange::Exchange::Refused(reason)) => Some(reason),
+            _ => None,
         }
     }
 }

@@ -4,6 +4,7 @@
 //! and flags), or the default. The tables follow Kafka's `LogConfig`, `AbstractKafkaConfig` and
 //! `ServerTopicConfigSynonyms`, but the descriptions are Ringlog's own.
 
+mod admin;
 mod authorizer;
 mod broker;
 mod broker_table;
@@ -17,11 +18,15 @@ mod describe;
 mod dynamic;
 mod group_settings;
 mod group_table;
+mod kerberos;
 mod listener;
 mod not_yet_table;
+mod oauth;
 mod peers;
+pub mod provider;
 mod security;
 mod tls;
+mod tokens;
 mod topic;
 mod topic_table;
 mod values;
@@ -47,5 +52,6 @@ pub use listener::{Listener, security_protocol};
 pub use peers::{PeerSecurity, Peers};
 pub use security::{ListenerSecurity, Logins, SecurityProtocol};
 pub use tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
+pub use tokens::TokenSettings;
 pub use topic::{ThrottledReplicas, TopicConfig};
 pub use topic_table::{TOPIC_CONFIGS, topic_config_def};

@@ -2,6 +2,7 @@
 
 use super::def::{ConfigProblem, Value};
 use super::listener::security_protocol;
+use super::provider::Grant;
 use super::security::{JAAS, SecurityProtocol, Settings};
 use super::tls::PeerTls;
 use crate::sasl::client::Account;
@@ -21,6 +22,8 @@ pub struct PeerSecurity {
     pub tls: Option<PeerTls>,
     /// The user as whom the broker logs in. `None` if the others want no login.
     pub account: Option<Account>,
+    /// The source of the account's token, if it uses OAUTHBEARER.
+    pub grant: Option<Grant>,
 }
 
 /// Reads the settings for the listeners of brokers and of controllers.
@@ -36,9 +39,13 @@ pub(super) fn read(
         let protocol = protocol.unwrap_or(SecurityProtocol::Plaintext);
         let tls = protocol.has_tls().then(|| settings.peer_tls());
         let account = protocol.has_logins().then(|| settings.account(mechanism));
+        let (tls, account) = (tls.transpose()?, account.transpose()?);
+        let needs_token = |it: &&Account| it.mechanism == Mechanism::OAuthBearer;
+        let grant = account.iter().find(needs_token).map(|_| settings.grant());
         Ok(PeerSecurity {
-            tls: tls.transpose()?,
-            account: account.transpose()?,
+            grant: grant.transpose()?,
+            tls,
+            account,
         })
     };
     Ok(Peers {
@@ -61,6 +68,17 @@ impl Settings<'_> {
                 format!("{setting} is {name}, which Ringlog does not support: choose from {known}");
             self.problem(setting, why)
         })?;
+        if mechanism == Mechanism::Gssapi {
+            return self.kerberos_account(setting);
+        }
+        if mechanism == Mechanism::OAuthBearer {
+            return Ok(Account {
+                mechanism,
+                user: String::new(),
+                password: Secret::default(),
+                kerberos: None,
+            });
+        }
         let jaas = self.own_name(&format!("{}.{JAAS}", name.to_ascii_lowercase()));
         let given = self
             .given(&jaas)
@@ -81,6 +99,7 @@ impl Settings<'_> {
             mechanism,
             user: option("username")?,
             password: Secret(option("password")?),
+            kerberos: None,
         })
     }
 }
@@ -114,7 +133,7 @@ mod tests {
         for (settings, part) in [
             (
                 &[secured][..],
-                "sasl.mechanism.controller.protocol is GSSAPI",
+                "choose another mechanism in sasl.mechanism.controller.protocol",
             ),
             (&[secured, scram], "the broker needs it to log in"),
             (

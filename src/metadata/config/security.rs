@@ -5,9 +5,11 @@ use std::sync::Arc;
 
 use super::def::{ConfigProblem, Value};
 use super::listener::{Listener, security_protocol};
+use super::provider::Tokens;
 use super::tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
 use super::values::all_defs;
 use crate::sasl::jaas::Entry;
+use crate::sasl::kerberos::Service;
 use crate::sasl::{Mechanism, Passwords, Secret};
 
 /// The prefix of settings for one listener, before its name.
@@ -82,8 +84,12 @@ pub struct Logins {
     pub mechanisms: Vec<(Mechanism, i64)>,
     /// The users of the mechanism PLAIN.
     pub passwords: Passwords,
+    /// `None` if the listener does not offer GSSAPI.
+    pub kerberos: Option<Service>,
     /// The most bytes of a request before the login.
     pub receive_bytes_max: usize,
+    /// `None` if the listener does not offer OAUTHBEARER.
+    pub tokens: Option<Tokens>,
 }
 
 /// Reads the protection of every listener, by name.
@@ -221,19 +227,22 @@ impl Settings<'_> {
             return Err(self.problem(ENABLED, why));
         }
         let has_plain = mechanisms.iter().any(|(it, _)| *it == Mechanism::Plain);
+        let has_gssapi = mechanisms.iter().any(|(it, _)| *it == Mechanism::Gssapi);
         let received = self.number(None, "sasl.server.max.receive.size")?;
         Ok(Logins {
             passwords: match has_plain {
                 true => self.passwords()?,
                 false => Passwords::default(),
             },
+            kerberos: has_gssapi.then(|| self.kerberos_service()).transpose()?,
             receive_bytes_max: usize::try_from(received).unwrap_or_default(),
+            tokens: self.tokens(&mechanisms)?,
             mechanisms,
         })
     }
 
     /// The text of a setting, unless it is empty.
-    fn text(&self, name: &str) -> Option<String> {
+    pub(super) fn text(&self, name: &str) -> Option<String> {
         let given = self
             .given(&self.own_name(name))
             .or_else(|| self.given(name));
@@ -241,7 +250,7 @@ impl Settings<'_> {
         (!text.is_empty()).then(|| text.to_owned())
     }
 
-    fn items(&self, name: &str) -> Result<Vec<String>, ConfigProblem> {
+    pub(super) fn items(&self, name: &str) -> Result<Vec<String>, ConfigProblem> {
         match self.value(None, name)? {
             Value::List(items) => Ok(items),
             other => unreachable!("{name} is a list, not {other:?}"),
@@ -489,8 +498,8 @@ mod tests {
         const JAAS: &str = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
         const ENABLED: &str = "sasl.enabled.mechanisms";
         for (settings, part) in [
-            (&[][..], "has GSSAPI, which Ringlog does not support"),
-            (&[(ENABLED, "PLAIN,OAUTHBEARER")], "has OAUTHBEARER"),
+            (&[][..], "uses GSSAPI, which is Kafka's default"),
+            (&[(ENABLED, "PLAIN,NTLM")], "has NTLM"),
             (&[(ENABLED, "")], "nobody could log in"),
             (&[(ENABLED, "PLAIN")], JAAS),
             (&[(ENABLED, "PLAIN"), ("sasl.jaas.config", PLAIN)], JAAS),

@@ -3,6 +3,7 @@
 //! - Each request has one message of the client's login, and its answer the server's next one (KIP-152).
 //! - The answer to a failed login is SASL_AUTHENTICATION_FAILED. It comes after a delay, and the connection is closed. The
 //!   message does not say whether the user exists.
+//! - A token of OAUTHBEARER that is not valid first gets an answer with an error in its message (RFC 7628, KIP-255).
 //! - From version 1, the last answer says when the client must log in again (KIP-368).
 
 use std::rc::Rc;
@@ -38,7 +39,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         };
         return Response::encode(&request.header, &response);
     }
-    match log_in(&shard, &request.peer, asked.auth_bytes) {
+    match log_in(&shard, &request.peer, asked.auth_bytes).await {
         Ok(progress) => {
             let response = SaslAuthenticateResponse {
                 auth_bytes: &progress.message,
@@ -61,18 +62,21 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
 
 /// Handles a message of the login that has no request around it.
 pub async fn handle_bare(shard: Rc<Shard>, peer: Rc<Peer>, message: Bytes) -> Response {
-    match log_in(&shard, &peer, &message) {
+    match log_in(&shard, &peer, &message).await {
         Ok(progress) => Response::Send(Frame::bare(&progress.message)),
         Err(refused) => after_delay(&shard, Response::Nothing, &refused.reason).await,
     }
 }
 
-fn log_in(shard: &Shard, peer: &Peer, message: &[u8]) -> Result<Progress, Refused> {
+async fn log_in(shard: &Shard, peer: &Peer, message: &[u8]) -> Result<Progress, Refused> {
+    peer.session.await_key(message).await;
     let progress = peer
         .session
-        .log_in(message, &shard.image(), shard.now().mono)?;
+        .log_in(message, shard.image(), shard.now())
+        .await?;
     if let Some(user) = &progress.user {
-        peer.principal.replace(Arc::new(Principal::user(user)));
+        let principal = Principal::user(user).in_groups(progress.groups.clone());
+        peer.principal.replace(Arc::new(principal));
     }
     Ok(progress)
 }

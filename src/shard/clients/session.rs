@@ -3,15 +3,20 @@
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
-use crate::base::MonoMs;
 use crate::base::limits::LOGIN_INTERVAL_MS_MIN;
-use crate::io::random;
-use crate::metadata::ClusterImage;
+use crate::base::{MonoMs, Now, TimestampMs};
+use crate::control::{kerberos, provider};
+use crate::io::{blocking, random};
 use crate::metadata::config::{ListenerSecurity, Logins};
+use crate::metadata::{ClusterImage, split_principal};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
+use crate::sasl::kerberos::Accepted;
+use crate::sasl::oauth::exchange::Opening;
+use crate::sasl::oauth::token::Identity;
 use crate::sasl::scram::Hash;
-use crate::sasl::{Login, Mechanism, Passwords, Refusal, Step, Users};
+use crate::sasl::{Delegation, Login, Mechanism, Passwords, Refusal, Step, Users};
+use crate::shard::timer::sleep;
 
 /// The login of a connection.
 pub struct Session {
@@ -26,6 +31,8 @@ enum State {
     /// The client has not chosen a mechanism.
     New,
     Begun(Begun),
+    /// A message of the login is being checked, or was refused.
+    Checking,
     /// The client has logged in, or the listener has no logins.
     Open,
 }
@@ -41,6 +48,7 @@ struct Known {
     user: String,
     /// The time at which the client must have logged in again (KIP-368).
     expires: Option<MonoMs>,
+    is_by_token: bool,
 }
 
 /// The form of the login's messages.
@@ -57,6 +65,8 @@ pub struct Progress {
     pub message: Vec<u8>,
     /// The user, if the login is complete.
     pub user: Option<String>,
+    /// The user's further principals.
+    pub groups: Vec<String>,
     /// The time after which the client must log in again, or 0.
     pub lifetime_ms: i64,
 }
@@ -95,6 +105,14 @@ impl Session {
         !self.is_open() && self.known.borrow().is_none()
     }
 
+    /// True if the client has logged in with a delegation token.
+    pub fn is_by_token(&self) -> bool {
+        self.known
+            .borrow()
+            .as_ref()
+            .is_some_and(|it| it.is_by_token)
+    }
+
     /// True if the next frame is a message of the login, without a request around it.
     pub fn expects_bare(&self) -> bool {
         matches!(&*self.state.borrow(), State::Begun(begun) if begun.form == Form::Bare)
@@ -104,15 +122,23 @@ impl Session {
     pub fn admit(&self, api: ApiKey, now: MonoMs) -> Result<(), String> {
         let is_allowed = match &*self.state.borrow() {
             State::New => matches!(api, ApiKey::ApiVersions | ApiKey::SaslHandshake),
-            State::Begun(_) => api == ApiKey::SaslAuthenticate,
+            State::Begun(begun) => match begun.login.pending_refusal() {
+                // Some clients take the error for a success.
+                Some(reason) if api != ApiKey::SaslAuthenticate => {
+                    return Err(format!("its login failed: {reason}"));
+                }
+                _ => api == ApiKey::SaslAuthenticate,
+            },
+            State::Checking => false,
             State::Open => api == ApiKey::SaslHandshake || !self.is_expired(now),
         };
         let protocol = self.security.as_ref().map_or("", |it| it.protocol.name());
         match is_allowed {
             true => Ok(()),
-            false if self.is_open() => {
-                Err("its login has expired (connections.max.reauth.ms)".to_owned())
-            }
+            false if self.is_open() => Err(
+                "its login has expired (connections.max.reauth.ms, or the end of its token)"
+                    .to_owned(),
+            ),
             false => Err(format!(
                 "{api:?} without a login: the client needs security.protocol={protocol} here"
             )),
@@ -148,15 +174,27 @@ impl Session {
         true
     }
 
-    /// Handles the client's next message.
-    pub fn log_in(
+    /// Waits for the provider's newest keys if the message has a token with an unknown one.
+    pub async fn await_key(&self, message: &[u8]) {
+        let tokens = self.logins().and_then(|logins| logins.tokens.as_ref());
+        let is_due = matches!(&*self.state.borrow(), State::Begun(begun)
+            if begun.mechanism == Mechanism::OAuthBearer && begun.login.pending_refusal().is_none());
+        if let Some(tokens) = tokens.filter(|_| is_due)
+            && let Some(opening) = Opening::parse(message)
+        {
+            provider::await_key(tokens, opening.token, sleep).await;
+        }
+    }
+
+    /// Handles the client's next message. The connection starts no other request meanwhile.
+    pub async fn log_in(
         &self,
         message: &[u8],
-        image: &ClusterImage,
-        now: MonoMs,
+        image: Arc<ClusterImage>,
+        now: Now,
     ) -> Result<Progress, Refused> {
-        let mut state = self.state.borrow_mut();
-        let (Some(logins), State::Begun(begun)) = (self.logins(), &mut *state) else {
+        let state = self.state.replace(State::Checking);
+        let (Some(security), State::Begun(mut begun)) = (self.security.clone(), state) else {
             let told = "no login has begun".to_owned();
             return Err(Refused {
                 reason: told.clone(),
@@ -165,31 +203,61 @@ impl Session {
         };
         let mechanism = begun.mechanism;
         self.check_mechanism(mechanism)?;
-        let users = Listed { image, logins };
-        let step = begun.login.step(message, &users);
-        match step.map_err(|refusal| self.refused(mechanism, refusal))? {
-            Step::Challenge(message) => Ok(Progress {
-                message,
-                user: None,
-                lifetime_ms: 0,
-            }),
+        let users = Listed {
+            image,
+            security,
+            now: now.wall,
+        };
+        let stepped = step(begun.login, message, users).await;
+        let outcome;
+        (begun.login, outcome) = stepped.map_err(|refusal| self.refused(mechanism, refusal))?;
+        match outcome {
+            Step::Challenge(message) => {
+                self.state.replace(State::Begun(begun));
+                Ok(Progress {
+                    message,
+                    user: None,
+                    groups: Vec::new(),
+                    lifetime_ms: 0,
+                })
+            }
             Step::Done { user, last } => {
                 self.check_user(&user)?;
-                let mut offered = logins.mechanisms.iter();
-                let lifetime_ms = offered.find(|it| it.0 == mechanism).map_or(0, |it| it.1);
+                let token_expiry = begun.login.delegation_expiry();
+                let identity = begun.login.identity();
+                let groups = identity.map(|it| it.groups.clone()).unwrap_or_default();
+                let expiry = identity.map(|it| it.expires).or(token_expiry);
+                let lifetime_ms = self.lifetime_ms(mechanism, expiry, now.wall);
                 self.known.replace(Some(Known {
                     mechanism,
                     user: user.clone(),
-                    expires: (lifetime_ms > 0).then(|| now.plus_ms(lifetime_ms)),
+                    expires: (lifetime_ms > 0).then(|| now.mono.plus_ms(lifetime_ms)),
+                    is_by_token: token_expiry.is_some(),
                 }));
-                *state = State::Open;
+                self.state.replace(State::Open);
                 Ok(Progress {
                     message: last,
                     user: Some(user),
+                    groups,
                     lifetime_ms,
                 })
             }
         }
+    }
+
+    /// The time after which the client must log in again, or 0. A login ends with its credential at the latest.
+    fn lifetime_ms(
+        &self,
+        mechanism: Mechanism,
+        expiry: Option<TimestampMs>,
+        now: TimestampMs,
+    ) -> i64 {
+        let mut offered = self.logins().into_iter().flat_map(|it| &it.mechanisms);
+        let limit = offered
+            .find(|it| it.0 == mechanism && it.1 > 0)
+            .map(|it| it.1);
+        let left = expiry.map(|expiry| expiry.0.saturating_sub(now.0).max(1));
+        limit.into_iter().chain(left).min().unwrap_or(0)
     }
 
     fn check_mechanism(&self, mechanism: Mechanism) -> Result<(), Refused> {
@@ -241,19 +309,59 @@ impl Session {
     }
 }
 
-/// The users of a listener: those of PLAIN in its settings, and all others in the cluster's metadata.
-struct Listed<'a> {
-    image: &'a ClusterImage,
-    logins: &'a Logins,
+/// Passes a message to the login: on the core, or on a blocking thread if that takes long.
+async fn step(mut login: Login, message: &[u8], users: Listed) -> Result<(Login, Step), Refusal> {
+    if !login.is_slow(message) {
+        return login.step(message, &users).map(|step| (login, step));
+    }
+    let message = message.to_vec();
+    let job = move || Ok(login.step(&message, &users).map(|step| (login, step)));
+    let stepped = blocking::login(job).await;
+    stepped.map_err(|error| Refusal::untold(error.to_string()))?
 }
 
-impl Users for Listed<'_> {
+/// The users of a listener: those of PLAIN in its settings, and all others in the cluster's metadata.
+struct Listed {
+    image: Arc<ClusterImage>,
+    security: Arc<ListenerSecurity>,
+    now: TimestampMs,
+}
+
+impl Listed {
+    fn logins(&self) -> &Logins {
+        let logins = self.security.logins.as_ref();
+        logins.expect("only listeners with logins begin one")
+    }
+}
+
+impl Users for Listed {
     fn passwords(&self) -> &Passwords {
-        &self.logins.passwords
+        &self.logins().passwords
+    }
+
+    fn accept_ticket(&self, token: &[u8]) -> Result<Accepted, String> {
+        let service = self.logins().kerberos.as_ref();
+        kerberos::accept(service.ok_or("the listener has no keytab")?, token)
+    }
+
+    fn delegation(&self, id: &str) -> Option<Delegation<'_>> {
+        self.image.settings().tokens()?;
+        let token = self.image.tokens().by_id(id)?;
+        let (kind, owner) = split_principal(&token.record.owner);
+        (kind == "User" && token.expires() >= self.now).then(|| Delegation {
+            owner,
+            hmac: &token.hmac,
+            expires: token.expires(),
+        })
     }
 
     fn credential(&self, hash: Hash, name: &str) -> Option<&UserScramCredentialRecord> {
         self.image.credential(hash.code(), name)
+    }
+
+    fn bearer(&self, token: &str) -> Result<Identity, String> {
+        let tokens = self.logins().tokens.as_ref();
+        provider::verify(tokens.ok_or("the listener accepts none")?, token)
     }
 
     fn any_credential(&self, hash: Hash) -> Option<&UserScramCredentialRecord> {
