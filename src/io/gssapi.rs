@@ -302,6 +302,11 @@ impl Drop for Output<'_> {
 }
 
 type Handle = *mut c_void;
+
+/// Frees an object.
+///
+/// # Safety
+/// The handle must be of the function's type, and nothing may use it afterwards.
 type Release = unsafe extern "C" fn(*mut u32, *mut Handle) -> u32;
 
 /// `gss_buffer_desc`.
