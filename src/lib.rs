@@ -22,6 +22,7 @@
 //! | which producer may use a transactional id, and how its transactions end | [`transaction`] |
 //! | the records and files of Kafka's metadata log | [`kraft`] |
 //! | who a client is, and what it may do | [`access`] |
+//! | who did what, from where, and with what result | [`audit`] |
 //! | how clients log in; certificates and their keys | [`sasl`], [`certificates`] |
 //! | client quotas, and what clients have used of them | [`quota`] |
 //! | regular expressions from clients | [`pattern`] |
@@ -55,6 +56,7 @@
 //! docs/compatibility.md lists what is missing, by API.
 
 pub mod access;
+pub mod audit;
 pub mod base;
 pub mod certificates;
 pub mod coordinator;

@@ -9,8 +9,9 @@ mod source;
 use source::{Named, Source};
 
 /// Bytes and state machines.
-const PURE: [&str; 17] = [
+const PURE: &[&str] = &[
     "access",
+    "audit",
     "base",
     "certificates",
     "protocol",

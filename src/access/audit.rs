@@ -1,6 +1,6 @@
-//! The audit log: who did what, from where, and with what result.
+//! The authorizer's decisions, for the broker's log and for a [`Witness`].
 //!
-//! Its logger has the name that Kafka gives it. The writer of the log never blocks a core.
+//! The logger has the name that Kafka gives it. The writer of the log never blocks a core.
 
 use core::net::IpAddr;
 
@@ -22,6 +22,14 @@ pub struct Line<'a> {
     pub resource: ResourceType,
     pub name: &'a str,
     pub api: ApiKey,
+}
+
+/// Gets the decisions about one client, for the audit log. It must not block.
+pub trait Witness: Send + Sync {
+    fn allowed(&self, line: &Line<'_>);
+
+    /// A refusal has no line if its request had too many.
+    fn refused(&self, line: Option<&Line<'_>>);
 }
 
 /// Logs that a client may do something.

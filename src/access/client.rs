@@ -10,7 +10,7 @@ use super::acls::{Acls, Hosts, Rights, Rules};
 use super::host::java_text;
 use super::patterns::Patterns;
 use super::resource::{CLUSTER, Operation, Operations, ResourceType};
-use super::{Principal, audit};
+use super::{Principal, Witness, audit};
 use crate::base::limits::AUDITED_REFUSALS_MAX;
 use crate::protocol::{ApiKey, ErrorCode};
 
@@ -35,6 +35,7 @@ pub struct Client {
     is_super_user: bool,
     opens_unprotected: bool,
     acls: Acls,
+    witness: Option<Box<dyn Witness>>,
     /// The rules for this principal, and those for everyone.
     rules: [Option<Arc<Rules>>; 2],
 }
@@ -55,8 +56,19 @@ impl Client {
             opens_unprotected: authorizer.opens_unprotected,
             rules: [&name, EVERYONE].map(|name| acls.rules(name).cloned()),
             acls: acls.clone(),
+            witness: None,
             principal,
         }
+    }
+
+    /// Reports all further decisions to a witness.
+    pub fn watch(&mut self, witness: Box<dyn Witness>) {
+        self.witness = Some(witness);
+    }
+
+    /// True if the client may do what brokers do.
+    pub fn is_broker(&self) -> bool {
+        self.allowed(ResourceType::Cluster, CLUSTER) & Operation::ClusterAction.bit() != 0
     }
 
     /// True if this is what these ACLs mean for the principal.
@@ -153,14 +165,16 @@ impl Access {
             return Ok(());
         };
         let is_allowed = client.allowed(resource, name) & operation.bit() != 0;
+        let line = self.line(client, operation, resource, name);
         if is_allowed {
-            audit::allowed(&self.line(client, operation, resource, name));
+            audit::allowed(&line);
+            client.witness.iter().for_each(|it| it.allowed(&line));
             return Ok(());
         }
-        if self.audited.get() > 0 {
-            self.audited.set(self.audited.get() - 1);
-            audit::refused(&self.line(client, operation, resource, name));
-        }
+        let line = (self.audited.get() > 0).then_some(&line);
+        self.audited.set(self.audited.get().saturating_sub(1));
+        line.into_iter().for_each(audit::refused);
+        client.witness.iter().for_each(|it| it.refused(line));
         Err(resource.refusal())
     }
 

@@ -8,6 +8,7 @@ mod acls;
 mod audit;
 mod client;
 mod host;
+pub mod names;
 mod patterns;
 mod principal;
 mod resource;
@@ -17,7 +18,7 @@ mod tests;
 
 pub use acl::{ALLOW, ANY, Acl, AclFilter, DENY, LITERAL, PREFIXED, WILDCARD};
 pub use acls::Acls;
-pub use audit::LOGGER;
+pub use audit::{LOGGER, Line, Witness};
 pub use client::{Access, Authorizer, Client};
 pub use host::Range;
 pub use principal::Principal;

@@ -565,6 +565,9 @@ pub const METADATA_SNAPSHOT_BYTES_MAX: usize = 1 << 30;
 /// How long a shutdown waits until other brokers lead the partitions of this one.
 pub const LEAVE_MS_MAX: u64 = 20_000;
 
+mod audit;
+pub use audit::*;
+
 /// Refusals of one request in the audit log. A request can name thousands of resources, and the log must stay readable.
 pub const AUDITED_REFUSALS_MAX: usize = 100;
 

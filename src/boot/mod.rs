@@ -27,6 +27,7 @@ use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use crate::base::ShardId;
 use crate::base::limits::{OPEN_FILES_PER_SHARD_MAX, PARTITIONS_PER_REQUEST_MAX, TOPICS_NAMED_MAX};
+use crate::control::audit;
 use crate::control::controller::Controller;
 use crate::control::draft::fresh_id;
 use crate::control::log_dirs::LogDirs;
@@ -79,6 +80,9 @@ pub enum BootError {
     /// A listener cannot use TLS.
     #[error("{0}")]
     Certificates(String),
+    /// The audit log cannot be written as the settings ask.
+    #[error("{0}")]
+    Audit(String),
     /// The cluster has stored settings that ask for other protection.
     #[error("{0}")]
     Protection(String),
@@ -158,6 +162,7 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
     let ready_line = ready_line(&listeners, &admin, shards).map_err(AddressError::Bind)?;
     let broker = address::advertised(&config.broker, &listeners)?;
 
+    let audit = audit::start(&config.broker).map_err(BootError::Audit)?;
     let loaded = match config.broker.is_controller() {
         true => load(config.broker, broker, shards)?,
         false => join::join(config.broker, broker, shards)?,
@@ -188,6 +193,7 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
             mesh,
             listeners,
             certificates: certificates.clone(),
+            audit: audit.clone(),
             metrics: metrics.clone(),
             quota_buckets: quota_buckets.clone(),
             connection_counts: connection_counts.clone(),
@@ -205,9 +211,12 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
         metrics,
         telemetry,
         log_dirs,
+        audit: audit.clone(),
         ready_line,
     };
-    Ok(crate::control::run::run(start)?)
+    let ended = crate::control::run::run(start);
+    audit.iter().for_each(|audit| audit.finish());
+    Ok(ended?)
 }
 
 /// The data directories of a starting broker, with their contents.

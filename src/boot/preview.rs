@@ -57,6 +57,7 @@ pub fn preview(config: &BootConfig) -> Preview {
             .err()
             .map(BootError::Certificates),
     );
+    refusals.extend(config.broker.audit().err().map(BootError::Audit));
     refusals.extend(listen(config).err().map(AddressError::into));
     for (path, probed) in DataPaths::of(&config.broker).probe(config.broker.node_id) {
         match probed {

@@ -69,6 +69,11 @@ const GAUGES: &[Row] = &[
         |m| &m.unreadable_coordinators,
     ),
     (
+        "ringlog_audit_waiting_events",
+        "Events that wait for the audit file or topic",
+        |m| &m.audit_waiting,
+    ),
+    (
         "ringlog_parked_fetches",
         "Fetches waiting for records",
         |m| &m.parked_fetches,
@@ -101,6 +106,11 @@ const COUNTERS: &[Row] = &[
         "ringlog_connections_accepted",
         "Connections accepted",
         |m| &m.connections_total,
+    ),
+    (
+        "ringlog_audit_dropped_events",
+        "Events that the audit file or topic has missed",
+        |m| &m.audit_dropped,
     ),
     (
         "ringlog_requests_refused",

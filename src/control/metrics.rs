@@ -155,6 +155,10 @@ pub struct ShardMetrics {
     pub unreadable_coordinators: Cell,
     /// Fetches that wait for records.
     pub parked_fetches: Cell,
+    /// Events that the audit file or topic has missed.
+    pub audit_dropped: Cell,
+    /// Events that wait for the audit file or topic.
+    pub audit_waiting: Cell,
     /// Requests and connections that exceeded a quota.
     pub throttled: QuotaCells,
     /// The sum of their throttle times.

@@ -7,8 +7,10 @@
 //! | how a change becomes durable | [`log_writer`], [`metadata_log`] |
 //! | a cluster with other controllers | [`member`] |
 //! | the loop, signals, clean shutdown | [`run`](mod@run), [`log_dirs`], [`checkpoints`] |
+//! | the audit log | [`audit`] |
 //! | the admin server | [`web`], [`exposition`], [`metrics`], [`client_metrics`] |
 
+pub mod audit;
 pub(crate) mod checkpoints;
 pub(crate) mod client_metrics;
 pub(crate) mod controller;

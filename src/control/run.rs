@@ -13,6 +13,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::yield_now;
 use tokio::time::{sleep, timeout};
 
+use super::audit::Audit;
 use super::controller::{Controller, Effect};
 use super::log_dirs::LogDirs;
 use super::log_writer::{LogWriter, Written};
@@ -65,6 +66,7 @@ pub struct ControlStart {
     pub telemetry: Arc<Telemetry>,
     /// The data directories.
     pub log_dirs: Arc<LogDirs>,
+    pub audit: Option<Arc<Audit>>,
     /// The line to print once the broker serves clients.
     pub ready_line: String,
 }
@@ -142,6 +144,12 @@ async fn serve(start: ControlStart) -> Result<(), ControlError> {
         }
     };
     ready.store(false, Ordering::Relaxed);
+    if let Some(audit) = &start.audit {
+        tokio::select! {
+            () = audit.flush() => {}
+            ended = control.serve_until_end() => return Err(ended?),
+        }
+    }
     tokio::select! {
         drained = control.leave_and_drain() => drained?,
         impatient = second_signal() => return Err(impatient?),

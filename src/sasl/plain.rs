@@ -32,7 +32,11 @@ pub(super) fn check(message: &[u8], users: &Passwords) -> Result<String, Refusal
     );
     if known.is_none() || !is_right {
         let refusal = Refusal::told("Authentication failed: Invalid username or password");
-        return Err(refusal);
+        let reason = match known {
+            Some(_) => format!("user {name:?}: wrong password"),
+            None => format!("no user {name:?}"),
+        };
+        return Err(Refusal { reason, ..refusal });
     }
     if !wanted.is_empty() && wanted != name {
         return Err(Refusal::told(

@@ -13,6 +13,7 @@
 //! | start and stop | [`run`], [`drain`] |
 
 pub mod api;
+pub(crate) mod audit;
 pub mod calls;
 pub mod clients;
 pub(crate) mod coordinators;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::base::limits::{OPEN_FILES_PER_SHARD_MAX, PROCESS_DESCRIPTORS, SHARD_DESCRIPTORS};
 use crate::base::{ShardId, TopicId, TopicPartition};
 use crate::calls::Message;
+use crate::control::audit::Audit;
 use crate::control::log_dirs::LogDirs;
 use crate::control::metrics::ShardMetrics;
 use crate::io::listener::BoundListener;
@@ -34,6 +35,8 @@ pub struct ShardStart {
     pub listeners: Vec<ShardListener>,
     /// The certificates of listeners with TLS.
     pub certificates: Certificates,
+    /// The audit log, if the broker has one.
+    pub audit: Option<Arc<Audit>>,
     /// The metrics of all shards, by shard.
     pub metrics: Arc<[ShardMetrics]>,
     /// The usage of all quotas, on all shards.

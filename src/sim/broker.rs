@@ -129,6 +129,7 @@ pub fn shard_starts(
             descriptors: Descriptors::of_shard(65_536, shards),
             mesh,
             certificates: Default::default(),
+            audit: None,
             listeners: vec![ShardListener {
                 name: "PLAINTEXT".into(),
                 shared: listener,

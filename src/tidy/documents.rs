@@ -177,7 +177,7 @@ fn a_group_api_has_the_files_that_contributing_names() {
         .filter(is_counted)
         .map(|file| &*file.path)
         .collect();
-    assert_eq!(files.len(), 5, "{files:#?}");
+    assert_eq!(files.len(), 6, "{files:#?}");
     for path in files {
         assert!(guide.contains(&format!("`{path}`")), "{path}");
     }

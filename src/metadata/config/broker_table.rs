@@ -328,6 +328,14 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("acks=all waits for fsync (records survive a power cut) or write (records survive a crash of the process).");
     string "ringlog.advertise" = "broker", one_of(&["broker", "per-core"]),
         in_effect("Clients see the broker as one node, or each core as a node with its own port.");
+    list "ringlog.audit.events" = "login,denial,change", distinct,
+        in_effect("The events in the audit log: login, denial, change, read and write.");
+    string "ringlog.audit.file",
+        in_effect("The file for the audit log, with one line of JSON for each event.");
+    long "ringlog.audit.file.max.bytes" = "1073741824", at_least(1),
+        in_effect("At this size, the audit file gets the suffix .1, and a new one begins.");
+    string "ringlog.audit.topic",
+        in_effect("The topic for the audit log. The broker creates it if it is missing.");
     long "ringlog.scrub.interval.ms" = "2419200000",
         in_effect("The time in which all closed segments are checked for damage once. 0 or less: never.");
     long "ringlog.scrub.max.bytes.per.second" = "2097152", at_least(1),

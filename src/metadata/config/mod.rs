@@ -4,6 +4,7 @@
 //! and flags), or the default. The tables follow Kafka's `LogConfig`, `AbstractKafkaConfig` and
 //! `ServerTopicConfigSynonyms`, but the descriptions are Ringlog's own.
 
+mod audit;
 mod authorizer;
 mod broker;
 mod broker_table;
@@ -29,6 +30,7 @@ mod values;
 #[cfg(test)]
 mod tests;
 
+pub use audit::{AuditKind, AuditSettings, is_public};
 pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy, broker_config_def, unknown_setting};
 pub use broker_table::run_time_config_def;
 pub use changed::READ_AT_START;

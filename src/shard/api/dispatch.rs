@@ -9,7 +9,7 @@ use crate::protocol::{ApiKey, LossyStrings, Reader, RequestHeader};
 use crate::shard::Shard;
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
-use crate::shard::api::{Answer, answer, api_versions, sasl_authenticate};
+use crate::shard::api::{Answer, api_versions, audited, sasl_authenticate};
 use crate::shard::clients::missing::Missing;
 use crate::shard::clients::peer::Peer;
 use crate::shard::clients::pressure::Held;
@@ -33,7 +33,7 @@ pub fn start(shard: &Rc<Shard>, peer: &Rc<Peer>, frame: Bytes, held: Held) -> An
             if shard.clients.quotas.limits_clients() && !peer.session.is_stranger() {
                 shard.find_buckets(peer, &request.header);
             }
-            answer(shard.clone(), request)
+            audited::answer(shard.clone(), request)
         }
         Err(response) => Box::pin(ready(response)),
     }

@@ -23,6 +23,7 @@ use crate::protocol::messages::metadata::{
     MetadataResponseTopic,
 };
 use crate::shard::Shard;
+use crate::shard::api::audited;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 
@@ -42,7 +43,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         && (version < 4 || asked.allow_auto_topic_creation);
     if let (Wanted::Names(names), true) = (&wanted, auto_create) {
         hidden.extend(not_creatable(&shard, &request.access, names, &hidden));
-        missing = create(&shard, names.difference(&hidden)).await;
+        missing = create(&shard, &request, names.difference(&hidden)).await;
     }
     let image = shard.image();
     let mut response = Answer {
@@ -183,7 +184,11 @@ fn refused<'a>(asked: &MetadataRequest<'a>, error: ErrorCode) -> MetadataRespons
 }
 
 /// Creates missing topics if possible, and returns the names that were missing.
-async fn create(shard: &Rc<Shard>, names: impl Iterator<Item = &String>) -> HashSet<String> {
+async fn create(
+    shard: &Rc<Shard>,
+    request: &Request,
+    names: impl Iterator<Item = &String>,
+) -> HashSet<String> {
     let image = shard.image();
     let missing: HashSet<String> = names
         .filter(|name| image.topic(name).is_none())
@@ -197,6 +202,7 @@ async fn create(shard: &Rc<Shard>, names: impl Iterator<Item = &String>) -> Hash
         return missing;
     }
     if let Some(made) = shard.briefly(shard.ask_control(MissingTopics(names))).await {
+        audited::created(request, &made);
         for (topic, error) in made.iter().filter(|(_, error)| !error.is_none()) {
             tracing::debug!(%topic, %error, "cannot create a topic automatically");
         }

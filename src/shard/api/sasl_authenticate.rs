@@ -68,11 +68,14 @@ pub async fn handle_bare(shard: Rc<Shard>, peer: Rc<Peer>, message: Bytes) -> Re
 }
 
 fn log_in(shard: &Shard, peer: &Peer, message: &[u8]) -> Result<Progress, Refused> {
+    let mechanism = peer.session.mechanism();
     let progress = peer
         .session
-        .log_in(message, &shard.image(), shard.now().mono)?;
+        .log_in(message, &shard.image(), shard.now().mono)
+        .inspect_err(|refused| peer.audit_login(mechanism, Some(&refused.reason)))?;
     if let Some(user) = &progress.user {
         peer.principal.replace(Arc::new(Principal::user(user)));
+        peer.audit_login(mechanism, None);
     }
     Ok(progress)
 }

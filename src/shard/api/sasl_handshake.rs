@@ -47,12 +47,9 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     match has_begun {
         true => response,
         false => {
-            after_delay(
-                &shard,
-                response,
-                "it asked for a SASL mechanism that its listener does not offer",
-            )
-            .await
+            let reason = "it asked for a SASL mechanism that its listener does not offer";
+            request.peer.audit_login(asked.mechanism, Some(reason));
+            after_delay(&shard, response, reason).await
         }
     }
 }

@@ -70,6 +70,7 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
             principal: RefCell::new(Arc::new(Principal::anonymous())),
             session,
             rights: RefCell::new(None),
+            audit: shard.clients.audit.clone(),
             source_port,
             listener,
             port,
@@ -507,6 +508,9 @@ impl Connection {
 
     fn log_end(&self, end: End) {
         if let End::Fault(reason) = end {
+            if self.socket.is_handshaking() {
+                self.peer.audit_login("TLS", Some(&reason));
+            }
             self.shard.metrics.refused_requests.increment();
             self.shard.clients.connections.log_fault(
                 &self.peer.to_string(),
@@ -524,11 +528,12 @@ fn identify(rules: &mut Option<Arc<Rules>>, socket: &Channel, peer: &Peer) -> Re
     };
     let subject = subject(certificate).unwrap_or_default();
     let user = rules.user(&subject).ok_or_else(|| {
-        End::Fault(format!(
-            "no rule of ssl.principal.mapping.rules fits its certificate, {subject}"
-        ))
+        let why = format!("no rule of ssl.principal.mapping.rules fits its certificate, {subject}");
+        peer.audit_login("TLS", Some(&why));
+        End::Fault(why)
     })?;
     peer.principal.replace(Arc::new(Principal::user(&user)));
+    peer.audit_login("TLS", None);
     Ok(())
 }
 

@@ -15,6 +15,7 @@ pub mod session;
 use std::cell::RefCell;
 use std::sync::Arc;
 
+use crate::control::audit::Audit;
 use crate::fetch_session::FetchSessions;
 use crate::io::random;
 use crate::shard::start::ShardStart;
@@ -25,6 +26,7 @@ pub struct Clients {
     pub connections: registry::Connections,
     /// The listeners with TLS.
     pub certificates: RefCell<certificates::Certificates>,
+    pub audit: Option<Arc<Audit>>,
     /// The number of connections for which this shard has descriptors.
     descriptors: usize,
     pub admission: admission::Admission,
@@ -51,6 +53,7 @@ impl Clients {
         Clients {
             connections: Default::default(),
             certificates: RefCell::new(start.certificates.clone()),
+            audit: start.audit.clone(),
             descriptors: start.descriptors.connections,
             admission: admission::Admission::new(start.connection_counts.clone()),
             sessions: RefCell::new(sessions),

@@ -6,6 +6,8 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
 use crate::access::{self, Access, Principal};
+use crate::audit::{Actor, Event};
+use crate::control::audit::{Audit, Decisions};
 use crate::metadata::ClusterImage;
 use crate::protocol::ApiKey;
 use crate::shard::clients::allowance::Allowance;
@@ -22,6 +24,8 @@ pub struct Peer {
     pub session: Session,
     /// The client's permissions, from the ACLs at its last request.
     pub rights: RefCell<Option<Arc<access::Client>>>,
+    /// The audit log, if the broker has one.
+    pub audit: Option<Arc<Audit>>,
     /// The name of the listener that the client connected to.
     pub listener: Arc<str>,
     /// The port that the client connected to.
@@ -76,9 +80,39 @@ impl Peer {
             .is_some_and(|it| it.is_current(acls, &principal))
         {
             let client = access::Client::new(authorizer, acls, principal.clone(), self.address());
-            *rights = Some(Arc::new(client));
+            *rights = Some(Arc::new(self.watched(client)));
         }
         Access::new(rights.clone(), api)
+    }
+
+    fn watched(&self, mut client: access::Client) -> access::Client {
+        if let Some(audit) = &self.audit {
+            client.watch(Box::new(Decisions {
+                audit: audit.clone(),
+                actor: self.actor(),
+                is_broker: client.is_broker(),
+                recent: Default::default(),
+            }));
+        }
+        client
+    }
+
+    /// The client as the audit log names it.
+    pub fn actor(&self) -> Actor {
+        Actor {
+            principal: (!self.session.is_stranger()).then(|| self.principal()),
+            host: self.host.clone(),
+            port: self.source_port,
+            listener: self.listener.clone(),
+            client_id: self.client.get().map(|it| it.client_id.clone()),
+        }
+    }
+
+    /// Puts a login into the audit log, or the reason why it has failed.
+    pub fn audit_login(&self, mechanism: &str, failure: Option<&str>) {
+        if let Some(audit) = &self.audit {
+            audit.record(&self.actor(), &Event::login(mechanism, failure));
+        }
     }
 }
 

@@ -95,6 +95,14 @@ impl Session {
         !self.is_open() && self.known.borrow().is_none()
     }
 
+    /// The name of the mechanism of the login in progress.
+    pub fn mechanism(&self) -> &'static str {
+        match &*self.state.borrow() {
+            State::Begun(begun) => begun.mechanism.name(),
+            _ => "",
+        }
+    }
+
     /// True if the next frame is a message of the login, without a request around it.
     pub fn expects_bare(&self) -> bool {
         matches!(&*self.state.borrow(), State::Begun(begun) if begun.form == Form::Bare)

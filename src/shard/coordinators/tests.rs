@@ -54,6 +54,7 @@ fn start(data_dir: &Path) -> ShardStart {
         },
         mesh: mesh.shards.remove(0),
         certificates: Default::default(),
+        audit: None,
         listeners: Vec::new(),
         metrics: Arc::from([Default::default()]),
         quota_buckets: Arc::default(),

@@ -61,6 +61,7 @@ fn shard_start(data_dir: &Path) -> ShardStart {
         },
         mesh: mesh.shards.remove(0),
         certificates: Default::default(),
+        audit: None,
         listeners: Vec::new(),
         metrics: Arc::new([ShardMetrics::default()]),
         quota_buckets: Arc::default(),

@@ -1,0 +1,139 @@
+use serde_json::json;
+
+use super::changes::{Changes, is_change};
+use super::*;
+use crate::base::MonoMs;
+use crate::base::limits::{AUDIT_BACKLOG_BYTES_MAX, AUDIT_REPEAT_MS, AUDITED_REFUSALS_MAX};
+use crate::protocol::messages::incremental_alter_configs as configs;
+use crate::protocol::messages::{alter_user_scram_credentials as users, delete_groups as groups};
+use crate::protocol::{ApiKey, Message, encode_response};
+
+fn json_of(event: &Event) -> Value {
+    let actor = Actor {
+        principal: Some(Arc::new(Principal::user("ann"))),
+        host: "10.0.0.7".to_owned(),
+        port: 4711,
+        listener: "SSL".into(),
+        client_id: Some("\"}\n{\"forged\":".to_owned()),
+    };
+    let line = event.line("now", NodeId(1), &actor);
+    assert!(!line.contains('\n'));
+    serde_json::from_str(&line).unwrap()
+}
+
+#[test]
+fn a_client_cannot_forge_a_line_or_make_it_long() {
+    let line = json_of(&Event::login("PLAIN", Some(&"é".repeat(5000))));
+    let expected = json!({
+        "time": "now", "node": 1, "event": "login", "principal": "User:ann", "host": "10.0.0.7", "port": 4711,
+        "listener": "SSL", "client_id": "\"}\n{\"forged\":", "mechanism": "PLAIN",
+        "reason": "é".repeat(AUDIT_TEXT_CHARS_MAX) + "…", "result": "AUTHENTICATION_FAILED",
+    });
+    assert_eq!(line, expected);
+}
+
+#[test]
+fn a_flood_hides_no_other_event_and_is_counted() {
+    let class = |is_ok| Class {
+        kind: AuditKind::Login,
+        is_ok,
+    };
+    let mut backlog = Backlog::default();
+    let half: Arc<str> = "f".repeat(AUDIT_BACKLOG_BYTES_MAX / 2).into();
+    (0..5).for_each(|_| backlog.push(class(false), half.clone()));
+    backlog.push(class(true), "in".into());
+    let report = |counts: &[(AuditKind, u64)]| dropped_line("now", NodeId(1), counts);
+    backlog.report_dropped(report);
+    // While nothing is written, further reports would fill the memory.
+    backlog.push(class(false), half.clone());
+    backlog.report_dropped(report);
+    assert_eq!((backlog.dropped(), backlog.waiting()), (4, 5));
+    assert_eq!(backlog.oldest(100).len(), 1);
+    backlog.confirm(2);
+    let counted = |n| format!(r#"{{"time":"now","node":1,"event":"dropped","login":{n}}}"#).into();
+    assert_eq!(backlog.oldest(100), ["in".into(), counted(3)]);
+    backlog.confirm(2);
+    backlog.report_dropped(report);
+    assert_eq!(backlog.oldest(100), [counted(1)]);
+    backlog.push(class(false), half);
+    assert_eq!(backlog.dropped(), 4);
+}
+
+#[test]
+fn the_use_of_a_topic_is_repeated_after_a_while() {
+    let mut recent = Recent::default();
+    let later = MonoMs(0).plus_ms(AUDIT_REPEAT_MS);
+    for (api, topic, now, is_new) in [
+        (ApiKey::Produce, "a", MonoMs(0), true),
+        (ApiKey::Produce, "a", MonoMs(5), false),
+        (ApiKey::Produce, "b", MonoMs(5), true),
+        (ApiKey::Fetch, "a", MonoMs(5), true),
+        (ApiKey::Produce, "a", later, true),
+    ] {
+        assert_eq!(recent.is_new(api, topic, now), is_new, "{api:?} {topic}");
+    }
+}
+
+#[test]
+fn secrets_are_hidden() {
+    let set = |name| configs::AlterableConfig {
+        name,
+        config_operation: 0,
+        value: Some("secret"),
+    };
+    let password = "listener.name.ssl.ssl.keystore.password";
+    let location = "listener.name.ssl.ssl.keystore.location";
+    let mut request = configs::IncrementalAlterConfigsRequest {
+        resources: vec![configs::AlterConfigsResource {
+            resource_type: 4,
+            resource_name: "1",
+            configs: [password, location, "plugin.key"].map(set).to_vec(),
+        }],
+        validate_only: false,
+    };
+    let api = ApiKey::IncrementalAlterConfigs;
+    let line = json_of(&Changes::of(api, 1, &request.to_bytes(1).unwrap(), None).events[0]);
+    let expected = json!({password: "[hidden]", location: "secret", "plugin.key": "[hidden]"});
+    assert_eq!(line["details"]["settings"], expected);
+    assert_eq!(line["result"], "UNKNOWN");
+    request.validate_only = true;
+    let dry = Changes::of(api, 1, &request.to_bytes(1).unwrap(), None);
+    assert_eq!(dry.events, []);
+
+    let request = users::AlterUserScramCredentialsRequest {
+        deletions: Vec::new(),
+        upsertions: vec![users::ScramCredentialUpsertion {
+            name: "bob",
+            mechanism: 2,
+            ..Default::default()
+        }],
+    };
+    let api = ApiKey::AlterUserScramCredentials;
+    let line = json_of(&Changes::of(api, 0, &request.to_bytes(0).unwrap(), None).events[0]);
+    assert_eq!(line["details"], json!({"set": "SCRAM-SHA-512"}));
+}
+
+#[test]
+fn failures_in_a_request_hide_no_change() {
+    let names: Vec<String> = (0..=300).map(|n| n.to_string()).collect();
+    let request = groups::DeleteGroupsRequest {
+        groups_names: names.iter().map(String::as_str).collect(),
+    };
+    let results = names.iter().map(|name| groups::DeletableGroupResult {
+        group_id: name,
+        error_code: if name == "300" { 0 } else { 30 },
+        ..Default::default()
+    });
+    let response = groups::DeleteGroupsResponse {
+        results: results.rev().collect(),
+        ..Default::default()
+    };
+    let (request, response) = (request.to_bytes(2), encode_response(7, 2, &response));
+    let (request, response) = (request.unwrap(), response.unwrap().buf);
+    let changes = Changes::of(ApiKey::DeleteGroups, 2, &request, Some(&response));
+    assert_eq!(changes.left_out, 300 - AUDITED_REFUSALS_MAX as u64);
+    assert_eq!(changes.events[0].result, "GROUP_AUTHORIZATION_FAILED");
+    let last = json_of(changes.events.last().unwrap());
+    assert_eq!([&last["name"], &last["result"]], ["300", OK]);
+    assert!(is_change(ApiKey::DeleteGroups) && !is_change(ApiKey::DescribeGroups));
+}

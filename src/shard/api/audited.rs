@@ -1,0 +1,87 @@
+//! Puts administrative requests into the audit log, with their results.
+
+use std::rc::Rc;
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use crate::audit::Actor;
+use crate::audit::changes::{Changes, is_change};
+use crate::control::audit::Audit;
+use crate::io::send_queue::Piece;
+use crate::metadata::config::AuditKind;
+use crate::protocol::{ApiKey, ErrorCode};
+use crate::shard::Shard;
+use crate::shard::api::request::Request;
+use crate::shard::api::response::Response;
+use crate::shard::api::{self, Answer};
+
+/// Calls the handler of a request.
+pub fn answer(shard: Rc<Shard>, request: Request) -> Answer {
+    let audit = request.peer.audit.as_ref();
+    let audit = audit.filter(|it| is_change(request.header.api) && it.wants(AuditKind::Change));
+    let Some(audit) = audit.cloned() else {
+        return api::answer(shard, request);
+    };
+    let mut asked = Asked {
+        audit,
+        actor: actor(&request),
+        api: request.header.api,
+        version: request.header.api_version,
+        body: Some(request.frame.slice(request.body_at..)),
+    };
+    let answer = api::answer(shard, request);
+    Box::pin(async move {
+        let response = answer.await;
+        if let Response::Send(frame) = &response
+            && let [Piece::Vec(frame)] = &frame.pieces[..]
+        {
+            asked.record(Some(frame));
+        }
+        response
+    })
+}
+
+/// Records the topics that a request has created by naming them.
+pub fn created(request: &Request, topics: &[(String, ErrorCode)]) {
+    let Some(audit) = &request.peer.audit else {
+        return;
+    };
+    let mut changes = Changes::new(request.header.api);
+    for (name, error) in topics {
+        changes.add(("Topic", name), Some(error.code()), Default::default);
+    }
+    audit.record_changes(&actor(request), &changes);
+}
+
+fn actor(request: &Request) -> Actor {
+    Actor {
+        client_id: request.header.client_id.as_deref().map(str::to_owned),
+        ..request.peer.actor()
+    }
+}
+
+/// A request in progress. It is recorded even if its client does not wait for the response.
+struct Asked {
+    audit: Arc<Audit>,
+    actor: Actor,
+    api: ApiKey,
+    version: i16,
+    /// `None` once it is recorded.
+    body: Option<Bytes>,
+}
+
+impl Asked {
+    fn record(&mut self, response: Option<&[u8]>) {
+        if let Some(body) = self.body.take() {
+            let changes = Changes::of(self.api, self.version, &body, response);
+            self.audit.record_changes(&self.actor, &changes);
+        }
+    }
+}
+
+impl Drop for Asked {
+    fn drop(&mut self) {
+        self.record(None);
+    }
+}

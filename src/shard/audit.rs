@@ -1,0 +1,220 @@
+//! Writes the audit log to its topic, and reports dropped events. The first shard does both.
+//!
+//! The broker prefers a partition that it leads. Otherwise it produces to another broker, which may be Kafka. It repeats a
+//! batch until that is acknowledged, so the topic can have an event twice.
+
+use std::io;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::base::limits::{
+    AUDIT_BATCH_BYTES_MAX, AUDIT_INTERVAL_MS, AUDIT_PRODUCE_MS_MAX, AUDIT_RETRY_MS,
+};
+use crate::base::{NodeId, PartitionIndex};
+use crate::calls::control::MissingTopics;
+use crate::calls::shard::{ProduceItem, ProduceJob};
+use crate::control::audit::{Audit, Outlet};
+use crate::metadata::{ClusterImage, Route, Topic};
+use crate::protocol::ErrorCode;
+use crate::protocol::Records;
+use crate::protocol::messages::produce::{
+    PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData,
+};
+use crate::protocol::records::BatchBuilder;
+use crate::shard::Shard;
+use crate::shard::replicas::link::Link;
+use crate::shard::timer::sleep;
+
+/// Every Kafka since 2.8 has this version of Produce.
+const VERSION: i16 = 9;
+
+/// Starts the tasks of the audit log, on the first shard.
+pub fn start(shard: &Rc<Shard>) {
+    if let Some(audit) = shard
+        .clients
+        .audit
+        .clone()
+        .filter(|_| shard.id.index() == 0)
+    {
+        shard.spawn(run_reports(shard.clone(), audit.clone()));
+        shard.spawn(run_topic(shard.clone(), audit));
+    }
+}
+
+async fn run_reports(shard: Rc<Shard>, audit: Arc<Audit>) {
+    loop {
+        sleep(Duration::from_millis(AUDIT_RETRY_MS)).await;
+        let dropped = audit.dropped() - shard.metrics.audit_dropped.get();
+        shard.metrics.audit_dropped.add(dropped);
+        shard.metrics.audit_waiting.set(audit.waiting() as u64);
+        if dropped > 0 {
+            tracing::warn!(
+                dropped,
+                "the audit log misses events: its file or topic is too slow, or a request named too many resources"
+            );
+        }
+    }
+}
+
+async fn run_topic(shard: Rc<Shard>, audit: Arc<Audit>) {
+    let (Some(name), Some(outlet)) = (&audit.settings.topic, &audit.for_topic) else {
+        return;
+    };
+    let mut producer = Producer {
+        shard: &shard,
+        name,
+        outlet,
+        link: None,
+        failures: 0,
+    };
+    let mut in_a_row = 0;
+    while !shard.draining.get() {
+        let pause_ms = match producer.write().await {
+            Ok(has_written) => {
+                if std::mem::take(&mut in_a_row) > 1 {
+                    tracing::info!(topic = name, "the audit topic is written again");
+                }
+                if has_written { 0 } else { AUDIT_INTERVAL_MS }
+            }
+            Err(why) => {
+                producer.failures += 1;
+                in_a_row += 1;
+                // One failure is usual when a leader changes.
+                if in_a_row == 2 {
+                    tracing::warn!(
+                        topic = name, %why,
+                        "cannot write the audit topic: events wait in memory, and are dropped once it is full"
+                    );
+                }
+                AUDIT_RETRY_MS
+            }
+        };
+        sleep(Duration::from_millis(pause_ms)).await;
+    }
+}
+
+struct Producer<'a> {
+    shard: &'a Rc<Shard>,
+    name: &'a str,
+    outlet: &'a Outlet,
+    /// The connection to the last leader. Each new one is a login there, and so an event.
+    link: Option<(NodeId, Link)>,
+    /// After each failure, the next partition is tried.
+    failures: usize,
+}
+
+impl Producer<'_> {
+    /// Writes one batch. Returns false if no event was waiting.
+    async fn write(&mut self) -> io::Result<bool> {
+        let image = self.shard.image();
+        let topic = image.topic(self.name);
+        // Half of the topic's limit leaves room for the headers of the records.
+        let limit = topic.and_then(|it| usize::try_from(it.config.max_message_bytes / 2).ok());
+        let limit = limit.unwrap_or(0).min(AUDIT_BATCH_BYTES_MAX);
+        let lines = self.outlet.oldest(limit);
+        if lines.is_empty() {
+            return Ok(false);
+        }
+        let Some(topic) = topic else {
+            return self.create().await.map(|()| false);
+        };
+        let (mut batch, now) = (BatchBuilder::new(), self.shard.now().wall);
+        for line in &lines {
+            batch.push(now, None, Some(line.as_bytes()), &[]);
+        }
+        let batch = batch.build().map_err(io::Error::other)?;
+        let chosen = self.choose(&image, topic);
+        let (index, leader) = chosen.ok_or_else(|| failure(ErrorCode::LeaderNotAvailable))?;
+        let error = match image.route(topic, index) {
+            Ok(route) => self.append(route, batch).await,
+            Err(_) => self.send(&image, leader, index, &batch).await?,
+        };
+        if !error.is_none() {
+            return Err(failure(error));
+        }
+        self.outlet.confirm(lines.len());
+        Ok(true)
+    }
+
+    /// Creates the topic with the broker's defaults, even if clients may not do so.
+    async fn create(&self) -> io::Result<()> {
+        let missing = MissingTopics(vec![self.name.to_owned()]);
+        let results = self.shard.ask_control(missing).await.unwrap_or_default();
+        match results.first().map(|(_, error)| *error) {
+            Some(ErrorCode::None | ErrorCode::TopicAlreadyExists) => Ok(()),
+            error => Err(failure(error.unwrap_or(ErrorCode::RequestTimedOut))),
+        }
+    }
+
+    /// A partition that has a leader, and that leader.
+    fn choose(&self, image: &ClusterImage, topic: &Topic) -> Option<(PartitionIndex, NodeId)> {
+        let indexes = (0..topic.partitions.len() as i32).map(PartitionIndex);
+        let led = indexes.filter_map(|index| Some((index, topic.partition(index)?.leader)));
+        let mut led: Vec<_> = led.filter(|(_, leader)| leader.get() >= 0).collect();
+        led.sort_by_key(|(_, leader)| *leader != image.settings().node_id);
+        led.get(self.failures.checked_rem(led.len())?).copied()
+    }
+
+    async fn append(&self, route: Route, batch: Vec<u8>) -> ErrorCode {
+        let job = ProduceJob {
+            version: VERSION,
+            acks: -1,
+            timeout_ms: AUDIT_PRODUCE_MS_MAX.into(),
+            internal_allowed: false,
+            items: vec![ProduceItem {
+                partition: route.partition,
+                records: batch.into(),
+                checked: None,
+            }],
+        };
+        let results = self.shard.ask(route.owner, job).await.unwrap_or_default();
+        let result = results.first();
+        result.map_or(ErrorCode::NotLeaderOrFollower, |it| it.error)
+    }
+
+    async fn send(
+        &mut self,
+        image: &ClusterImage,
+        leader: NodeId,
+        index: PartitionIndex,
+        batch: &[u8],
+    ) -> io::Result<ErrorCode> {
+        let mut kept = self.link.take().filter(|(node, _)| *node == leader);
+        if let Some((_, link)) = &mut kept
+            && link.has_ended().await
+        {
+            kept = None;
+        }
+        let mut link = match kept {
+            Some((_, link)) => link,
+            None => Link::to_broker(image, leader, "audit").await?,
+        };
+        let request = ProduceRequest {
+            acks: -1,
+            timeout_ms: AUDIT_PRODUCE_MS_MAX.into(),
+            topic_data: vec![TopicProduceData {
+                name: self.name,
+                partition_data: vec![PartitionProduceData {
+                    index: index.get(),
+                    records: Some(Records::Inline(batch)),
+                }],
+                ..Default::default()
+            }],
+            ..Default::default()
+        };
+        let answer = link.call(VERSION, &request).await?;
+        self.link = Some((leader, link));
+        let response: ProduceResponse<'_> = answer.read()?;
+        let topics = response.responses.iter();
+        let mut partitions = topics.flat_map(|topic| &topic.partition_responses);
+        let code = partitions.next().map(|it| it.error_code);
+        Ok(code
+            .and_then(ErrorCode::from_code)
+            .unwrap_or(ErrorCode::UnknownServerError))
+    }
+}
+
+fn failure(error: ErrorCode) -> io::Error {
+    io::Error::other(error.name())
+}
