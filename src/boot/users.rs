@@ -13,6 +13,7 @@ use crate::io::{clock, random};
 use crate::kraft::Record;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, ClusterImage};
+use crate::sasl::salt;
 use crate::sasl::scram::Hash;
 
 /// Adds a user who can log in with SCRAM, or changes the password. Fails while the broker runs, because the data directory is
@@ -42,14 +43,8 @@ pub fn add(config: BrokerConfig, name: &str, password: &str) -> Result<(), BootE
 }
 
 fn credential(hash: Hash, name: &str, password: &str) -> Record {
-    // Text, as the salts of Kafka's tools.
-    let salt = format!("{:026x}", u128::from_ne_bytes(random::bytes()) >> 24);
+    let salt = salt::new(random::bytes());
     let iterations = NonZeroU32::MIN.saturating_add(SCRAM_ITERATIONS_MIN.unsigned_abs() - 1);
-    let salted = hash.salted_password(password, salt.as_bytes(), iterations);
-    Record::UserScramCredential(hash.credential(
-        name,
-        salt.as_bytes(),
-        SCRAM_ITERATIONS_MIN,
-        &salted,
-    ))
+    let salted = hash.salted_password(password, &salt, iterations);
+    Record::UserScramCredential(hash.credential(name, &salt, SCRAM_ITERATIONS_MIN, &salted))
 }

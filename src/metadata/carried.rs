@@ -76,6 +76,14 @@ impl Carried {
         })
     }
 
+    /// The first credential for a mechanism.
+    pub(super) fn any_credential(&self, mechanism: i8) -> Option<&UserScramCredentialRecord> {
+        match self.with_prefix(credential(mechanism, "")).next()? {
+            Record::UserScramCredential(it) => Some(it),
+            _ => None,
+        }
+    }
+
     /// The credential of one user for a mechanism.
     pub(super) fn credential(
         &self,

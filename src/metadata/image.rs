@@ -339,6 +339,11 @@ impl ClusterImage {
         self.carried.credential(mechanism, user)
     }
 
+    /// The SCRAM credential of some user.
+    pub fn any_credential(&self, mechanism: i8) -> Option<&UserScramCredentialRecord> {
+        self.carried.any_credential(mechanism)
+    }
+
     /// The SCRAM credentials of all users, by mechanism and name.
     pub fn credentials(&self) -> impl Iterator<Item = &UserScramCredentialRecord> {
         self.carried.credentials()

@@ -6,6 +6,7 @@
 pub mod client;
 pub mod jaas;
 mod plain;
+pub mod salt;
 pub mod scram;
 
 use std::collections::BTreeMap;

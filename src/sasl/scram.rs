@@ -7,12 +7,9 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use ring::{digest, hmac, pbkdf2};
 
-use super::{Refusal, Step, Users};
+use super::{Refusal, Step, Users, salt};
 use crate::base::limits::{SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN};
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
-
-/// The letters of Kafka's salts.
-const LETTERS: &[u8; 36] = b"0123456789abcdefghijklmnopqrstuvwxyz";
 
 /// The hash function of a SCRAM mechanism.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -162,9 +159,11 @@ impl Exchange {
             ));
         }
         let credential = users.credential(self.hash, &user).cloned();
+        // A known user takes as long as an unknown one.
+        let decoy = std::hint::black_box(decoy(self.hash, &user, users.any_credential(self.hash)));
         let (salt, iterations) = match &credential {
             Some(known) => (known.salt.clone(), known.iterations),
-            None => decoy(self.hash, &user, users.any_credential(self.hash)),
+            None => decoy,
         };
         let nonce = format!("{nonce}{}", self.nonce);
         let salt = BASE64_STANDARD.encode(salt);
@@ -194,19 +193,21 @@ impl Exchange {
             ));
         }
         let proof = BASE64_STANDARD.decode(proof).map_err(|_| wrong())?;
-        let refusal = || Refusal::untold(format!("user {:?}: wrong password", challenge.user));
-        let Some(credential) = &challenge.credential else {
+        let signed = format!("{},{unsigned}", challenge.signed);
+        // The proof of an unknown user is checked, too, so that the time tells nothing.
+        let credential = challenge.credential.as_ref();
+        let stored_key = credential.map_or(&[][..], |it| &it.stored_key);
+        let signature = self.hash.hmac(stored_key, signed.as_bytes());
+        let client_key: Vec<u8> = signature.iter().zip(&proof).map(|(a, b)| a ^ b).collect();
+        let is_right = super::is_equal_secret(&self.hash.digest(&client_key), stored_key);
+        let Some(credential) = credential else {
             return Err(Refusal::untold(format!("no user {:?}", challenge.user)));
         };
-        let signed = format!("{},{unsigned}", challenge.signed);
-        let signature = self.hash.hmac(&credential.stored_key, signed.as_bytes());
-        if signature.len() != proof.len() {
-            return Err(refusal());
-        }
-        let client_key: Vec<u8> = signature.iter().zip(&proof).map(|(a, b)| a ^ b).collect();
-        let stored = self.hash.digest(&client_key);
-        if !super::is_equal_secret(&stored, &credential.stored_key) {
-            return Err(refusal());
+        if !is_right || signature.len() != proof.len() {
+            return Err(Refusal::untold(format!(
+                "user {:?}: wrong password",
+                challenge.user
+            )));
         }
         let signature = self.hash.hmac(&credential.server_key, signed.as_bytes());
         Ok(Step::Done {
@@ -219,15 +220,12 @@ impl Exchange {
 /// The salt and the iterations for an unknown user. They look like those of a real one, and stay the same, so that a
 /// client cannot find out which users exist.
 fn decoy(hash: Hash, user: &str, model: Option<&UserScramCredentialRecord>) -> (Vec<u8>, i32) {
-    let (key, len, iterations) = match model {
-        Some(model) => (&*model.server_key, model.salt.len(), model.iterations),
-        None => (&b""[..], 26, SCRAM_ITERATIONS_MIN),
+    let (key, like, iterations) = match model {
+        Some(model) => (&*model.server_key, &*model.salt, model.iterations),
+        None => (&b""[..], &b""[..], SCRAM_ITERATIONS_MIN),
     };
-    // Kafka's salts are text with these letters.
-    let bytes = hash.hmac(key, format!("salt of {user}").as_bytes());
-    let letters = bytes.iter().cycle().take(len);
-    let salt = letters.map(|byte| LETTERS[usize::from(*byte) % LETTERS.len()]);
-    (salt.collect(), iterations)
+    let random = |part| hash.hmac(key, format!("salt {part} of {user}").as_bytes());
+    (salt::like(like, random), iterations)
 }
 
 /// A name in a SCRAM message has `=2C` for a comma and `=3D` for an equals sign.

@@ -108,7 +108,14 @@ fn an_unknown_user_looks_like_a_known_one() {
     };
     assert_eq!(challenge("bob"), challenge("bob"));
     assert_ne!(challenge("bob"), challenge("carol"));
-    assert_eq!(challenge("bob").len(), challenge("alice").len());
+    // Kafka's salts have fewer digits than this one, or they begin with 1, too.
+    for name in 0..100 {
+        let challenge = challenge(&name.to_string());
+        let decoy = BASE64_STANDARD
+            .decode(&challenge.split(',').nth(1).unwrap()[2..])
+            .unwrap();
+        assert!(decoy.len() < salt.len() || decoy[0] == b'1', "{challenge}");
+    }
 }
 
 #[test]

@@ -265,8 +265,6 @@ impl Users for Listed<'_> {
     }
 
     fn any_credential(&self, hash: Hash) -> Option<&UserScramCredentialRecord> {
-        self.image
-            .credentials()
-            .find(|it| it.mechanism == hash.code())
+        self.image.any_credential(hash.code())
     }
 }
