@@ -1,18 +1,22 @@
 //! A blocking connection to any Kafka-compatible broker, for tools. Every call has a time limit.
 
+mod security;
+
 use std::collections::BTreeMap;
-use std::io::{self, Read, Write};
+use std::io;
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
 use thiserror::Error;
 
 use crate::io::listener::RawConnection;
+use crate::metadata::config::PeerSecurity;
 use crate::protocol::frame::LENGTH_BYTES;
 use crate::protocol::messages::{ApiVersionsRequest, ApiVersionsResponse};
 use crate::protocol::{
     ApiKey, EncodeError, ErrorCode, Message, Reader, decode_response_header, encode_request,
 };
+use security::Stream;
 
 /// The largest accepted response. A fetch response may exceed its limit by one batch.
 pub const ANSWER_BYTES_MAX: usize = 1 << 30;
@@ -26,6 +30,9 @@ pub enum ClientError {
     /// The connection failed.
     #[error("cannot connect to {address}: {why}")]
     Connect { address: String, why: io::Error },
+    /// The handshake failed.
+    #[error("cannot connect to {address} with TLS: {why}")]
+    Tls { address: String, why: io::Error },
     /// The broker takes too long to answer.
     #[error("{address} has not answered {what} within {seconds} s (--timeout)")]
     Slow {
@@ -108,7 +115,7 @@ impl Versions {
 /// An open connection. Its requests are answered one at a time.
 #[derive(Debug)]
 pub struct Client {
-    stream: TcpStream,
+    stream: Stream,
     address: String,
     id: &'static str,
     versions: Versions,
@@ -144,7 +151,21 @@ impl Client {
         id: &'static str,
         timeout: Duration,
     ) -> Result<Client, ClientError> {
-        let stream = open(address, timeout)?;
+        Client::connect_with(address, id, timeout, &PeerSecurity::default())
+    }
+
+    /// Does the same with encryption or a login.
+    pub fn connect_with(
+        address: &str,
+        id: &'static str,
+        timeout: Duration,
+        security: &PeerSecurity,
+    ) -> Result<Client, ClientError> {
+        let stream = Stream::new(open(address, timeout)?, address, security.tls.as_ref());
+        let stream = stream.map_err(|why| ClientError::Tls {
+            address: address.to_owned(),
+            why,
+        })?;
         let mut client = Client {
             stream,
             address: address.to_owned(),
@@ -158,6 +179,9 @@ impl Client {
         let told: ApiVersionsResponse<'_> = answer.read()?;
         check(told.error_code, || "ApiVersions".to_owned())?;
         client.versions = Versions::common(&told);
+        if let Some(account) = &security.account {
+            client.log_in(account)?;
+        }
         Ok(client)
     }
 
@@ -227,7 +251,7 @@ impl Client {
                 why,
             },
         };
-        self.stream.write_all(&encoded.buf).map_err(broken)?;
+        self.stream.send(&encoded.buf).map_err(broken)?;
         let mut length = [0; LENGTH_BYTES];
         self.stream.read_exact(&mut length).map_err(broken)?;
         let claimed = i32::from_be_bytes(length);
@@ -260,9 +284,12 @@ impl Client {
 
     /// Returns the connection, for use on an executor.
     pub fn into_connection(self) -> io::Result<RawConnection> {
-        self.stream.set_read_timeout(None)?;
-        self.stream.set_write_timeout(None)?;
-        RawConnection::new(self.stream)
+        let Stream::Plain(socket) = self.stream else {
+            return Err(io::Error::other("the connection is encrypted"));
+        };
+        socket.set_read_timeout(None)?;
+        socket.set_write_timeout(None)?;
+        RawConnection::new(socket)
     }
 }
 

@@ -11,6 +11,7 @@ mod config;
 mod consume;
 mod group;
 mod groups;
+mod login;
 mod nodes;
 mod produce;
 mod status;
@@ -19,6 +20,7 @@ mod topic;
 mod values;
 
 use std::io;
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
@@ -59,6 +61,14 @@ pub struct ServerArgs {
         global = true
     )]
     server: String,
+    /// A file with the settings for TLS and a login, as for Kafka's tools.
+    #[arg(
+        long,
+        env = "RINGLOG_COMMAND_CONFIG",
+        value_name = "FILE",
+        global = true
+    )]
+    command_config: Option<PathBuf>,
     /// The time limit for each answer of a broker.
     #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..), global = true)]
     timeout: u64,
@@ -75,6 +85,11 @@ pub enum CommandError {
     /// No broker accepts a connection.
     #[error("{0}: start the broker, or name another one with --server HOST:PORT")]
     NoServer(ClientError),
+    /// The broker closes a connection without TLS or a login.
+    #[error(
+        "{0}: if the listener needs TLS or a login, give the settings with --command-config FILE"
+    )]
+    NotLetIn(ClientError),
     /// The arguments do not fit the cluster.
     #[error("{0}")]
     Usage(String),
@@ -84,7 +99,14 @@ pub enum CommandError {
 
 impl ServerArgs {
     fn connect(&self) -> Result<Cluster, CommandError> {
-        Cluster::connect(&self.server, self.timeout).map_err(|error| match error {
+        let security = self.command_config.as_deref().map(login::read).transpose();
+        let security = security.map_err(CommandError::Usage)?.unwrap_or_default();
+        Cluster::connect(&self.server, self.timeout, security).map_err(|error| match error {
+            ClientError::Lost { .. } | ClientError::Protocol { .. }
+                if self.command_config.is_none() =>
+            {
+                CommandError::NotLetIn(error)
+            }
             ClientError::Connect { .. } => CommandError::NoServer(error),
             _ => error.into(),
         })

@@ -5,6 +5,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::client::{Answer, Client, ClientError, check, check_with};
+use crate::metadata::config::PeerSecurity;
 use crate::protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
 use crate::protocol::messages::metadata::MetadataRequestTopic;
 use crate::protocol::messages::{
@@ -61,6 +62,7 @@ pub struct Disk {
 #[derive(Debug)]
 pub struct Cluster {
     timeout: Duration,
+    security: PeerSecurity,
     first: Client,
     nodes: BTreeMap<i32, String>,
     connections: BTreeMap<i32, Client>,
@@ -68,9 +70,14 @@ pub struct Cluster {
 
 impl Cluster {
     /// Connects to the first server that answers.
-    pub fn connect(servers: &str, timeout_s: u64) -> Result<Cluster, ClientError> {
+    pub fn connect(
+        servers: &str,
+        timeout_s: u64,
+        security: PeerSecurity,
+    ) -> Result<Cluster, ClientError> {
         let timeout = Duration::from_secs(timeout_s);
-        let connect = |server: &str| Client::connect(server.trim(), CLIENT_ID, timeout);
+        let connect =
+            |server: &str| Client::connect_with(server.trim(), CLIENT_ID, timeout, &security);
         let mut servers = servers.split(',');
         let mut first = connect(servers.next().unwrap_or_default());
         while let (Err(_), Some(next)) = (&first, servers.next()) {
@@ -79,6 +86,7 @@ impl Cluster {
         let first = first?;
         let mut cluster = Cluster {
             timeout,
+            security,
             first,
             nodes: BTreeMap::new(),
             connections: BTreeMap::new(),
@@ -124,7 +132,7 @@ impl Cluster {
                 name: id.to_string(),
                 hint: ", or it is offline",
             })?;
-            let client = Client::connect(address, CLIENT_ID, self.timeout)?;
+            let client = Client::connect_with(address, CLIENT_ID, self.timeout, &self.security)?;
             self.connections.insert(id, client);
         }
         Ok(self.connections.get_mut(&id).expect("just connected"))
