@@ -16,7 +16,7 @@ mod resource;
 #[cfg(test)]
 mod tests;
 
-pub use acl::{ALLOW, ANY, Acl, AclFilter, DENY, LITERAL, PREFIXED, WILDCARD};
+pub use acl::{ALL_OPERATIONS, ALLOW, ANY, Acl, AclFilter, DENY, LITERAL, PREFIXED, WILDCARD};
 pub use acls::Acls;
 pub use audit::{LOGGER, Line, Witness};
 pub use client::{Access, Authorizer, Client};

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::data_dirs::{DataDirs, DataPaths};
 use super::recover::METADATA_DIRECTORY;
 use super::{BootError, share_groups};
+use crate::access::Acl;
 use crate::base::limits::SCRAM_ITERATIONS_MIN;
 use crate::control::draft::fresh_id;
 use crate::control::metadata_log::MetadataLog;
@@ -13,12 +14,23 @@ use crate::io::{clock, random};
 use crate::kraft::Record;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, ClusterImage};
-use crate::sasl::salt;
 use crate::sasl::scram::Hash;
+use crate::sasl::{Secret, salt};
 
-/// Adds a user who can log in with SCRAM, or changes the password. Fails while the broker runs, because the data directory is
+/// A user who can log in with SCRAM.
+#[derive(Debug)]
+pub struct NewUser {
+    pub name: String,
+    pub password: Secret,
+    /// True if a user who exists gets this password, too.
+    pub replaces: bool,
+    /// Rules in addition to those that exist.
+    pub acls: Vec<Acl>,
+}
+
+/// Adds a user and the rules. Returns true if the password was set. Fails while the broker runs, because the data directory is
 /// locked.
-pub fn add(config: BrokerConfig, name: &str, password: &str) -> Result<(), BootError> {
+pub fn add(config: BrokerConfig, user: &NewUser) -> Result<bool, BootError> {
     let broker = Broker {
         id: config.node_id,
         endpoints: Vec::new(),
@@ -36,15 +48,28 @@ pub fn add(config: BrokerConfig, name: &str, password: &str) -> Result<(), BootE
         // Other directories keep the mark of their clean shutdown, since no partition changes.
         data_dirs.begin()?;
     }
-    let (mut log, _) = loaded.lead(now)?;
-    let credentials = [Hash::Sha256, Hash::Sha512].map(|hash| credential(hash, name, password));
-    log.append(&[credentials.to_vec()], now)?;
-    Ok(())
+    let (mut log, image) = loaded.lead(now)?;
+    let hashes = [Hash::Sha256, Hash::Sha512];
+    let exists = |hash: &Hash| image.credential(hash.code(), &user.name).is_some();
+    let sets_password = user.replaces || !hashes.iter().any(exists);
+    let acls = user.acls.iter().filter(|acl| !image.acls().contains(acl));
+    let acls = acls.map(|acl| Record::AccessControlEntry(acl.record(fresh_id())));
+    let credentials = hashes.iter().filter(|_| sets_password).map(|hash| {
+        let (salt, salted) = salted(*hash, &user.password.0);
+        let credential = hash.credential(&user.name, &salt, SCRAM_ITERATIONS_MIN, &salted);
+        Record::UserScramCredential(credential)
+    });
+    let records: Vec<Record> = credentials.chain(acls).collect();
+    if !records.is_empty() {
+        log.append(&[records], now)?;
+    }
+    Ok(sets_password)
 }
 
-fn credential(hash: Hash, name: &str, password: &str) -> Record {
+/// A new salt, and the key from it and the password, after [`SCRAM_ITERATIONS_MIN`] iterations.
+pub fn salted(hash: Hash, password: &str) -> (Vec<u8>, Vec<u8>) {
     let salt = salt::new(random::bytes());
     let iterations = NonZeroU32::MIN.saturating_add(SCRAM_ITERATIONS_MIN.unsigned_abs() - 1);
     let salted = hash.salted_password(password, &salt, iterations);
-    Record::UserScramCredential(hash.credential(name, &salt, SCRAM_ITERATIONS_MIN, &salted))
+    (salt, salted)
 }

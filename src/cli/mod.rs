@@ -41,9 +41,8 @@ enum Command {
     /// Read log segments.
     #[command(subcommand)]
     Log(LogCommand),
-    /// Manage the users who can log in.
-    #[command(subcommand)]
-    User(user::UserCommand),
+    /// Add, list and remove users, with the rules for what they may do.
+    User(user::UserArgs),
     /// Measure any Kafka-compatible broker.
     Bench(bench::BenchArgs),
     /// Simulate a broker and its clients.
@@ -144,7 +143,7 @@ pub fn run(cli: Cli) -> Result<ExitCode, CliError> {
         Some(Command::Check(args)) => Ok(check::check(args)),
         Some(Command::Log(LogCommand::Dump { records, files })) => Ok(log::dump(&files, records)?),
         Some(Command::Log(LogCommand::Verify { files })) => Ok(log::verify(&files)?),
-        Some(Command::User(command)) => user::user(command),
+        Some(Command::User(args)) => user::user(&args),
         Some(Command::Bench(args)) => bench::bench(&args),
         #[cfg(feature = "sim")]
         Some(Command::Sim(args)) => Ok(sim::sim(&args)),

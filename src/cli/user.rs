@@ -1,5 +1,6 @@
 //! `ringlog user`.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -8,27 +9,66 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 use thiserror::Error;
 
+use super::cluster::{self, CommandError, ServerArgs};
 use super::{CliError, ServeArgs, serve};
-use crate::boot::users;
+use crate::access::{
+    ALL_OPERATIONS, ALLOW, Acl, LITERAL, Operation, PREFIXED, Principal, ResourceType, WILDCARD,
+};
+use crate::boot::users::{self, NewUser};
+use crate::client::ClientError;
+use crate::io::random;
+use crate::sasl::Secret;
+
+#[derive(Clone, Debug, Args)]
+pub struct UserArgs {
+    #[command(subcommand)]
+    command: Option<UserCommand>,
+    #[command(flatten)]
+    server: ServerArgs,
+}
 
 #[derive(Clone, Debug, Subcommand)]
-pub enum UserCommand {
-    /// Add a user who can log in with SCRAM, or change the password. The broker must be stopped; while it runs, use
-    /// kafka-configs.sh.
-    Add(AddArgs),
+enum UserCommand {
+    /// Add a user who can log in with SCRAM, or give a user more rules or another password. Names of topics, groups and
+    /// transactional ids may end with *.
+    Add(Box<AddArgs>),
+    /// Show all users with their rules (the default).
+    List,
+    /// Remove the password of a user, and the rules that allow something.
+    Remove {
+        name: String,
+        /// Do it, instead of only showing the plan.
+        #[arg(long)]
+        yes: bool,
+    },
 }
 
 #[derive(Clone, Debug, Args)]
-pub struct AddArgs {
+struct AddArgs {
     /// The name of the user.
     name: String,
-    /// The file with the password in its first line, or - for standard input.
+    /// The file with the password in its first line, or - for standard input [default: a new user gets a random one].
     #[arg(long, value_name = "FILE")]
-    password_file: PathBuf,
-    /// The data directory [default: that of --config, or ./ringlog-data].
+    password_file: Option<PathBuf>,
+    /// Topics that the user may consume.
+    #[arg(long, value_name = "TOPICS", value_delimiter = ',')]
+    can_read: Vec<String>,
+    /// Topics that the user may produce to.
+    #[arg(long, value_name = "TOPICS", value_delimiter = ',')]
+    can_write: Vec<String>,
+    /// Topics that the user may create, change and delete, as well as read and write.
+    #[arg(long, value_name = "TOPICS", value_delimiter = ',')]
+    can_manage: Vec<String>,
+    /// Groups that the user may join [default: if the user may read, NAME, NAME-* and NAME.*].
+    #[arg(long, value_name = "GROUPS", value_delimiter = ',')]
+    group: Vec<String>,
+    /// Transactional ids that the user may use.
+    #[arg(long, value_name = "IDS", value_delimiter = ',')]
+    transactional_id: Vec<String>,
+    /// Write into this data directory, before the first start or while the broker is stopped.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
-    /// The broker's server.properties, which names the data directory.
+    /// Write into the data directory of this server.properties, in the same way.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
 }
@@ -40,33 +80,123 @@ pub enum UserError {
     Unreadable { path: PathBuf, why: io::Error },
     #[error("the first line of {} is empty: write the password there", .0.display())]
     NoPassword(PathBuf),
-    #[error("the name of a user must not be empty")]
+    #[error("the name of a user must not be empty, or have a *")]
     NoName,
-    #[error("the controllers of the cluster keep its users: add them with kafka-configs.sh")]
+    #[error("{0:?} selects nothing: write a name, the beginning of names and a *, or only a *")]
+    Pattern(String),
+    #[error("the controllers of the cluster keep its users: give --server instead, while it runs")]
     InCluster,
+    #[error(
+        "{0}: name a running broker with --server, or a stopped one with --config or --data-dir"
+    )]
+    NoServer(ClientError),
 }
 
 /// Runs the command.
-pub fn user(command: UserCommand) -> Result<ExitCode, CliError> {
-    let UserCommand::Add(args) = command;
-    if args.name.is_empty() {
+pub fn user(args: &UserArgs) -> Result<ExitCode, CliError> {
+    match &args.command {
+        Some(UserCommand::Add(user)) => add(&args.server, user),
+        Some(UserCommand::List) | None => Ok(cluster::users::list(&args.server)?),
+        Some(UserCommand::Remove { name, yes }) => {
+            Ok(cluster::users::remove(&args.server, name, *yes)?)
+        }
+    }
+}
+
+fn add(server: &ServerArgs, args: &AddArgs) -> Result<ExitCode, CliError> {
+    // Rules for the name * would be for everyone.
+    if args.name.is_empty() || args.name.contains(WILDCARD) {
         return Err(UserError::NoName.into());
     }
-    let password = password(&args.password_file)?;
+    let given = args.password_file.as_deref().map(password).transpose()?;
+    let user = NewUser {
+        name: args.name.clone(),
+        replaces: given.is_some(),
+        password: Secret(given.unwrap_or_else(random::text)),
+        acls: args.acls()?,
+    };
+    let has_set = match args.data_dir.is_some() || args.config.is_some() {
+        true => add_stopped(args, &user)?,
+        false => cluster::users::add(server, &user).map_err(|error| match error {
+            CommandError::NoServer(why) => CliError::from(UserError::NoServer(why)),
+            error => error.into(),
+        })?,
+    };
+    let name = &user.name;
+    match has_set {
+        true => println!("{name} can log in with SCRAM-SHA-256 and SCRAM-SHA-512"),
+        false => println!("{name} keeps the password"),
+    }
+    for acl in &user.acls {
+        println!("rule: {}", cluster::users::rule(acl));
+    }
+    if has_set && !user.replaces {
+        println!("password: {}", user.password.0);
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn add_stopped(args: &AddArgs, user: &NewUser) -> Result<bool, CliError> {
     let config = serve::settle(ServeArgs {
-        data_dir: args.data_dir,
-        config: args.config,
+        data_dir: args.data_dir.clone(),
+        config: args.config.clone(),
         ..ServeArgs::default()
     })?;
     if !config.broker.is_controller() {
         return Err(UserError::InCluster.into());
     }
-    users::add(config.broker, &args.name, &password)?;
-    println!(
-        "{} can log in with SCRAM-SHA-256 and SCRAM-SHA-512",
-        args.name
-    );
-    Ok(ExitCode::SUCCESS)
+    if !user.acls.is_empty() && config.broker.authorizer.is_none() {
+        eprintln!("The rules have an effect only if the broker starts with authorizer.class.name.");
+    }
+    Ok(users::add(config.broker, user)?)
+}
+
+impl AddArgs {
+    fn acls(&self) -> Result<Vec<Acl>, UserError> {
+        let reads = !self.can_read.is_empty() || !self.can_manage.is_empty();
+        // The prefix shop would also be that of the groups of shopping.
+        let own = ["", "-*", ".*"].map(|end| format!("{}{end}", self.name));
+        let groups = match reads && self.group.is_empty() {
+            true => &own[..],
+            false => &self.group[..],
+        };
+        let (read, write) = (Operation::Read as i8, Operation::Write as i8);
+        let mut acls = BTreeSet::new();
+        for (resource, operation, patterns) in [
+            (ResourceType::Topic, read, &self.can_read[..]),
+            (ResourceType::Topic, write, &self.can_write),
+            (ResourceType::Topic, ALL_OPERATIONS, &self.can_manage),
+            (ResourceType::Group, read, groups),
+            (ResourceType::TransactionalId, write, &self.transactional_id),
+        ] {
+            for pattern in patterns {
+                let (pattern_type, name) = parse(pattern)?;
+                acls.insert(Acl {
+                    resource_type: resource as i8,
+                    resource_name: name.to_owned(),
+                    pattern_type,
+                    principal: Principal::user(&self.name).to_string(),
+                    host: WILDCARD.to_owned(),
+                    operation,
+                    permission_type: ALLOW,
+                });
+            }
+        }
+        Ok(acls.into_iter().collect())
+    }
+}
+
+/// The type of a pattern, and its name in an ACL.
+fn parse(pattern: &str) -> Result<(i8, &str), UserError> {
+    let (kind, name) = match pattern.strip_suffix(WILDCARD) {
+        Some("") => return Ok((LITERAL, WILDCARD)),
+        Some(prefix) => (PREFIXED, prefix),
+        None => (LITERAL, pattern),
+    };
+    match name.is_empty() || name.contains(WILDCARD) {
+        true => Err(UserError::Pattern(pattern.to_owned())),
+        false => Ok((kind, name)),
+    }
 }
 
 fn password(path: &Path) -> Result<String, UserError> {
@@ -81,4 +211,12 @@ fn password(path: &Path) -> Result<String, UserError> {
         (Ok(()), None | Some("")) => Err(UserError::NoPassword(path)),
         (Ok(()), Some(password)) => Ok(password.to_owned()),
     }
+}
+
+#[test]
+fn a_star_ends_a_pattern() {
+    assert_eq!(parse("*").ok(), Some((LITERAL, "*")));
+    assert_eq!(parse("a*").ok(), Some((PREFIXED, "a")));
+    assert_eq!(parse("a").ok(), Some((LITERAL, "a")));
+    assert!(["", "*a", "a*b", "**"].iter().all(|it| parse(it).is_err()));
 }

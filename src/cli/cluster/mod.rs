@@ -17,6 +17,7 @@ mod produce;
 mod status;
 mod table;
 mod topic;
+pub(super) mod users;
 mod values;
 
 use std::io;
