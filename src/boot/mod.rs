@@ -35,9 +35,9 @@ use crate::control::member::MemberError;
 use crate::control::metadata_log::{MetadataLog, MetadataLogError};
 use crate::control::metrics::ShardMetrics;
 use crate::control::run::{ControlError, ControlStart, MetadataLeader, ShardNews};
-use crate::io::clock;
 use crate::io::executor::spawn_shard;
 use crate::io::listener::ListenOptions;
+use crate::io::{clock, memory};
 use crate::mesh::{self, MeshBounds};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::start;
@@ -142,6 +142,11 @@ fn listen_options(broker: &BrokerConfig) -> ListenOptions {
 pub fn run(config: BootConfig) -> Result<(), BootError> {
     for warning in &config.warnings {
         tracing::warn!("{warning}");
+    }
+    if config.broker.forbids_core_dumps()
+        && let Err(why) = memory::hide()
+    {
+        tracing::warn!(%why, "cannot forbid core dumps, which would have keys and passwords: set ulimit -c 0");
     }
     let shards = config.cores.len();
     let nofile = checks::host(shards)?;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::authorizer::{self, OF_AUTHORIZER};
 use super::broker_table::run_time_config_def;
 use super::connections;
-use super::def::{ConfigDef, ConfigProblem, Status, Value};
+use super::def::{ConfigDef, ConfigProblem, Status, Value, stray_line};
 use super::dynamic::DynamicConfigs;
 use super::listener::{self, Listener};
 use super::not_yet_table::{GONE, PREFIXES};
@@ -521,7 +521,7 @@ impl Given {
         } else {
             let message = match nearest(name) {
                 Some(near) => format!("Unknown setting {name}: did you mean {near}?"),
-                None => format!("Unknown setting {name}"),
+                None => stray_line(name).unwrap_or_else(|| format!("Unknown setting {name}")),
             };
             self.problems.push(ConfigProblem {
                 pair: Some(pair),

@@ -336,6 +336,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("At this size, the audit file gets the suffix .1, and a new one begins.");
     string "ringlog.audit.topic",
         in_effect("The topic for the audit log. The broker creates it if it is missing.");
+    boolean "ringlog.core.dumps.enable" = "false",
+        in_effect("Allows core dumps and debuggers although the broker has keys or passwords.");
     long "ringlog.scrub.interval.ms" = "2419200000",
         in_effect("The time in which all closed segments are checked for damage once. 0 or less: never.");
     long "ringlog.scrub.max.bytes.per.second" = "2097152", at_least(1),

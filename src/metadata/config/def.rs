@@ -110,6 +110,15 @@ pub struct ConfigDef {
     pub doc: &'static str,
 }
 
+/// The error for the name of a setting that looks like a line of a private key. It does not repeat the name.
+pub(super) fn stray_line(name: &str) -> Option<String> {
+    // Settings without a dot, such as `listeners`, are shorter.
+    const WORD_CHARS_MAX: usize = 15;
+    let why =
+        "This line is no setting: if it continues a key, end the line before it with a backslash";
+    (name.len() > WORD_CHARS_MAX && !name.contains('.')).then(|| why.to_owned())
+}
+
 macro_rules! constructors {
     ($($name:ident => $kind:ident,)*) => {
         $(pub(super) const fn $name(name: &'static str) -> ConfigDef {

@@ -22,6 +22,7 @@ mod group_table;
 mod listener;
 mod not_yet_table;
 mod peers;
+mod secrets;
 mod security;
 mod tls;
 mod topic;

@@ -1,0 +1,25 @@
+//! Keeps the secrets in the settings out of core dumps and error messages.
+
+use super::broker::BrokerConfig;
+use super::def::Value;
+use super::peers::Peers;
+use super::security::SecurityProtocol;
+
+impl BrokerConfig {
+    /// True if the process has keys or passwords, and the operator has not asked for core dumps anyway.
+    pub fn forbids_core_dumps(&self) -> bool {
+        let protections = self.listeners.iter();
+        let mut protections = protections.filter_map(|it| self.security(&it.name));
+        let has_secrets = protections.any(|it| it.protocol != SecurityProtocol::Plaintext)
+            || *self.peers() != Peers::default();
+        let wanted = self.values.get("ringlog.core.dumps.enable");
+        has_secrets && wanted != Some(&Some(Value::Boolean(true)))
+    }
+}
+
+#[test]
+fn a_key_without_backslashes_is_not_logged() {
+    let line = "MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQg";
+    let problems = BrokerConfig::parse(&[(line, "")]).unwrap_err();
+    assert!(!problems[0].message.contains("MIGH"), "{problems:?}");
+}
