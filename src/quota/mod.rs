@@ -7,8 +7,10 @@ mod bucket;
 mod buckets;
 mod connections;
 mod entity;
+mod strangers;
 
 pub use bucket::{Bucket, Rate};
 pub use buckets::{BucketKey, Buckets, Copies};
 pub use connections::{ConnectionCounts, ConnectionLimits, Counted, Excess, Limits};
 pub use entity::{CLIENT_ID, ClientQuotas, Entity, Filter, IP, NameFilter, Quota, USER};
+pub use strangers::Strangers;

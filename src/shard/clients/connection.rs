@@ -57,11 +57,14 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
     let tls = shard.clients.certificates.borrow().get(&*listener).cloned();
     let rules = tls.as_ref().filter(|_| session.logins().is_none());
     let rules = rules.map(|tls| tls.rules.clone());
-    let source_port = raw.peer().port();
+    let source = raw.peer();
     let Ok(socket) = Channel::new(Socket::adopt(raw), tls.map(|tls| tls.config)) else {
         return;
     };
     let needs_login = session.is_stranger() || socket.is_handshaking();
+    if needs_login {
+        registered.begin_login(source.ip());
+    }
     let login_limit = needs_login.then(|| sleep(Duration::from_millis(LOGIN_MS_MAX)));
     let mut connection = Connection {
         frame_bytes_max,
@@ -71,7 +74,7 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
             session,
             rights: RefCell::new(None),
             audit: shard.clients.audit.clone(),
-            source_port,
+            source_port: source.port(),
             listener,
             port,
             client: OnceCell::new(),
@@ -83,7 +86,7 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
             telemetry: Cell::new(None),
         }),
         entry: registered.entry(),
-        _registered: registered,
+        registered,
         shard,
         socket,
         rules,
@@ -106,7 +109,7 @@ struct Connection {
     shard: Rc<Shard>,
     peer: Rc<Peer>,
     entry: Rc<Entry>,
-    _registered: Registered,
+    registered: Registered,
     socket: Channel,
     /// Finds the user of the client's certificate, until that is done.
     rules: Option<Arc<Rules>>,
@@ -192,9 +195,6 @@ impl Connection {
     }
 
     fn poll_turns(&mut self, cx: &mut Context<'_>) -> Poll<End> {
-        if let Some(end) = self.poll_login(cx) {
-            return Poll::Ready(end);
-        }
         for _ in 0..CONNECTION_TURNS_PER_POLL {
             let mut progress = self.poll_exclusive(cx);
             progress |= self.poll_answers(cx);
@@ -212,6 +212,9 @@ impl Connection {
                 Ok(received) => progress |= received,
                 Err(end) => return Poll::Ready(end),
             }
+            if let Some(end) = self.poll_login(cx) {
+                return Poll::Ready(end);
+            }
             if !progress {
                 return Poll::Pending;
             }
@@ -228,6 +231,7 @@ impl Connection {
         let limit = self.login_limit.as_mut()?;
         if !self.peer.session.is_stranger() && !self.socket.is_handshaking() {
             self.login_limit = None;
+            self.registered.end_login();
             return None;
         }
         let is_over = Pin::new(limit).poll(cx).is_ready();

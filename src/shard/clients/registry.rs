@@ -2,11 +2,13 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
+use std::net::IpAddr;
 use std::rc::Rc;
 use std::task::Waker;
 
 use crate::base::MonoMs;
-use crate::base::limits::{FAULT_LOG_CHARS_MAX, FAULT_LOG_LINES_PER_SECOND};
+use crate::base::limits::{FAULT_LOG_CHARS_MAX, FAULT_LOG_LINES_PER_SECOND, STRANGERS_MAX};
+use crate::quota::Strangers;
 use crate::shard::Shard;
 
 /// All connections of a shard.
@@ -14,6 +16,7 @@ use crate::shard::Shard;
 pub struct Connections {
     entries: RefCell<HashMap<u64, Rc<Entry>>>,
     next_id: Cell<u64>,
+    strangers: RefCell<Strangers>,
     faults: RefCell<FaultLog>,
 }
 
@@ -74,10 +77,37 @@ impl Registered {
     pub fn entry(&self) -> Rc<Entry> {
         self.entry.clone()
     }
+
+    /// Counts the connection as one that has not logged in. That may close another one. Half of the descriptors stay for
+    /// clients that have.
+    pub fn begin_login(&self, address: IpAddr) {
+        let clients = &self.shard.clients;
+        let connections = &clients.connections;
+        let max = STRANGERS_MAX.min(clients.descriptors / 2);
+        let excess = connections
+            .strangers
+            .borrow_mut()
+            .add(self.id, address, max);
+        let Some((id, source)) = excess else {
+            return;
+        };
+        if let Some(entry) = connections.entries.borrow().get(&id) {
+            entry.close.set(true);
+            entry.wake();
+        }
+        let why = "too many connections have not finished their TLS handshake or login";
+        connections.log_fault(&source.to_string(), why, self.shard.now().mono);
+    }
+
+    pub fn end_login(&self) {
+        let connections = &self.shard.clients.connections;
+        connections.strangers.borrow_mut().remove(self.id);
+    }
 }
 
 impl Drop for Registered {
     fn drop(&mut self) {
+        self.end_login();
         self.shard
             .clients
             .connections
