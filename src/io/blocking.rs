@@ -16,7 +16,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Poll, Waker};
 
 use super::event::{EventFd, EventWaiter};
-use crate::base::limits::BLOCKING_JOBS_MAX;
+use crate::base::limits::{BLOCKING_JOBS_MAX, STRANGERS_MAX};
 
 thread_local! {
     static POOLS: RefCell<Option<Rc<Pools>>> = const { RefCell::new(None) };
@@ -27,6 +27,7 @@ struct Pools {
     reads: Rc<Pool>,
     searches: Rc<Pool>,
     batches: Rc<Pool>,
+    handshakes: Rc<Pool>,
     background: Rc<Pool>,
 }
 
@@ -61,6 +62,7 @@ pub(super) fn start(name: &str, spawn: Spawn) -> io::Result<()> {
         reads: start_pool(&format!("{name}-read"), 2, work, spawn)?,
         searches: start_pool(&format!("{name}-find"), 1, work, spawn)?,
         batches: start_pool(&format!("{name}-open"), 1, work, spawn)?,
+        handshakes: start_pool(&format!("{name}-tls"), 1, work_later, spawn)?,
         background: start_pool(&format!("{name}-back"), 1, work_last, spawn)?,
     };
     POOLS.set(Some(Rc::new(pools)));
@@ -110,6 +112,13 @@ pub fn side_by_side(threads: usize, work: impl Fn() + Sync) {
 fn work_last(queue: &Mutex<Receiver<(u64, Job)>>, ended: &Ended) {
     // SAFETY: setpriority takes no pointers. 0 is this thread. A refusal only costs others some time.
     unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, 19) };
+    work(queue, ended);
+}
+
+/// Works with about a tenth of a core that another thread needs. So busy cores still accept clients.
+fn work_later(queue: &Mutex<Receiver<(u64, Job)>>, ended: &Ended) {
+    // SAFETY: setpriority takes no pointers.
+    unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, 10) };
     work(queue, ended);
 }
 
@@ -201,16 +210,43 @@ where
     run_on(|pools| &pools.background, job).await
 }
 
+/// Like [`run`], for a step of a TLS handshake. It fails if too many are queued. A thousand strangers that wait for a turn
+/// would all be woken after each job.
+pub async fn handshake<F, R>(job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    let pool = pool(|pools| &pools.handshakes)?;
+    // Jobs of closed connections stay in the queue until their turn.
+    if pool.open.get() >= 4 * STRANGERS_MAX {
+        return Err(io::Error::other("too many handshakes wait"));
+    }
+    pool.open.set(pool.open.get() + 1);
+    submit(pool, job).await
+}
+
+fn pool(choose: fn(&Pools) -> &Rc<Pool>) -> io::Result<Rc<Pool>> {
+    let pool = POOLS.with_borrow(|pools| pools.as_deref().map(choose).cloned());
+    pool.ok_or_else(|| io::Error::other("the shard has ended"))
+}
+
 async fn run_on<F, R>(choose: fn(&Pools) -> &Rc<Pool>, job: F) -> io::Result<R>
 where
     F: FnOnce() -> io::Result<R> + Send + 'static,
     R: Send + 'static,
 {
-    let pools = POOLS.with_borrow(Option::clone);
-    let pools = pools.ok_or_else(|| io::Error::other("the shard has ended"))?;
-    let pool = choose(&pools).clone();
-    drop(pools);
+    let pool = pool(choose)?;
     pool.turn().await;
+    submit(pool, job).await
+}
+
+/// Runs a job that counts as open already.
+async fn submit<F, R>(pool: Rc<Pool>, job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
     let slot = Arc::new(Mutex::new(None));
     let result = slot.clone();
     let job: Job = Box::new(move || {

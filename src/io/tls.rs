@@ -1,15 +1,18 @@
 //! TLS for a connection. It wraps a [`Socket`], so connections without TLS keep their zero-copy sends.
 //!
-//! The core itself encrypts and decrypts. Records in files are read from the page cache for that.
+//! The core itself encrypts and decrypts. Records in files are read from the page cache for that. The handshakes of clients
+//! run on another thread: a signature takes up to milliseconds, and every stranger can ask for one.
 
-use std::future::poll_fn;
+use std::future::{Future, poll_fn};
 use std::io::{self, BufRead, Write};
-use std::sync::Arc;
+use std::pin::Pin;
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker, ready};
 
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConnection, Connection, ServerConfig, ServerConnection};
 
+use super::blocking;
 use super::executor::give_way;
 use super::recv_buffer::RecvBuffer;
 use super::send_queue::{Head, Piece, SendQueue};
@@ -35,9 +38,11 @@ impl Channel {
         };
         Ok(Channel::Tls(Box::new(TlsSocket {
             socket,
-            session: ServerConnection::new(config)
-                .map_err(io::Error::other)?
-                .into(),
+            session: Session::Here(Box::new(
+                ServerConnection::new(config)
+                    .map_err(io::Error::other)?
+                    .into(),
+            )),
             unsent: SendQueue::new(),
         })))
     }
@@ -46,7 +51,7 @@ impl Channel {
     pub async fn to_server(socket: Socket, session: ClientConnection) -> io::Result<Channel> {
         let mut tls = Box::new(TlsSocket {
             socket,
-            session: session.into(),
+            session: Session::Here(Box::new(session.into())),
             unsent: SendQueue::new(),
         });
         while tls.session.is_handshaking() {
@@ -56,7 +61,7 @@ impl Channel {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
             // A server sends no data before the first request.
-            tls.decrypt(received.bytes(), &mut RecvBuffer::new())?;
+            decrypt(tls.session.here()?, received.bytes(), |_| {})?;
         }
         Ok(Channel::Tls(tls))
     }
@@ -73,7 +78,10 @@ impl Channel {
     pub fn certificate(&self) -> Option<&CertificateDer<'static>> {
         match self {
             Channel::Plain(_) => None,
-            Channel::Tls(tls) => tls.session.peer_certificates()?.first(),
+            Channel::Tls(tls) => match &tls.session {
+                Session::Here(session) => session.peer_certificates()?.first(),
+                Session::Away(_) | Session::Lost => None,
+            },
         }
     }
 
@@ -141,9 +149,92 @@ impl Channel {
 
 pub struct TlsSocket {
     socket: Socket,
-    session: Connection,
+    session: Session,
     /// Encrypted bytes that the socket has not taken yet.
     unsent: SendQueue,
+}
+
+enum Session {
+    Here(Box<Connection>),
+    /// Another thread does a step of its handshake.
+    Away(Pin<Box<dyn Future<Output = io::Result<Stepped>>>>),
+    /// That has failed.
+    Lost,
+}
+
+/// A session after a step of its handshake. The client may have sent a request right behind its last message.
+struct Stepped {
+    session: Box<Connection>,
+    plain: Vec<u8>,
+    outcome: io::Result<(usize, bool)>,
+}
+
+impl Session {
+    fn is_handshaking(&self) -> bool {
+        !matches!(self, Session::Here(session) if !session.is_handshaking())
+    }
+
+    fn here(&mut self) -> io::Result<&mut Connection> {
+        match self {
+            Session::Here(session) => Ok(session),
+            Session::Away(_) | Session::Lost => Err(io::ErrorKind::NotConnected.into()),
+        }
+    }
+
+    /// Passes received bytes of the handshake to another thread. It skips them if the connection is closed meanwhile.
+    fn step(&mut self, received: &[u8]) {
+        let Session::Here(session) = std::mem::replace(self, Session::Lost) else {
+            return;
+        };
+        let input = Arc::new(Mutex::new(Some((session, received.to_vec()))));
+        let wanted = Arc::downgrade(&input);
+        let step = blocking::handshake(move || {
+            let input = wanted.upgrade().and_then(|it| it.lock().ok()?.take());
+            let (mut session, bytes) = input.ok_or(io::ErrorKind::NotConnected)?;
+            let mut plain = Vec::new();
+            let outcome = decrypt(&mut session, &bytes, |it| plain.extend_from_slice(it));
+            Ok(Stepped {
+                session,
+                plain,
+                outcome,
+            })
+        });
+        *self = Session::Away(Box::pin(async move {
+            let _input = input;
+            step.await
+        }));
+    }
+}
+
+/// Decrypts received bytes for `take`. Returns the number of decrypted bytes, and true if the peer has ended the
+/// session.
+fn decrypt(
+    session: &mut Connection,
+    mut bytes: &[u8],
+    mut take: impl FnMut(&[u8]),
+) -> io::Result<(usize, bool)> {
+    let mut decrypted = 0;
+    while !bytes.is_empty() {
+        if session.read_tls(&mut bytes)? == 0 {
+            return Ok((decrypted, true));
+        }
+        let state = session.process_new_packets();
+        let state = state.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
+        let mut left = state.plaintext_bytes_to_read();
+        while left > 0 {
+            let mut reader = session.reader();
+            let piece = reader.fill_buf()?;
+            take(piece);
+            let len = piece.len();
+            reader.consume(len);
+            decrypted += len;
+            left = left.saturating_sub(len.max(1));
+        }
+        if state.peer_has_closed() {
+            return Ok((decrypted, true));
+        }
+    }
+    Ok((decrypted, false))
 }
 
 impl TlsSocket {
@@ -153,12 +244,27 @@ impl TlsSocket {
         buffer: &mut RecvBuffer,
     ) -> Poll<io::Result<usize>> {
         loop {
-            // The socket's buffer is new each time, because the session keeps incomplete records.
-            let mut received = RecvBuffer::new();
-            if ready!(self.socket.poll_recv(cx, &mut received))? == 0 {
-                return Poll::Ready(Ok(0));
-            }
-            let decrypted = self.decrypt(received.bytes(), buffer);
+            let decrypted = if let Session::Away(step) = &mut self.session {
+                let stepped = ready!(step.as_mut().poll(cx));
+                self.session = Session::Lost;
+                let stepped = stepped?;
+                self.session = Session::Here(stepped.session);
+                buffer.extend(&stepped.plain);
+                stepped.outcome
+            } else {
+                // The socket's buffer is new each time, because the session keeps incomplete records.
+                let mut received = RecvBuffer::new();
+                if ready!(self.socket.poll_recv(cx, &mut received))? == 0 {
+                    return Poll::Ready(Ok(0));
+                }
+                if self.session.here()?.is_handshaking() {
+                    self.session.step(received.bytes());
+                    continue;
+                }
+                decrypt(self.session.here()?, received.bytes(), |it| {
+                    buffer.extend(it)
+                })
+            };
             // Answers of the handshake, or the reason why it fails.
             let sent = self.poll_unsent(cx);
             let (decrypted, has_ended) = decrypted?;
@@ -169,33 +275,6 @@ impl TlsSocket {
                 return Poll::Ready(Ok(decrypted));
             }
         }
-    }
-
-    /// Decrypts received bytes into `buffer`. Returns the number of decrypted bytes, and true if the peer has ended the
-    /// session.
-    fn decrypt(&mut self, mut bytes: &[u8], buffer: &mut RecvBuffer) -> io::Result<(usize, bool)> {
-        let mut decrypted = 0;
-        while !bytes.is_empty() {
-            if self.session.read_tls(&mut bytes)? == 0 {
-                return Ok((decrypted, true));
-            }
-            let state = self.session.process_new_packets();
-            let state = state.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
-            let mut left = state.plaintext_bytes_to_read();
-            while left > 0 {
-                let mut reader = self.session.reader();
-                let piece = reader.fill_buf()?;
-                buffer.extend(piece);
-                let len = piece.len();
-                reader.consume(len);
-                decrypted += len;
-                left = left.saturating_sub(len.max(1));
-            }
-            if state.peer_has_closed() {
-                return Ok((decrypted, true));
-            }
-        }
-        Ok((decrypted, false))
     }
 
     fn poll_send(&mut self, cx: &mut Context<'_>, queue: &mut SendQueue) -> Poll<io::Result<()>> {
@@ -221,7 +300,7 @@ impl TlsSocket {
             Some(Head::Memory) => {
                 for bytes in queue.front_memory() {
                     let len = bytes.len().min(CHUNK_BYTES - taken);
-                    let written = self.session.writer().write(&bytes[..len])?;
+                    let written = self.session.here()?.writer().write(&bytes[..len])?;
                     taken += written;
                     if written < bytes.len() {
                         break;
@@ -235,7 +314,7 @@ impl TlsSocket {
                     // The file is shorter than the frame's length says, so the connection must end.
                     return Err(io::ErrorKind::UnexpectedEof.into());
                 }
-                taken = self.session.writer().write(&bytes)?;
+                taken = self.session.here()?.writer().write(&bytes)?;
             }
         }
         if taken == 0 {
@@ -247,10 +326,12 @@ impl TlsSocket {
 
     /// Sends what the session has encrypted.
     fn poll_unsent(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if self.session.wants_write() {
+        if let Session::Here(session) = &mut self.session
+            && session.wants_write()
+        {
             let mut encrypted = Vec::new();
-            while self.session.wants_write() {
-                self.session.write_tls(&mut encrypted)?;
+            while session.wants_write() {
+                session.write_tls(&mut encrypted)?;
             }
             self.unsent.push(Piece::Vec(encrypted));
         }
@@ -259,7 +340,9 @@ impl TlsSocket {
 
     /// Ends the session as far as the socket has room. Some clients report an error otherwise.
     fn say_goodbye(&mut self) {
-        self.session.send_close_notify();
+        if let Session::Here(session) = &mut self.session {
+            session.send_close_notify();
+        }
         let _ = self.poll_unsent(&mut Context::from_waker(Waker::noop()));
     }
 }

@@ -48,3 +48,4 @@ pub use run as read;
 pub use run as search;
 pub use run as open;
 pub use run as background;
+pub use run as handshake;
