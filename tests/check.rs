@@ -17,6 +17,7 @@ fn a_made_up_host_is_judged() {
     let home = tempfile::tempdir().expect("a temporary directory");
     for (path, text) in [
         ("proc/sys/net/core/somaxconn", "128"),
+        ("proc/sys/net/ipv4/tcp_available_ulp", "mptcp tls"),
         ("proc/self/mountinfo", "1 1 8:1 / / rw - ext4 /dev/a rw"),
         (
             "sys/kernel/mm/transparent_hugepage/enabled",
@@ -41,6 +42,7 @@ fn a_made_up_host_is_judged() {
     );
     let noatime = place("low: / is mounted without noatime, should be noatime");
     assert!(somaxconn < noatime && place("transparent_hugepage/enabled is always") < noatime);
+    place("This kernel has TLS, but Ringlog does not use it");
     assert!(said.ends_with("come first.\n"), "{said}");
     assert!(
         said.contains("is new. Kafka 4.4 and later will be able to use it.\n"),

@@ -37,6 +37,15 @@ pub struct Host {
 }
 
 impl Host {
+    /// True if the kernel can encrypt connections, at once or after it has loaded its module.
+    pub fn has_kernel_tls(&self) -> bool {
+        let read = |path: &str| self.read(path).unwrap_or_default();
+        let release = read("/proc/sys/kernel/osrelease");
+        let loaded = read("/proc/sys/net/ipv4/tcp_available_ulp");
+        loaded.split_whitespace().any(|name| name == "tls")
+            || read(&format!("/lib/modules/{release}/modules.dep")).contains("/net/tls/tls.ko")
+    }
+
     /// A file's text without its final line feed. `None` if it cannot be read.
     fn read(&self, path: &str) -> Option<String> {
         let text = fs::read_to_string(self.path(path)).ok()?;

@@ -37,6 +37,8 @@ struct Report {
     differences: Vec<String>,
     /// The content of the data directory, and the brokers that can use it.
     data: Option<String>,
+    /// True if the kernel has TLS.
+    has_kernel_tls: Option<bool>,
     findings: Vec<Finding>,
 }
 
@@ -62,6 +64,7 @@ impl Report {
                 let directories = config.broker.log_dirs.join(",");
                 describe(&directories, seen.topics, oldest_kafka(version))
             }),
+            has_kernel_tls: Some(host.has_kernel_tls()),
             findings,
         }
     }
@@ -72,6 +75,7 @@ impl Report {
             taken: Vec::new(),
             differences: Vec::new(),
             data: None,
+            has_kernel_tls: None,
             findings: Vec::new(),
         }
     }
@@ -100,6 +104,15 @@ impl Report {
             }
             text.push('\n');
         }
+        text.push_str(match self.has_kernel_tls {
+            Some(true) => {
+                "This kernel has TLS, but Ringlog does not use it: it encrypts by itself.\n"
+            }
+            Some(false) => {
+                "This kernel has no TLS. Ringlog does not use it anyway: it encrypts by itself.\n"
+            }
+            None => "",
+        });
         text.push_str(self.data.as_deref().unwrap_or_default());
         text.push_str(self.verdict());
         text
