@@ -179,6 +179,8 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
         recovered,
         data_dirs: _locked,
     } = loaded;
+    // Settings that were changed at run time may name other files.
+    let certificates = certificates::reload(certificates, image.settings(), true);
     let (news, heard) = unbounded_channel();
     let metrics: Arc<[ShardMetrics]> = (0..shards).map(|_| ShardMetrics::default()).collect();
     let quota_buckets = Arc::new(Buckets::default());

@@ -9,7 +9,7 @@ mod rules;
 mod subject;
 
 pub use rules::Rules;
-pub use subject::subject;
+pub use subject::{alternative_names, subject};
 
 use std::fmt;
 

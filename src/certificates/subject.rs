@@ -1,6 +1,6 @@
 //! The name in a certificate, written as Java does (RFC 2253), because access control lists contain it.
 
-use super::der::{CONTEXT, Der, INTEGER, OID, SEQUENCE};
+use super::der::{CONTEXT, Der, INTEGER, OCTETS, OID, SEQUENCE};
 
 /// The keywords of RFC 2253, by the last bytes of their object identifiers.
 const KEYWORDS: [(&[u8], &str); 9] = [
@@ -37,6 +37,23 @@ pub fn subject(certificate: &[u8]) -> Option<String> {
     let mut parts = parts.collect::<Option<Vec<_>>>()?;
     parts.reverse();
     Some(parts.join(","))
+}
+
+/// The hosts and other alternative names of a certificate, each with its tag.
+pub fn alternative_names(certificate: &[u8]) -> Vec<(u8, &[u8])> {
+    const EXTENSIONS: u8 = CONTEXT + 3;
+    const ALTERNATIVE_NAMES: &[u8] = &[0x55, 0x1d, 17];
+    let names = || {
+        let (_, extensions) = after_issuer(certificate)?.1.find(|it| it.0 == EXTENSIONS)?;
+        Der(extensions)
+            .inside(SEQUENCE)?
+            .find_map(|(_, extension)| {
+                let mut fields = Der(extension);
+                fields.field(OID).filter(|id| *id == ALTERNATIVE_NAMES)?;
+                Der(fields.find(|it| it.0 == OCTETS)?.1).inside(SEQUENCE)
+            })
+    };
+    names().into_iter().flatten().collect()
 }
 
 /// The encoded subject.

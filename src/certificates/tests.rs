@@ -55,3 +55,11 @@ fn subjects_are_written_as_in_java() {
     assert_eq!(subject(certificate).as_deref(), Some(expected));
     assert_eq!(subject(&certificate[..certificate.len() / 3]), None);
 }
+
+#[test]
+fn the_hosts_of_a_certificate_are_found() {
+    let [broker, client] = [BROKER, CLIENT].map(|it| read(it, "", None).unwrap().certificates);
+    let hosts = [(0x82, &b"localhost"[..]), (0x87, &[127, 0, 0, 1])];
+    assert_eq!(alternative_names(&broker[0]), hosts);
+    assert_eq!(alternative_names(&client[0]), []);
+}

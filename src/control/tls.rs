@@ -14,8 +14,8 @@ use rustls::pki_types::{
 };
 use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier};
 use rustls::{
-    ClientConfig, ClientConnection, DigitallySignedStruct, RootCertStore, ServerConfig,
-    SignatureScheme, SupportedProtocolVersion,
+    ClientConfig, ClientConnection, Connection, DigitallySignedStruct, RootCertStore, ServerConfig,
+    ServerConnection, SignatureScheme, SupportedProtocolVersion,
 };
 
 use crate::certificates::{self, KeyFormat, PrivateKey, Store};
@@ -81,6 +81,30 @@ pub fn client_config(settings: &PeerTls) -> Result<ClientConfig, String> {
     let (chain, key) = identity(store)?;
     let config = builder.with_client_auth_cert(chain, key);
     config.map_err(|why| format!("ssl.keystore: {why}"))
+}
+
+/// Tries in memory whether a node with these settings could connect to a listener on this host.
+pub fn shake_hands(client: &PeerTls, host: &str, server: Arc<ServerConfig>) -> io::Result<()> {
+    let mut from = Connection::from(client_session(client, host)?);
+    let mut to = Connection::from(ServerConnection::new(server).map_err(io::Error::other)?);
+    while from.wants_write() || to.wants_write() {
+        let mut bytes = Vec::new();
+        while from.wants_write() {
+            from.write_tls(&mut bytes)?;
+        }
+        let mut rest = &bytes[..];
+        while !rest.is_empty() && to.read_tls(&mut rest)? > 0 {
+            to.process_new_packets().map_err(io::Error::other)?;
+        }
+        std::mem::swap(&mut from, &mut to);
+    }
+    Ok(())
+}
+
+/// The certificate that belongs to the key of a keystore.
+pub fn own_certificate(store: &Keystore) -> Result<Vec<u8>, String> {
+    let first = read(store)?.certificates.into_iter().next();
+    first.ok_or_else(|| "ssl.keystore has no certificate".to_owned())
 }
 
 /// Accepts each certificate of a trusted authority, whichever host it names.
@@ -201,8 +225,6 @@ fn private_key(key: PrivateKey) -> PrivateKeyDer<'static> {
 
 #[cfg(test)]
 mod tests {
-    use rustls::{Connection, ServerConnection};
-
     use super::*;
 
     fn store(name: &str) -> Keystore {
@@ -212,19 +234,6 @@ mod tests {
             password: Default::default(),
             key_password: None,
         }
-    }
-
-    fn shake_hands(mut from: Connection, mut to: Connection) -> Result<(), rustls::Error> {
-        while from.is_handshaking() || to.is_handshaking() {
-            while from.wants_write() {
-                let mut bytes = Vec::new();
-                from.write_tls(&mut bytes).unwrap();
-                to.read_tls(&mut &bytes[..]).unwrap();
-                to.process_new_packets()?;
-            }
-            std::mem::swap(&mut from, &mut to);
-        }
-        Ok(())
     }
 
     #[test]
@@ -254,9 +263,7 @@ mod tests {
                 versions: versions.clone(),
                 suites: Vec::new(),
             };
-            let client = client_session(&settings, host).unwrap();
-            let server = ServerConnection::new(server.clone()).unwrap();
-            let result = shake_hands(client.into(), server.into());
+            let result = shake_hands(&settings, host, server.clone());
             assert_eq!(result.is_ok(), is_accepted, "{trusted} {host}: {result:?}");
         }
     }

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use crate::calls::Message;
 use crate::mesh::Address;
@@ -70,6 +71,9 @@ impl Shard {
             self.partitions.renew_replicas();
         }
         self.partitions.apply_acks();
+        if !Arc::ptr_eq(old.settings(), update.image.settings()) {
+            self.clients.settings_bell.ring();
+        }
         if update.changes.quotas {
             self.clients.quotas.renew(&update.image);
             // Some may have been muted for a quota that has changed.

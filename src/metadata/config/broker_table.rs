@@ -268,6 +268,10 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The largest request; a larger one closes its connection.");
     int "socket.send.buffer.bytes" = "102400",
         in_effect("The send buffer of a connection's socket; -1 for the system's default.");
+    boolean "ssl.allow.dn.changes" = "false",
+        in_effect("A keystore that is set at run time may have another subject.");
+    boolean "ssl.allow.san.changes" = "false",
+        in_effect("A keystore that is set at run time may lack hosts of the old one.");
     list "ssl.cipher.suites" = "", distinct, dynamic,
         in_effect("The cipher suites that clients may use. Default: all that Ringlog has.");
     string "ssl.client.auth" = "none", one_of(&["required", "requested", "none"]), dynamic,

@@ -4,12 +4,26 @@ use std::collections::BTreeMap;
 
 use super::broker::{BrokerConfig, broker_config_def};
 use super::connections::listener_limit_def;
-use super::def::{ConfigDef, InvalidValue, Status};
+use super::def::{ConfigDef, InvalidValue, Status, Value};
 use super::dynamic::{DynamicConfigs, family};
-use super::security::without_prefixes;
+use super::security::{OF_LISTENER, without_prefixes};
 
 /// Settings that Kafka can change at run time, but Ringlog reads only at the start.
 pub const READ_AT_START: [&str; 2] = ["listener.security.protocol.map", "listeners"];
+
+/// True for the settings of keystores and truststores. With the prefix of a listener, they can change at run time.
+pub fn is_of_store(name: &str) -> bool {
+    let is_of = |start: &&str| name.starts_with(start);
+    ["ssl.key.", "ssl.keystore.", "ssl.truststore."]
+        .iter()
+        .any(is_of)
+}
+
+/// The setting that a name such as `listener.name.ssl.ssl.keystore.location` stands for.
+pub fn store_def(name: &str) -> Option<&'static ConfigDef> {
+    let (_, setting) = name.strip_prefix(OF_LISTENER)?.split_once('.')?;
+    is_of_store(setting).then(|| broker_config_def(setting))?
+}
 
 impl BrokerConfig {
     /// The settings of the start, with these changes. A changed setting also replaces the settings for the same value
@@ -23,7 +37,7 @@ impl BrokerConfig {
                     texts.remove(replaced);
                 }
                 texts.insert(def.name, text.clone());
-            } else if listener_limit_def(name).is_some() {
+            } else if listener_limit_def(name).or(store_def(name)).is_some() {
                 of_listeners.insert(name.clone(), text.clone());
             }
         }
@@ -45,6 +59,15 @@ impl BrokerConfig {
         Ok(config)
     }
 
+    /// True if a certificate that is set at run time may have another subject, and true if it may lack hosts.
+    pub fn allowed_renewals(&self) -> (bool, bool) {
+        let is_set = |name| self.values.get(name) == Some(&Some(Value::Boolean(true)));
+        (
+            is_set("ssl.allow.dn.changes"),
+            is_set("ssl.allow.san.changes"),
+        )
+    }
+
     /// The settings that were changed at run time.
     pub fn dynamic(&self) -> &DynamicConfigs {
         &self.dynamic
@@ -63,7 +86,9 @@ impl BrokerConfig {
         let mut config = self.clone();
         let all = stored.of_all.iter().chain(&stored.own);
         let known = all.filter(|(name, _)| {
-            broker_config_def(name).is_some() || self.is_limit_of_own_listener(name)
+            broker_config_def(name).is_some()
+                || self.is_limit_of_own_listener(name)
+                || store_def(name).is_some()
         });
         // A setting may fit only with a later one.
         for (name, text) in known.clone().chain(known) {
@@ -89,6 +114,9 @@ impl BrokerConfig {
     /// Fails if Kafka has stored other listeners, or another protection of them, than the settings of the start have.
     pub fn check_stored_protection(&self) -> Result<(), String> {
         let differs = |(name, text): &(&String, &String)| {
+            if store_def(name).is_some() {
+                return false;
+            }
             let at_start = match without_prefixes(name).and_then(broker_config_def) {
                 Some(def) if protects(def) => {
                     self.of_listeners.get(*name).or(self.given.get(def.name))

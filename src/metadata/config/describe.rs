@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use super::broker::{BrokerConfig, broker_config_def};
 use super::broker_table::{RUN_TIME_ONLY, run_time_config_def};
+use super::changed::store_def;
 use super::connections::listener_limit_def;
 use super::def::{ConfigDef, ConfigType, Value};
 use super::dynamic::family;
@@ -109,7 +110,8 @@ pub fn describe_broker_defaults(broker: &BrokerConfig, only: Option<&[&str]>) ->
     let is_of_all = |synonym: &ConfigSynonym| synonym.source == ConfigSource::DynamicDefaultBroker;
     let limits = listener_limits(broker, only).into_iter();
     let limits = limits.filter_map(|mut entry| {
-        entry.value = Some(broker.dynamic.of_all.get(&*entry.name)?.clone());
+        let text = broker.dynamic.of_all.get(&*entry.name)?;
+        entry.value = Some(text.clone()).filter(|_| !entry.is_sensitive);
         entry.source = ConfigSource::DynamicDefaultBroker;
         entry.synonyms.retain(is_of_all);
         Some(entry)
@@ -125,7 +127,7 @@ pub fn describe_broker_defaults(broker: &BrokerConfig, only: Option<&[&str]>) ->
         .collect()
 }
 
-/// The limits of single listeners that are set, or only those in `only`.
+/// The limits and the stores of single listeners that are set, or only those in `only`.
 fn listener_limits(broker: &BrokerConfig, only: Option<&[&str]>) -> Vec<ConfigEntry> {
     let sources = [
         (&broker.dynamic.own, ConfigSource::DynamicBroker),
@@ -141,10 +143,10 @@ fn listener_limits(broker: &BrokerConfig, only: Option<&[&str]>) -> Vec<ConfigEn
         names.retain(|name| only.contains(name));
     }
     let describe = |name: &str| {
-        let def = listener_limit_def(name)?;
+        let def = listener_limit_def(name).or(store_def(name))?;
         let own = sources.iter().filter_map(|(texts, source)| {
             Some(ConfigSynonym {
-                value: Some(texts.get(name)?.clone()),
+                value: Some(texts.get(name)?.clone()).filter(|_| !def.is_sensitive()),
                 name: name.to_owned().into(),
                 source: *source,
             })

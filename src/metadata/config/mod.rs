@@ -35,7 +35,7 @@ mod tests;
 pub use audit::{AuditKind, AuditSettings, is_public};
 pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy, broker_config_def, unknown_setting};
 pub use broker_table::run_time_config_def;
-pub use changed::READ_AT_START;
+pub use changed::{READ_AT_START, is_of_store, store_def};
 pub use client::client_security;
 pub use cluster::FetchLimits;
 pub use connections::listener_limit_def;

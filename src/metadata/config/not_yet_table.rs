@@ -212,8 +212,6 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     int "share.fetch.purgatory.purge.interval.requests" = "1000";
     long "socket.connection.setup.timeout.max.ms" = "30000";
     long "socket.connection.setup.timeout.ms" = "10000";
-    boolean "ssl.allow.dn.changes" = "false";
-    boolean "ssl.allow.san.changes" = "false";
     class "ssl.engine.factory.class", dynamic;
     string "ssl.keymanager.algorithm" = "SunX509", dynamic;
     string "ssl.protocol" = "TLSv1.3", dynamic;

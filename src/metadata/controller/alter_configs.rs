@@ -11,8 +11,9 @@ use crate::base::NodeId;
 use crate::base::limits::{STRING_BYTES_MAX, SUBSCRIPTIONS_MAX};
 use crate::kraft::Record;
 use crate::metadata::config::{
-    ConfigDef, ConfigType, DynamicConfigs, InvalidValue, READ_AT_START, TopicConfig,
-    broker_config_def, listener_limit_def, run_time_config_def, topic_config_def,
+    BrokerConfig, ConfigDef, ConfigType, DynamicConfigs, InvalidValue, READ_AT_START, TopicConfig,
+    broker_config_def, is_of_store, listener_limit_def, run_time_config_def, store_def,
+    topic_config_def,
 };
 use crate::metadata::image::ClusterImage;
 use crate::metadata::snapshot::{broker_config, config, topic_config};
@@ -217,12 +218,7 @@ fn alter_broker(
     let after = altered(before, resource, replace, broker_config_def)?;
     check_dynamic(&after, broker)?;
     check_protection(before, &after)?;
-    let mut dynamic = DynamicConfigs::clone(image.settings().dynamic());
-    match broker {
-        Some(_) => dynamic.own = after.clone(),
-        None => dynamic.of_all = after.clone(),
-    }
-    match image.static_settings().with_dynamic(dynamic) {
+    match settings_with(image, broker, after.clone()) {
         Ok(settings) => check_settings(image.settings(), &settings)?,
         Err(why) => return invalid_request(why.to_string()),
     }
@@ -230,6 +226,32 @@ fn alter_broker(
     let record =
         |(name, value): (String, Option<String>)| broker_config(broker, &name, value.as_deref());
     Ok(differences(before, &after).map(record).collect())
+}
+
+/// This broker's settings after a valid change of them. `None` for other resources.
+pub fn altered_settings(
+    image: &ClusterImage,
+    resource: &AlterResource,
+    replace: bool,
+) -> Option<BrokerConfig> {
+    let broker = broker_of(image, &resource.name).ok();
+    let broker = broker.filter(|_| resource.kind == resource::BROKER)?;
+    let before = image.broker_configs(broker).cloned().unwrap_or_default();
+    let after = altered(&before, resource, replace, broker_config_def).ok()?;
+    settings_with(image, broker, after).ok()
+}
+
+fn settings_with(
+    image: &ClusterImage,
+    broker: Option<NodeId>,
+    configs: Configs,
+) -> Result<BrokerConfig, InvalidValue> {
+    let mut dynamic = DynamicConfigs::clone(image.settings().dynamic());
+    match broker {
+        Some(_) => dynamic.own = configs,
+        None => dynamic.of_all = configs,
+    }
+    image.static_settings().with_dynamic(dynamic)
 }
 
 fn alter_group_or_metrics(
@@ -328,7 +350,13 @@ fn check_dynamic(configs: &Configs, broker: Option<NodeId>) -> Result<(), ApiErr
             return invalid_request(why.to_string());
         }
     }
-    if let Some(names) = names(&is_of_one_broker).filter(|_| broker.is_none()) {
+    let stores = configs.keys().filter(|name| store_def(name).is_some());
+    let stores = stores.map(String::as_str).collect::<Vec<_>>().join(", ");
+    let stores = (!stores.is_empty()).then(|| format!("[{stores}]"));
+    if let Some(names) = names(&is_of_one_broker)
+        .or(stores)
+        .filter(|_| broker.is_none())
+    {
         return invalid_request(format!(
             "Cannot update these configs at default cluster level, broker id must be specified: {names}"
         ));
@@ -348,6 +376,7 @@ fn is_of_one_broker(def: &ConfigDef) -> bool {
 fn check_protection(before: &Configs, after: &Configs) -> Result<(), ApiError> {
     let set = differences(before, after).filter_map(|(name, value)| value.map(|_| name));
     let names: Vec<String> = set
+        .filter(|name| store_def(name).is_none())
         .filter(|name| {
             name.starts_with("ssl.")
                 || (name.starts_with("listener.name.") && listener_limit_def(name).is_none())
@@ -356,6 +385,10 @@ fn check_protection(before: &Configs, after: &Configs) -> Result<(), ApiError> {
         .collect();
     match names.is_empty() {
         true => Ok(()),
+        false if names.iter().any(|name| is_of_store(name)) => invalid_request(format!(
+            "These security configs can be dynamically updated only per-listener using the listener prefix: [{}]",
+            names.join(", ")
+        )),
         false => invalid_request(format!(
             "Ringlog reads these configs at the start only: [{}]. Change server.properties and restart the broker.",
             names.join(", ")

@@ -29,8 +29,8 @@ mod tests;
 pub use acls::{create_acls, delete_acls};
 pub use alter_client_quotas::{AlterQuotas, alter_client_quotas};
 pub use alter_configs::{
-    AlterConfig, AlterResource, alter_configs, alter_resource, check_for_controller, operation,
-    replace_resource,
+    AlterConfig, AlterResource, alter_configs, alter_resource, altered_settings,
+    check_for_controller, operation, replace_resource,
 };
 pub use alter_scram_credentials::{AlterCredential, NewCredential, alter_scram_credentials};
 pub use create_partitions::{CreatePartitions, create_partitions};

@@ -1,9 +1,11 @@
 //! Passes changes of settings on. The controllers of a cluster store any value for a broker, so the broker checks them first.
+//! A node of its own does so for new certificates, because the control thread reads no such files.
 
 use std::collections::HashMap;
 use std::rc::Rc;
 
 use crate::io::executor::yield_to_io;
+use crate::metadata::config::store_def;
 use crate::metadata::controller::{alter_resource, check_for_controller, replace_resource};
 use crate::protocol::frame::LENGTH_BYTES;
 use crate::protocol::messages::{alter_configs, incremental_alter_configs};
@@ -11,7 +13,7 @@ use crate::protocol::{DecodeError, ErrorCode, Message, Reader, decode_header_for
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::api::to_control;
+use crate::shard::api::{renewals, to_control};
 
 /// The number of resources to check before other tasks of the core get their turn. A check may parse all settings of the broker.
 const RESOURCES_PER_TURN: usize = 8;
@@ -21,16 +23,24 @@ macro_rules! handler {
     ($name:ident, $api:ident::{$Request:ident, $Response:ident}, $resource:ident, replace: $replace:literal) => {
         pub async fn $name(shard: Rc<Shard>, request: Request) -> Response {
             let (image, version) = (shard.image(), request.header.api_version);
-            if image.is_alone() {
-                return to_control::handle(shard, request).await;
-            }
             let mut asked = match request.decode::<$api::$Request<'_>>() {
                 Ok(asked) => asked,
                 Err(error) => return Response::malformed(error),
             };
+            let mut configs = asked.resources.iter().flat_map(|it| &it.configs);
+            if image.is_alone() && !configs.any(|it| store_def(it.name).is_some()) {
+                drop(asked);
+                return to_control::handle(shard, request).await;
+            }
             let mut checked = Vec::new();
             for it in std::mem::take(&mut asked.resources) {
-                let refusal = check_for_controller(&image, &$resource(&it), $replace).err();
+                let resource = $resource(&it);
+                let refusal = match check_for_controller(&image, &resource, $replace) {
+                    Ok(()) => renewals::check(&shard, &request, &resource, $replace)
+                        .await
+                        .err(),
+                    Err(refusal) => Some(refusal),
+                };
                 let key = (it.resource_type, it.resource_name);
                 if refusal.is_none() {
                     asked.resources.push(it);

@@ -51,6 +51,7 @@ pub mod offset_for_leader_epoch;
 pub mod produce;
 pub(crate) mod push_telemetry;
 pub(crate) mod readable;
+mod renewals;
 pub mod request;
 pub mod response;
 pub(crate) mod sasl_authenticate;

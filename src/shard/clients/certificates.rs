@@ -1,4 +1,4 @@
-//! The certificates of listeners with TLS. While the broker runs, changed files are read again.
+//! The certificates of listeners with TLS. While the broker runs, changed files and settings are read again.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -10,12 +10,11 @@ use std::time::{Duration, SystemTime};
 use rustls::ServerConfig;
 
 use crate::base::limits::CERTIFICATE_CHECK_MS;
-use crate::certificates::Rules;
-use crate::control::tls::{client_config, server_config};
+use crate::certificates::{Rules, alternative_names, subject};
+use crate::control::tls::{client_config, own_certificate, server_config, shake_hands};
 use crate::io::blocking;
-use crate::metadata::config::{BrokerConfig, Keystore, Place, Tls};
+use crate::metadata::config::{BrokerConfig, Keystore, PeerTls, Place, Tls};
 use crate::shard::Shard;
-use crate::shard::timer::sleep;
 
 /// The listeners with TLS, by name.
 pub type Certificates = BTreeMap<String, Loaded>;
@@ -26,7 +25,9 @@ pub struct Loaded {
     pub config: Arc<ServerConfig>,
     /// The users of client certificates.
     pub rules: Arc<Rules>,
-    settings: Tls,
+    certificate: Arc<[u8]>,
+    /// The settings of the last attempt to load them.
+    settings: Arc<Tls>,
     stamps: Vec<Stamp>,
 }
 
@@ -45,7 +46,7 @@ pub fn load(config: &BrokerConfig) -> Result<Certificates, String> {
     }
     let listeners = config.listeners.iter();
     let with_tls = listeners.filter_map(|listener| {
-        let tls = config.security(&listener.name)?.tls.as_ref()?;
+        let tls = tls_of(config, &listener.name)?;
         Some((listener.name.clone(), tls))
     });
     let loaded = with_tls.map(|(name, tls)| {
@@ -65,7 +66,8 @@ impl Loaded {
         Ok(Loaded {
             config: Arc::new(server_config(&settings)?),
             rules: Arc::new(rules.map_err(|why| format!("ssl.principal.mapping.rules: {why}"))?),
-            settings,
+            certificate: own_certificate(&settings.identity)?.into(),
+            settings: Arc::new(settings),
             stamps,
         })
     }
@@ -83,50 +85,98 @@ fn stamps(settings: &Tls) -> Vec<Stamp> {
     stores.into_iter().flatten().map(stamp).collect()
 }
 
-/// Reads changed files again. Connections that are open keep the old certificate.
+/// Reads changed files, and those of changed settings. Connections that are open keep the old certificate.
 pub async fn run_reload(shard: Rc<Shard>) {
     let certificates: &RefCell<Certificates> = &shard.clients.certificates;
     if certificates.borrow().is_empty() {
         return;
     }
     loop {
-        sleep(Duration::from_millis(CERTIFICATE_CHECK_MS)).await;
-        let before = certificates.borrow().clone();
-        let Ok(changed) = blocking::run(move || Ok(reload(before))).await else {
-            continue;
-        };
-        for (name, (loaded, outcome)) in changed {
-            // Every core reads the files, but one line in the log is enough.
-            match outcome {
-                _ if shard.id.index() > 0 => {}
-                Ok(()) => tracing::info!(
-                    listener = name,
-                    "new connections get the changed certificate"
-                ),
-                Err(why) => tracing::warn!(
-                    listener = name,
-                    "cannot read the changed certificate, so clients still get the old one: {why}"
-                ),
-            }
-            certificates.borrow_mut().insert(name, loaded);
+        let interval = Duration::from_millis(CERTIFICATE_CHECK_MS);
+        shard
+            .clients
+            .settings_bell
+            .rung_within(Some(interval))
+            .await;
+        let (before, config) = (
+            certificates.borrow().clone(),
+            shard.image().settings().clone(),
+        );
+        // Every core reads the files, but one line in the log is enough.
+        let logs = shard.id.index() == 0;
+        if let Ok(after) = blocking::run(move || Ok(reload(before, &config, logs))).await {
+            certificates.replace(after);
         }
     }
 }
 
-/// The listeners whose files have changed. After a failure, the old certificate stays until the next change.
-fn reload(before: Certificates) -> BTreeMap<String, (Loaded, Result<(), String>)> {
-    let changed = before.into_iter().filter_map(|(name, old)| {
-        let stamps = stamps(&old.settings);
-        if stamps == old.stamps {
-            return None;
+/// Loads what has changed. After a failure, the old certificate stays until the next change.
+pub fn reload(mut all: Certificates, config: &BrokerConfig, logs: bool) -> Certificates {
+    for (listener, old) in &mut all {
+        let Some(settings) = tls_of(config, listener) else {
+            continue;
+        };
+        let stamps = stamps(settings);
+        if stamps == old.stamps && *settings == *old.settings {
+            continue;
         }
-        Some((
-            name,
-            match Loaded::new(old.settings.clone()) {
-                Ok(loaded) => (loaded, Ok(())),
-                Err(why) => (Loaded { stamps, ..old }, Err(why)),
-            },
-        ))
-    });
-    changed.collect()
+        (old.stamps, old.settings) = (stamps, Arc::new(settings.clone()));
+        match Loaded::new(settings.clone()).map(|new| *old = new) {
+            _ if !logs => {}
+            Ok(()) => tracing::info!(listener, "new connections get the changed certificate"),
+            Err(why) => tracing::warn!(
+                listener,
+                "cannot read the changed certificate, so clients still get the old one: {why}"
+            ),
+        }
+    }
+    all
+}
+
+fn tls_of<'a>(config: &'a BrokerConfig, listener: &str) -> Option<&'a Tls> {
+    config.security(listener)?.tls.as_ref()
+}
+
+/// Checks that the listeners could change to these settings without locking anyone out, by Kafka's rules. This reads files.
+pub fn check_renewal(
+    all: &Certificates,
+    before: &BrokerConfig,
+    after: &BrokerConfig,
+) -> Result<(), String> {
+    let (allows_subject, allows_hosts) = after.allowed_renewals();
+    let name = |it: &Loaded| subject(&it.certificate).unwrap_or_default();
+    for (listener, old) in all {
+        let Some(settings) = tls_of(after, listener).filter(|it| **it != *old.settings) else {
+            continue;
+        };
+        let new = Loaded::new(settings.clone())?;
+        let (old_name, new_name) = (name(old), name(&new));
+        if !allows_subject && !old_name.eq_ignore_ascii_case(&new_name) {
+            return Err(format!(
+                "the new certificate is for {new_name}, not for {old_name}: see ssl.allow.dn.changes"
+            ));
+        }
+        let [old_hosts, hosts] = [old, &new].map(|it| alternative_names(&it.certificate));
+        if !allows_hosts && !old_hosts.iter().all(|host| hosts.contains(host)) {
+            return Err(
+                "the new certificate lacks hosts of the old one: see ssl.allow.san.changes"
+                    .to_owned(),
+            );
+        }
+        // Brokers change one after the other, so old and new ones must accept each other.
+        let both_ways = [(before, &new), (after, old)].into_iter();
+        for (client, server) in both_ways.filter(|_| *listener == after.inter_broker_listener) {
+            let Some(client) = client.peers().brokers.tls.clone() else {
+                continue;
+            };
+            let client = PeerTls {
+                checks_host: false,
+                ..client
+            };
+            shake_hands(&client, "localhost", server.config.clone()).map_err(|why| {
+                format!("brokers with the old and the new stores cannot connect: {why}")
+            })?;
+        }
+    }
+    Ok(())
 }

@@ -19,6 +19,7 @@ use crate::control::audit::Audit;
 use crate::fetch_session::FetchSessions;
 use crate::io::random;
 use crate::shard::start::ShardStart;
+use crate::shard::timer::TaskBell;
 use crate::telemetry::Telemetry;
 
 /// The clients of a shard.
@@ -26,6 +27,8 @@ pub struct Clients {
     pub connections: registry::Connections,
     /// The listeners with TLS.
     pub certificates: RefCell<certificates::Certificates>,
+    /// Rings when the broker's settings have changed.
+    pub settings_bell: TaskBell,
     pub audit: Option<Arc<Audit>>,
     /// The number of connections for which this shard has descriptors.
     descriptors: usize,
@@ -53,6 +56,7 @@ impl Clients {
         Clients {
             connections: Default::default(),
             certificates: RefCell::new(start.certificates.clone()),
+            settings_bell: TaskBell::default(),
             audit: start.audit.clone(),
             descriptors: start.descriptors.connections,
             admission: admission::Admission::new(start.connection_counts.clone()),

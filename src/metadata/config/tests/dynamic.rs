@@ -110,7 +110,7 @@ fn stored_listeners_take_no_protection_away() {
     for (name, text, is_accepted) in [
         ("listeners", "PLAINTEXT://:2", false),
         ("listeners", "SSL://:1", true),
-        ("listener.name.ssl.ssl.keystore.location", "new", false),
+        ("listener.name.ssl.ssl.client.auth", "required", false),
         ("listener.name.ssl.ssl.keystore.location", "old", true),
         ("listener.name.ssl.max.connections", "5", true),
     ] {
@@ -122,6 +122,21 @@ fn stored_listeners_take_no_protection_away() {
             "{name}={text}"
         );
     }
+}
+
+#[test]
+fn a_listener_gets_another_keystore_at_run_time() {
+    use crate::metadata::config::{Place, describe_broker_config};
+    let file = broker(&[("listeners", "SSL://:1"), ("ssl.keystore.location", "old")]);
+    let password = "listener.name.ssl.ssl.keystore.password";
+    let location = "listener.name.ssl.ssl.keystore.location";
+    let (config, _) = file.with_stored(stored(&[(location, "new"), (password, "hidden")]));
+    let tls = config.security("SSL").unwrap().tls.as_ref().unwrap();
+    assert_eq!(tls.identity.place, Place::File("new".to_owned()));
+    assert_eq!(config.check_stored_protection(), Ok(()));
+    let described = describe_broker_config(&config, Some(&[location, password]));
+    assert_eq!(described[0].value.as_deref(), Some("new"));
+    assert!(described[1].is_sensitive && !format!("{described:?}").contains("hidden"));
 }
 
 #[test]
