@@ -1,6 +1,7 @@
 //! Certificates and their keys, in the formats of Kafka's keystores, and the names in client certificates.
 
 mod der;
+pub mod fuzz;
 mod jks;
 mod pbe;
 mod pem;

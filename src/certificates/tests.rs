@@ -63,3 +63,17 @@ fn the_hosts_of_a_certificate_are_found() {
     assert_eq!(alternative_names(&broker[0]), hosts);
     assert_eq!(alternative_names(&client[0]), []);
 }
+
+#[test]
+fn fuzz_seeds() {
+    for pem in [BROKER, CLIENT] {
+        let seed = read(pem, "", None).unwrap().certificates.remove(0);
+        for at in 0..seed.len() {
+            for byte in [0, 0x1e, 0x30, 0x84, 0xff] {
+                let mut bytes = seed.clone();
+                bytes[at] = byte;
+                fuzz::fuzz_certificate(&bytes);
+            }
+        }
+    }
+}

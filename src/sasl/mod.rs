@@ -4,6 +4,7 @@
 //! No answer says whether a user exists, and secrets are compared in constant time.
 
 pub mod client;
+pub mod fuzz;
 pub mod jaas;
 mod plain;
 pub mod salt;
