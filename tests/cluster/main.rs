@@ -2,6 +2,7 @@
 #![cfg(feature = "broker")]
 
 mod admin;
+mod audit;
 #[path = "../common/mod.rs"]
 mod common;
 mod disks;

@@ -1,0 +1,58 @@
+//! The audit log, `ringlog user`, and what protects a broker from strangers.
+#![cfg(feature = "broker")]
+
+mod audit;
+#[path = "../common/mod.rs"]
+mod common;
+mod strangers;
+mod users;
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use common::wire::{Connection, text};
+use common::{Broker, Options, deps};
+use kafka_protocol::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
+
+const LIMIT: Duration = Duration::from_secs(60);
+
+fn certificate(file: &str) -> String {
+    let path = deps::root().join("tests/certificates").join(file);
+    path.display().to_string()
+}
+
+/// A listener with logins and ACLs. It is named PLAINTEXT, because that is the only one of a tested broker.
+fn protected(protocol: &str) -> Options {
+    let users = "a.PlainLoginModule required user_admin=\"secret\" user_ann=\"secret\";";
+    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    Options::quick_groups()
+        .set(
+            "listener.security.protocol.map",
+            format!("CONTROLLER:PLAINTEXT,PLAINTEXT:{protocol}"),
+        )
+        .set("ssl.keystore.location", certificate("broker.pem"))
+        .set("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512")
+        .set("listener.name.plaintext.plain.sasl.jaas.config", users)
+        .set("authorizer.class.name", authorizer)
+        .set("super.users", "User:admin")
+}
+
+/// Only Ringlog has what these tests use.
+fn start(options: Options) -> Broker {
+    Broker::start_kind(common::broker::Kind::Ringlog, options)
+}
+
+/// Begins a login with PLAIN. Returns the request that ends it.
+fn begin(connection: &mut Connection, user: &str, password: &str) -> SaslAuthenticateRequest {
+    let choice = SaslHandshakeRequest::default().with_mechanism(text("PLAIN"));
+    assert_eq!(connection.call(1, &choice).error_code, 0);
+    let message = Bytes::from(format!("\0{user}\0{password}"));
+    SaslAuthenticateRequest::default().with_auth_bytes(message)
+}
+
+fn log_in(broker: &Broker, user: &str) -> Connection {
+    let mut connection = Connection::open(broker.address());
+    let login = begin(&mut connection, user, "secret");
+    assert_eq!(connection.call(1, &login).error_code, 0);
+    connection
+}
