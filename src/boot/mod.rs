@@ -39,7 +39,7 @@ use crate::io::executor::spawn_shard;
 use crate::io::listener::ListenOptions;
 use crate::io::{clock, memory};
 use crate::mesh::{self, MeshBounds};
-use crate::metadata::config::BrokerConfig;
+use crate::metadata::config::{BrokerConfig, ClientCertificates, ListenerSecurity};
 use crate::metadata::controller::start;
 use crate::metadata::{ApplyError, Broker, ClusterImage, Places, relocate};
 use crate::quota::{Buckets, ConnectionCounts};
@@ -163,6 +163,7 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
     let options = listen_options(&config.broker);
     let per_core = config.broker.advertise_per_core;
     let listeners = addresses.bind_kafka(shards, per_core, options)?;
+    warn_of_open(&config.broker, &listeners);
     let admin = addresses.bind_admin()?;
     let ready_line = ready_line(&listeners, &admin, shards).map_err(AddressError::Bind)?;
     let broker = address::advertised(&config.broker, &listeners)?;
@@ -260,6 +261,23 @@ pub fn load(config: BrokerConfig, broker: Broker, shards: usize) -> Result<Loade
         recover::groups::note_placed(&log_dirs).map_err(BootError::Recovery)?;
     }
     load_partitions(MetadataLeader::Own(log), data_dirs, log_dirs, image, shards)
+}
+
+/// Warns of listeners at which everyone on the network may do everything.
+fn warn_of_open(config: &BrokerConfig, listeners: &[ListenerSockets]) {
+    let asks_who = |security: &Arc<ListenerSecurity>| {
+        let certificates = security.tls.as_ref().map(|tls| tls.client_certificates);
+        security.logins.is_some() || certificates == Some(ClientCertificates::Required)
+    };
+    for listener in listeners.iter().filter(|_| config.authorizer.is_none()) {
+        let is_local = listener.address.ip().to_canonical().is_loopback();
+        if !is_local && !config.security(listener.name()).is_some_and(asks_who) {
+            tracing::warn!(
+                address = %listener.address,
+                "everyone who reaches this address may read, write and delete everything: see docs/security.md"
+            );
+        }
+    }
 }
 
 fn warn_of_indirect(data_dirs: &DataDirs) {
