@@ -59,6 +59,9 @@ pub const CERTIFICATE_CHECK_MS: u64 = 10_000;
 /// The connections of a shard in their TLS handshake or login. Each may hold 128 KiB, and wait for a millisecond of CPU time.
 pub const STRANGERS_MAX: usize = 1000;
 
+/// The connections that a shard accepts before its other tasks get their turn. A flood would otherwise keep the core.
+pub const ACCEPTS_PER_TURN: usize = 8;
+
 /// The shortest time between two logins of one connection, as in Kafka.
 pub const LOGIN_INTERVAL_MS_MIN: i64 = 1000;
 

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::limits::MESH_TURNS;
+use crate::base::limits::{ACCEPTS_PER_TURN, MESH_TURNS};
 use crate::calls::Message;
 use crate::io::executor::{self, yield_to_io};
 use crate::io::listener::{Listener, RawConnection};
@@ -91,21 +91,27 @@ async fn accept(shard: Rc<Shard>, listener: Listener, name: Arc<str>) {
         timer::sleep(UNFENCED_CHECK).await;
     }
     loop {
-        let connection = listener.accept().await;
-        if let Some((connection, counted)) = shard.admit(connection, &name).await {
-            shard.place(connection, counted);
+        for _ in 0..ACCEPTS_PER_TURN {
+            let connection = listener.accept().await;
+            if let Some((connection, counted)) = shard.admit(connection, &name).await {
+                shard.place(connection, counted);
+            }
         }
+        yield_to_io().await;
     }
 }
 
 /// Accepts connections on the core's own port. They stay on this core.
 async fn accept_for_this_core(shard: Rc<Shard>, listener: Listener, name: Arc<str>) {
     loop {
-        let connection = listener.accept().await;
-        if let Some((connection, counted)) = shard.admit(connection, &name).await {
-            shard.metrics.place_here();
-            shard.adopt(connection, counted, Port::OfThisCore);
+        for _ in 0..ACCEPTS_PER_TURN {
+            let connection = listener.accept().await;
+            if let Some((connection, counted)) = shard.admit(connection, &name).await {
+                shard.metrics.place_here();
+                shard.adopt(connection, counted, Port::OfThisCore);
+            }
         }
+        yield_to_io().await;
     }
 }
 
