@@ -2,6 +2,7 @@
 #![cfg(feature = "broker")]
 
 mod audit;
+mod clients;
 #[path = "../common/mod.rs"]
 mod common;
 mod strangers;

@@ -48,6 +48,8 @@ func main() {
 		readFiles(arguments[1], arguments[2])
 	case "member":
 		work(arguments[1], arguments[2])
+	case "login":
+		login(arguments[1], arguments[2], arguments[3], arguments[4])
 	case "admin":
 		adminSession()
 	case "transfer":
