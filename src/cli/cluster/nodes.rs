@@ -230,6 +230,15 @@ impl Cluster {
         Ok(found)
     }
 
+    /// The sizes of the partitions, or none for a user who may not describe the cluster.
+    pub fn visible_sizes(&mut self) -> Result<BTreeMap<Place, u64>, ClientError> {
+        let denial = ErrorCode::ClusterAuthorizationFailed.name();
+        match self.sizes() {
+            Err(ClientError::Refused { why, .. }) if why == denial => Ok(BTreeMap::new()),
+            result => Ok(result?.0),
+        }
+    }
+
     /// The size of each partition's largest replica, and the data directories.
     pub fn sizes(&mut self) -> Result<(BTreeMap<Place, u64>, Vec<Disk>), ClientError> {
         let (mut sizes, mut disks) = (BTreeMap::new(), Vec::new());

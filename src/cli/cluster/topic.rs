@@ -123,7 +123,7 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
         cluster.offsets(&topics, EARLIEST)?,
         cluster.offsets(&topics, LATEST)?,
     );
-    let (sizes, _) = cluster.sizes()?;
+    let sizes = cluster.visible_sizes()?;
     let kept = retention(cluster, &topics)?;
     let mut worst = worst_lags(cluster, &ends)?;
     let row = |topic: &Topic| {
@@ -134,7 +134,10 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
             Cell::text(&topic.name),
             Cell::Count(topic.partitions.len() as i64),
             Cell::Count(end - start),
-            Cell::Bytes(places(topic).filter_map(|it| sizes.get(&it)).sum()),
+            match sizes.is_empty() {
+                true => Cell::None,
+                false => Cell::Bytes(places(topic).filter_map(|it| sizes.get(&it)).sum()),
+            },
             kept.get(&topic.name).map_or(Cell::None, |ms| match ms {
                 -1 => Cell::text("forever"),
                 ms => Cell::Duration(*ms),
@@ -209,7 +212,7 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
     let topic = cluster.topic(name)?;
     let starts = cluster.offsets([&topic], EARLIEST)?;
     let ends = cluster.offsets([&topic], LATEST)?;
-    let (sizes, _) = cluster.sizes()?;
+    let sizes = cluster.visible_sizes()?;
     let offset = |offsets: &BTreeMap<Place, i64>, place: &Place| {
         offsets
             .get(place)
