@@ -8,6 +8,7 @@ mod acls;
 mod audit;
 mod client;
 mod host;
+pub mod names;
 mod patterns;
 mod principal;
 mod resource;
@@ -15,9 +16,9 @@ mod resource;
 #[cfg(test)]
 mod tests;
 
-pub use acl::{ALLOW, ANY, Acl, AclFilter, DENY, LITERAL, PREFIXED, WILDCARD};
+pub use acl::{ALL_OPERATIONS, ALLOW, ANY, Acl, AclFilter, DENY, LITERAL, PREFIXED, WILDCARD};
 pub use acls::Acls;
-pub use audit::LOGGER;
+pub use audit::{LOGGER, Line, Witness};
 pub use client::{Access, Authorizer, Client};
 pub use host::Range;
 pub use principal::Principal;

@@ -60,6 +60,12 @@ pub const LOGIN_REQUEST_BYTES_MAX: usize = 16 << 10;
 /// before the old ones expire.
 pub const CERTIFICATE_CHECK_MS: u64 = 10_000;
 
+/// The connections of a shard in their TLS handshake or login. Each may hold 128 KiB, and wait for a millisecond of CPU time.
+pub const STRANGERS_MAX: usize = 1000;
+
+/// The connections that a shard accepts before its other tasks get their turn. A flood would otherwise keep the core.
+pub const ACCEPTS_PER_TURN: usize = 8;
+
 /// The shortest time between two logins of one connection, as in Kafka.
 pub const LOGIN_INTERVAL_MS_MIN: i64 = 1000;
 
@@ -586,6 +592,9 @@ pub const METADATA_SNAPSHOT_BYTES_MAX: usize = 1 << 30;
 
 /// How long a shutdown waits until other brokers lead the partitions of this one.
 pub const LEAVE_MS_MAX: u64 = 20_000;
+
+mod audit;
+pub use audit::*;
 
 /// Refusals of one request in the audit log. A request can name thousands of resources, and the log must stay readable.
 pub const AUDITED_REFUSALS_MAX: usize = 100;

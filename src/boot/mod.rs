@@ -27,6 +27,7 @@ use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use crate::base::ShardId;
 use crate::base::limits::{OPEN_FILES_PER_SHARD_MAX, PARTITIONS_PER_REQUEST_MAX, TOPICS_NAMED_MAX};
+use crate::control::audit;
 use crate::control::controller::Controller;
 use crate::control::draft::fresh_id;
 use crate::control::kerberos;
@@ -36,11 +37,11 @@ use crate::control::metadata_log::{MetadataLog, MetadataLogError};
 use crate::control::metrics::ShardMetrics;
 use crate::control::run::{ControlError, ControlStart, MetadataLeader, ShardNews};
 use crate::control::{gate, provider};
-use crate::io::clock;
 use crate::io::executor::spawn_shard;
 use crate::io::listener::ListenOptions;
+use crate::io::{clock, memory};
 use crate::mesh::{self, MeshBounds};
-use crate::metadata::config::BrokerConfig;
+use crate::metadata::config::{BrokerConfig, ClientCertificates, ListenerSecurity};
 use crate::metadata::controller::start;
 use crate::metadata::{ApplyError, Broker, ClusterImage, Places, relocate};
 use crate::quota::{Buckets, ConnectionCounts};
@@ -87,6 +88,9 @@ pub enum BootError {
     /// The identity provider does not deliver keys or a token.
     #[error("{0}")]
     Provider(String),
+    /// The audit log cannot be written as the settings ask.
+    #[error("{0}")]
+    Audit(String),
     /// The cluster has stored settings that ask for other protection.
     #[error("{0}")]
     Protection(String),
@@ -147,6 +151,11 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
     for warning in &config.warnings {
         tracing::warn!("{warning}");
     }
+    if config.broker.forbids_core_dumps()
+        && let Err(why) = memory::hide()
+    {
+        tracing::warn!(%why, "cannot forbid core dumps, which would have keys and passwords: set ulimit -c 0");
+    }
     let shards = config.cores.len();
     let nofile = checks::host(shards)?;
     let descriptors = Descriptors::of_shard(nofile, shards);
@@ -164,6 +173,7 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
     let options = listen_options(&config.broker);
     let per_core = config.broker.advertise_per_core;
     let listeners = addresses.bind_kafka(shards, per_core, options)?;
+    warn_of_open(&config.broker, &listeners);
     let admin = addresses.bind_admin()?;
     let exposed = admin.local_addr().map_err(AddressError::Bind)?;
     if let Some(warning) = gate::warning(&config.broker, exposed) {
@@ -172,6 +182,7 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
     let ready_line = ready_line(&listeners, &admin, shards).map_err(AddressError::Bind)?;
     let broker = address::advertised(&config.broker, &listeners)?;
 
+    let audit = audit::start(&config.broker).map_err(BootError::Audit)?;
     let loaded = match config.broker.is_controller() {
         true => load(config.broker, broker, shards)?,
         false => join::join(config.broker, broker, shards)?,
@@ -183,6 +194,8 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
         recovered,
         data_dirs: _locked,
     } = loaded;
+    // Settings that were changed at run time may name other files.
+    let certificates = certificates::reload(certificates, image.settings(), true);
     let (news, heard) = unbounded_channel();
     let metrics: Arc<[ShardMetrics]> = (0..shards).map(|_| ShardMetrics::default()).collect();
     let quota_buckets = Arc::new(Buckets::default());
@@ -202,6 +215,7 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
             mesh,
             listeners,
             certificates: certificates.clone(),
+            audit: audit.clone(),
             metrics: metrics.clone(),
             quota_buckets: quota_buckets.clone(),
             connection_counts: connection_counts.clone(),
@@ -219,9 +233,12 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
         metrics,
         telemetry,
         log_dirs,
+        audit: audit.clone(),
         ready_line,
     };
-    Ok(crate::control::run::run(start)?)
+    let ended = crate::control::run::run(start);
+    audit.iter().for_each(|audit| audit.finish());
+    Ok(ended?)
 }
 
 /// The data directories of a starting broker, with their contents.
@@ -258,6 +275,23 @@ pub fn load(config: BrokerConfig, broker: Broker, shards: usize) -> Result<Loade
         recover::groups::note_placed(&log_dirs).map_err(BootError::Recovery)?;
     }
     load_partitions(MetadataLeader::Own(log), data_dirs, log_dirs, image, shards)
+}
+
+/// Warns of listeners at which everyone on the network may do everything.
+fn warn_of_open(config: &BrokerConfig, listeners: &[ListenerSockets]) {
+    let asks_who = |security: &Arc<ListenerSecurity>| {
+        let certificates = security.tls.as_ref().map(|tls| tls.client_certificates);
+        security.logins.is_some() || certificates == Some(ClientCertificates::Required)
+    };
+    for listener in listeners.iter().filter(|_| config.authorizer.is_none()) {
+        let is_local = listener.address.ip().to_canonical().is_loopback();
+        if !is_local && !config.security(listener.name()).is_some_and(asks_who) {
+            tracing::warn!(
+                address = %listener.address,
+                "everyone who reaches this address may read, write and delete everything: see docs/security.md"
+            );
+        }
+    }
 }
 
 fn warn_of_indirect(data_dirs: &DataDirs) {

@@ -66,6 +66,7 @@ pub fn preview(config: &BootConfig) -> Preview {
     );
     let fetched = provider::start(&config.broker);
     refusals.extend(fetched.err().map(BootError::Provider));
+    refusals.extend(config.broker.audit().err().map(BootError::Audit));
     refusals.extend(listen(config).err().map(AddressError::into));
     for (path, probed) in DataPaths::of(&config.broker).probe(config.broker.node_id) {
         match probed {

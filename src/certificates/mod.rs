@@ -1,6 +1,7 @@
 //! Certificates and their keys, in the formats of Kafka's keystores, and the names in client certificates.
 
 mod der;
+pub mod fuzz;
 mod jks;
 mod pbe;
 mod pem;
@@ -10,7 +11,7 @@ mod subject;
 
 pub use rules::Rules;
 pub(crate) use rules::expand;
-pub use subject::subject;
+pub use subject::{alternative_names, subject};
 
 use std::fmt;
 

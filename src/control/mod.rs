@@ -9,7 +9,9 @@
 //! | the identity provider of OAUTHBEARER | [`provider`] |
 //! | the loop, signals, clean shutdown | [`run`](mod@run), [`log_dirs`], [`checkpoints`] |
 //! | the admin server | [`web`], [`gate`], [`exposition`], [`metrics`], [`client_metrics`] |
+//! | the audit log | [`audit`] |
 
+pub mod audit;
 pub(crate) mod checkpoints;
 pub(crate) mod client_metrics;
 pub(crate) mod controller;

@@ -14,6 +14,7 @@ use tokio::sync::watch;
 use tokio::task::yield_now;
 use tokio::time::{sleep, timeout};
 
+use super::audit::Audit;
 use super::controller::{Controller, Effect};
 use super::log_dirs::LogDirs;
 use super::log_writer::{LogWriter, Written};
@@ -66,6 +67,7 @@ pub struct ControlStart {
     pub telemetry: Arc<Telemetry>,
     /// The data directories.
     pub log_dirs: Arc<LogDirs>,
+    pub audit: Option<Arc<Audit>>,
     /// The line to print once the broker serves clients.
     pub ready_line: String,
 }
@@ -143,6 +145,12 @@ async fn serve(start: ControlStart) -> Result<(), ControlError> {
         }
     };
     ready.store(false, Ordering::Relaxed);
+    if let Some(audit) = &start.audit {
+        tokio::select! {
+            () = audit.flush() => {}
+            ended = control.serve_until_end() => return Err(ended?),
+        }
+    }
     tokio::select! {
         drained = control.leave_and_drain() => drained?,
         impatient = second_signal() => return Err(impatient?),

@@ -1,5 +1,9 @@
 //! Feeds a stranger's bytes to the logins with delegation tokens and with Kerberos.
 
+mod passwords;
+
+pub use passwords::{fuzz_login, fuzz_visit};
+
 use std::sync::LazyLock;
 
 use super::kerberos::{Accepted, Context, Rules};

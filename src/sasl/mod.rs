@@ -10,6 +10,7 @@ pub mod jaas;
 pub mod kerberos;
 pub mod oauth;
 mod plain;
+pub mod salt;
 pub mod scram;
 
 use std::collections::BTreeMap;

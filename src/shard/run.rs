@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::limits::MESH_TURNS;
+use crate::base::limits::{ACCEPTS_PER_TURN, MESH_TURNS};
 use crate::calls::Message;
 use crate::io::executor::{self, yield_to_io};
 use crate::io::listener::{Listener, RawConnection};
@@ -18,7 +18,7 @@ use crate::shard::metrics::Metrics;
 use crate::shard::partitions::{Partitions, moves};
 use crate::shard::replicas::{aside, isr};
 use crate::shard::start::{ShardListener, ShardStart};
-use crate::shard::{Shard, drain, timer, upkeep};
+use crate::shard::{Shard, audit, drain, timer, upkeep};
 
 /// The time between two looks of a starting broker whether its cluster has let it in.
 const UNFENCED_CHECK: Duration = Duration::from_millis(10);
@@ -43,6 +43,7 @@ pub async fn run(start: ShardStart) -> io::Result<()> {
     shard.spawn(isr::run_isr_changes(shard.clone()));
     shard.spawn(moves::run_moves(shard.clone()));
     shard.spawn(aside::run_asides(shard.clone()));
+    audit::start(&shard);
     let mut accepting = Vec::new();
     for ShardListener { name, shared, own } in start.listeners {
         if let Some(own) = own {
@@ -90,21 +91,27 @@ async fn accept(shard: Rc<Shard>, listener: Listener, name: Arc<str>) {
         timer::sleep(UNFENCED_CHECK).await;
     }
     loop {
-        let connection = listener.accept().await;
-        if let Some((connection, counted)) = shard.admit(connection, &name).await {
-            shard.place(connection, counted);
+        for _ in 0..ACCEPTS_PER_TURN {
+            let connection = listener.accept().await;
+            if let Some((connection, counted)) = shard.admit(connection, &name).await {
+                shard.place(connection, counted);
+            }
         }
+        yield_to_io().await;
     }
 }
 
 /// Accepts connections on the core's own port. They stay on this core.
 async fn accept_for_this_core(shard: Rc<Shard>, listener: Listener, name: Arc<str>) {
     loop {
-        let connection = listener.accept().await;
-        if let Some((connection, counted)) = shard.admit(connection, &name).await {
-            shard.metrics.place_here();
-            shard.adopt(connection, counted, Port::OfThisCore);
+        for _ in 0..ACCEPTS_PER_TURN {
+            let connection = listener.accept().await;
+            if let Some((connection, counted)) = shard.admit(connection, &name).await {
+                shard.metrics.place_here();
+                shard.adopt(connection, counted, Port::OfThisCore);
+            }
         }
+        yield_to_io().await;
     }
 }
 

@@ -328,6 +328,10 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The largest request; a larger one closes its connection.");
     int "socket.send.buffer.bytes" = "102400",
         in_effect("The send buffer of a connection's socket; -1 for the system's default.");
+    boolean "ssl.allow.dn.changes" = "false",
+        in_effect("A keystore that is set at run time may have another subject.");
+    boolean "ssl.allow.san.changes" = "false",
+        in_effect("A keystore that is set at run time may lack hosts of the old one.");
     list "ssl.cipher.suites" = "", distinct, dynamic,
         in_effect("The cipher suites that clients may use. Default: all that Ringlog has.");
     string "ssl.client.auth" = "none", one_of(&["required", "requested", "none"]), dynamic,
@@ -394,6 +398,16 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The claim with the groups of a token. ACLs and super.users name them as Group:NAME.");
     string "ringlog.oauthbearer.roles.claim.name",
         in_effect("The claim with the roles of a token. ACLs and super.users name them as Role:NAME.");
+    list "ringlog.audit.events" = "login,denial,change", distinct,
+        in_effect("The events in the audit log: login, denial, change, read and write.");
+    string "ringlog.audit.file",
+        in_effect("The file for the audit log, with one line of JSON for each event.");
+    long "ringlog.audit.file.max.bytes" = "1073741824", at_least(1),
+        in_effect("At this size, the audit file gets the suffix .1, and a new one begins.");
+    string "ringlog.audit.topic",
+        in_effect("The topic for the audit log. The broker creates it if it is missing.");
+    boolean "ringlog.core.dumps.enable" = "false",
+        in_effect("Allows core dumps and debuggers although the broker has keys or passwords.");
     long "ringlog.scrub.interval.ms" = "2419200000",
         in_effect("The time in which all closed segments are checked for damage once. 0 or less: never.");
     long "ringlog.scrub.max.bytes.per.second" = "2097152", at_least(1),

@@ -5,10 +5,12 @@
 //! `ServerTopicConfigSynonyms`, but the descriptions are Ringlog's own.
 
 mod admin;
+mod audit;
 mod authorizer;
 mod broker;
 mod broker_table;
 mod changed;
+mod client;
 mod cluster;
 mod connections;
 mod copies;
@@ -24,6 +26,7 @@ mod not_yet_table;
 mod oauth;
 mod peers;
 pub mod provider;
+mod secrets;
 mod security;
 mod tls;
 mod tokens;
@@ -34,9 +37,11 @@ mod values;
 #[cfg(test)]
 mod tests;
 
+pub use audit::{AuditKind, AuditSettings, is_public};
 pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy, broker_config_def, unknown_setting};
 pub use broker_table::run_time_config_def;
-pub use changed::READ_AT_START;
+pub use changed::{READ_AT_START, is_of_store, store_def};
+pub use client::client_security;
 pub use cluster::FetchLimits;
 pub use connections::listener_limit_def;
 pub use def::{Check, ConfigDef, ConfigProblem, ConfigType, InvalidValue, Status, Value};

@@ -70,13 +70,16 @@ pub async fn handle_bare(shard: Rc<Shard>, peer: Rc<Peer>, message: Bytes) -> Re
 
 async fn log_in(shard: &Shard, peer: &Peer, message: &[u8]) -> Result<Progress, Refused> {
     peer.session.await_key(message).await;
+    let mechanism = peer.session.mechanism();
     let progress = peer
         .session
         .log_in(message, shard.image(), shard.now())
-        .await?;
+        .await
+        .inspect_err(|refused| peer.audit_login(mechanism, Some(&refused.reason)))?;
     if let Some(user) = &progress.user {
         let principal = Principal::user(user).in_groups(progress.groups.clone());
         peer.principal.replace(Arc::new(principal));
+        peer.audit_login(mechanism, None);
     }
     Ok(progress)
 }

@@ -57,11 +57,14 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
     let tls = shard.clients.certificates.borrow().get(&*listener).cloned();
     let rules = tls.as_ref().filter(|_| session.logins().is_none());
     let rules = rules.map(|tls| tls.rules.clone());
-    let source_port = raw.peer().port();
+    let source = raw.peer();
     let Ok(socket) = Channel::new(Socket::adopt(raw), tls.map(|tls| tls.config)) else {
         return;
     };
     let needs_login = session.is_stranger() || socket.is_handshaking();
+    if needs_login {
+        registered.begin_login(source.ip());
+    }
     let login_limit = needs_login.then(|| sleep(Duration::from_millis(LOGIN_MS_MAX)));
     let mut connection = Connection {
         frame_bytes_max,
@@ -70,7 +73,8 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
             principal: RefCell::new(Arc::new(Principal::anonymous())),
             session,
             rights: RefCell::new(None),
-            source_port,
+            audit: shard.clients.audit.clone(),
+            source_port: source.port(),
             listener,
             port,
             client: OnceCell::new(),
@@ -82,7 +86,7 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
             telemetry: Cell::new(None),
         }),
         entry: registered.entry(),
-        _registered: registered,
+        registered,
         shard,
         socket,
         rules,
@@ -105,7 +109,7 @@ struct Connection {
     shard: Rc<Shard>,
     peer: Rc<Peer>,
     entry: Rc<Entry>,
-    _registered: Registered,
+    registered: Registered,
     socket: Channel,
     /// Finds the user of the client's certificate, until that is done.
     rules: Option<Arc<Rules>>,
@@ -191,9 +195,6 @@ impl Connection {
     }
 
     fn poll_turns(&mut self, cx: &mut Context<'_>) -> Poll<End> {
-        if let Some(end) = self.poll_login(cx) {
-            return Poll::Ready(end);
-        }
         for _ in 0..CONNECTION_TURNS_PER_POLL {
             let mut progress = self.poll_exclusive(cx);
             progress |= self.poll_answers(cx);
@@ -211,6 +212,9 @@ impl Connection {
                 Ok(received) => progress |= received,
                 Err(end) => return Poll::Ready(end),
             }
+            if let Some(end) = self.poll_login(cx) {
+                return Poll::Ready(end);
+            }
             if !progress {
                 return Poll::Pending;
             }
@@ -227,6 +231,7 @@ impl Connection {
         let limit = self.login_limit.as_mut()?;
         if !self.peer.session.is_stranger() && !self.socket.is_handshaking() {
             self.login_limit = None;
+            self.registered.end_login();
             return None;
         }
         let is_over = Pin::new(limit).poll(cx).is_ready();
@@ -507,6 +512,9 @@ impl Connection {
 
     fn log_end(&self, end: End) {
         if let End::Fault(reason) = end {
+            if self.socket.is_handshaking() {
+                self.peer.audit_login("TLS", Some(&reason));
+            }
             self.shard.metrics.refused_requests.increment();
             self.shard.clients.connections.log_fault(
                 &self.peer.to_string(),
@@ -524,11 +532,12 @@ fn identify(rules: &mut Option<Arc<Rules>>, socket: &Channel, peer: &Peer) -> Re
     };
     let subject = subject(certificate).unwrap_or_default();
     let user = rules.user(&subject).ok_or_else(|| {
-        End::Fault(format!(
-            "no rule of ssl.principal.mapping.rules fits its certificate, {subject}"
-        ))
+        let why = format!("no rule of ssl.principal.mapping.rules fits its certificate, {subject}");
+        peer.audit_login("TLS", Some(&why));
+        End::Fault(why)
     })?;
     peer.principal.replace(Arc::new(Principal::user(&user)));
+    peer.audit_login("TLS", None);
     Ok(())
 }
 

@@ -113,6 +113,14 @@ impl Session {
             .is_some_and(|it| it.is_by_token)
     }
 
+    /// The name of the mechanism of the login in progress.
+    pub fn mechanism(&self) -> &'static str {
+        match &*self.state.borrow() {
+            State::Begun(begun) => begun.mechanism.name(),
+            _ => "",
+        }
+    }
+
     /// True if the next frame is a message of the login, without a request around it.
     pub fn expects_bare(&self) -> bool {
         matches!(&*self.state.borrow(), State::Begun(begun) if begun.form == Form::Bare)
@@ -365,8 +373,6 @@ impl Users for Listed {
     }
 
     fn any_credential(&self, hash: Hash) -> Option<&UserScramCredentialRecord> {
-        self.image
-            .credentials()
-            .find(|it| it.mechanism == hash.code())
+        self.image.any_credential(hash.code())
     }
 }
