@@ -48,7 +48,7 @@ class Broker:
         """The broker's CPU seconds, hops, and produce and fetch requests."""
         page = urllib.request.urlopen(f"http://{self.admin}/metrics").read().decode()
         total = lambda pattern: sum(int(n) for n in re.findall(rf"^{pattern} (\d+)$", page, re.M))
-        hops = total(r"ringlog_hops_total\{.*\}")
+        hops = total(r"ringlog_requests_forwarded_total\{.*\}")
         requests = total(r'ringlog_requests_total\{.*api="(?:Produce|Fetch)"\}')
         return time.clock_gettime((~self.process.pid << 3) | 2), hops, requests
 

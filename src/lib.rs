@@ -25,6 +25,7 @@
 //! | how clients log in; certificates and their keys | [`sasl`], [`certificates`] |
 //! | client quotas, and what clients have used of them | [`quota`] |
 //! | regular expressions from clients | [`pattern`] |
+//! | the figures of topics and groups for a scrape; lag | [`metrics`] |
 //! | the metrics that clients push | [`telemetry`] |
 //! | the cluster's state, its changes, all settings | [`metadata`], [`metadata::controller`], [`metadata::config`] |
 //!
@@ -63,6 +64,7 @@ pub mod group;
 pub mod kraft;
 pub mod log;
 pub mod metadata;
+pub mod metrics;
 pub mod partition;
 pub mod pattern;
 pub mod protocol;

@@ -9,12 +9,13 @@ mod source;
 use source::{Named, Source};
 
 /// Bytes and state machines.
-const PURE: [&str; 17] = [
+const PURE: [&str; 18] = [
     "access",
     "base",
     "certificates",
     "protocol",
     "log",
+    "metrics",
     "partition",
     "pattern",
     "replication",

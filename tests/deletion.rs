@@ -231,5 +231,5 @@ fn ringlog() -> bool {
 
 fn assert_none_poisoned(broker: &Broker) {
     let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
-    assert_eq!(page.total("ringlog_poisoned_partitions"), 0);
+    assert_eq!(page.total("ringlog_partitions_offline"), 0);
 }

@@ -574,7 +574,7 @@ fn takes_direct_writes(probe: &Path) -> bool {
 
 fn assert_none_poisoned(broker: &Broker) {
     let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
-    assert_eq!(page.total("ringlog_poisoned_partitions"), 0);
+    assert_eq!(page.total("ringlog_partitions_offline"), 0);
 }
 
 /// True if Ringlog is the broker under test. Kafka's data directory exists before its start.

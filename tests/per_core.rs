@@ -236,7 +236,7 @@ fn start() -> Option<Broker> {
 
 fn hops(broker: &Broker) -> u64 {
     let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
-    page.total("ringlog_hops_total")
+    page.total("ringlog_requests_forwarded_total")
 }
 
 fn leaders(connection: &mut Connection, topic: &str) -> Vec<(i32, i32)> {

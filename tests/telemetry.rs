@@ -1,9 +1,114 @@
-//! A Java client pushes its metrics to the broker (KIP-714).
+//! How operators see a broker: its metrics, its log, and the metrics that clients push (KIP-714).
 #![cfg(feature = "broker")]
 
 mod common;
 
-use common::{Broker, Options, client, deps, kafka, metrics};
+use std::process::Command;
+use std::time::Duration;
+
+use common::broker::{Kind, ringlog_binary};
+use common::wire::{Connection, batch};
+use common::{Broker, Options, client, deps, kafka, metrics, topics, wait_for};
+
+const LIMIT: Duration = Duration::from_secs(60);
+
+/// Runs a command of `ringlog` that must succeed, and returns its output.
+fn ringlog(broker: &Broker, line: &str) -> String {
+    let mut command = Command::new(ringlog_binary());
+    command
+        .args(line.split(' '))
+        .env("RINGLOG_SERVER", broker.bootstrap());
+    let done = command.output().expect("ringlog starts");
+    assert!(done.status.success(), "{line}: {done:?}");
+    String::from_utf8(done.stdout).expect("text")
+}
+
+fn page(broker: &Broker) -> String {
+    metrics::get(broker.admin().expect("an admin address"), "/metrics")
+}
+
+fn value(page: &str, series: &str) -> Option<f64> {
+    let mut lines = page.lines();
+    lines.find_map(|line| line.strip_prefix(series)?.strip_prefix(' ')?.parse().ok())
+}
+
+/// Waits until a series has such a value, and returns that page.
+fn wait_for_value(broker: &Broker, series: &str, fits: impl Fn(Option<f64>) -> bool) -> String {
+    wait_for(series, LIMIT, || {
+        Some(page(broker)).filter(|page| fits(value(page, series)))
+    })
+}
+
+/// A broker whose group `shop` has not read the eight records in the four partitions of `orders`.
+fn broker_with_lag() -> (Broker, Connection) {
+    let broker = Broker::start_kind(Kind::Ringlog, Options::quick_groups());
+    let mut connection = Connection::open(broker.address());
+    connection.create_topic("orders", 4, &[("max.message.bytes", "1000")]);
+    for partition in 0..4 {
+        assert_eq!(
+            connection.produce("orders", partition, batch(&[b"a", b"b"])),
+            (0, 0)
+        );
+    }
+    ringlog(
+        &broker,
+        "group reset shop --topic orders --to earliest --yes",
+    );
+    (broker, connection)
+}
+
+#[test]
+fn the_page_shows_traffic_errors_and_lag() {
+    const RECORDS: &str = r#"ringlog_group_lag_records{group="shop",topic="orders"}"#;
+    const SECONDS: &str = r#"ringlog_group_lag_seconds{group="shop",topic="orders"}"#;
+    let (mut broker, mut connection) = broker_with_lag();
+    assert_eq!(connection.produce("orders", 0, batch(&[&[0; 2000]])).0, 10);
+    assert_eq!(connection.fetch("orders", 1, 0).1.len(), 2);
+    let page = wait_for_value(&broker, SECONDS, |it| it > Some(0.0));
+    let bytes = batch(&[b"a", b"b"]).len() as f64;
+    for (series, expected) in [
+        (RECORDS, 8.0),
+        (
+            r#"ringlog_group_lag_unknown_partitions{group="shop",topic="orders"}"#,
+            0.0,
+        ),
+        (r#"ringlog_group_state{group="shop",state="Empty"}"#, 1.0),
+        (r#"ringlog_topic_partitions{topic="orders"}"#, 4.0),
+        (r#"ringlog_topic_bytes{topic="orders"}"#, 4.0 * bytes),
+        (r#"ringlog_topic_in_records_total{topic="orders"}"#, 8.0),
+        (
+            r#"ringlog_topic_in_bytes_total{topic="orders"}"#,
+            4.0 * bytes,
+        ),
+        (r#"ringlog_topic_out_bytes_total{topic="orders"}"#, bytes),
+        (
+            r#"ringlog_request_errors_total{api="Produce",error="MESSAGE_TOO_LARGE"}"#,
+            1.0,
+        ),
+        (r#"ringlog_request_seconds_count{api="Produce"}"#, 5.0),
+        (
+            r#"ringlog_request_stage_seconds_count{api="Produce",stage="wait"}"#,
+            5.0,
+        ),
+    ] {
+        assert_eq!(value(&page, series), Some(expected), "{series} in\n{page}");
+    }
+    assert!(value(&page, "ringlog_disk_sync_seconds_count") >= Some(4.0));
+
+    broker.terminate("TERM");
+    broker.restart();
+    let page = wait_for_value(&broker, SECONDS, |it| it > Some(0.0));
+    assert_eq!(value(&page, RECORDS), Some(8.0));
+    ringlog(&broker, "group reset shop --topic orders --to latest --yes");
+    let page = wait_for_value(&broker, RECORDS, |it| it == Some(0.0));
+    assert_eq!(value(&page, SECONDS), Some(0.0));
+    assert_eq!(
+        topics::delete(&mut Connection::open(broker.address()), "orders"),
+        0
+    );
+    let page = wait_for_value(&broker, RECORDS, |it| it.is_none());
+    assert!(!page.contains("orders"), "{page}");
+}
 
 #[test]
 fn clients_push_the_metrics_that_a_tool_asks_for() {

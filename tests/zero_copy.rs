@@ -198,7 +198,7 @@ impl Moved {
     }
 
     fn from(counter: impl Fn(&str) -> u64) -> Moved {
-        let tail = counter("ringlog_fetch_tail_bytes_total");
+        let tail = counter("ringlog_fetch_memory_bytes_total");
         let sendfile = counter("ringlog_fetch_sendfile_bytes_total");
         let copied = counter("ringlog_fetch_copied_bytes_total");
         Moved {

@@ -3,10 +3,12 @@
 pub mod defects;
 mod ids;
 pub mod limits;
+mod log_limit;
 mod time;
 
 pub use ids::{
     GenerationId, LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerEpoch, ProducerId, ShardId,
     TopicId, TopicPartition,
 };
+pub use log_limit::LogLimit;
 pub use time::{MonoMs, Now, TimestampMs};

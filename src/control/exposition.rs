@@ -1,24 +1,48 @@
-//! The /metrics page in the OpenMetrics text format, which Prometheus reads.
+//! The /metrics page in the formats that Prometheus reads, and the metrics that have a series for each shard.
 
 use std::fmt;
 use std::sync::Arc;
 
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::text::encode;
-use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
+use prometheus_client::encoding::{DescriptorEncoder, EncodeCounterValue, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
 use super::client_metrics::OfClients;
-use super::metrics::{Cell, QuotaCells, ShardMetrics};
+use super::families::OfBroker;
+use super::metrics::{Cell, ShardMetrics};
+use super::surveyor::Findings;
 use crate::protocol::ApiKey;
 use crate::quota::Quota;
 use crate::telemetry::Telemetry;
 
-/// The page's content type.
-pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+/// The formats of the page.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Format {
+    OpenMetrics,
+    /// Prometheus's older text format, which all tools read.
+    Text,
+}
+
+impl Format {
+    /// The format for a request with this `Accept` header.
+    pub fn accepted(accept: &str) -> Format {
+        match accept.contains("application/openmetrics-text") {
+            true => Format::OpenMetrics,
+            false => Format::Text,
+        }
+    }
+
+    pub fn content_type(self) -> &'static str {
+        match self {
+            Format::OpenMetrics => "application/openmetrics-text; version=1.0.0; charset=utf-8",
+            Format::Text => "text/plain; version=0.0.4; charset=utf-8",
+        }
+    }
+}
 
 /// A metric: its name, its help text and its cell. The names of counters get the suffix `_total`.
 type Row = (&'static str, &'static str, fn(&ShardMetrics) -> &Cell);
@@ -44,7 +68,7 @@ const GAUGES: &[Row] = &[
         |m| &m.under_min_isr_partitions,
     ),
     (
-        "ringlog_poisoned_partitions",
+        "ringlog_partitions_offline",
         "Partitions that are offline after a disk error",
         |m| &m.poisoned_partitions,
     ),
@@ -74,25 +98,9 @@ const GAUGES: &[Row] = &[
         |m| &m.parked_fetches,
     ),
     (
-        "ringlog_tail_bytes",
+        "ringlog_record_cache_bytes",
         "Memory for the newest records of all partitions",
         |m| &m.tail_bytes,
-    ),
-];
-
-/// A counter for each kind of quota.
-type QuotaRow = (&'static str, &'static str, fn(&ShardMetrics) -> &QuotaCells);
-
-const QUOTAS: &[QuotaRow] = &[
-    (
-        "ringlog_throttled",
-        "Requests and connections that exceeded a quota",
-        |m| &m.throttled,
-    ),
-    (
-        "ringlog_throttle_milliseconds",
-        "The sum of their throttle times",
-        |m| &m.throttled_ms,
     ),
 ];
 
@@ -116,7 +124,7 @@ const COUNTERS: &[Row] = &[
         &m.bytes_out
     }),
     (
-        "ringlog_fetch_tail_bytes",
+        "ringlog_fetch_memory_bytes",
         "Record bytes sent from memory",
         |m| &m.fetch_tail_bytes,
     ),
@@ -180,25 +188,54 @@ const COUNTERS: &[Row] = &[
         |m| &m.compaction_written_bytes,
     ),
     (
-        "ringlog_hops",
+        "ringlog_requests_forwarded",
         "Calls to other cores for their partitions or groups",
         |m| &m.hops,
     ),
-    ("ringlog_mesh_messages", "Messages between threads", |m| {
+    ("ringlog_thread_messages", "Messages between threads", |m| {
         &m.mesh_messages
     }),
 ];
 
 pub fn page(
     shards: &Arc<[ShardMetrics]>,
+    findings: Arc<Findings>,
     telemetry: &Arc<Telemetry>,
+    format: Format,
 ) -> Result<String, fmt::Error> {
     let mut registry = Registry::default();
     registry.register_collector(Box::new(Cells(shards.clone())));
+    let shards = shards.clone();
+    registry.register_collector(Box::new(OfBroker { shards, findings }));
     registry.register_collector(Box::new(OfClients(telemetry.clone())));
     let mut text = String::new();
     encode(&mut text, &registry)?;
-    Ok(text)
+    Ok(match format {
+        Format::OpenMetrics => text,
+        Format::Text => older_format(&text),
+    })
+}
+
+/// Converts a page from OpenMetrics. The samples are the same, but a family has the name of its samples.
+fn older_format(page: &str) -> String {
+    let mut text = String::with_capacity(page.len());
+    let mut help = "";
+    for line in page.split_inclusive('\n') {
+        if let Some(rest) = line.strip_prefix("# HELP ") {
+            help = rest.split_once(' ').map_or("\n", |(_, help)| help);
+        } else if let Some(rest) = line.strip_prefix("# TYPE ") {
+            let (name, kind) = rest.trim_end().split_once(' ').unwrap_or_default();
+            let (suffix, kind) = match kind {
+                "counter" => ("_total", kind),
+                "info" => ("_info", "gauge"),
+                _ => ("", kind),
+            };
+            text += &format!("# HELP {name}{suffix} {help}# TYPE {name}{suffix} {kind}\n");
+        } else if !line.starts_with('#') {
+            text += line;
+        }
+    }
+    text
 }
 
 /// All cells of all shards, read when the page is made.
@@ -216,17 +253,30 @@ impl Collector for Cells {
             self.family(&mut encoder, name, help, MetricType::Counter, value)?;
         }
         let of_apis = |shard: &ShardMetrics| {
-            let of = |api: &ApiKey| (api.spec().name, shard.requests.of(*api).get());
+            let of = |api: &ApiKey| (api.spec().name, shard.apis.requests(*api));
             ApiKey::ALL.iter().map(of).collect()
         };
         self.labelled(&mut encoder, "ringlog_requests", "Requests", "api", of_apis)?;
-        for (name, help, cells) in QUOTAS {
-            let of_quotas = |shard: &ShardMetrics| {
-                let of = |quota: Quota| (quota.name(), cells(shard).of(quota).get());
-                Quota::ALL.map(of).to_vec()
+        let throttled = |shard: &ShardMetrics| {
+            let of = |quota: Quota| (quota.name(), shard.throttled.of(quota).get());
+            Quota::ALL.map(of).to_vec()
+        };
+        let help = "Requests and connections that exceeded a quota";
+        self.labelled(&mut encoder, "ringlog_throttled", help, "quota", throttled)?;
+        let seconds = |shard: &ShardMetrics| {
+            let of = |quota: Quota| {
+                (
+                    quota.name(),
+                    shard.throttled_ms.of(quota).get() as f64 / 1e3,
+                )
             };
-            self.labelled(&mut encoder, name, help, "quota", of_quotas)?;
-        }
+            Quota::ALL.map(of).to_vec()
+        };
+        let (name, help) = (
+            "ringlog_throttle_seconds",
+            "The sum of their throttle times",
+        );
+        self.labelled(&mut encoder, name, help, "quota", seconds)?;
         process(&mut encoder)
     }
 }
@@ -249,19 +299,19 @@ impl Cells {
     }
 
     /// A counter by shard and another label, without the values that were never counted.
-    fn labelled(
+    fn labelled<N: EncodeCounterValue + Default + PartialOrd>(
         &self,
         encoder: &mut DescriptorEncoder<'_>,
         name: &str,
         help: &str,
         label: &str,
-        counts: impl Fn(&ShardMetrics) -> Vec<(&'static str, u64)>,
+        counts: impl Fn(&ShardMetrics) -> Vec<(&'static str, N)>,
     ) -> fmt::Result {
         let mut family = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
         for (index, shard) in self.0.iter().enumerate() {
             for (value, count) in counts(shard) {
                 let labels = [("shard", index.to_string()), (label, value.to_owned())];
-                if count > 0 {
+                if count > N::default() {
                     ConstCounter::new(count).encode(family.encode_family(&labels)?)?;
                 }
             }
@@ -309,17 +359,29 @@ mod tests {
             Arc::from([ShardMetrics::default(), ShardMetrics::default()]);
         shards[1].connections.set(7);
         shards[0].fetch_sendfile_bytes.add(100);
-        shards[0].count_request(ApiKey::Produce);
-        shards[0].count_request(ApiKey::Produce);
+        shards[0].count_request(ApiKey::Produce, 3);
+        shards[0].count_request(ApiKey::Produce, 13);
+        for (shard, us) in [(0, 1000), (1, 1001), (1, 99_000_000)] {
+            let produce = shards[shard].apis.of(ApiKey::Produce);
+            produce.time.observe(us);
+            produce.count_error(-1);
+        }
         shards[1].throttled(Quota::Fetch, 250);
-        let page = page(&shards, &Arc::default()).unwrap();
+        let page = |format| page(&shards, Arc::default(), &Arc::default(), format).unwrap();
+        let (older, page) = (page(Format::Text), page(Format::OpenMetrics));
+        assert!(older.contains("\n# TYPE ringlog_disk_syncs_total counter\n"));
         for line in [
             "ringlog_connections{shard=\"1\"} 7",
             "ringlog_connections{shard=\"0\"} 0",
             "ringlog_fetch_sendfile_bytes_total{shard=\"0\"} 100",
             "ringlog_requests_total{shard=\"0\",api=\"Produce\"} 2",
             "ringlog_throttled_total{shard=\"1\",quota=\"consumer_byte_rate\"} 1",
-            "ringlog_throttle_milliseconds_total{shard=\"1\",quota=\"consumer_byte_rate\"} 250",
+            "ringlog_throttle_seconds_total{shard=\"1\",quota=\"consumer_byte_rate\"} 0.25",
+            "ringlog_requests_by_version_total{api=\"Produce\",version=\"3\"} 1",
+            "ringlog_request_errors_total{api=\"Produce\",error=\"UNKNOWN_SERVER_ERROR\"} 3",
+            "ringlog_request_seconds_bucket{le=\"0.001\",api=\"Produce\"} 1",
+            "ringlog_request_seconds_bucket{le=\"30.0\",api=\"Produce\"} 2",
+            "ringlog_request_seconds_count{api=\"Produce\"} 3",
             "# TYPE ringlog_disk_syncs counter",
             "# EOF",
         ] {

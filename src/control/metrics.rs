@@ -1,10 +1,12 @@
 //! The metrics of the shards.
 //!
-//! Each shard writes its own atomic cells without further synchronization. The control thread reads them when a client
+//! Each shard writes its own atomic cells without further synchronization. The admin thread reads them when a client
 //! requests the page.
 
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
+use super::mailbox::Mailbox;
 use crate::protocol::ApiKey;
 use crate::quota::Quota;
 
@@ -47,24 +49,132 @@ const _: () = {
     let mut i = 0;
     while i < ApiKey::ALL.len() {
         assert!((ApiKey::ALL[i].code() as usize) < API_SLOTS);
+        assert!(ApiKey::ALL[i].spec().max_version as usize + 1 < VERSION_SLOTS);
         i += 1;
     }
 };
 
-/// A cell for each API.
-#[derive(Debug)]
-pub struct ApiCells([Cell; API_SLOTS]);
+/// Room for every version of an API.
+const VERSION_SLOTS: usize = 32;
 
-impl Default for ApiCells {
-    fn default() -> ApiCells {
-        ApiCells(std::array::from_fn(|_| Cell::default()))
+/// Room for every error code, from -1 on. The last place counts all higher ones.
+const ERROR_SLOTS: usize = 192;
+
+/// The upper bounds of the buckets of a histogram. A further bucket has no bound.
+pub const BUCKETS_US: [u64; 18] = [
+    50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000,
+    1_000_000, 2_500_000, 5_000_000, 10_000_000, 30_000_000,
+];
+
+/// A histogram of durations.
+#[derive(Debug, Default)]
+pub struct Histogram {
+    /// Each duration counts in one bucket only.
+    pub counts: [Cell; BUCKETS_US.len() + 1],
+    pub sum_us: Cell,
+}
+
+impl Histogram {
+    pub fn observe(&self, us: u64) {
+        // Most durations are short, so this is faster than a binary search.
+        let bucket = BUCKETS_US.iter().position(|bound| us <= *bound);
+        self.counts[bucket.unwrap_or(BUCKETS_US.len())].increment();
+        self.sum_us.add(us);
     }
 }
 
-impl ApiCells {
-    /// The API's cell.
-    pub fn of(&self, api: ApiKey) -> &Cell {
-        &self.0[api.code() as usize]
+/// The stages of a request.
+#[derive(Clone, Copy, Debug)]
+pub enum Stage {
+    /// The core reads the last bytes of the request, and works on it until it has to wait.
+    Handle,
+    /// The request waits for a disk, replicas, new records, another core, or earlier requests of its connection.
+    Wait,
+    /// The core completes the response, and passes it to the kernel as fast as the client reads.
+    Send,
+}
+
+impl Stage {
+    pub const ALL: [Stage; 3] = [Stage::Handle, Stage::Wait, Stage::Send];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Stage::Handle => "handle",
+            Stage::Wait => "wait",
+            Stage::Send => "send",
+        }
+    }
+}
+
+/// The metrics of one API on one shard.
+#[derive(Debug)]
+pub struct ApiMetrics {
+    /// The time of all stages together.
+    pub time: Histogram,
+    stages: [Histogram; Stage::ALL.len()],
+    versions: [Cell; VERSION_SLOTS],
+    errors: [Cell; ERROR_SLOTS],
+}
+
+impl ApiMetrics {
+    #[cold]
+    fn new() -> Box<ApiMetrics> {
+        Box::new(ApiMetrics {
+            time: Histogram::default(),
+            stages: Default::default(),
+            versions: Default::default(),
+            errors: std::array::from_fn(|_| Cell::default()),
+        })
+    }
+
+    pub fn stage(&self, stage: Stage) -> &Histogram {
+        &self.stages[stage as usize]
+    }
+
+    pub fn count_error(&self, code: i16) {
+        let slot = usize::try_from(i32::from(code) + 1).unwrap_or(usize::MAX);
+        self.errors[slot.min(ERROR_SLOTS - 1)].increment();
+    }
+
+    /// The error codes that were counted, with their counts.
+    pub fn errors(&self) -> impl Iterator<Item = (i16, u64)> {
+        counted(&self.errors, -1)
+    }
+
+    /// The versions that were requested, with their counts.
+    pub fn versions(&self) -> impl Iterator<Item = (i16, u64)> {
+        counted(&self.versions, 0)
+    }
+}
+
+fn counted(cells: &[Cell], first: i16) -> impl Iterator<Item = (i16, u64)> {
+    let counts = (first..).zip(cells.iter().map(Cell::get));
+    counts.filter(|(_, count)| *count > 0)
+}
+
+/// The metrics of each API. They are created with its first request.
+#[derive(Debug)]
+pub struct Apis([OnceLock<Box<ApiMetrics>>; API_SLOTS]);
+
+impl Default for Apis {
+    fn default() -> Apis {
+        Apis(std::array::from_fn(|_| OnceLock::new()))
+    }
+}
+
+impl Apis {
+    pub fn of(&self, api: ApiKey) -> &ApiMetrics {
+        self.0[api.code() as usize].get_or_init(ApiMetrics::new)
+    }
+
+    pub fn if_used(&self, api: ApiKey) -> Option<&ApiMetrics> {
+        self.0[api.code() as usize].get().map(|it| &**it)
+    }
+
+    /// The number of requests to an API.
+    pub fn requests(&self, api: ApiKey) -> u64 {
+        let versions = self.if_used(api).into_iter().flat_map(ApiMetrics::versions);
+        versions.map(|(_, count)| count).sum()
     }
 }
 
@@ -90,7 +200,9 @@ pub struct ShardMetrics {
     pub connections: Cell,
     /// Connections that were accepted or adopted since the start.
     pub connections_total: Cell,
-    pub requests: ApiCells,
+    pub apis: Apis,
+    /// The questions of scrapes.
+    pub mailbox: Mailbox,
     /// Requests that ended their connection: malformed, of a version that is not served, or failed with `acks=0`.
     pub refused_requests: Cell,
     /// Bytes received from clients.
@@ -117,6 +229,8 @@ pub struct ShardMetrics {
     pub disk_write_bytes: Cell,
     /// Syncs of segments.
     pub disk_syncs: Cell,
+    pub disk_write_time: Histogram,
+    pub disk_sync_time: Histogram,
     /// Reads that needed a file.
     pub cold_reads: Cell,
     /// Bytes that were read into the page cache before they were sent.
@@ -162,8 +276,9 @@ pub struct ShardMetrics {
 }
 
 impl ShardMetrics {
-    pub fn count_request(&self, api: ApiKey) {
-        self.requests.of(api).increment();
+    /// Counts a request with a version that is served.
+    pub fn count_request(&self, api: ApiKey, version: i16) {
+        self.apis.of(api).versions[version as usize].increment();
     }
 
     /// Counts a request or a connection that exceeded a quota.

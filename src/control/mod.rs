@@ -8,19 +8,23 @@
 //! | a cluster with other controllers | [`member`] |
 //! | the loop, signals, clean shutdown | [`run`](mod@run), [`log_dirs`], [`checkpoints`] |
 //! | the admin server | [`web`], [`exposition`], [`metrics`], [`client_metrics`] |
+//! | the figures that a scrape asks for | [`surveyor`], [`mailbox`], [`families`] |
 
 pub(crate) mod checkpoints;
 pub(crate) mod client_metrics;
 pub(crate) mod controller;
 pub(crate) mod draft;
 pub(crate) mod exposition;
+mod families;
 mod handlers;
 pub(crate) mod log_dirs;
 pub(crate) mod log_writer;
+pub mod mailbox;
 pub(crate) mod member;
 pub mod metadata_log;
 pub mod metrics;
 pub mod run;
+pub mod surveyor;
 pub mod tls;
 pub mod turns;
 pub mod web;

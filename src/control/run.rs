@@ -19,6 +19,7 @@ use super::log_writer::{LogWriter, Written};
 use super::member::{Member, MemberError, News};
 use super::metadata_log::MetadataLog;
 use super::metrics::ShardMetrics;
+use super::surveyor::Surveyor;
 use super::web::{self, Pages};
 use crate::base::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::base::{Offset, ShardId};
@@ -109,6 +110,7 @@ async fn serve(start: ControlStart) -> Result<(), ControlError> {
     let ready = Arc::new(AtomicBool::new(false));
     let pages = Pages {
         metrics: start.metrics,
+        surveyor: Surveyor::new(start.controller.image(), &start.log_dirs),
         telemetry: start.telemetry,
         ready: ready.clone(),
     };

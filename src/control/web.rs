@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::extract::State;
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use axum::serve::Listener;
@@ -23,8 +23,9 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::{Sleep, sleep};
 
-use super::exposition;
+use super::exposition::{self, Format};
 use super::metrics::ShardMetrics;
+use super::surveyor::Surveyor;
 use crate::base::limits::{ADMIN_CONNECTION_MS_MAX, ADMIN_CONNECTIONS_MAX};
 use crate::telemetry::Telemetry;
 
@@ -36,6 +37,7 @@ const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
 pub struct Pages {
     /// The metrics of all shards.
     pub metrics: Arc<[ShardMetrics]>,
+    pub surveyor: Surveyor,
     /// The metrics that clients push.
     pub telemetry: Arc<Telemetry>,
     /// True while the broker serves clients.
@@ -80,9 +82,12 @@ async fn serve(listener: TcpListener, pages: Pages) -> io::Result<()> {
     axum::serve(listener, router).await
 }
 
-async fn metrics(State(pages): State<Pages>) -> impl IntoResponse {
-    match exposition::page(&pages.metrics, &pages.telemetry) {
-        Ok(page) => Ok(([(header::CONTENT_TYPE, exposition::CONTENT_TYPE)], page)),
+async fn metrics(State(pages): State<Pages>, headers: HeaderMap) -> impl IntoResponse {
+    let accept = headers.get(header::ACCEPT).and_then(|it| it.to_str().ok());
+    let format = Format::accepted(accept.unwrap_or_default());
+    let findings = pages.surveyor.findings(pages.metrics.clone()).await;
+    match exposition::page(&pages.metrics, findings, &pages.telemetry, format) {
+        Ok(page) => Ok(([(header::CONTENT_TYPE, format.content_type())], page)),
         Err(_) => Err(StatusCode::INTERNAL_SERVER_ERROR),
     }
 }
@@ -215,6 +220,7 @@ mod tests {
         let address = listener.local_addr().unwrap();
         let pages = Pages {
             metrics: Arc::from([ShardMetrics::default()]),
+            surveyor: Surveyor::default(),
             telemetry: Arc::default(),
             ready: Arc::new(AtomicBool::new(true)),
         };

@@ -29,6 +29,7 @@ mod pending;
 pub mod records;
 mod replay;
 mod streams;
+mod survey;
 mod timers;
 mod tombstones;
 mod txn_offset_commit;

@@ -80,6 +80,13 @@ impl SendQueue {
         }
     }
 
+    /// Adds several pieces. Returns the number of their bytes.
+    pub fn push_all(&mut self, pieces: Vec<Piece>) -> u64 {
+        let before = self.len_bytes();
+        pieces.into_iter().for_each(|piece| self.push(piece));
+        self.len_bytes() - before
+    }
+
     /// Bytes not yet sent.
     pub fn len_bytes(&self) -> u64 {
         self.left

@@ -32,4 +32,4 @@ pub use header::{
 };
 pub use message::{Message, Records};
 pub use reader::{LossyStrings, Reader};
-pub use writer::{Encoded, Gap, Writer};
+pub use writer::{Encoded, ErrorCodes, Gap, Writer};

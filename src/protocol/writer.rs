@@ -22,6 +22,28 @@ pub struct Encoded {
     pub gaps: Vec<Gap>,
     /// The place of the throttle time in the buffer, or 0 if the message has none.
     pub throttle_time_at: usize,
+    pub errors: ErrorCodes,
+}
+
+/// The first few different error codes of a message, for the metrics. Free places are 0.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct ErrorCodes([i16; 4]);
+
+impl ErrorCodes {
+    pub fn is_empty(self) -> bool {
+        self.0[0] == 0
+    }
+
+    pub fn iter(self) -> impl Iterator<Item = i16> {
+        self.0.into_iter().take_while(|code| *code != 0)
+    }
+
+    #[cold]
+    fn insert(&mut self, code: i16) {
+        if let Some(place) = self.0.iter_mut().find(|it| **it == code || **it == 0) {
+            *place = code;
+        }
+    }
 }
 
 /// A buffer of encoded bytes, with gaps for record bytes that are elsewhere.
@@ -33,6 +55,7 @@ pub struct Writer {
     gaps: Vec<Gap>,
     gap_bytes: usize,
     throttle_time_at: usize,
+    errors: ErrorCodes,
 }
 
 impl Writer {
@@ -57,6 +80,7 @@ impl Writer {
             buf: self.buf,
             gaps: self.gaps,
             throttle_time_at: self.throttle_time_at,
+            errors: self.errors,
         }
     }
 
@@ -109,6 +133,14 @@ impl Writer {
     pub fn throttle_time_ms(&mut self, value: i32) {
         self.throttle_time_at = self.buf.len();
         self.i32(value);
+    }
+
+    /// An error code. It is kept, so that no handler has to count its errors.
+    pub fn error_code(&mut self, value: i16) {
+        if value != 0 {
+            self.errors.insert(value);
+        }
+        self.i16(value);
     }
 
     /// An INT64.

@@ -1,24 +1,58 @@
 //! The metrics of one shard, and the choice of a shard for new connections.
 
+use std::cell::{Cell, RefCell};
+use std::collections::HashMap;
 use std::ops::Deref;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use crate::base::ShardId;
+use crate::base::{ShardId, TopicId};
 use crate::control::metrics::ShardMetrics;
 use crate::io::socket::SocketCounters;
+use crate::metrics::{Library, Timeline, TopicFigures};
 
 /// The cells that this shard writes.
 #[derive(Clone)]
 pub struct Metrics {
     all: Arc<[ShardMetrics]>,
     own: ShardId,
+    tallies: Rc<RefCell<Tallies>>,
+}
+
+/// The counts by name, which only this shard reads. A survey copies them.
+#[derive(Default)]
+struct Tallies {
+    /// The traffic of each topic. It does not fall when a partition leaves.
+    traffic: HashMap<TopicId, TopicFigures>,
+    /// The open connections of each library.
+    libraries: HashMap<Library, u64>,
+}
+
+/// The measurements of one partition.
+#[derive(Default)]
+pub struct Meter {
+    /// The records and the bytes that it has appended as the leader since the last survey.
+    appended: Cell<(u64, u64)>,
+    pub timeline: RefCell<Timeline>,
+}
+
+impl Meter {
+    pub fn appended(&self, bytes: usize, records: i32) {
+        let records = u64::try_from(records).unwrap_or(0);
+        self.appended
+            .update(|sum| (sum.0 + records, sum.1 + bytes as u64));
+    }
 }
 
 impl Metrics {
     /// The cells of one shard.
     pub fn new(all: Arc<[ShardMetrics]>, own: ShardId) -> Metrics {
-        Metrics { all, own }
+        Metrics {
+            all,
+            own,
+            tallies: Rc::default(),
+        }
     }
 
     /// Chooses the shard with the fewest connections for a new one. Prefers this shard if several have the same number.
@@ -58,6 +92,64 @@ impl Metrics {
         self.batches_in.increment();
         self.record_bytes_in.add(bytes as u64);
         self.records_in.add(u64::try_from(records).unwrap_or(0));
+    }
+
+    /// Counts the bytes of records in a response to a consumer, by topic.
+    pub fn fetched(&self, parts: impl Iterator<Item = (TopicId, usize)>) {
+        let mut parts = parts.filter(|(_, bytes)| *bytes > 0).peekable();
+        while let Some((topic, mut bytes)) = parts.next() {
+            while let Some((_, more)) = parts.next_if(|next| next.0 == topic) {
+                bytes += more;
+            }
+            let traffic = &mut self.tallies.borrow_mut().traffic;
+            traffic.entry(topic).or_default().out_bytes += bytes as u64;
+        }
+    }
+
+    /// Moves the counts of a partition to its topic.
+    pub fn collect(&self, topic: TopicId, meter: &Meter) {
+        let (records, bytes) = meter.appended.take();
+        if bytes > 0 {
+            let traffic = &mut self.tallies.borrow_mut().traffic;
+            let figures = traffic.entry(topic).or_default();
+            figures.in_records += records;
+            figures.in_bytes += bytes;
+        }
+    }
+
+    /// The traffic of all topics.
+    pub fn traffic(&self) -> HashMap<TopicId, TopicFigures> {
+        self.tallies.borrow().traffic.clone()
+    }
+
+    /// Keeps only the traffic of topics that still exist.
+    pub fn keep_topics(&self, exists: impl Fn(TopicId) -> bool) {
+        let traffic = &mut self.tallies.borrow_mut().traffic;
+        traffic.retain(|topic, _| exists(*topic));
+    }
+
+    /// A client has named its library.
+    pub fn library_came(&self, library: Library) {
+        *self
+            .tallies
+            .borrow_mut()
+            .libraries
+            .entry(library)
+            .or_default() += 1;
+    }
+
+    /// The connection of such a client has ended.
+    pub fn library_went(&self, library: &Library) {
+        let libraries = &mut self.tallies.borrow_mut().libraries;
+        match libraries.get_mut(library) {
+            Some(count) if *count > 1 => *count -= 1,
+            _ => drop(libraries.remove(library)),
+        }
+    }
+
+    /// The open connections of each library.
+    pub fn libraries(&self) -> Vec<(Library, u64)> {
+        Vec::from_iter(self.tallies.borrow().libraries.clone())
     }
 
     /// Adds the traffic of a connection.

@@ -23,6 +23,7 @@ pub(crate) mod partitions;
 pub(crate) mod replicas;
 pub(crate) mod run;
 pub(crate) mod start;
+mod survey;
 pub(crate) mod timer;
 pub(crate) mod upkeep;
 

@@ -18,7 +18,7 @@ use crate::shard::metrics::Metrics;
 use crate::shard::partitions::{Partitions, moves};
 use crate::shard::replicas::{aside, isr};
 use crate::shard::start::{ShardListener, ShardStart};
-use crate::shard::{Shard, drain, timer, upkeep};
+use crate::shard::{Shard, drain, survey, timer, upkeep};
 
 /// The time between two looks of a starting broker whether its cluster has let it in.
 const UNFENCED_CHECK: Duration = Duration::from_millis(10);
@@ -43,6 +43,11 @@ pub async fn run(start: ShardStart) -> io::Result<()> {
     shard.spawn(isr::run_isr_changes(shard.clone()));
     shard.spawn(moves::run_moves(shard.clone()));
     shard.spawn(aside::run_asides(shard.clone()));
+    // The simulation has no admin server.
+    if !cfg!(feature = "sim") {
+        let bell = shard.metrics.mailbox.open()?;
+        shard.spawn(survey::run_surveys(shard.clone(), bell));
+    }
     let mut accepting = Vec::new();
     for ShardListener { name, shared, own } in start.listeners {
         if let Some(own) = own {

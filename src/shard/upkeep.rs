@@ -7,7 +7,7 @@ use crate::base::MonoMs;
 use crate::base::defects::{Defect, has};
 use crate::base::limits::{
     CHECKPOINT_INTERVAL_MS, GROUP_CATCH_UP_MS, GROUP_TIMERS_LATE_MS, QUOTA_CLEANUP_INTERVAL_MS,
-    UPKEEP_INTERVAL_MS,
+    TRAFFIC_CLEANUP_INTERVAL_MS, UPKEEP_INTERVAL_MS,
 };
 use crate::io::executor::yield_to_io;
 use crate::io::{blocking, clock, memory};
@@ -38,6 +38,10 @@ pub async fn run_periodic(shard: Rc<Shard>) {
         due: start.plus_ms(QUOTA_CLEANUP_INTERVAL_MS),
         interval_ms: QUOTA_CLEANUP_INTERVAL_MS,
     };
+    let mut tallies = Pace {
+        due: start.plus_ms(TRAFFIC_CLEANUP_INTERVAL_MS),
+        interval_ms: TRAFFIC_CLEANUP_INTERVAL_MS,
+    };
     let mut freed_much = false;
     loop {
         sleep(Duration::from_millis(UPKEEP_INTERVAL_MS)).await;
@@ -56,6 +60,9 @@ pub async fn run_periodic(shard: Rc<Shard>) {
         }
         if shard.id.index() == 0 && quotas.is_due(now.mono) {
             shard.clients.quotas.forget_idle();
+        }
+        if tallies.is_due(now.mono) {
+            shard.forget_deleted_topics();
         }
         let tasks = Tasks {
             retention: retention.is_due(now.mono),
@@ -197,6 +204,9 @@ fn look_after(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>, tasks: Tasks) {
     partitions.apply(hosted, &mut effects);
     // A follower that lags behind has to leave the ISR.
     partitions.propose_isr(hosted);
+    let (state, mut timeline) = (hosted.state.borrow(), hosted.meter.timeline.borrow_mut());
+    timeline.note(now.wall, state.log(), state.high_watermark());
+    drop(state);
     if hosted.is_quiet(now.mono) {
         hosted.shrink();
     }

@@ -520,6 +520,7 @@ impl Emitter<'_> {
                 format!("w.{nullable}array({flexible}, {value}, {element})?;")
             }
             _ if name == "throttle_time_ms" => format!("w.{name}(self.{name});"),
+            _ if name.ends_with("error_code") => format!("w.error_code(self.{name});"),
             scalar => format!("w.{}(self.{name});", method(scalar)),
         };
         let _ = writeln!(out, "{value}");

@@ -29,7 +29,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),
     };
-    introduce(&request, &asked);
+    introduce(&shard, &request, &asked);
     let image = shard.image();
     let version = request.header.api_version;
     if let Err(error) = check(&shard, &image, &request, &asked) {
@@ -42,15 +42,19 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     Response::encode(&request.header, &served(&image, version))
 }
 
-/// Remembers the client's software name and version, for the log and for telemetry.
-fn introduce(request: &Request, asked: &ApiVersionsRequest<'_>) {
+/// Remembers the client's software name and version, for the log and the metrics.
+fn introduce(shard: &Shard, request: &Request, asked: &ApiVersionsRequest<'_>) {
     let short = |name: &str| name.chars().take(CLIENT_NAME_CHARS_MAX).collect();
     // The first names stay if a client sends the request again.
-    let _ = request.peer.client.set(Introduced {
+    let client = Introduced {
         client_id: short(request.header.client_id.as_deref().unwrap_or_default()),
         software_name: short(asked.client_software_name),
         software_version: short(asked.client_software_version),
-    });
+    };
+    let library = client.library();
+    if request.peer.client.set(client).is_ok() {
+        shard.metrics.library_came(library);
+    }
 }
 
 fn check(

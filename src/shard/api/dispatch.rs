@@ -28,7 +28,10 @@ pub fn start(shard: &Rc<Shard>, peer: &Rc<Peer>, frame: Bytes, held: Held) -> An
             if let Err(reason) = peer.session.admit(request.header.api, shard.now().mono) {
                 return Box::pin(ready(Response::Close(reason)));
             }
-            shard.metrics.count_request(request.header.api);
+            let Header {
+                api, api_version, ..
+            } = request.header;
+            shard.metrics.count_request(api, api_version);
             // A stranger may not use up the quota of a client whose id it claims.
             if shard.clients.quotas.limits_clients() && !peer.session.is_stranger() {
                 shard.find_buckets(peer, &request.header);
@@ -37,6 +40,14 @@ pub fn start(shard: &Rc<Shard>, peer: &Rc<Peer>, frame: Bytes, held: Held) -> An
         }
         Err(response) => Box::pin(ready(response)),
     }
+}
+
+/// The API of a frame, from its first two bytes.
+pub fn api_of(peer: &Peer, frame: &[u8]) -> Option<ApiKey> {
+    let key = frame
+        .first_chunk()
+        .filter(|_| !peer.session.expects_bare())?;
+    ApiKey::from_code(i16::from_be_bytes(*key))
 }
 
 /// The kinds of requests that take effect when they start, and then wait for the disk. Several of one kind may be in

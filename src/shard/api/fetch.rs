@@ -386,6 +386,15 @@ impl Asked {
             }
             (Err(error), _) => return Response::encode(header, &session_error(error, 0)),
         };
+        if self.follower.is_none() {
+            let bytes = |it: &AskedPart| {
+                Some((
+                    it.place.as_ref().ok()?.partition.topic,
+                    it.answer.as_ref()?.record_bytes,
+                ))
+            };
+            shard.metrics.fetched(self.parts.iter().filter_map(bytes));
+        }
         self.encode(header, session_id, &sent)
     }
 

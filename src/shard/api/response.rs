@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use crate::io::send_queue::Piece;
-use crate::protocol::{DecodeError, Encoded, Gap, Message, encode_response};
+use crate::protocol::{DecodeError, Encoded, ErrorCodes, Gap, Message, encode_response};
 use crate::shard::api::request::Header;
 
 /// The outcome of a request.
@@ -21,6 +21,7 @@ pub enum Response {
 /// A response frame: its pieces, in order.
 pub struct Frame {
     pub pieces: Vec<Piece>,
+    pub errors: ErrorCodes,
     /// The place of the throttle time in the first piece, or 0 if it can no longer change.
     throttle_time_at: usize,
 }
@@ -79,11 +80,13 @@ impl Frame {
         if payload.is_empty() {
             return Frame {
                 pieces: vec![Piece::Vec(encoded.buf)],
+                errors: encoded.errors,
                 throttle_time_at: encoded.throttle_time_at,
             };
         }
         Frame {
             pieces: interleave(encoded.buf, &encoded.gaps, payload),
+            errors: encoded.errors,
             throttle_time_at: 0,
         }
     }
@@ -93,6 +96,7 @@ impl Frame {
         let len = u32::try_from(message.len()).unwrap_or(u32::MAX);
         Frame {
             pieces: vec![Piece::Vec([&len.to_be_bytes(), message].concat())],
+            errors: ErrorCodes::default(),
             throttle_time_at: 0,
         }
     }

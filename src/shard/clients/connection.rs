@@ -18,6 +18,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use crate::access::Principal;
+use crate::base::MonoMs;
 use crate::base::limits::{
     ARRIVAL_FREE_BYTES, CONNECTION_IN_FLIGHT_BYTES_MAX, CONNECTION_IN_FLIGHT_MAX,
     CONNECTION_TURN_US_MAX, CONNECTION_TURNS_PER_POLL, CONNECTION_UNSENT_BYTES_MAX,
@@ -35,13 +36,14 @@ use crate::protocol::frame::{FrameError, FrameSplitter, LENGTH_BYTES, Split};
 use crate::quota::Counted;
 use crate::shard::Shard;
 use crate::shard::api::dispatch::{self, Waits};
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Frame, Response};
 use crate::shard::clients::allowance::Allowance;
 use crate::shard::clients::arrivals::Arrival;
 use crate::shard::clients::peer::{Peer, Port};
 use crate::shard::clients::pressure::{Held, RoomWait};
 use crate::shard::clients::registry::{Entry, Registered};
 use crate::shard::clients::session::Session;
+use crate::shard::clients::timings::{Timing, Timings};
 use crate::shard::timer::{Sleep, sleep};
 
 /// Serves a connection until it ends.
@@ -96,6 +98,7 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
         mute: None,
         farewell: None,
         turn_end_us: 0,
+        timings: Timings::default(),
     };
     let end = poll_fn(|cx| connection.poll(cx)).await;
     connection.log_end(end);
@@ -125,6 +128,7 @@ struct Connection {
     farewell: Option<Sleep>,
     /// The time at which other tasks of the core get their turn.
     turn_end_us: u64,
+    timings: Timings,
 }
 
 impl Drop for Connection {
@@ -135,6 +139,9 @@ impl Drop for Connection {
         if let Some(instance) = self.peer.telemetry.get() {
             self.shard.clients.telemetry.instances().forget(instance);
         }
+        if let Some(client) = self.peer.client.get() {
+            self.shard.metrics.library_went(&client.library());
+        }
         self.shard.clients.arrivals.finish(&mut self.arrival, 0);
     }
 }
@@ -142,6 +149,7 @@ impl Drop for Connection {
 struct InFlight {
     waits: Option<Waits>,
     state: State,
+    timing: Timing,
 }
 
 enum State {
@@ -179,7 +187,7 @@ enum End {
 impl Connection {
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
         self.entry.remember(cx.waker());
-        let start_us = mono_us();
+        let start_us = self.timings.lap();
         self.turn_end_us = start_us + CONNECTION_TURN_US_MAX;
         let polled = self.poll_turns(cx);
         if self.shard.clients.quotas.limits_clients() {
@@ -323,6 +331,7 @@ impl Connection {
                 },
                 State::Done(response) => std::mem::replace(response, Response::Nothing),
             };
+            let timing = front.timing;
             self.in_flight.pop_front();
             progress = true;
             if let Response::Close(reason) = response {
@@ -330,20 +339,25 @@ impl Connection {
                 break;
             }
             if let Response::Last(frame, reason) = response {
-                let pieces = frame.pieces.into_iter();
-                pieces.for_each(|piece| self.unsent.push(piece));
+                self.queue(frame, timing);
                 self.abandon(reason);
                 break;
             }
             if self.shard.clients.quotas.limits_clients() {
                 self.shard.throttle_request(&self.peer, &mut response);
             }
-            if let Response::Send(frame) = response {
-                let pieces = frame.pieces.into_iter();
-                pieces.for_each(|piece| self.unsent.push(piece));
+            match response {
+                Response::Send(frame) => self.queue(frame, timing),
+                _ => self.timings.answered(&self.shard.metrics, timing, 0),
             }
         }
         progress
+    }
+
+    fn queue(&mut self, frame: Frame, timing: Timing) {
+        self.shard.note_errors(&self.peer, timing.api, frame.errors);
+        let bytes = self.unsent.push_all(frame.pieces);
+        self.timings.answered(&self.shard.metrics, timing, bytes);
     }
 
     /// Drops all requests after one that closes the connection. Responses to earlier requests are still sent.
@@ -360,7 +374,9 @@ impl Connection {
         let sent = self.socket.poll_send(cx, &mut self.unsent);
         if self.unsent.len_bytes() < before {
             // A client that reads slowly is not idle.
-            self.entry.touch(self.shard.now().mono);
+            let bytes = before - self.unsent.len_bytes();
+            let now_us = self.timings.sent(&self.shard.metrics, bytes);
+            self.entry.touch(MonoMs(now_us / 1000));
         }
         match sent {
             Poll::Pending => Ok(false),
@@ -482,9 +498,15 @@ impl Connection {
         let left = self.received.held_bytes();
         self.shard.clients.arrivals.finish(&mut self.arrival, left);
         let waits = dispatch::waits(&frame);
+        let api = dispatch::api_of(&self.peer, &frame);
         let held = Held::new(&self.shard, &self.peer, frame.len());
         let state = State::start(&self.shard, &self.peer, frame, held, cx);
-        self.in_flight.push_back(InFlight { waits, state });
+        let timing = self.timings.handled(api);
+        self.in_flight.push_back(InFlight {
+            waits,
+            state,
+            timing,
+        });
         true
     }
 

@@ -5,16 +5,20 @@ pub mod allowance;
 pub mod arrivals;
 pub mod certificates;
 pub mod connection;
+mod errors;
 pub mod missing;
 pub mod peer;
 pub mod pressure;
 pub mod quotas;
 pub mod registry;
 pub mod session;
+mod timings;
 
 use std::cell::RefCell;
 use std::sync::Arc;
 
+use crate::base::LogLimit;
+use crate::base::limits::{REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS};
 use crate::fetch_session::FetchSessions;
 use crate::io::random;
 use crate::shard::start::ShardStart;
@@ -34,6 +38,8 @@ pub struct Clients {
     /// The requests that are only partly received.
     pub arrivals: arrivals::Arrivals,
     pub quotas: quotas::Quotas,
+    /// The log lines about requests that were answered with an error.
+    refusals: RefCell<LogLimit<REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS>>,
     /// The metrics that clients push. All shards share this.
     pub telemetry: Arc<Telemetry>,
 }
@@ -56,6 +62,7 @@ impl Clients {
             sessions: RefCell::new(sessions),
             pressure: pressure::Pressure::new(shards),
             arrivals: Default::default(),
+            refusals: RefCell::default(),
             quotas: quotas::Quotas::new(start.quota_buckets.clone()),
             telemetry: start.telemetry.clone(),
         }

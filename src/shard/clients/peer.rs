@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use crate::access::{self, Access, Principal};
 use crate::metadata::ClusterImage;
+use crate::metrics::Library;
 use crate::protocol::ApiKey;
 use crate::shard::clients::allowance::Allowance;
 use crate::shard::clients::session::Session;
@@ -88,6 +89,17 @@ impl fmt::Display for Peer {
             Some(client) => write!(f, "{} ({client})", self.host),
             None => f.write_str(&self.host),
         }
+    }
+}
+
+impl Introduced {
+    /// The library for the metrics. Old versions of ApiVersions do not name it.
+    pub fn library(&self) -> Library {
+        let named = |text: &str| match text {
+            "" => "unknown".to_owned(),
+            _ => text.to_owned(),
+        };
+        (named(&self.software_name), named(&self.software_version))
     }
 }
 

@@ -5,8 +5,8 @@ use std::collections::HashMap;
 use std::rc::Rc;
 use std::task::Waker;
 
-use crate::base::MonoMs;
 use crate::base::limits::{FAULT_LOG_CHARS_MAX, FAULT_LOG_LINES_PER_SECOND};
+use crate::base::{LogLimit, MonoMs};
 use crate::shard::Shard;
 
 /// All connections of a shard.
@@ -14,7 +14,7 @@ use crate::shard::Shard;
 pub struct Connections {
     entries: RefCell<HashMap<u64, Rc<Entry>>>,
     next_id: Cell<u64>,
-    faults: RefCell<FaultLog>,
+    faults: RefCell<LogLimit<FAULT_LOG_LINES_PER_SECOND, 1000>>,
 }
 
 /// The state of a connection that the whole shard can see.
@@ -184,47 +184,7 @@ fn publish_count(shard: &Shard) {
     shard.metrics.connections.set(count as u64);
 }
 
-/// Limits the log lines for each second, and counts the suppressed ones.
-#[derive(Default)]
-struct FaultLog {
-    second: u64,
-    lines: u32,
-    suppressed: u64,
-}
-
-impl FaultLog {
-    fn admit(&mut self, now: MonoMs) -> Option<u64> {
-        if now.0 / 1000 != self.second {
-            self.second = now.0 / 1000;
-            self.lines = 0;
-        }
-        if self.lines >= FAULT_LOG_LINES_PER_SECOND {
-            self.suppressed += 1;
-            return None;
-        }
-        self.lines += 1;
-        Some(std::mem::take(&mut self.suppressed))
-    }
-}
-
 /// True if a connection has been idle for too long.
 fn is_idle(last_active: MonoMs, now: MonoMs, idle_max_ms: i64) -> bool {
     idle_max_ms >= 0 && now >= last_active.plus_ms(idle_max_ms)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn faults_are_logged_at_a_bounded_rate() {
-        let mut log = FaultLog::default();
-        let said = (0..1000)
-            .filter(|_| log.admit(MonoMs(5_500)).is_some())
-            .count();
-        assert_eq!(said as u32, FAULT_LOG_LINES_PER_SECOND);
-        let left_out = 1000 - u64::from(FAULT_LOG_LINES_PER_SECOND);
-        assert_eq!(log.admit(MonoMs(6_000)), Some(left_out));
-        assert_eq!(log.admit(MonoMs(6_001)), Some(0));
-    }
 }

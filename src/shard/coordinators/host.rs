@@ -174,6 +174,11 @@ impl<M: Machine> Host<M> {
         self.stage.get() == Stage::Open
     }
 
+    /// Reads the coordinator's state, if that is loaded.
+    pub fn read<T>(&self, read: impl FnOnce(&M) -> T) -> Option<T> {
+        self.is_open().then(|| read(&self.machine.borrow()))
+    }
+
     pub(super) fn run(
         self: &Rc<Self>,
         shard: &Rc<Shard>,

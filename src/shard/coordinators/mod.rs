@@ -55,6 +55,13 @@ impl Coordinators {
             .collect()
     }
 
+    /// The group coordinators of this shard, in the order of their partitions.
+    pub fn of_groups(&self) -> Vec<Rc<Host<group::Coordinator>>> {
+        let mut hosts: Vec<_> = self.groups.borrow().values().cloned().collect();
+        hosts.sort_by_key(|host| host.partition.id);
+        hosts
+    }
+
     /// Passes a request to the group coordinator of a partition. Its changes are complete when this returns.
     pub fn ask(
         &self,

@@ -285,6 +285,9 @@ pub(super) fn put(
     hosted.copy_in(plan.segment, plan.position, &[&header.encode(), payload]);
     let bytes = HEADER_BYTES + payload.len();
     partitions.metrics.appended(bytes, header.record_count);
+    if hosted.state.borrow().leads() {
+        hosted.meter.appended(bytes, header.record_count);
+    }
     hosted.count_unwritten(partitions);
     hosted.last_append.set(partitions.now().mono);
     partitions.mark_dirty(hosted);

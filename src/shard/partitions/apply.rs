@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicId};
+use crate::io::clock::mono_us;
 use crate::io::disk::{Completion, DiskRing, OpId};
 use crate::io::files::is_shortage;
 use crate::io::segment_file::SegmentFile;
@@ -30,7 +31,13 @@ pub const SPACE_RETRY: Duration = Duration::from_secs(1);
 /// The disk operations in flight.
 #[derive(Default)]
 pub struct DiskOps {
-    open: RefCell<HashMap<OpId, (Rc<Hosted>, DiskOp)>>,
+    open: RefCell<HashMap<OpId, Begun>>,
+}
+
+struct Begun {
+    hosted: Rc<Hosted>,
+    op: DiskOp,
+    at_us: u64,
 }
 
 /// The disk operations of a partition.
@@ -47,7 +54,8 @@ impl DiskOps {
     /// Remembers the partition of an operation.
     pub(crate) fn open(&self, id: OpId, hosted: &Rc<Hosted>, op: DiskOp) {
         let mut open = self.open.borrow_mut();
-        open.insert(id, (hosted.clone(), op));
+        let (hosted, at_us) = (hosted.clone(), mono_us());
+        open.insert(id, Begun { hosted, op, at_us });
     }
 }
 
@@ -106,17 +114,31 @@ impl Partitions {
         let mut effects = Effects::new();
         loop {
             self.disk.completions(&mut completions).await;
+            let now_us = mono_us();
             for completion in completions.drain(..) {
-                self.complete(completion, &mut effects);
+                self.complete(completion, now_us, &mut effects);
             }
             self.apply_acks();
         }
     }
 
-    fn complete(self: &Rc<Self>, completion: Completion, effects: &mut Effects) {
-        let Some((hosted, op)) = self.disk_ops.open.borrow_mut().remove(&completion.op) else {
+    /// The age of the oldest write or sync in flight.
+    pub fn disk_wait_us(&self) -> u64 {
+        let open = self.disk_ops.open.borrow();
+        let oldest_us = open.values().map(|it| it.at_us).min();
+        oldest_us.map_or(0, |at_us| mono_us() - at_us)
+    }
+
+    fn complete(self: &Rc<Self>, completion: Completion, now_us: u64, effects: &mut Effects) {
+        let begun = self.disk_ops.open.borrow_mut().remove(&completion.op);
+        let Some(Begun { hosted, op, at_us }) = begun else {
             return;
         };
+        let times = match op {
+            DiskOp::Write => &self.metrics.disk_write_time,
+            DiskOp::Sync { .. } => &self.metrics.disk_sync_time,
+        };
+        times.observe(now_us.saturating_sub(at_us));
         let result = completion.result.map(|_| ()).map_err(|error| {
             tracing::error!(
                 partition = %hosted.name(), %error,

@@ -26,6 +26,7 @@ use crate::metadata::Topic;
 use crate::partition::{Effects, Partition};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::BatchHeader;
+use crate::shard::metrics::Meter;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::damages::Damages;
 use crate::shard::partitions::moves::Move;
@@ -79,6 +80,7 @@ pub struct Hosted {
     /// Its log cannot be compacted, because a segment is damaged.
     pub is_uncleanable: Cell<bool>,
     pub damages: Damages,
+    pub meter: Meter,
     /// It copies nothing from its leader, because its disk is full or damaged.
     pub is_resting: Cell<bool>,
     /// The controller knows that, so the other replicas do without this one.
@@ -160,6 +162,7 @@ impl Hosted {
             new_bytes: Cell::default(),
             is_uncleanable: Cell::default(),
             damages: Damages::default(),
+            meter: Meter::default(),
             is_resting: Cell::default(),
             is_aside: Cell::default(),
             may_have_removed: Cell::default(),

@@ -1,0 +1,297 @@
+//! The metrics of the broker as a whole: requests, disks, topics, groups, clients and the process.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{
+    DescriptorEncoder, EncodeCounterValue, EncodeGaugeValue, EncodeLabelSet, EncodeMetric,
+    MetricEncoder, NoLabelSet,
+};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::counter::ConstCounter;
+
+use super::metrics::{ApiMetrics, BUCKETS_US, Histogram, ShardMetrics, Stage};
+use super::surveyor::Findings;
+use crate::io::cpu_clock;
+use crate::metrics::{Summary, TopicFigures};
+use crate::protocol::{ApiKey, ErrorCode};
+
+/// The sums of all shards, and the findings of a survey.
+#[derive(Debug)]
+pub struct OfBroker {
+    pub shards: Arc<[ShardMetrics]>,
+    pub findings: Arc<Findings>,
+}
+
+impl Collector for OfBroker {
+    fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let page = &mut Page(encoder);
+        let summary = &self.findings.summary;
+        self.times(page)?;
+        self.counts(page)?;
+        self.disks(page)?;
+        self.node(page)?;
+        topics(page, summary)?;
+        groups(page, summary)?;
+        lags(page, summary)?;
+        cluster(page, summary)
+    }
+}
+
+impl OfBroker {
+    /// The metrics of an API, on the shards that have served it.
+    fn of_api(&self, api: ApiKey) -> impl Iterator<Item = &ApiMetrics> {
+        let shards = self.shards.iter();
+        shards.filter_map(move |shard| shard.apis.if_used(api))
+    }
+
+    fn used_apis(&self) -> impl Iterator<Item = ApiKey> {
+        let all = ApiKey::ALL.iter().copied();
+        all.filter(|api| self.of_api(*api).next().is_some())
+    }
+
+    fn times(&self, page: &mut Page<'_>) -> fmt::Result {
+        let help = "Time from receiving a request to sending its response";
+        let mut family = page.histograms("ringlog_request_seconds", help)?;
+        for api in self.used_apis() {
+            let labels = [("api", api.spec().name)];
+            let parts = self.of_api(api).map(|it| &it.time);
+            histogram(family.encode_family(&labels)?, parts)?;
+        }
+        let help = "That time by stage: handle on the core, wait for others, send";
+        let mut family = page.histograms("ringlog_request_stage_seconds", help)?;
+        for api in self.used_apis() {
+            for stage in Stage::ALL {
+                let labels = [("api", api.spec().name), ("stage", stage.name())];
+                let parts = self.of_api(api).map(|it| it.stage(stage));
+                histogram(family.encode_family(&labels)?, parts)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn counts(&self, page: &mut Page<'_>) -> fmt::Result {
+        let (mut errors, mut versions) = (BTreeMap::new(), BTreeMap::new());
+        for api in self.used_apis() {
+            for of_shard in self.of_api(api) {
+                for (code, count) in of_shard.errors() {
+                    let error = ErrorCode::from_code(code).map_or("OTHER", ErrorCode::name);
+                    let labels = [("api", api.spec().name), ("error", error)];
+                    *errors.entry(labels).or_insert(0u64) += count;
+                }
+                for (version, count) in of_shard.versions() {
+                    *versions.entry((api, version)).or_insert(0u64) += count;
+                }
+            }
+        }
+        let help = "Responses with this error, for the request or for any of its parts";
+        page.counters("ringlog_request_errors", help, errors)?;
+        let versions = versions.into_iter().map(|((api, version), count)| {
+            let api = api.spec().name.to_owned();
+            ([("api", api), ("version", version.to_string())], count)
+        });
+        let help = "Requests by the version of their API";
+        page.counters("ringlog_requests_by_version", help, versions)
+    }
+
+    fn disks(&self, page: &mut Page<'_>) -> fmt::Result {
+        let writes = self.shards.iter().map(|it| &it.disk_write_time);
+        let help = "Time of a write to a segment";
+        histogram(page.histograms("ringlog_disk_write_seconds", help)?, writes)?;
+        let syncs = self.shards.iter().map(|it| &it.disk_sync_time);
+        let help = "Time of an fdatasync of a segment";
+        histogram(page.histograms("ringlog_disk_sync_seconds", help)?, syncs)?;
+        let summary = &self.findings.summary;
+        let help = "Age of the oldest write or fdatasync that has not ended";
+        let waiting = summary.disk_wait_us as f64 / 1e6;
+        page.gauge("ringlog_disk_waiting_seconds", help, waiting)?;
+        let help = "Partitions that cannot reserve disk space";
+        page.gauge(
+            "ringlog_partitions_out_of_space",
+            help,
+            summary.out_of_space,
+        )?;
+        let help = "Size of all partitions on this broker";
+        page.gauge("ringlog_stored_bytes", help, summary.size_bytes)?;
+        let volumes = self.findings.volumes.iter();
+        let volumes = volumes.map(|(path, volume)| ([("directory", path.as_str())], volume));
+        let free = volumes.clone().map(|(at, it)| (at, it.usable_bytes));
+        let help = "Free space on the file system of a data directory";
+        page.gauges("ringlog_disk_free_bytes", help, free)?;
+        let sizes = volumes.map(|(at, it)| (at, it.total_bytes));
+        page.gauges("ringlog_disk_size_bytes", "Size of that file system", sizes)
+    }
+
+    fn node(&self, page: &mut Page<'_>) -> fmt::Result {
+        let node = &self.findings.node;
+        let version = [("version", env!("CARGO_PKG_VERSION"))];
+        page.gauges("ringlog_build_info", "The release", [(version, 1u64)])?;
+        let ids = [
+            ("node_id", node.id.to_string()),
+            ("cluster_id", node.cluster_id.clone()),
+        ];
+        let help = "The ids of this broker and its cluster";
+        page.gauges("ringlog_node_info", help, [(ids, 1u64)])?;
+        let shards = self.findings.responsive.iter().enumerate();
+        let shards = shards.map(|(at, is)| ([("shard", at.to_string())], u64::from(*is)));
+        let help = "1 if the core has answered this scrape in time";
+        page.gauges("ringlog_shard_responsive", help, shards)?;
+        let help = "Start of the process, in seconds since the Unix epoch";
+        let started = node.started_ms as f64 / 1e3;
+        page.gauge("process_start_time_seconds", help, started)?;
+        if let Ok((limit, _)) = rlimit::getrlimit(rlimit::Resource::NOFILE) {
+            page.gauge("process_max_fds", "Limit of open file descriptors", limit)?;
+        }
+        let Ok(time) = cpu_clock::of_process(std::process::id()) else {
+            return Ok(());
+        };
+        let (name, help) = ("process_cpu_seconds", "CPU time of all threads");
+        let family = page
+            .0
+            .encode_descriptor(name, help, None, MetricType::Counter)?;
+        ConstCounter::new(time.as_secs_f64()).encode(family)
+    }
+}
+
+fn topics(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {
+    let of = |figure: fn(&TopicFigures) -> u64| {
+        let topics = summary.topics.iter();
+        topics.map(move |(name, figures)| ([("topic", &**name)], figure(figures)))
+    };
+    let help = "Replicas of the topic on this broker";
+    page.gauges("ringlog_topic_partitions", help, of(|it| it.partitions))?;
+    let help = "Size of those replicas";
+    page.gauges("ringlog_topic_bytes", help, of(|it| it.size_bytes))?;
+    let help = "Records that this broker has appended as the leader";
+    page.counters("ringlog_topic_in_records", help, of(|it| it.in_records))?;
+    let help = "Bytes that this broker has appended as the leader";
+    page.counters("ringlog_topic_in_bytes", help, of(|it| it.in_bytes))?;
+    let help = "Bytes of records in responses to consumers";
+    page.counters("ringlog_topic_out_bytes", help, of(|it| it.out_bytes))
+}
+
+fn groups(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {
+    let groups = || summary.groups.iter();
+    let members = groups().map(|it| ([("group", &*it.id)], it.members));
+    page.gauges("ringlog_group_members", "Members of the group", members)?;
+    let states = groups().map(|it| ([("group", &*it.id), ("state", it.state)], 1u64));
+    page.gauges(
+        "ringlog_group_state",
+        "1 for the state of the group",
+        states,
+    )?;
+    let epochs = groups().map(|it| ([("group", &*it.id)], it.epoch.max(0).unsigned_abs()));
+    let help = "Generation or epoch of the group, which grows with each rebalance";
+    page.counters("ringlog_group_rebalances", help, epochs)
+}
+
+fn lags(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {
+    let rows = summary.lags.iter();
+    let rows = rows.map(|it| ([("group", &*it.group), ("topic", &*it.topic)], it));
+    let known = rows.clone().filter_map(|(at, it)| Some((at, it.lag?)));
+    let records = known.clone().map(|(at, lag)| (at, lag.records));
+    let help = "Records between the committed offsets and the high watermarks";
+    page.gauges("ringlog_group_lag_records", help, records)?;
+    let seconds = known.map(|(at, lag)| (at, lag.ms as f64 / 1e3));
+    let help = "Time since the oldest of those records arrived";
+    page.gauges("ringlog_group_lag_seconds", help, seconds)?;
+    let unknown = rows.map(|(at, it)| (at, it.unknown_partitions));
+    let help =
+        "Partitions that are missing in the lag, because this broker does not know their end";
+    page.gauges("ringlog_group_lag_unknown_partitions", help, unknown)
+}
+
+fn cluster(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {
+    let help = "Brokers of the cluster that are alive";
+    page.gauge("ringlog_cluster_brokers", help, summary.brokers)?;
+    let help = "Topics of the cluster";
+    page.gauge("ringlog_cluster_topics", help, summary.all_topics)?;
+    let help = "Partitions of the cluster without a leader";
+    page.gauge(
+        "ringlog_cluster_leaderless_partitions",
+        help,
+        summary.leaderless,
+    )?;
+    let libraries = summary.libraries.iter();
+    let libraries = libraries.map(|((name, version), connections)| {
+        ([("library", name), ("version", version)], *connections)
+    });
+    let help = "Open connections by the library that their client names";
+    page.gauges("ringlog_library_connections", help, libraries)?;
+    let omitted = summary
+        .omitted
+        .map(|(kind, count)| ([("kind", kind)], count));
+    let help = "Items that are not on this page, because they are too many";
+    page.gauges("ringlog_metrics_omitted", help, omitted)
+}
+
+/// Writes whole families.
+struct Page<'a>(DescriptorEncoder<'a>);
+
+impl Page<'_> {
+    fn gauge(&mut self, name: &str, help: &str, value: impl EncodeGaugeValue) -> fmt::Result {
+        let mut family = self
+            .0
+            .encode_descriptor(name, help, None, MetricType::Gauge)?;
+        family.encode_gauge(&value)
+    }
+
+    fn gauges(
+        &mut self,
+        name: &str,
+        help: &str,
+        series: impl IntoIterator<Item = (impl EncodeLabelSet, impl EncodeGaugeValue)>,
+    ) -> fmt::Result {
+        let mut family = self
+            .0
+            .encode_descriptor(name, help, None, MetricType::Gauge)?;
+        for (labels, value) in series {
+            family.encode_family(&labels)?.encode_gauge(&value)?;
+        }
+        Ok(())
+    }
+
+    fn counters(
+        &mut self,
+        name: &str,
+        help: &str,
+        series: impl IntoIterator<Item = (impl EncodeLabelSet, impl EncodeCounterValue)>,
+    ) -> fmt::Result {
+        let mut family = self
+            .0
+            .encode_descriptor(name, help, None, MetricType::Counter)?;
+        for (labels, value) in series {
+            ConstCounter::new(value).encode(family.encode_family(&labels)?)?;
+        }
+        Ok(())
+    }
+
+    fn histograms<'s>(
+        &'s mut self,
+        name: &'s str,
+        help: &str,
+    ) -> Result<MetricEncoder<'s>, fmt::Error> {
+        self.0
+            .encode_descriptor(name, help, None, MetricType::Histogram)
+    }
+}
+
+/// Writes the sum of histograms.
+fn histogram<'a>(
+    mut series: MetricEncoder<'_>,
+    parts: impl Iterator<Item = &'a Histogram>,
+) -> fmt::Result {
+    let bounds = BUCKETS_US.iter().map(|us| *us as f64 / 1e6);
+    let mut buckets: Vec<(f64, u64)> = bounds.chain([f64::INFINITY]).map(|it| (it, 0)).collect();
+    let mut sum_us = 0;
+    for part in parts {
+        sum_us += part.sum_us.get();
+        for (bucket, count) in buckets.iter_mut().zip(&part.counts) {
+            bucket.1 += count.get();
+        }
+    }
+    let count = buckets.iter().map(|bucket| bucket.1).sum();
+    series.encode_histogram::<NoLabelSet>(sum_us as f64 / 1e6, count, &buckets, None)
+}

@@ -1,0 +1,205 @@
+//! Asks the shards and the disks for their figures when the metrics are scraped. It waits for none of them for long.
+
+use std::io;
+use std::path::{Path, PathBuf, absolute};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::{Mutex, oneshot};
+use tokio::task::{JoinHandle, spawn_blocking};
+use tokio::time::{Instant, timeout_at};
+
+use super::log_dirs::LogDirs;
+use super::mailbox::Question;
+use super::metrics::ShardMetrics;
+use crate::base::limits::{SURVEY_REST_FACTOR, SURVEY_REST_MS_MAX, SURVEY_WAIT_MS_MAX};
+use crate::io::clock;
+use crate::io::volume::{Volume, volume_of};
+use crate::metadata::ClusterImage;
+use crate::metrics::{GroupLag, LagSheet, Summary, Survey};
+
+const WAIT: Duration = Duration::from_millis(SURVEY_WAIT_MS_MAX);
+
+/// The result of a survey.
+#[derive(Debug, Default)]
+pub struct Findings {
+    pub node: Node,
+    pub summary: Summary,
+    /// For each shard, true if it has answered in time.
+    pub responsive: Vec<bool>,
+    /// The directories whose disks have answered in time.
+    pub volumes: Vec<(String, Volume)>,
+}
+
+/// The facts about this broker that never change.
+#[derive(Clone, Debug, Default)]
+pub struct Node {
+    pub id: i32,
+    pub cluster_id: String,
+    /// The start of the process, in milliseconds since the Unix epoch.
+    pub started_ms: i64,
+}
+
+/// Makes one survey at a time. Scrapes that come meanwhile, or soon after it, share its result.
+#[derive(Clone, Debug, Default)]
+pub struct Surveyor(Arc<Mutex<State>>);
+
+#[derive(Debug, Default)]
+struct State {
+    node: Node,
+    disks: Vec<Disk>,
+    /// The last answer of each shard. Counters that fell would look like a restart.
+    surveys: Vec<Survey>,
+    /// The last result, and the time until which it is used again.
+    last: Option<(Arc<Findings>, Instant)>,
+}
+
+#[derive(Debug)]
+struct Disk {
+    directory: PathBuf,
+    /// A disk that hangs blocks one thread, not one for each scrape.
+    measuring: Option<JoinHandle<io::Result<Volume>>>,
+}
+
+impl Surveyor {
+    pub fn new(image: &ClusterImage, log_dirs: &LogDirs) -> Surveyor {
+        let (settings, now) = (image.settings(), clock::now());
+        let mut directories: Vec<_> = log_dirs.iter().map(|it| it.absolute_path()).collect();
+        let of_metadata = settings.metadata_log_dir.as_deref().map(Path::new);
+        directories.extend(of_metadata.and_then(|path| absolute(path).ok()));
+        directories.sort();
+        directories.dedup();
+        let disk = |directory| Disk {
+            directory,
+            measuring: None,
+        };
+        Surveyor(Arc::new(Mutex::new(State {
+            node: Node {
+                id: settings.node_id.get(),
+                cluster_id: image.cluster_id().to_owned(),
+                started_ms: now.wall.0 - now.mono.0 as i64,
+            },
+            disks: directories.into_iter().map(disk).collect(),
+            ..State::default()
+        })))
+    }
+
+    /// The current figures.
+    pub async fn findings(&self, shards: Arc<[ShardMetrics]>) -> Arc<Findings> {
+        let mut state = self.0.clone().lock_owned().await;
+        let began = Instant::now();
+        if let Some((findings, _)) = state.last.as_ref().filter(|(_, until)| began < *until) {
+            return findings.clone();
+        }
+        // A task of its own, so that a client that disconnects cannot begin one survey after the other.
+        let survey = tokio::spawn(async move {
+            let findings = Arc::new(state.survey(&shards).await);
+            let rest = began.elapsed() * SURVEY_REST_FACTOR;
+            let rest = rest.min(Duration::from_millis(SURVEY_REST_MS_MAX));
+            state.last = Some((findings.clone(), Instant::now() + rest));
+            findings
+        });
+        survey.await.unwrap_or_default()
+    }
+}
+
+impl State {
+    async fn survey(&mut self, shards: &[ShardMetrics]) -> Findings {
+        let deadline = Instant::now() + WAIT;
+        self.disks.iter_mut().for_each(Disk::begin);
+        let ask = |shard| ask(shard, Question::Survey);
+        let answers: Vec<_> = shards.iter().map(ask).collect();
+        self.surveys.resize_with(shards.len(), Survey::default);
+        let mut responsive = Vec::new();
+        for (last, answer) in self.surveys.iter_mut().zip(answers) {
+            let answer = timeout_at(deadline, answer).await;
+            responsive.push(matches!(answer, Ok(Ok(_))));
+            if let Ok(Ok(survey)) = answer {
+                *last = survey;
+            }
+        }
+        let lags = lags(&self.surveys, shards, &responsive).await;
+        let mut volumes = Vec::new();
+        for disk in &mut self.disks {
+            let volume = disk.end(deadline).await;
+            volumes.extend(volume.map(|it| (disk.directory.display().to_string(), it)));
+        }
+        Findings {
+            node: self.node.clone(),
+            summary: Summary::of(&mut self.surveys, lags),
+            responsive,
+            volumes,
+        }
+    }
+}
+
+async fn lags(surveys: &[Survey], shards: &[ShardMetrics], responsive: &[bool]) -> Vec<GroupLag> {
+    let groups = surveys.iter().flat_map(|survey| &survey.groups);
+    let (mut sheet, questions) = LagSheet::new(groups, shards.len());
+    let mut answers = Vec::new();
+    for (index, positions) in questions.into_iter().enumerate() {
+        if responsive[index] && !positions.is_empty() {
+            let answer = ask(&shards[index], |to| Question::Lags(positions, to));
+            answers.push((index, answer));
+        }
+    }
+    let deadline = Instant::now() + WAIT;
+    for (index, answer) in answers {
+        if let Ok(Ok(lags)) = timeout_at(deadline, answer).await {
+            sheet.enter(index, &lags);
+        }
+    }
+    sheet.finish()
+}
+
+fn ask<T>(
+    shard: &ShardMetrics,
+    question: impl FnOnce(oneshot::Sender<T>) -> Question,
+) -> oneshot::Receiver<T> {
+    let (sender, receiver) = oneshot::channel();
+    shard.mailbox.put(question(sender));
+    receiver
+}
+
+impl Disk {
+    fn begin(&mut self) {
+        let directory = self.directory.clone();
+        let measure = || spawn_blocking(move || volume_of(&directory));
+        self.measuring.get_or_insert_with(measure);
+    }
+
+    async fn end(&mut self, deadline: Instant) -> Option<Volume> {
+        let measured = timeout_at(deadline, self.measuring.as_mut()?).await.ok()?;
+        self.measuring = None;
+        measured.ok()?.ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shard_that_hangs_does_not_stop_the_scrape() {
+        let shards: Arc<[ShardMetrics]> = (0..2).map(|_| ShardMetrics::default()).collect();
+        let answer = async {
+            loop {
+                if let Some(Question::Survey(to)) = shards[1].mailbox.take() {
+                    let survey = Survey {
+                        out_of_space: 7,
+                        ..Survey::default()
+                    };
+                    return to.send(survey).unwrap();
+                }
+                tokio::task::yield_now().await;
+            }
+        };
+        let surveyor = Surveyor::default();
+        let mut runtime = tokio::runtime::Builder::new_current_thread();
+        let runtime = runtime.enable_time().build().unwrap();
+        let scrape = surveyor.findings(shards.clone());
+        let (findings, ()) = runtime.block_on(async { tokio::join!(scrape, answer) });
+        assert_eq!(findings.responsive, [false, true]);
+        assert_eq!(findings.summary.out_of_space, 7);
+    }
+}

@@ -1,0 +1,111 @@
+//! Answers the questions of a scrape. The work comes in small steps, with other tasks of the core in between.
+
+use std::collections::HashMap;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use crate::base::TopicId;
+use crate::base::limits::{METRICS_GROUP_ID_BYTES_MAX, SURVEY_ITEMS_MAX, SURVEY_STEP};
+use crate::control::mailbox::Question;
+use crate::io::event::EventWaiter;
+use crate::io::executor::yield_to_io;
+use crate::metadata::ClusterImage;
+use crate::metrics::{Lag, Position, Survey, TopicFigures};
+use crate::shard::Shard;
+
+/// Runs until the shard ends.
+pub async fn run_surveys(shard: Rc<Shard>, bell: EventWaiter) {
+    loop {
+        // A scrape that has given up no longer takes the answer.
+        match shard.metrics.mailbox.take() {
+            Some(Question::Survey(answer)) => drop(answer.send(survey(&shard).await)),
+            Some(Question::Lags(positions, answer)) => {
+                drop(answer.send(lags(&shard, &positions).await));
+            }
+            None => bell.rung().await,
+        }
+    }
+}
+
+impl Shard {
+    /// Drops the counts of topics that no longer exist.
+    pub(super) fn forget_deleted_topics(&self) {
+        let image = self.image();
+        self.metrics
+            .keep_topics(|id| image.topic_by_id(id).is_some());
+    }
+}
+
+async fn survey(shard: &Shard) -> Survey {
+    let mut survey = Survey::default();
+    let mut topics = HashMap::<TopicId, TopicFigures>::new();
+    for step in shard.partitions.all().chunks(SURVEY_STEP) {
+        for hosted in step {
+            let state = hosted.state.borrow();
+            let figures = topics.entry(hosted.id.topic).or_default();
+            figures.partitions += 1;
+            figures.size_bytes += state.log().size_bytes();
+            survey.out_of_space += u64::from(state.writes().is_out_of_space());
+            shard.metrics.collect(hosted.id.topic, &hosted.meter);
+        }
+        yield_to_io().await;
+    }
+    let image = shard.image();
+    survey.topics = topics.into_iter().chain(shard.metrics.traffic()).collect();
+    survey.libraries = shard.metrics.libraries();
+    survey.disk_wait_us = shard.partitions.disk_wait_us();
+    add_groups(shard, &image, &mut survey).await;
+    survey.image = Some(image);
+    survey
+}
+
+async fn add_groups(shard: &Shard, image: &ClusterImage, survey: &mut Survey) {
+    let (mut items, mut pause_at) = (0, SURVEY_STEP);
+    for host in shard.coordinators.of_groups() {
+        let mut after: Option<Arc<str>> = None;
+        let before = survey.groups.len();
+        while items < SURVEY_ITEMS_MAX {
+            let next = host.read(|groups| groups.survey_after(after.as_deref(), image));
+            let Some(group) = next.flatten() else { break };
+            let offsets = group.commits.iter().map(|it| it.offsets.len());
+            items += 1 + offsets.sum::<usize>();
+            after = Some(group.id.clone());
+            if group.id.len() <= METRICS_GROUP_ID_BYTES_MAX {
+                survey.groups.push(group);
+            }
+            if items >= pause_at {
+                pause_at = items + SURVEY_STEP;
+                yield_to_io().await;
+            }
+        }
+        let all = host.read(|groups| groups.group_count()).unwrap_or(0);
+        survey.omitted_groups += all.saturating_sub(survey.groups.len() - before);
+    }
+}
+
+async fn lags(shard: &Shard, positions: &[Position]) -> Vec<Option<Lag>> {
+    let mut lags = Vec::with_capacity(positions.len());
+    for step in positions.chunks(SURVEY_STEP) {
+        let (now, me) = (shard.now().wall, shard.config().node_id);
+        lags.extend(step.iter().map(|&(id, committed)| {
+            let hosted = shard.partitions.get(id).filter(|it| !it.is_closed())?;
+            let (state, topic) = (hosted.state.borrow(), hosted.topic.borrow());
+            // The high watermark of a follower that is not in sync says nothing.
+            if !state.leads() && !topic.partition(id.partition)?.isr.contains(&me) {
+                return None;
+            }
+            let (log, end) = (state.log(), state.high_watermark());
+            let oldest = committed.max(log.log_start_offset());
+            let timeline = hosted.meter.timeline.borrow();
+            Some(Lag {
+                records: u64::try_from(end.get() - committed.get()).unwrap_or(0),
+                ms: match oldest < end {
+                    true => timeline.age_ms(now, log, oldest),
+                    false => 0,
+                },
+            })
+        }));
+        yield_to_io().await;
+    }
+    lags
+}
