@@ -158,6 +158,22 @@ kafka_jars() {
     done_with kafka "$recipe"
 }
 
+# The package is unpacked, because its installation would start a server.
+prometheus_tools() {
+    have promtool || [[ -x $deps/bin/promtool ]] && return
+    have apt-get || { lacks promtool "not installed"; return; }
+    say "Prometheus"
+    local home=$deps/prometheus package
+    rm -rf "$home" && mkdir "$home"
+    as_root apt-get update -qq > /dev/null 2>&1 || true
+    # Older releases of Debian have both programs in the first package.
+    for package in prometheus promtool; do
+        (cd "$home" && apt-get download -qq "$package" && dpkg -x "$package"_*.deb .) > /dev/null 2>&1 || true
+    done
+    quietly promtool install "$home/usr/bin/promtool" "$home/usr/bin/prometheus" "$deps/bin/" || true
+    rm -rf "$home"
+}
+
 summary() {
     local log=$1 skipped
     skipped=$(grep -a -o 'SKIPPED .*' "$log" || true)
@@ -178,6 +194,7 @@ node_client
 go_client
 rdkafka_client
 kafka_jars
+prometheus_tools
 if [[ ${CI:-} == true && ${#missing[@]} -gt 0 ]]; then
     printf 'missing, and CI skips nothing: %s\n' "${missing[@]}" >&2
     exit 1

@@ -144,3 +144,19 @@ fn a_line_is_written_before_the_next_one_arrives() {
     drop(stdin);
     assert!(producer.wait().expect("the command ends").success());
 }
+
+#[test]
+fn completion_and_manual_pages_know_the_commands() {
+    let home = tempfile::tempdir().expect("a directory");
+    let script = r#"set -e
+        source <("$0" generate completion bash)
+        COMP_WORDS=(ringlog topic cr) COMP_CWORD=2
+        _ringlog ringlog cr topic
+        echo "${COMPREPLY[@]}"
+        "$0" generate man --to pages
+        grep -c '^.TH' pages/ringlog-topic-create.1"#;
+    let mut bash = Command::new("bash");
+    bash.args(["-c", script]).arg(ringlog_binary());
+    let done = bash.current_dir(&home).output().expect("bash starts");
+    assert_eq!(done.stdout, b"create\n1\n", "{done:?}");
+}

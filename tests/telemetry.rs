@@ -9,6 +9,7 @@ use std::time::Duration;
 use common::broker::{Kind, ringlog_binary};
 use common::wire::{Connection, batch};
 use common::{Broker, Options, client, deps, kafka, metrics, topics, wait_for};
+use serde_json::{Value, json};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -169,4 +170,55 @@ fn tool(broker: &Broker, class: &str, arguments: &[&str]) -> String {
         .args(["--bootstrap-server", &broker.bootstrap()])
         .args(arguments);
     client::tool(command, "")
+}
+
+/// The words of a text that look like names of metrics.
+fn metric_names(text: &str) -> impl Iterator<Item = &str> {
+    let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+    words.filter(|word| word.starts_with("ringlog_") || word.starts_with("process_"))
+}
+
+#[test]
+fn the_dashboard_the_alerts_and_the_manual_name_metrics_that_exist() {
+    let (broker, _connection) = broker_with_lag();
+    let page = page(&broker);
+    let dashboard = ringlog(&broker, "generate dashboard");
+    let alerts = ringlog(&broker, "generate alerts");
+    let known: Vec<&str> = metric_names(&page).collect();
+    for text in [&*dashboard, &alerts, include_str!("../docs/operations.md")] {
+        assert!(metric_names(text).count() > 10);
+        for name in metric_names(text) {
+            assert!(known.contains(&name), "{name} is not on the page");
+        }
+    }
+    let installed = Some(deps::dir().join("bin/promtool")).filter(|it| it.exists());
+    let Some(promtool) = installed.or(deps::on_path("promtool").then(|| "promtool".into())) else {
+        return deps::skip("promtool", "Prometheus");
+    };
+    let home = tempfile::tempdir().expect("a directory");
+    let files = [
+        ("page", page),
+        ("alerts", alerts),
+        ("queries", as_rules(&dashboard)),
+    ];
+    for (name, text) in files {
+        std::fs::write(home.path().join(name), text).expect("a file");
+    }
+    let check = r#""$0" check metrics < page && "$0" check rules alerts queries"#;
+    let mut shell = Command::new("sh");
+    let done = shell.args(["-c", check]).arg(promtool).current_dir(&home);
+    let done = done.output().expect("a shell");
+    assert!(done.status.success(), "{done:?}");
+}
+
+/// The queries of a dashboard as recording rules, which promtool can check.
+fn as_rules(dashboard: &str) -> String {
+    let dashboard = dashboard.replace("$__rate_interval", "1m");
+    let dashboard: Value = serde_json::from_str(&dashboard).expect("JSON");
+    let panels = dashboard["panels"].as_array().expect("panels").iter();
+    let targets = panels.filter_map(|it| it["targets"].as_array()).flatten();
+    let rule =
+        |(at, it): (usize, &Value)| json!({ "record": format!("query{at}"), "expr": it["expr"] });
+    let rules: Value = targets.enumerate().map(rule).collect();
+    json!({ "groups": [{ "name": "dashboard", "rules": rules }] }).to_string()
 }

@@ -3,6 +3,7 @@
 mod bench;
 mod check;
 mod cluster;
+mod generate;
 mod log;
 mod serve;
 #[cfg(feature = "sim")]
@@ -12,7 +13,7 @@ mod user;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, CommandFactory, Parser, Subcommand};
 use thiserror::Error;
 
 use crate::bench::error::BenchError;
@@ -44,6 +45,9 @@ enum Command {
     /// Manage the users who can log in.
     #[command(subcommand)]
     User(user::UserCommand),
+    /// Print a dashboard, alert rules, shell completion or manual pages.
+    #[command(subcommand)]
+    Generate(generate::GenerateCommand),
     /// Measure any Kafka-compatible broker.
     Bench(bench::BenchArgs),
     /// Simulate a broker and its clients.
@@ -127,6 +131,8 @@ pub enum CliError {
     /// A user cannot be added.
     #[error(transparent)]
     User(#[from] user::UserError),
+    #[error(transparent)]
+    Generate(#[from] generate::GenerateError),
     /// A benchmark has no result.
     #[error(transparent)]
     Bench(#[from] BenchError),
@@ -145,6 +151,7 @@ pub fn run(cli: Cli) -> Result<ExitCode, CliError> {
         Some(Command::Log(LogCommand::Dump { records, files })) => Ok(log::dump(&files, records)?),
         Some(Command::Log(LogCommand::Verify { files })) => Ok(log::verify(&files)?),
         Some(Command::User(command)) => user::user(command),
+        Some(Command::Generate(command)) => Ok(generate::generate(command, Cli::command())?),
         Some(Command::Bench(args)) => bench::bench(&args),
         #[cfg(feature = "sim")]
         Some(Command::Sim(args)) => Ok(sim::sim(&args)),
@@ -154,7 +161,6 @@ pub fn run(cli: Cli) -> Result<ExitCode, CliError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use clap::CommandFactory;
 
     #[test]
     fn the_command_line_is_sound() {

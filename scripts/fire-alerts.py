@@ -1,0 +1,172 @@
+#!/usr/bin/env python3
+"""Causes faults in a broker, and checks that Prometheus fires the rules of `ringlog generate alerts`.
+
+No alert may fire before its fault. The rules are changed only so that they wait seconds instead of minutes. It needs root,
+to mount and freeze a small file system and to stop a thread.
+"""
+
+import argparse
+import contextlib
+import ctypes
+import json
+import os
+import re
+import shutil
+import socket
+import subprocess
+import tempfile
+import time
+import urllib.parse
+import urllib.request
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+PROMETHEUS = shutil.which("prometheus") or ROOT / ".test-deps/bin/prometheus"
+PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
+WAIT_FOR_THREADS = 0x40000000
+
+CONFIG = """\
+global: {{ scrape_interval: 5s, evaluation_interval: 1s }}
+rule_files: [rules.yml]
+scrape_configs: [{{ job_name: brokers, static_configs: [{{ targets: ["{admin}"] }}] }}]
+"""
+
+
+def free_address():
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        return f"127.0.0.1:{probe.getsockname()[1]}"
+
+
+def wait_for(event, look):
+    deadline = time.monotonic() + 120
+    while time.monotonic() < deadline:
+        with contextlib.suppress(OSError):
+            if found := look():
+                return found
+        time.sleep(0.5)
+    raise SystemExit(f"waited two minutes for {event}")
+
+
+class Trial:
+    def __init__(self, binary, home, cleanup):
+        self.binary, self.home, self.cleanup = binary, home, cleanup
+        self.kafka, admin, self.web = free_address(), free_address(), free_address()
+        self.disk = home / "disk"
+        self.disk.mkdir()
+        subprocess.run("truncate -s 256M image && mkfs.ext4 -q -m 0 image && mount -o loop image disk", shell=True, cwd=home, check=True)
+        cleanup.callback(subprocess.run, ["umount", self.disk])
+        self.broker = self.start("ringlog", binary, "--data-dir", self.disk / "data", "--listen", self.kafka, "--admin", admin)
+        rules = re.sub(r"for: \d+m", "for: 2s", self.ringlog("generate alerts")).replace("lag_seconds > 300", "lag_seconds > 10")
+        (home / "rules.yml").write_text(rules)
+        (home / "prometheus.yml").write_text(CONFIG.format(admin=admin))
+        self.start("prometheus", PROMETHEUS, "--config.file=prometheus.yml", "--storage.tsdb.path=series", f"--web.listen-address={self.web}")
+        wait_for("the first scrape", lambda: self.query("ringlog_build_info"))
+
+    def start(self, name, *command):
+        with open(self.home / f"{name}.log", "w") as log:
+            process = subprocess.Popen(command, cwd=self.home, stdout=log, stderr=log)
+        self.cleanup.callback(process.wait)
+        self.cleanup.callback(process.kill)
+        return process
+
+    def ringlog(self, line, records=0, check=True):
+        done = subprocess.run([self.binary, *line.split()], input=("x" * 999 + "\n") * records, capture_output=True, text=True,
+                              env={**os.environ, "RINGLOG_SERVER": self.kafka})
+        if check and done.returncode:
+            raise SystemExit(f"ringlog {line}: {done.stderr}")
+        return done.stdout
+
+    def get(self, path):
+        with urllib.request.urlopen(f"http://{self.web}/api/v1/{path}", timeout=30) as answer:
+            return json.load(answer)["data"]
+
+    def query(self, expression):
+        return self.get("query?query=" + urllib.parse.quote(expression))["result"]
+
+    def firing(self):
+        alerts = self.get("alerts")["alerts"]
+        return {it["labels"]["alertname"]: it["annotations"]["summary"] for it in alerts if it["state"] == "firing"}
+
+    @contextlib.contextmanager
+    def fault(self, *alerts):
+        """The alerts are silent before the body, and fire after it."""
+        if early := self.firing().keys() & set(alerts):
+            raise SystemExit(f"{early} fired without a fault")
+        yield
+        for alert in alerts:
+            print(f"fired  {alert}: {wait_for(alert, lambda: self.firing().get(alert))}", flush=True)
+
+    def ends(self, *alerts):
+        for alert in alerts:
+            wait_for(f"the end of {alert}", lambda: alert not in self.firing())
+            print(f"ended  {alert}", flush=True)
+
+
+def lag(trial):
+    trial.ringlog("topic create orders -p 2")
+    trial.ringlog("group reset shop --topic orders --to latest --yes")
+    with trial.fault("RinglogGroupLags"):
+        trial.ringlog("produce orders", records=500)
+    trial.ringlog("group reset shop --topic orders --to latest --yes")
+    trial.ends("RinglogGroupLags")
+
+
+def full_disk(trial):
+    trial.ringlog("topic create large")
+    with trial.fault("RinglogDiskNearlyFull", "RinglogDiskFull"):
+        with open(trial.disk / "ballast", "w") as ballast:
+            os.posix_fallocate(ballast.fileno(), 0, shutil.disk_usage(trial.disk).free - 5_000_000)
+        trial.ringlog("produce large --timeout 2", records=20_000, check=False)
+    (trial.disk / "ballast").unlink()
+    trial.ends("RinglogDiskNearlyFull", "RinglogDiskFull")
+
+
+def hanging_disk(trial):
+    try:
+        with trial.fault("RinglogDiskHangs"):
+            subprocess.run(["fsfreeze", "--freeze", trial.disk], check=True)
+            trial.ringlog("produce orders --timeout 2", records=1, check=False)
+    finally:
+        subprocess.run(["fsfreeze", "--unfreeze", trial.disk])
+    trial.ends("RinglogDiskHangs")
+
+
+def hanging_core(trial):
+    threads = Path(f"/proc/{trial.broker.pid}/task").iterdir()
+    thread = min(int(it.name) for it in threads if re.fullmatch(r"shard-0(-\d+)?\n", (it / "comm").read_text()))
+    ptrace = ctypes.CDLL(None).ptrace
+    try:
+        with trial.fault("RinglogCoreHangs"):
+            ptrace(PTRACE_SEIZE, thread, None, None)
+            ptrace(PTRACE_INTERRUPT, thread, None, None)
+            os.waitpid(thread, WAIT_FOR_THREADS)
+    finally:
+        ptrace(PTRACE_DETACH, thread, None, None)
+    trial.ends("RinglogCoreHangs")
+
+
+def lost_directory(trial):
+    trial.ringlog("topic create lost segment.bytes=1MiB")
+    trial.ringlog("produce lost", records=1)
+    with trial.fault("RinglogPartitionsOffline"):
+        shutil.rmtree(trial.disk / "data" / "lost-0")
+        trial.ringlog("produce lost --timeout 2", records=3000, check=False)
+
+
+def kill(trial):
+    with trial.fault("RinglogDown"):
+        trial.broker.kill()
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--ringlog", type=Path, default=ROOT / "target/debug/ringlog")
+    binary = parser.parse_args().ringlog.resolve()
+    with tempfile.TemporaryDirectory() as home, contextlib.ExitStack() as cleanup:
+        trial = Trial(binary, Path(home), cleanup)
+        for fault in (lag, full_disk, hanging_disk, hanging_core, lost_directory, kill):
+            fault(trial)
+
+
+if __name__ == "__main__":
+    main()

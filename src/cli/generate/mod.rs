@@ -1,0 +1,61 @@
+//! `ringlog generate`: files for other programs, which fit this release.
+
+mod dashboard;
+
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::{Command, Subcommand};
+use clap_complete::Shell;
+use thiserror::Error;
+
+#[derive(Clone, Debug, Subcommand)]
+pub enum GenerateCommand {
+    /// Print a dashboard for Grafana, as JSON.
+    Dashboard,
+    /// Print alert rules for Prometheus, as YAML.
+    Alerts,
+    /// Print the completion script for a shell.
+    Completion { shell: Shell },
+    /// Print the manual page of ringlog, or write the pages of all commands.
+    Man {
+        /// The directory for the pages of all commands.
+        #[arg(long, value_name = "DIR")]
+        to: Option<PathBuf>,
+    },
+}
+
+/// The reasons why nothing is generated.
+#[derive(Debug, Error)]
+pub enum GenerateError {
+    #[error("cannot print the result: {0}")]
+    Print(#[from] io::Error),
+    #[error("cannot write the manual pages to {}: {why}", directory.display())]
+    Pages { directory: PathBuf, why: io::Error },
+}
+
+/// Runs the command. `cli` describes all commands.
+pub fn generate(command: GenerateCommand, mut cli: Command) -> Result<ExitCode, GenerateError> {
+    let mut text = Vec::new();
+    match command {
+        GenerateCommand::Dashboard => writeln!(text, "{:#}", dashboard::dashboard())?,
+        GenerateCommand::Alerts => text.extend(include_bytes!("alerts.yml")),
+        GenerateCommand::Completion { shell } => {
+            clap_complete::generate(shell, &mut cli, "ringlog", &mut text);
+        }
+        GenerateCommand::Man { to: None } => clap_mangen::Man::new(cli).render(&mut text)?,
+        GenerateCommand::Man {
+            to: Some(directory),
+        } => {
+            let created = std::fs::create_dir_all(&directory);
+            let written = created.and_then(|()| clap_mangen::generate_to(cli, &directory));
+            written.map_err(|why| GenerateError::Pages { directory, why })?;
+        }
+    }
+    match io::stdout().write_all(&text) {
+        // A reader such as head(1) may have enough.
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error.into()),
+        _ => Ok(ExitCode::SUCCESS),
+    }
+}
