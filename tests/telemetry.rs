@@ -7,8 +7,13 @@ use std::process::Command;
 use std::time::Duration;
 
 use common::broker::{Kind, ringlog_binary};
-use common::wire::{Connection, batch};
+use common::wire::{Connection, batch, text};
 use common::{Broker, Options, client, deps, kafka, metrics, topics, wait_for};
+use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
+use kafka_protocol::messages::leave_group_request::MemberIdentity;
+use kafka_protocol::messages::{
+    ConsumerGroupHeartbeatRequest, GroupId, JoinGroupRequest, LeaveGroupRequest, TopicName,
+};
 use serde_json::{Value, json};
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -221,4 +226,86 @@ fn as_rules(dashboard: &str) -> String {
         |(at, it): (usize, &Value)| json!({ "record": format!("query{at}"), "expr": it["expr"] });
     let rules: Value = targets.enumerate().map(rule).collect();
     json!({ "groups": [{ "name": "dashboard", "rules": rules }] }).to_string()
+}
+
+/// Waits for a line of the JSON log with these fields.
+fn wait_for_line(broker: &Broker, fields: Value) {
+    let fields = fields.as_object().expect("an object");
+    wait_for(&format!("{fields:?}"), LIMIT, || {
+        let log = broker.log();
+        let mut lines = log.lines().flat_map(serde_json::from_str::<Value>);
+        lines.find(|line| fields.iter().all(|(name, value)| line[name] == *value))
+    });
+}
+
+/// A classic member joins and leaves, and a member with the consumer protocol joins and stays silent.
+fn come_and_go(connection: &mut Connection) {
+    let join = JoinGroupRequest::default()
+        .with_group_id(GroupId(text("old")))
+        .with_session_timeout_ms(300_000)
+        .with_protocol_type(text("any"))
+        .with_protocols(vec![
+            JoinGroupRequestProtocol::default().with_name(text("p")),
+        ]);
+    let joined = wait_for("a coordinator", LIMIT, || {
+        Some(connection.call(3, &join)).filter(|it| it.error_code == 0)
+    });
+    let member = MemberIdentity::default()
+        .with_member_id(joined.member_id)
+        .with_reason(Some(text("poll timeout")));
+    let leave = LeaveGroupRequest::default().with_group_id(join.group_id);
+    connection.call(5, &leave.with_members(vec![member]));
+    let beat = ConsumerGroupHeartbeatRequest::default()
+        .with_group_id(GroupId(text("new")))
+        .with_member_id(text("silent"))
+        .with_rebalance_timeout_ms(300_000)
+        .with_subscribed_topic_names(Some(vec![TopicName(text("orders"))]))
+        .with_topic_partitions(Some(Vec::new()));
+    wait_for("a coordinator", LIMIT, || {
+        (connection.call(1, &beat).error_code == 0).then_some(())
+    });
+}
+
+#[test]
+fn the_log_tells_the_story() {
+    let options = Options::quick_groups()
+        .set("group.consumer.min.heartbeat.interval.ms", 100)
+        .set("group.consumer.heartbeat.interval.ms", 100)
+        .set("group.consumer.min.session.timeout.ms", 500)
+        .set("group.consumer.session.timeout.ms", 500)
+        .started_by(&["env", "RINGLOG_LOG_FORMAT=json"]);
+    let mut broker = Broker::start_kind(Kind::Ringlog, options);
+    ringlog(&broker, "topic create orders max-message=1000");
+    ringlog(&broker, "topic set orders retention=1d");
+    ringlog(&broker, "topic grow orders 3");
+    ringlog(
+        &broker,
+        "group reset shop --topic orders --to earliest --yes",
+    );
+    let mut connection = Connection::open(broker.address()).with_client_id("till");
+    assert_eq!(connection.produce("orders", 0, batch(&[&[0; 2000]])).0, 10);
+    come_and_go(&mut connection);
+    assert_eq!(topics::delete(&mut connection, "orders"), 0);
+    let silence = "a group rebalances: a member sent no heartbeat within its session timeout";
+    for fields in [
+        json!({ "message": "starting", "version": env!("CARGO_PKG_VERSION") }),
+        json!({ "message": "created a topic", "topic": "orders", "settings": "max.message.bytes=1000" }),
+        json!({ "message": "changed the settings of a topic", "settings": "retention.ms=86400000" }),
+        json!({ "message": "added partitions to a topic", "from": 1, "to": 3 }),
+        json!({ "request": "Produce", "error": "MESSAGE_TOO_LARGE" }),
+        json!({ "message": "a group rebalances: a member joined", "group": "old", "members": 1 }),
+        json!({ "message": "a group rebalances: a member left", "client_reason": "poll timeout" }),
+        json!({ "message": "a group rebalances: a member joined", "group": "new", "client": "till" }),
+        json!({ "message": silence, "member": "silent", "members": 0 }),
+        json!({ "message": "deleted a topic", "topic": "orders" }),
+    ] {
+        wait_for_line(&broker, fields);
+    }
+    wait_for_value(
+        &broker,
+        r#"ringlog_group_rebalances_total{group="old"}"#,
+        |it| it == Some(2.0),
+    );
+    broker.terminate("TERM");
+    wait_for_line(&broker, json!({ "message": "stopped" }));
 }

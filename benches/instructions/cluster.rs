@@ -154,6 +154,7 @@ fn members_to_come() -> (Coordinator, Vec<JoinGroup>) {
         client_id: format!("consumer-invoicing-{member}"),
         client_host: "/127.0.0.1".to_owned(),
         uuid: std::array::from_fn(|_| noise.below(256) as u8),
+        reason: String::new(),
     };
     (coordinator, (0..MEMBERS).map(join).collect())
 }

@@ -25,8 +25,8 @@ use std::sync::Arc;
 use thiserror::Error;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
-use crate::base::ShardId;
 use crate::base::limits::{OPEN_FILES_PER_SHARD_MAX, PARTITIONS_PER_REQUEST_MAX, TOPICS_NAMED_MAX};
+use crate::base::{Now, ShardId};
 use crate::control::controller::Controller;
 use crate::control::draft::fresh_id;
 use crate::control::log_dirs::LogDirs;
@@ -264,6 +264,7 @@ fn load_partitions(
     shards: usize,
 ) -> Result<Loaded, BootError> {
     warn_of_misfits(&image);
+    log_start(&image, &log_dirs, shards);
     let recovery = Recovery {
         log_dirs: &log_dirs,
         image: &image,
@@ -273,6 +274,7 @@ fn load_partitions(
     let waiting = recover::groups::place(&recovery);
     let recovered = waiting.and_then(|waiting| recovery.run(&waiting));
     let recovered = recovered.map_err(BootError::Recovery)?;
+    log_recovered(&recovered, recovery.now);
     Ok(Loaded {
         data_dirs,
         leader,
@@ -280,6 +282,29 @@ fn load_partitions(
         log_dirs,
         recovered,
     })
+}
+
+fn log_start(image: &ClusterImage, log_dirs: &LogDirs, shards: usize) {
+    let (version, node_id) = (env!("CARGO_PKG_VERSION"), image.settings().node_id.get());
+    let (cluster_id, topics) = (image.cluster_id(), image.topics().len());
+    tracing::info!(version, node_id, cluster_id, shards, topics, "starting");
+    for log_dir in log_dirs.iter().filter(|it| !it.was_clean && topics > 0) {
+        tracing::info!(
+            directory = %log_dir.path.display(),
+            "found no mark of a clean shutdown: checking the newest records of each partition"
+        );
+    }
+}
+
+fn log_recovered(recovered: &[Vec<RecoveredPartition>], began: Now) {
+    let all = || recovered.iter().flatten();
+    tracing::info!(
+        partitions = all().count(),
+        checked = all().filter(|it| it.was_scanned).count(),
+        bytes = all().map(|it| it.state.log().size_bytes()).sum::<u64>(),
+        ms = clock::now().mono.0 - began.mono.0,
+        "opened the partitions"
+    );
 }
 
 /// The line with the addresses of the broker.

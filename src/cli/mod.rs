@@ -13,7 +13,7 @@ mod user;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Args, CommandFactory, Parser, Subcommand};
+use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
 use thiserror::Error;
 
 use crate::bench::error::BenchError;
@@ -78,8 +78,29 @@ pub struct ServeArgs {
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// The log level: error, warn, info, debug or trace. Directives like ringlog::shard=debug set it for one module.
-    #[arg(long, value_name = "LEVEL", default_value = "info")]
+    #[arg(
+        long,
+        value_name = "LEVEL",
+        default_value = "info",
+        env = "RINGLOG_LOG_LEVEL"
+    )]
     log_level: String,
+    /// The format of the log.
+    #[arg(
+        long,
+        value_name = "FORMAT",
+        default_value = "text",
+        env = "RINGLOG_LOG_FORMAT"
+    )]
+    log_format: LogFormat,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
+enum LogFormat {
+    #[default]
+    Text,
+    /// One object on each line.
+    Json,
 }
 
 /// The options of the start to check.

@@ -7,14 +7,14 @@ use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::{fmt, registry};
 
-use super::{CliError, ServeArgs};
+use super::{CliError, LogFormat, ServeArgs};
 use crate::boot::topology::{self, CoreChoice};
 use crate::boot::{self, BootConfig, BootError, config};
 use crate::io::loggers;
 
 /// Runs the broker until it shuts down.
 pub fn serve(args: ServeArgs) -> Result<ExitCode, CliError> {
-    let _flushed_at_the_end = start_logging(&args.log_level)?;
+    let _flushed_at_the_end = start_logging(&args.log_level, args.log_format)?;
     end_at_panic();
     boot::run(settle(args)?)?;
     Ok(ExitCode::SUCCESS)
@@ -52,7 +52,7 @@ pub(super) fn settle(args: ServeArgs) -> Result<BootConfig, BootError> {
 }
 
 /// Logs to stderr from a separate thread. If the pipe is full, it drops lines instead of blocking a shard.
-fn start_logging(level: &str) -> Result<WorkerGuard, CliError> {
+fn start_logging(level: &str, format: LogFormat) -> Result<WorkerGuard, CliError> {
     let wrong = || CliError::LogLevel(level.to_owned());
     // The filter would read any single word as the name of a module, and log nothing else.
     let is_known = |part: &str| part.contains('=') || part.trim().parse::<LevelFilter>().is_ok();
@@ -64,6 +64,10 @@ fn start_logging(level: &str) -> Result<WorkerGuard, CliError> {
         .lossy(true)
         .finish(std::io::stderr());
     let lines = fmt::layer().with_writer(writer).with_ansi(false);
+    let lines = match format {
+        LogFormat::Text => lines.boxed(),
+        LogFormat::Json => lines.json().flatten_event(true).boxed(),
+    };
     registry().with(loggers::start(filter)).with(lines).init();
     Ok(guard)
 }

@@ -18,6 +18,7 @@ use std::sync::Arc;
 use super::draft::{Draft, fresh_id, fresh_ids};
 use super::handlers;
 use super::metadata_log::MetadataLogError;
+use super::story::Story;
 use crate::base::limits::TOPICS_NAMED_MAX;
 use crate::base::{Offset, ShardId};
 use crate::calls::control::{ControlCall, ControlReply, ControlRequest, IsrAltered};
@@ -61,6 +62,7 @@ pub struct Controller {
     waiting: VecDeque<Waiting>,
     /// True if the last change could not be written.
     refusing: bool,
+    story: Story,
 }
 
 #[derive(Debug)]
@@ -82,6 +84,7 @@ impl Controller {
             proposed: Vec::new(),
             waiting: VecDeque::new(),
             refusing: false,
+            story: Story::default(),
         }
     }
 
@@ -125,6 +128,7 @@ impl Controller {
     ) -> Result<(), ApplyError> {
         let image = Arc::new(self.image.apply_until(changes.iter().flatten(), end)?);
         let update = ImageUpdate::between(&self.image, image.clone());
+        self.story.tell(&self.image, &update);
         if image.is_alone() {
             warn_of_new_topics(&update.changes.created);
         }
@@ -150,10 +154,9 @@ impl Controller {
     ) -> Result<(), ApplyError> {
         let image = self.image.emptied().apply_until(records, end)?;
         let image = Arc::new(image.placed_like(&self.image));
-        effects.push(Effect::Publish(ImageUpdate::between(
-            &self.image,
-            image.clone(),
-        )));
+        let update = ImageUpdate::between(&self.image, image.clone());
+        self.story.tell(&self.image, &update);
+        effects.push(Effect::Publish(update));
         self.image = image;
         Ok(())
     }

@@ -24,6 +24,7 @@ pub(crate) mod member;
 pub mod metadata_log;
 pub mod metrics;
 pub mod run;
+mod story;
 pub mod surveyor;
 pub mod tls;
 pub mod turns;

@@ -149,6 +149,7 @@ async fn serve(start: ControlStart) -> Result<(), ControlError> {
         impatient = second_signal() => return Err(impatient?),
     };
     control.close()?;
+    tracing::info!("stopped");
     failure.map_or(Ok(()), Err)
 }
 

@@ -13,6 +13,7 @@ use super::offset_fetch::OffsetFetch;
 use super::offsets::Offsets;
 use super::pending::Pending;
 use super::records::ReplayError;
+use super::story::{Reason, Story};
 use super::timers::{Timer, Timers};
 use super::{Effects, Request, Response};
 use crate::base::{MonoMs, Now, PartitionIndex, ProducerId, limits};
@@ -72,6 +73,7 @@ pub struct Coordinator {
     pub(super) timers: Timers,
     pub(super) appends: Appends,
     pub(super) cleanup: Cleanup,
+    story: Story,
     pub(super) memory: Memory,
 }
 
@@ -218,6 +220,7 @@ impl Coordinator {
             timers: Timers::default(),
             appends: Appends::default(),
             cleanup: Cleanup::default(),
+            story: Story::default(),
             memory,
         }
     }
@@ -238,6 +241,7 @@ impl Coordinator {
             image: &self.image,
             timers: &mut self.timers,
             appends: &mut self.appends,
+            story: &mut self.story,
             out,
         };
         (&mut self.groups, cx)
@@ -281,13 +285,19 @@ impl Coordinator {
 
     fn on_due(&mut self, now: Now, timer: Timer, topic_ids: TopicIds<'_>, out: &mut Effects) {
         let (groups, mut cx) = self.split(now, out);
+        let reason = match timer {
+            Timer::Rebalance { .. } => Reason::DidNotRevoke,
+            _ => Reason::SessionEnded,
+        };
         match timer {
             Timer::Session { group, member } | Timer::Rebalance { group, member } => {
                 match groups.get_mut(&group) {
                     Some(Group::Classic(group)) => group.on_session_timer(&member, &mut cx),
-                    Some(Group::Consumer(_)) => self.on_consumer_timer(now, &group, &member, out),
+                    Some(Group::Consumer(_)) => {
+                        self.on_consumer_timer(now, &group, &member, reason, out)
+                    }
                     Some(Group::Streams(streams)) => {
-                        streams.expel(&member, &mut cx);
+                        streams.expel(&member, reason, &mut cx);
                         self.write_group(&group, None, out);
                     }
                     None => {}

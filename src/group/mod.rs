@@ -28,6 +28,7 @@ mod offsets;
 mod pending;
 pub mod records;
 mod replay;
+mod story;
 mod streams;
 mod survey;
 mod timers;

@@ -13,11 +13,12 @@ use tracing_subscriber::reload::{Handle, Layer};
 pub const ROOT: &str = "root";
 
 /// The audit log, the modules with loggers, and [`ROOT`].
-pub const NAMES: [&str; 8] = [
+pub const NAMES: [&str; 9] = [
     "kafka.authorizer.logger",
     "ringlog",
     "ringlog::boot",
     "ringlog::control",
+    "ringlog::group",
     "ringlog::io",
     "ringlog::metadata",
     "ringlog::shard",

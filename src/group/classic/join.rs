@@ -17,6 +17,7 @@ use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
 use crate::group::records::{GroupValue, group_record};
+use crate::group::story::Reason;
 use crate::group::{Effects, Response};
 use crate::protocol::ErrorCode;
 
@@ -260,7 +261,7 @@ impl ClassicGroup {
         member.parked_join = Some(token);
         self.insert(member);
         cx.schedule(self.session_timer(&id), NEW_MEMBER_JOIN_TIMEOUT_MS);
-        self.rebalance_or_complete_join(cx);
+        self.rebalance_or_complete_join(Reason::Joined.by(&id), cx);
     }
 
     fn join_again(&mut self, request: JoinGroup, token: ReplyToken, cx: &mut Context<'_>) {
@@ -293,7 +294,11 @@ impl ClassicGroup {
             Some(token),
             cx.out,
         );
-        self.rebalance_or_complete_join(cx);
+        let reason = match is_repeated {
+            true => Reason::JoinedAgain,
+            false => Reason::Changed,
+        };
+        self.rebalance_or_complete_join(reason.by(member_id).saying(&request.reason), cx);
     }
 
     /// A static member that has lost its id comes back.
@@ -334,7 +339,7 @@ impl ClassicGroup {
         // The leader may already have the old id, and would assign no partitions to the new one.
         let is_quiet = self.state == State::Stable && self.select_protocol() == self.protocol_name;
         if !is_quiet {
-            self.rebalance_or_complete_join(cx);
+            self.rebalance_or_complete_join(Reason::Replaced.by(&new_id), cx);
             return;
         }
         let value = self.as_value(|member| member.assignment.clone());

@@ -8,6 +8,7 @@ use crate::coordinator::{Effect, ReplyToken};
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::story::Reason;
 use crate::group::{Effects, Response};
 use crate::protocol::ErrorCode;
 
@@ -72,11 +73,13 @@ impl Coordinator {
             Some(Group::Classic(group)) => {
                 let leaving = request.members.into_iter();
                 response.members = leaving.map(|who| group.let_go(who, &mut cx)).collect();
-                let somebody_left = response.members.iter().any(|left| left.error.is_none());
-                match group.state {
-                    State::Empty => None,
-                    _ if !somebody_left => None,
-                    _ => group.rebalance_or_complete_join(&mut cx),
+                let first = response.members.iter().find(|left| left.error.is_none());
+                match first.filter(|_| group.state != State::Empty) {
+                    Some(left) => {
+                        let cause = Reason::Left.by(&left.member_id).saying(&request.reason);
+                        group.rebalance_or_complete_join(cause, &mut cx)
+                    }
+                    None => None,
                 }
             }
             Some(Group::Consumer(group)) => {

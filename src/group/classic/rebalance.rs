@@ -12,6 +12,7 @@ use crate::coordinator::AppendId;
 use crate::group::appends::InFlight;
 use crate::group::context::Context;
 use crate::group::records::group_record;
+use crate::group::story::{Cause, Reason};
 use crate::group::timers::{Timer, Timers};
 use crate::protocol::ErrorCode;
 
@@ -38,7 +39,7 @@ impl ClassicGroup {
             self.renew_session(member_id, cx);
         }
         if self.members.len() > cx.config.members_max {
-            self.prepare_rebalance(cx);
+            self.prepare_rebalance(Reason::TooLarge.into(), cx);
         }
     }
 
@@ -75,15 +76,26 @@ impl ClassicGroup {
     }
 
     /// Handles a member that joined, left or changed. Returns the append that this caused, if any.
-    pub(crate) fn rebalance_or_complete_join(&mut self, cx: &mut Context<'_>) -> Option<AppendId> {
+    pub(crate) fn rebalance_or_complete_join(
+        &mut self,
+        cause: Cause<'_>,
+        cx: &mut Context<'_>,
+    ) -> Option<AppendId> {
         match self.state {
-            State::Empty | State::CompletingRebalance | State::Stable => self.prepare_rebalance(cx),
+            State::Empty | State::CompletingRebalance | State::Stable => {
+                self.prepare_rebalance(cause, cx)
+            }
             State::PreparingRebalance => self.try_complete_join(cx),
         }
     }
 
     /// Begins a rebalance: the members must join again.
-    pub(crate) fn prepare_rebalance(&mut self, cx: &mut Context<'_>) -> Option<AppendId> {
+    pub(crate) fn prepare_rebalance(
+        &mut self,
+        cause: Cause<'_>,
+        cx: &mut Context<'_>,
+    ) -> Option<AppendId> {
+        cx.log_rebalance(&self.id, self.members.len(), cause);
         if self.state == State::CompletingRebalance {
             self.reset_assignments(ErrorCode::RebalanceInProgress, cx);
         }
@@ -149,6 +161,7 @@ impl ClassicGroup {
             .collect::<Vec<_>>()
         {
             self.expel(&id, cx);
+            cx.log_rebalance(&self.id, self.members.len(), Reason::DidNotJoin.by(&id));
         }
         if !self.members.is_empty() && !self.elect_joined_leader() {
             // Only absent static members are left. Wait until one joins, or until their sessions end.
@@ -183,10 +196,12 @@ impl ClassicGroup {
         if !has_generation || self.pending_syncs.is_empty() {
             return;
         }
-        for id in std::mem::take(&mut self.pending_syncs) {
-            self.expel(&id, cx);
+        let absent = std::mem::take(&mut self.pending_syncs);
+        for id in &absent {
+            self.expel(id, cx);
         }
-        self.prepare_rebalance(cx);
+        let first = absent.first().map_or("", |id| id);
+        self.prepare_rebalance(Reason::DidNotSync.by(first), cx);
     }
 
     /// A session has ended. Removes the member, unless it waits for the rebalance.
@@ -198,7 +213,7 @@ impl ClassicGroup {
         self.remove(member_id, cx.out);
         match self.state {
             State::Stable | State::CompletingRebalance if was_member => {
-                self.rebalance_or_complete_join(cx);
+                self.rebalance_or_complete_join(Reason::SessionEnded.by(member_id), cx);
             }
             State::PreparingRebalance if self.has_all_joined() => {
                 self.complete_join_phase(cx);

@@ -42,6 +42,8 @@ pub struct JoinGroup {
     pub client_host: String,
     /// Random bytes for the id of a new member.
     pub uuid: [u8; 16],
+    /// Why the client joins (KIP-800), or empty.
+    pub reason: String,
 }
 
 /// The reply to JoinGroup.
@@ -139,6 +141,8 @@ pub struct Heartbeat {
 pub struct LeaveGroup {
     pub group_id: String,
     pub members: Vec<LeavingMember>,
+    /// Why the first member leaves (KIP-800), or empty.
+    pub reason: String,
 }
 
 /// One member of a LeaveGroup request.

@@ -17,6 +17,7 @@ use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
 use crate::group::records::group_record;
+use crate::group::story::Reason;
 use crate::group::{Effects, Response};
 use crate::protocol::ErrorCode;
 
@@ -104,7 +105,7 @@ impl Coordinator {
             Ok(()) => group.stabilize(assignments, &mut cx),
             Err(error) => {
                 group.reset_assignments(client_error(error), &mut cx);
-                group.rebalance_or_complete_join(&mut cx);
+                group.rebalance_or_complete_join(Reason::NotStored.into(), &mut cx);
             }
         }
     }

@@ -19,6 +19,7 @@ use crate::group::classic::member::{dedup_protocols, new_member_id};
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::story::Reason;
 use crate::group::{
     Effects, Heartbeat, JoinGroup, JoinGroupResponse, LeavingMember, Protocol, Response, SyncGroup,
     SyncGroupResponse,
@@ -292,7 +293,7 @@ impl ConsumerGroup {
             },
         };
         let id = id.cloned().ok_or(ErrorCode::UnknownMemberId)?;
-        self.expel(&id, cx);
+        self.expel(&id, Reason::Left, cx);
         Ok(())
     }
 }

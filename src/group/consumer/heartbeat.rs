@@ -15,6 +15,7 @@ use crate::coordinator::{Effect, ReplyToken};
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::story::Reason;
 use crate::group::{Effects, Response};
 use crate::pattern::Pattern;
 use crate::protocol::ErrorCode;
@@ -187,7 +188,16 @@ impl ConsumerGroup {
         }
         let change = self.change_details(&sender.id, details, cx);
         if change.needs_epoch || self.has_old_hash {
-            self.update_epoch(change.needs_epoch, cx);
+            let member = self.members.get(&sender.id);
+            let reason = match member.is_some_and(|it| it.current.epoch == 0) {
+                true => Reason::Joined,
+                false => Reason::Changed,
+            };
+            let client = member
+                .map(|it| it.details.client_id.clone())
+                .unwrap_or_default();
+            let cause = reason.by(&sender.id).of_client(&client);
+            self.update_epoch(change.needs_epoch.then_some(cause), cx);
         }
         self.update_targets(cx);
         self.reconcile(&sender.id, reported, change.is_of_topics, cx)

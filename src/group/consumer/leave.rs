@@ -11,6 +11,7 @@ use crate::group::Effects;
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::story::Reason;
 use crate::protocol::ErrorCode;
 
 impl Coordinator {
@@ -38,11 +39,12 @@ impl Coordinator {
         now: Now,
         group_id: &Arc<str>,
         member_id: &Arc<str>,
+        reason: Reason,
         out: &mut Effects,
     ) {
         let (groups, mut cx) = self.split(now, out);
         if let Some(Group::Consumer(group)) = groups.get_mut(group_id) {
-            group.expel(member_id, &mut cx);
+            group.expel(member_id, reason, &mut cx);
         }
         self.write_or_downgrade(now, group_id, None, out);
     }
@@ -90,7 +92,7 @@ impl ConsumerGroup {
             self.set_current(&member_id, left_for_a_moment(current));
             cx.timers.cancel(&self.rebalance_timer(&member_id));
         } else {
-            self.expel(&member_id, cx);
+            self.expel(&member_id, Reason::Left, cx);
         }
         Ok(Heard {
             member_id,
@@ -101,13 +103,14 @@ impl ConsumerGroup {
     }
 
     /// Removes a member. The others get its partitions in the next epoch.
-    pub(crate) fn expel(&mut self, member_id: &Arc<str>, cx: &mut Context<'_>) {
-        if !self.members.contains_key(member_id) {
+    pub(crate) fn expel(&mut self, member_id: &Arc<str>, reason: Reason, cx: &mut Context<'_>) {
+        let Some(member) = self.members.get(member_id) else {
             return;
-        }
+        };
+        let client = member.details.client_id.clone();
         self.cancel_timers_of(member_id, cx.timers);
         self.remove(member_id);
-        self.update_epoch(true, cx);
+        self.update_epoch(Some(reason.by(member_id).of_client(&client)), cx);
         if self.members.is_empty() {
             self.set_assigned(self.epoch, TimestampMs(0));
             cx.timers

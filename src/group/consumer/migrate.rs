@@ -20,6 +20,7 @@ use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
 use crate::group::records::group_record;
+use crate::group::story::Reason;
 use crate::group::{Effects, JoinGroup, Response};
 use crate::metadata::ClusterImage;
 use crate::protocol::messages::consumer_protocol_assignment::ConsumerProtocolAssignment;
@@ -131,6 +132,7 @@ impl ConsumerGroup {
                 client_id: details.client_id.to_string(),
                 client_host: details.client_host.to_string(),
                 uuid: [0; 16],
+                reason: String::new(),
             };
             let mut same = Member::joining(Arc::clone(&member.id), &request, &classic.memory);
             same.is_new = false;
@@ -182,7 +184,7 @@ impl Coordinator {
             classic.renew_session(&member, &mut cx);
         }
         if state != ConsumerState::Stable {
-            classic.prepare_rebalance(&mut cx);
+            classic.prepare_rebalance(Reason::Downgraded.into(), &mut cx);
         }
         groups.insert(id, Group::Classic(classic));
     }

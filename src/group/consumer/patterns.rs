@@ -14,6 +14,7 @@ use super::search::Search;
 use crate::access::Access;
 use crate::base::MonoMs;
 use crate::group::context::Context;
+use crate::group::story::Reason;
 use crate::group::timers::Timer;
 
 /// The shortest time between two searches for one group.
@@ -60,7 +61,7 @@ impl ConsumerGroup {
         }
     }
 
-    fn take_found(&mut self, mut search: Search, cx: &Context<'_>) {
+    fn take_found(&mut self, mut search: Search, cx: &mut Context<'_>) {
         if let Some(pattern) = search.too_wide.first() {
             tracing::warn!(
                 "group {:?} gets no new topics for its pattern {pattern:?}: the group or its core uses too much memory; use \
@@ -87,6 +88,6 @@ impl ConsumerGroup {
             };
             self.set_resolved(&pattern, Some(resolved));
         }
-        self.update_epoch(has_changed, cx);
+        self.update_epoch(has_changed.then_some(Reason::Topics.into()), cx);
     }
 }

@@ -8,6 +8,7 @@ use super::group::ConsumerGroup;
 use super::member::Details;
 use crate::base::{PartitionIndex, TopicId};
 use crate::group::context::Context;
+use crate::group::story::{Cause, Reason};
 use crate::metadata::{ClusterImage, ConsumerGroupSettings};
 
 impl ConsumerGroup {
@@ -29,11 +30,13 @@ impl ConsumerGroup {
         }
     }
 
-    /// Begins a new epoch if the subscribed topics have changed, or if `must_begin` is set.
-    pub(crate) fn update_epoch(&mut self, must_begin: bool, cx: &Context<'_>) {
+    /// Begins a new epoch if the subscribed topics have changed, or if it has another cause.
+    pub(crate) fn update_epoch(&mut self, cause: Option<Cause<'_>>, cx: &mut Context<'_>) {
         let hash = self.hash_topics(cx.image);
         self.has_old_hash = false;
-        if must_begin || hash != self.metadata_hash {
+        if cause.is_some() || hash != self.metadata_hash {
+            let cause = cause.unwrap_or(Reason::Topics.into());
+            cx.log_rebalance(&self.id, self.members.len(), cause);
             self.set_epoch(self.epoch.saturating_add(1), hash);
         }
         if std::mem::take(&mut self.has_topics_record) {

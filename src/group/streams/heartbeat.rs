@@ -16,6 +16,7 @@ use crate::group::consumer::requests::{Refusal, check_instance, unknown_instance
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::story::Reason;
 use crate::group::timers::Timer;
 use crate::group::{Effects, Response};
 use crate::metadata::ClusterImage;
@@ -147,7 +148,9 @@ impl StreamsGroup {
         let has_news = self.configured.is_none();
         let configured = self.configure(cx.image);
         if needs_epoch || has_news {
-            self.update_edition(needs_epoch, cx);
+            let reason = before.as_ref().map_or(Reason::Joined, |_| Reason::Changed);
+            let cause = reason.by(&sender.id).of_client(&request.client_id);
+            self.update_edition(needs_epoch.then_some(cause), cx);
         }
         let delayed = self.update_targets(cx);
         let has_changed = self.reconcile(&sender.id, request.owned.as_ref(), cx);

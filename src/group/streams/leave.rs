@@ -13,6 +13,7 @@ use crate::group::consumer::requests::{Refusal, check_instance, unknown_instance
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::story::Reason;
 use crate::protocol::ErrorCode;
 
 impl Coordinator {
@@ -95,7 +96,7 @@ impl StreamsGroup {
             self.set_current(&member_id, current);
             cx.timers.cancel(&self.rebalance_timer(&member_id));
         } else {
-            self.expel(&member_id, cx);
+            self.expel(&member_id, Reason::Left, cx);
         }
         Ok(StreamsHeard {
             member_id,
@@ -106,13 +107,14 @@ impl StreamsGroup {
     }
 
     /// Removes a member. The others get its tasks in the next epoch.
-    pub(crate) fn expel(&mut self, member_id: &Arc<str>, cx: &mut Context<'_>) {
-        if !self.members.contains_key(member_id) {
+    pub(crate) fn expel(&mut self, member_id: &Arc<str>, reason: Reason, cx: &mut Context<'_>) {
+        let Some(member) = self.members.get(member_id) else {
             return;
-        }
+        };
+        let client = member.details.client_id.clone();
         self.cancel_timers_of(member_id, cx.timers);
         self.remove(member_id);
-        self.update_edition(true, cx);
+        self.update_edition(Some(reason.by(member_id).of_client(&client)), cx);
         if self.members.is_empty() {
             self.shut_down_by = None;
             self.set_assigned(self.edition.epoch, TimestampMs(0));

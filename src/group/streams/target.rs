@@ -8,6 +8,7 @@ use super::group::{Edition, NO_TOPOLOGY, StreamsGroup};
 use super::topology::{ASSIGNMENT_DELAYED, Configured, Status};
 use crate::group::consumer::hash::hash_topics;
 use crate::group::context::Context;
+use crate::group::story::{Cause, Reason};
 use crate::group::timers::Timer;
 use crate::metadata::{ClusterImage, StreamsGroupSettings};
 
@@ -50,8 +51,8 @@ impl StreamsGroup {
         BTreeMap::from([("num.standby.replicas".to_owned(), replicas.to_string())])
     }
 
-    /// Begins a new epoch if topics or settings have changed, or if `must_begin` is set.
-    pub(super) fn update_edition(&mut self, must_begin: bool, cx: &Context<'_>) {
+    /// Begins a new epoch if topics or settings have changed, or if it has another cause.
+    pub(super) fn update_edition(&mut self, cause: Option<Cause<'_>>, cx: &mut Context<'_>) {
         let topology = self.topology.as_ref();
         let topics = topology
             .map(|topology| topology.topics())
@@ -70,7 +71,9 @@ impl StreamsGroup {
             configs: self.assignment_configs(cx.image),
             descriptions: self.edition.descriptions,
         };
-        if must_begin || new != self.edition {
+        if cause.is_some() || new != self.edition {
+            let cause = cause.unwrap_or(Reason::Topics.into());
+            cx.log_rebalance(&self.id, self.members.len(), cause);
             self.set_edition(Edition {
                 epoch: self.edition.epoch.saturating_add(1),
                 ..new

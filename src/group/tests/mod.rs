@@ -226,6 +226,7 @@ impl Desk {
         let request = LeaveGroup {
             group_id: "g".into(),
             members: members.collect(),
+            reason: String::new(),
         };
         self.ask(|c, now, token, out| c.leave(now, request, token, out))
     }
@@ -331,6 +332,7 @@ fn join(member: &str, protocols: &[(&str, &[u8])]) -> JoinGroup {
         client_id: "client".into(),
         client_host: "/127.0.0.1".into(),
         uuid: [0; 16],
+        reason: String::new(),
     }
 }
 

@@ -305,6 +305,7 @@ fn leaving_is_refused_without_a_group() {
         (ErrorCode::None, vec![ErrorCode::UnknownMemberId])
     );
     let request = LeaveGroup {
+        reason: String::new(),
         group_id: String::new(),
         members: Vec::new(),
     };

@@ -66,6 +66,7 @@ fn owned_request(request: &Request, join: &JoinGroupRequest<'_>) -> JoinGroup {
             .to_owned(),
         client_host: format!("/{}", request.peer.host),
         uuid: random::bytes(),
+        reason: join.reason.unwrap_or_default().to_owned(),
     }
 }
 

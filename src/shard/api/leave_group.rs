@@ -22,6 +22,12 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Ok(leave) => LeaveGroup {
             group_id: leave.group_id.to_owned(),
             members: members(version, &leave),
+            reason: leave
+                .members
+                .first()
+                .and_then(|it| it.reason)
+                .unwrap_or_default()
+                .to_owned(),
         },
         Err(error) => return Response::malformed(error),
     };

@@ -134,6 +134,7 @@ fn join() -> Request {
         client_id: "client".into(),
         client_host: "/127.0.0.1".into(),
         uuid: [0; 16],
+        reason: String::new(),
     })
 }
 
