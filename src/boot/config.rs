@@ -1,10 +1,11 @@
-//! Turns the command line and `server.properties` into typed settings.
+//! Turns the command line, the environment and `server.properties` into typed settings.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
+use super::environment::Environment;
 use super::properties::{self, Property};
 use crate::metadata::config::{BrokerConfig, ConfigProblem, security_protocol};
 
@@ -20,6 +21,8 @@ pub struct Flags {
     pub listen: Option<String>,
     /// `--advertise`: an address, [`PER_CORE`], or both.
     pub advertise: Vec<String>,
+    /// It overrides the file, and flags override it.
+    pub environment: Environment,
 }
 
 /// Settings that prevent a start.
@@ -71,7 +74,7 @@ fn resolve(
     let written = properties::parse(text).map_err(|bad| {
         ConfigError::Wrong(vec![format!("{}:{}: {bad}", file.display(), bad.line)])
     })?;
-    let given = overlay(file, written, flags);
+    let given = overlay(with_environment(file, written, flags), flags);
     let provided = provided(&given);
     if !provided.is_empty() {
         return Err(ConfigError::Wrong(provided));
@@ -82,7 +85,7 @@ fn resolve(
         .collect();
     let (config, warnings) = BrokerConfig::parse(&pairs)
         .map_err(|problems| ConfigError::Wrong(tell(file, &given, problems)))?;
-    let (mut told, mut idle) = (Vec::new(), Vec::new());
+    let (mut told, mut idle) = (flags.environment.warnings.clone(), Vec::new());
     for warning in warnings {
         let Given { place, name, .. } = &given[warning.pair];
         match warning.instead {
@@ -91,9 +94,13 @@ fn resolve(
         }
     }
     if !idle.is_empty() {
-        let (file, count, names) = (file.display(), idle.len(), idle.join(", "));
+        let (count, names) = (idle.len(), idle.join(", "));
+        let place = match file.as_os_str().is_empty() {
+            true => "the environment".into(),
+            false => file.to_string_lossy(),
+        };
         told.push(format!(
-            "{file}: without effect in Ringlog ({count}): {names}"
+            "{place}: without effect in Ringlog ({count}): {names}"
         ));
     }
     Ok((config, told))
@@ -137,9 +144,28 @@ fn check_addresses(flags: &Flags) -> Result<(), ConfigError> {
     }
 }
 
-/// Combines the settings of the file and the command line. A flag replaces all settings with the same meaning, so they
+/// The settings of the file, and those of the environment in their place.
+fn with_environment(file: &Path, written: Vec<Property>, flags: &Flags) -> Vec<Given> {
+    let of_file = |property: Property| Given {
+        place: format!("{}:{}", file.display(), property.line),
+        name: property.name,
+        value: property.value,
+    };
+    let mut given: Vec<Given> = written.into_iter().map(of_file).collect();
+    for it in &flags.environment.variables {
+        given.retain(|earlier| earlier.name != it.setting);
+        given.push(Given {
+            place: it.variable.clone(),
+            name: it.setting.clone(),
+            value: it.value.clone(),
+        });
+    }
+    given
+}
+
+/// Combines these settings with the command line. A flag replaces all settings with the same meaning, so they
 /// cannot contradict it.
-fn overlay(file: &Path, written: Vec<Property>, flags: &Flags) -> Vec<Given> {
+fn overlay(written: Vec<Given>, flags: &Flags) -> Vec<Given> {
     let mut replaced: Vec<&str> = Vec::new();
     let mut added = Vec::new();
     let mut flag = |flag: &str, name: &str, value: String| {
@@ -176,18 +202,13 @@ fn overlay(file: &Path, written: Vec<Property>, flags: &Flags) -> Vec<Given> {
     }
     let kept = written
         .into_iter()
-        .filter(|property| !replaced.contains(&property.name.as_str()))
-        .map(|property| Given {
-            place: format!("{}:{}", file.display(), property.line),
-            name: property.name,
-            value: property.value,
-        });
+        .filter(|property| !replaced.contains(&property.name.as_str()));
     kept.chain(added).collect()
 }
 
 /// The name of the listener for `--listen` and `--advertise`. `--listen` replaces the address of a listener, but not its
 /// protection: it gets the name of the first protected listener in the file. Otherwise, `--advertise` is for the first one.
-fn listener_name(written: &[Property], flags: &Flags) -> String {
+fn listener_name(written: &[Given], flags: &Flags) -> String {
     let value = |name: &str| {
         let found = written.iter().rfind(|property| property.name == name);
         found.map_or("", |property| property.value.as_str())
@@ -254,6 +275,30 @@ mod tests {
         assert_eq!(config.log_dirs, ["/data"]);
         assert_eq!(config.listeners.len(), 1);
         assert_eq!(config.advertised_listeners[0].to_string(), "A://box:11");
+    }
+
+    #[test]
+    fn the_environment_goes_between_the_file_and_the_flags() {
+        let with = |variables: &[(&str, &str)]| {
+            let variables = variables.iter().map(|it| (it.0.into(), it.1.into()));
+            let flags = Flags {
+                data_dir: Some("d".into()),
+                environment: Environment::of(variables.collect()),
+                ..Flags::default()
+            };
+            with_file("node.id=7\nnum.partitions=2", &flags)
+        };
+        let (config, _) = with(&[
+            ("RINGLOG_NUM_PARTITIONS", "4"),
+            ("KAFKA_NUM_PARTITIONS", "3"),
+            ("KAFKA_NODE_ID", "8"),
+            ("KAFKA_LOG_DIRS", "/other"),
+        ])
+        .unwrap();
+        assert_eq!((config.node_id.get(), config.num_partitions), (8, 4));
+        assert_eq!(config.log_dirs, ["d"]);
+        let wrong = with(&[("KAFKA_NODE_ID", "one")]).unwrap_err();
+        assert!(wrong.starts_with("KAFKA_NODE_ID: "), "{wrong}");
     }
 
     #[test]

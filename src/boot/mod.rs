@@ -10,6 +10,7 @@ pub(crate) mod checks;
 pub(crate) mod config;
 pub(crate) mod data_dir;
 pub(crate) mod data_dirs;
+pub(crate) mod environment;
 pub(crate) mod join;
 pub(crate) mod preview;
 pub(crate) mod properties;

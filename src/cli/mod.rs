@@ -69,10 +69,15 @@ pub struct ServeArgs {
     #[arg(long, value_name = "HOST:PORT|per-core", value_delimiter = ',')]
     advertise: Vec<String>,
     /// The address for metrics and health checks. Port 0 selects a free port.
-    #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:9644")]
+    #[arg(
+        long,
+        value_name = "HOST:PORT",
+        default_value = "127.0.0.1:9644",
+        env = "RINGLOG_ADMIN"
+    )]
     admin: String,
     /// The cores to use: a number (2) or a list (0,2-3) [default: all cores that the process may use].
-    #[arg(long, value_name = "N|LIST")]
+    #[arg(long, value_name = "N|LIST", env = "RINGLOG_CORES")]
     cores: Option<String>,
     /// A file with settings in the format of Kafka's server.properties.
     #[arg(long, value_name = "FILE")]

@@ -8,6 +8,7 @@ use tracing_subscriber::prelude::*;
 use tracing_subscriber::{fmt, registry};
 
 use super::{CliError, LogFormat, ServeArgs};
+use crate::boot::environment::Environment;
 use crate::boot::topology::{self, CoreChoice};
 use crate::boot::{self, BootConfig, BootError, config};
 use crate::io::loggers;
@@ -30,7 +31,7 @@ fn end_at_panic() {
     }));
 }
 
-/// Combines the command line and the settings file.
+/// Combines the command line, the environment and the settings file.
 pub(super) fn settle(args: ServeArgs) -> Result<BootConfig, BootError> {
     let choice = match &args.cores {
         Some(text) => CoreChoice::parse(text)?,
@@ -41,7 +42,16 @@ pub(super) fn settle(args: ServeArgs) -> Result<BootConfig, BootError> {
         data_dir: args.data_dir,
         listen: args.listen,
         advertise: args.advertise,
+        environment: Environment::of_process(),
     };
+    let variables = flags.environment.variables.iter();
+    let variables: Vec<&str> = variables.map(|it| it.variable.as_str()).collect();
+    if !variables.is_empty() {
+        tracing::info!(
+            variables = variables.join(" "),
+            "the environment has settings"
+        );
+    }
     let (broker, warnings) = config::load(&flags)?;
     Ok(BootConfig {
         broker,

@@ -1,0 +1,109 @@
+//! Settings from environment variables, with the names that Apache Kafka's container image uses.
+
+use crate::metadata::config::{broker_config_def, unknown_setting};
+
+/// A later prefix overrides an earlier one.
+const PREFIXES: [&str; 2] = ["KAFKA_", "RINGLOG_"];
+
+/// A setting from a variable.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Variable {
+    pub variable: String,
+    pub setting: String,
+    pub value: String,
+}
+
+/// The settings in an environment.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Environment {
+    /// Of two with the same setting, the later one counts.
+    pub variables: Vec<Variable>,
+    /// The variables that look like misspelled settings. Others, such as `KAFKA_HOME`, have other readers.
+    pub warnings: Vec<String>,
+}
+
+impl Environment {
+    pub fn of_process() -> Environment {
+        let all = std::env::vars_os();
+        let texts =
+            all.filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+        Environment::of(texts.collect())
+    }
+
+    pub fn of(mut all: Vec<(String, String)>) -> Environment {
+        all.sort();
+        let mut environment = Environment::default();
+        for prefix in PREFIXES {
+            for (variable, value) in &all {
+                if let Some(rest) = variable.strip_prefix(prefix) {
+                    environment.add(variable, setting_of(rest), value);
+                }
+            }
+        }
+        environment
+    }
+
+    fn add(&mut self, variable: &str, setting: String, value: &str) {
+        match unknown_setting(&setting) {
+            None => self.variables.push(Variable {
+                variable: variable.to_owned(),
+                setting,
+                value: value.trim().to_owned(),
+            }),
+            Some(why) if why.ends_with('?') && !OF_FLAGS.contains(&variable) => {
+                self.warnings.push(format!("{variable} is ignored. {why}"));
+            }
+            Some(_) => {}
+        }
+    }
+}
+
+/// The variables that stand for flags.
+const OF_FLAGS: [&str; 5] = [
+    "RINGLOG_ADMIN",
+    "RINGLOG_CORES",
+    "RINGLOG_LOG_FORMAT",
+    "RINGLOG_LOG_LEVEL",
+    "RINGLOG_SERVER",
+];
+
+/// One underscore stands for a dot, two for an underscore, and three for a dash. Ringlog's own settings need their
+/// prefix only once.
+fn setting_of(variable: &str) -> String {
+    let dotted = variable.to_lowercase().replace('_', ".");
+    let name = dotted.replace("...", "-").replace("..", "_");
+    let own = format!("ringlog.{name}");
+    broker_config_def(&own).map_or(name, |_| own)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn variables_have_the_names_of_settings() {
+        for (variable, setting, warnings) in [
+            ("KAFKA_NUM_PARTITIONS", Some("num.partitions"), 0),
+            ("RINGLOG_DURABILITY", Some("ringlog.durability"), 0),
+            (
+                "KAFKA_LISTENER_NAME_SASL__SSL_SCRAM___SHA___256_SASL_JAAS_CONFIG",
+                Some("listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config"),
+                0,
+            ),
+            ("RINGLOG_NUM_PARTITION", None, 1),
+            ("RINGLOG_LOG_LEVEL", None, 0),
+            ("RINGLOG_TEST_BIN", None, 0),
+            ("KAFKA_HEAP_OPTS", None, 0),
+            ("KAFKA_SERVICE_HOST", None, 0),
+            ("NUM_PARTITIONS", None, 0),
+        ] {
+            let found = Environment::of(vec![(variable.to_owned(), "1".to_owned())]);
+            let name = found.variables.first().map(|it| it.setting.as_str());
+            assert_eq!(
+                (name, found.warnings.len()),
+                (setting, warnings),
+                "{variable}"
+            );
+        }
+    }
+}
