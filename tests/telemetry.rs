@@ -309,3 +309,40 @@ fn the_log_tells_the_story() {
     broker.terminate("TERM");
     wait_for_line(&broker, json!({ "message": "stopped" }));
 }
+
+#[test]
+fn a_bundle_has_the_facts_but_no_secrets() {
+    let options = Options::default()
+        .set("ssl.key.password", "sesame")
+        .set("num.partitions", 7);
+    let mut broker = Broker::start_kind(Kind::Ringlog, options);
+    let mut connection = Connection::open(broker.address());
+    connection.create_topic("orders", 1, &[]);
+    assert_eq!(connection.produce("orders", 0, batch(&[b"sesame"])), (0, 0));
+    let home = tempfile::tempdir().expect("a directory");
+    let (home, admin) = (home.path().display(), broker.admin().expect("an address"));
+    std::fs::write(format!("{home}/log"), "the last line").expect("a file");
+    std::fs::write(format!("{home}/settings"), "ssl.key.password=sesame").expect("a file");
+    let bundle = |broker: &Broker, name: &str| {
+        ringlog(
+            broker,
+            &format!(
+                "debug bundle --admin {admin} --config {home}/settings --log {home}/log -o {home}/{name}"
+            ),
+        );
+        std::fs::read_to_string(format!("{home}/{name}")).expect("a bundle")
+    };
+    let text = bundle(&broker, "alive");
+    for fact in [
+        "num.partitions",
+        "ssl.key.password",
+        "\norders ",
+        "ringlog_build_info",
+        "MemTotal",
+    ] {
+        assert!(text.contains(fact), "{fact} is not in {text}");
+    }
+    assert!(!text.contains("sesame"));
+    broker.kill();
+    assert!(bundle(&broker, "dead").ends_with("the last line\n"));
+}

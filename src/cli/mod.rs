@@ -1,8 +1,10 @@
 //! The command line.
 
+mod admin;
 mod bench;
 mod check;
 mod cluster;
+mod debug;
 mod generate;
 mod log;
 mod serve;
@@ -45,6 +47,9 @@ enum Command {
     /// Manage the users who can log in.
     #[command(subcommand)]
     User(user::UserCommand),
+    /// Collect the facts for a bug report.
+    #[command(subcommand)]
+    Debug(debug::DebugCommand),
     /// Print a dashboard, alert rules, shell completion or manual pages.
     #[command(subcommand)]
     Generate(generate::GenerateCommand),
@@ -177,6 +182,7 @@ pub fn run(cli: Cli) -> Result<ExitCode, CliError> {
         Some(Command::Log(LogCommand::Dump { records, files })) => Ok(log::dump(&files, records)?),
         Some(Command::Log(LogCommand::Verify { files })) => Ok(log::verify(&files)?),
         Some(Command::User(command)) => user::user(command),
+        Some(Command::Debug(command)) => Ok(debug::debug(&command)?),
         Some(Command::Generate(command)) => Ok(generate::generate(command, Cli::command())?),
         Some(Command::Bench(args)) => bench::bench(&args),
         #[cfg(feature = "sim")]

@@ -16,7 +16,7 @@ mod produce;
 mod status;
 mod table;
 mod topic;
-mod values;
+pub(super) mod values;
 
 use std::io;
 use std::process::ExitCode;
