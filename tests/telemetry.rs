@@ -100,6 +100,14 @@ fn the_page_shows_traffic_errors_and_lag() {
         assert_eq!(value(&page, series), Some(expected), "{series} in\n{page}");
     }
     assert!(value(&page, "ringlog_disk_sync_seconds_count") >= Some(4.0));
+    let admin = broker.admin().expect("an address");
+    let screen = ringlog(&broker, &format!("top --interval 1 --admin {admin}"));
+    let is_lag = |line: &str| {
+        line.split_whitespace()
+            .take(4)
+            .eq(["shop", "orders", "0", "8"])
+    };
+    assert!(screen.lines().any(is_lag), "{screen}");
 
     broker.terminate("TERM");
     broker.restart();

@@ -10,6 +10,7 @@ mod log;
 mod serve;
 #[cfg(feature = "sim")]
 mod sim;
+mod top;
 mod user;
 
 use std::path::PathBuf;
@@ -39,6 +40,8 @@ enum Command {
     Serve(ServeArgs),
     #[command(flatten)]
     Cluster(ClusterCommand),
+    /// Watch the requests, topics and groups of a Ringlog broker.
+    Top(top::TopArgs),
     /// Check if this host can run the broker, and which settings reduce its performance.
     Check(CheckArgs),
     /// Read log segments.
@@ -178,6 +181,7 @@ pub fn run(cli: Cli) -> Result<ExitCode, CliError> {
         None => serve::serve(cli.serve),
         Some(Command::Serve(args)) => serve::serve(args),
         Some(Command::Cluster(command)) => Ok(cluster::run(&command)?),
+        Some(Command::Top(args)) => Ok(top::top(&args)?),
         Some(Command::Check(args)) => Ok(check::check(args)),
         Some(Command::Log(LogCommand::Dump { records, files })) => Ok(log::dump(&files, records)?),
         Some(Command::Log(LogCommand::Verify { files })) => Ok(log::verify(&files)?),

@@ -14,7 +14,7 @@ mod groups;
 mod nodes;
 mod produce;
 mod status;
-mod table;
+pub(super) mod table;
 mod topic;
 pub(super) mod values;
 
