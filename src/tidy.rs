@@ -16,6 +16,7 @@ const PURE: &[&str] = &[
     "certificates",
     "protocol",
     "log",
+    "metrics",
     "partition",
     "pattern",
     "replication",

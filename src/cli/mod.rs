@@ -1,18 +1,22 @@
 //! The command line.
 
+mod admin;
 mod bench;
 mod check;
 mod cluster;
+mod debug;
+mod generate;
 mod log;
 mod serve;
 #[cfg(feature = "sim")]
 mod sim;
+mod top;
 mod user;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
 use thiserror::Error;
 
 use crate::bench::error::BenchError;
@@ -36,6 +40,8 @@ enum Command {
     Serve(ServeArgs),
     #[command(flatten)]
     Cluster(ClusterCommand),
+    /// Watch the requests, topics and groups of a Ringlog broker.
+    Top(top::TopArgs),
     /// Check if this host can run the broker, and which settings reduce its performance.
     Check(CheckArgs),
     /// Read log segments.
@@ -43,6 +49,12 @@ enum Command {
     Log(LogCommand),
     /// Add, list and remove users, with the rules for what they may do.
     User(user::UserArgs),
+    /// Collect the facts for a bug report.
+    #[command(subcommand)]
+    Debug(debug::DebugCommand),
+    /// Print a dashboard, alert rules, shell completion or manual pages.
+    #[command(subcommand)]
+    Generate(generate::GenerateCommand),
     /// Measure any Kafka-compatible broker.
     Bench(bench::BenchArgs),
     /// Simulate a broker and its clients.
@@ -64,17 +76,43 @@ pub struct ServeArgs {
     #[arg(long, value_name = "HOST:PORT|per-core", value_delimiter = ',')]
     advertise: Vec<String>,
     /// The address for metrics and health checks. Port 0 selects a free port.
-    #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:9644")]
+    #[arg(
+        long,
+        value_name = "HOST:PORT",
+        default_value = "127.0.0.1:9644",
+        env = "RINGLOG_ADMIN"
+    )]
     admin: String,
     /// The cores to use: a number (2) or a list (0,2-3) [default: all cores that the process may use].
-    #[arg(long, value_name = "N|LIST")]
+    #[arg(long, value_name = "N|LIST", env = "RINGLOG_CORES")]
     cores: Option<String>,
     /// A file with settings in the format of Kafka's server.properties.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// The log level: error, warn, info, debug or trace. Directives like ringlog::shard=debug set it for one module.
-    #[arg(long, value_name = "LEVEL", default_value = "info")]
+    #[arg(
+        long,
+        value_name = "LEVEL",
+        default_value = "info",
+        env = "RINGLOG_LOG_LEVEL"
+    )]
     log_level: String,
+    /// The format of the log.
+    #[arg(
+        long,
+        value_name = "FORMAT",
+        default_value = "text",
+        env = "RINGLOG_LOG_FORMAT"
+    )]
+    log_format: LogFormat,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
+enum LogFormat {
+    #[default]
+    Text,
+    /// One object on each line.
+    Json,
 }
 
 /// The options of the start to check.
@@ -126,6 +164,8 @@ pub enum CliError {
     /// A user cannot be added.
     #[error(transparent)]
     User(#[from] user::UserError),
+    #[error(transparent)]
+    Generate(#[from] generate::GenerateError),
     /// A benchmark has no result.
     #[error(transparent)]
     Bench(#[from] BenchError),
@@ -140,10 +180,13 @@ pub fn run(cli: Cli) -> Result<ExitCode, CliError> {
         None => serve::serve(cli.serve),
         Some(Command::Serve(args)) => serve::serve(args),
         Some(Command::Cluster(command)) => Ok(cluster::run(&command)?),
+        Some(Command::Top(args)) => Ok(top::top(&args)?),
         Some(Command::Check(args)) => Ok(check::check(args)),
         Some(Command::Log(LogCommand::Dump { records, files })) => Ok(log::dump(&files, records)?),
         Some(Command::Log(LogCommand::Verify { files })) => Ok(log::verify(&files)?),
         Some(Command::User(args)) => user::user(&args),
+        Some(Command::Debug(command)) => Ok(debug::debug(&command)?),
+        Some(Command::Generate(command)) => Ok(generate::generate(command, Cli::command())?),
         Some(Command::Bench(args)) => bench::bench(&args),
         #[cfg(feature = "sim")]
         Some(Command::Sim(args)) => Ok(sim::sim(&args)),
@@ -153,7 +196,6 @@ pub fn run(cli: Cli) -> Result<ExitCode, CliError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use clap::CommandFactory;
 
     #[test]
     fn the_command_line_is_sound() {

@@ -10,6 +10,7 @@
 //! | the loop, signals, clean shutdown | [`run`](mod@run), [`log_dirs`], [`checkpoints`] |
 //! | the admin server | [`web`], [`gate`], [`exposition`], [`metrics`], [`client_metrics`] |
 //! | the audit log | [`audit`] |
+//! | the figures that a scrape asks for | [`surveyor`], [`mailbox`], [`families`] |
 
 pub mod audit;
 pub(crate) mod checkpoints;
@@ -17,16 +18,20 @@ pub(crate) mod client_metrics;
 pub(crate) mod controller;
 pub(crate) mod draft;
 pub(crate) mod exposition;
+mod families;
 pub mod gate;
 mod handlers;
 pub(crate) mod kerberos;
 pub(crate) mod log_dirs;
 pub(crate) mod log_writer;
+pub mod mailbox;
 pub(crate) mod member;
 pub mod metadata_log;
 pub mod metrics;
 pub mod provider;
 pub mod run;
+mod story;
+pub mod surveyor;
 pub mod tls;
 pub mod turns;
 pub mod web;

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::extract::State;
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::from_fn;
 use axum::response::IntoResponse;
 use axum::routing::get;
@@ -28,9 +28,10 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
 use tokio::time::sleep;
 use tokio_rustls::TlsAcceptor;
 
-use super::exposition;
+use super::exposition::{self, Format};
 use super::gate::{self, Gate, Origin};
 use super::metrics::ShardMetrics;
+use super::surveyor::Surveyor;
 use crate::base::limits::{ADMIN_CONNECTION_MS_MAX, ADMIN_CONNECTIONS_MAX, ADMIN_HEAD_BYTES_MAX};
 use crate::metadata::ClusterImage;
 use crate::telemetry::Telemetry;
@@ -46,6 +47,7 @@ const TLS_HANDSHAKE: u8 = 22;
 pub struct Pages {
     /// The metrics of all shards.
     pub metrics: Arc<[ShardMetrics]>,
+    pub surveyor: Surveyor,
     /// The metrics that clients push.
     pub telemetry: Arc<Telemetry>,
     /// True while the broker serves clients.
@@ -136,9 +138,12 @@ async fn serve_requests(
     served.await.map_err(io::Error::other)
 }
 
-async fn metrics(State(pages): State<Pages>) -> impl IntoResponse {
-    match exposition::page(&pages.metrics, &pages.telemetry) {
-        Ok(page) => Ok(([(header::CONTENT_TYPE, exposition::CONTENT_TYPE)], page)),
+async fn metrics(State(pages): State<Pages>, headers: HeaderMap) -> impl IntoResponse {
+    let accept = headers.get(header::ACCEPT).and_then(|it| it.to_str().ok());
+    let format = Format::accepted(accept.unwrap_or_default());
+    let findings = pages.surveyor.findings(pages.metrics.clone()).await;
+    match exposition::page(&pages.metrics, findings, &pages.telemetry, format) {
+        Ok(page) => Ok(([(header::CONTENT_TYPE, format.content_type())], page)),
         Err(_) => Err(StatusCode::INTERNAL_SERVER_ERROR),
     }
 }
@@ -220,6 +225,7 @@ mod tests {
         let address = listener.local_addr().unwrap();
         let pages = Pages {
             metrics: Arc::from([ShardMetrics::default()]),
+            surveyor: Surveyor::default(),
             telemetry: Arc::default(),
             ready: Arc::new(AtomicBool::new(true)),
         };

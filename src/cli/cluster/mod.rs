@@ -15,10 +15,10 @@ mod login;
 mod nodes;
 mod produce;
 mod status;
-mod table;
+pub(super) mod table;
 mod topic;
 pub(super) mod users;
-mod values;
+pub(super) mod values;
 
 use std::io;
 use std::path::PathBuf;

@@ -51,6 +51,7 @@ fn account(mechanism: Option<&str>, jaas: Option<&str>) -> Result<Account, Strin
         mechanism,
         user: option("username")?,
         password: Secret(option("password")?),
+        kerberos: None,
     })
 }
 

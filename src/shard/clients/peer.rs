@@ -9,6 +9,7 @@ use crate::access::{self, Access, Principal};
 use crate::audit::{Actor, Event};
 use crate::control::audit::{Audit, Decisions};
 use crate::metadata::ClusterImage;
+use crate::metrics::Library;
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::shard::clients::allowance::Allowance;
 use crate::shard::clients::session::Session;
@@ -135,6 +136,17 @@ impl fmt::Display for Peer {
             Some(client) => write!(f, "{} ({client})", self.host),
             None => f.write_str(&self.host),
         }
+    }
+}
+
+impl Introduced {
+    /// The library for the metrics. Old versions of ApiVersions do not name it.
+    pub fn library(&self) -> Library {
+        let named = |text: &str| match text {
+            "" => "unknown".to_owned(),
+            _ => text.to_owned(),
+        };
+        (named(&self.software_name), named(&self.software_version))
     }
 }
 
