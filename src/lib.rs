@@ -20,6 +20,7 @@
 //! | which records are committed; where the logs of two replicas diverge | [`replication`] |
 //! | what a coordinator is; consumer groups and their offsets | [`coordinator`], [`group`] |
 //! | which producer may use a transactional id, and how its transactions end | [`transaction`] |
+//! | the durable state of share-partitions | [`share_state`] |
 //! | the records and files of Kafka's metadata log | [`kraft`] |
 //! | who a client is, and what it may do | [`access`] |
 //! | how clients log in; certificates and their keys | [`sasl`], [`certificates`] |
@@ -69,6 +70,7 @@ pub mod protocol;
 pub mod quota;
 pub mod replication;
 pub mod sasl;
+pub mod share_state;
 pub mod telemetry;
 pub mod transaction;
 

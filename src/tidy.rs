@@ -9,7 +9,7 @@ mod source;
 use source::{Named, Source};
 
 /// Bytes and state machines.
-const PURE: [&str; 17] = [
+const PURE: [&str; 18] = [
     "access",
     "base",
     "certificates",
@@ -24,6 +24,7 @@ const PURE: [&str; 17] = [
     "kraft",
     "quota",
     "sasl",
+    "share_state",
     "telemetry",
     "transaction",
     "metadata",

@@ -21,6 +21,9 @@ pub const GROUP_VERSION: &str = "group.version";
 /// The feature that allows groups with the streams protocol (KIP-1071).
 pub const STREAMS_VERSION: &str = "streams.version";
 
+/// The feature that allows share groups (KIP-932), and from level 2 their dead-letter queues (KIP-1191).
+pub const SHARE_VERSION: &str = "share.version";
+
 /// The feature that decides where the voters are named.
 pub const KRAFT_VERSION: &str = "kraft.version";
 
@@ -81,7 +84,7 @@ const NEW_CLUSTER: [(&str, i16); 6] = [
     (METADATA_VERSION, *METADATA_VERSIONS.end()),
     (ELIGIBLE_LEADERS, 1),
     (GROUP_VERSION, 1),
-    ("share.version", 2),
+    (SHARE_VERSION, 2),
     (STREAMS_VERSION, 1),
     (TRANSACTION_VERSION, 2),
 ];

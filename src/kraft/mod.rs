@@ -20,8 +20,9 @@ pub use batch::{Batch, ChangeError, Stamp, fuzz_metadata_batch};
 pub use control::ControlRecord;
 pub use features::{
     ELIGIBLE_LEADERS, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, METADATA_VERSIONS,
-    STREAMS_VERSION, TRANSACTION_VERSION, follower_fetch_version, follower_list_offsets_version,
-    is_supported, loses_metadata, markers_version, new_cluster, oldest_kafka, supported_features,
+    SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION, follower_fetch_version,
+    follower_list_offsets_version, is_supported, loses_metadata, markers_version, new_cluster,
+    oldest_kafka, supported_features,
 };
 pub use observer::{Heard, ObserveError, Observer};
 pub use quorum::{Quorum, QuorumError, QuorumState, leader_change};

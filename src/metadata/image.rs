@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use super::carried::Carried;
 use super::config::{
-    BrokerConfig, ConsumerGroupSettings, InvalidValue, StreamsGroupSettings, TopicConfig,
+    BrokerConfig, ConsumerGroupSettings, InvalidValue, ShareGroupSettings, StreamsGroupSettings,
+    TopicConfig,
 };
 use super::spread::{Spread, spread};
 use super::topic::{PartitionInfo, Topic};
@@ -14,8 +15,8 @@ use super::topics::Topics;
 use crate::access::Acls;
 use crate::base::{LeaderEpoch, NodeId, PartitionIndex, ProducerId, TopicId};
 use crate::kraft::{
-    ELIGIBLE_LEADERS, GROUP_VERSION, METADATA_VERSION, METADATA_VERSIONS, STREAMS_VERSION,
-    TRANSACTION_VERSION,
+    ELIGIBLE_LEADERS, GROUP_VERSION, METADATA_VERSION, METADATA_VERSIONS, SHARE_VERSION,
+    STREAMS_VERSION, TRANSACTION_VERSION,
 };
 use crate::protocol::messages::metadata_records::{ConfigRecord, UserScramCredentialRecord};
 use crate::quota::ClientQuotas;
@@ -297,6 +298,11 @@ impl ClusterImage {
         level.is_some_and(|level| *level > 0)
     }
 
+    /// The level of `share.version`. Share groups need 1, and their dead-letter queues 2.
+    pub fn share_version(&self) -> i16 {
+        self.features.get(SHARE_VERSION).copied().unwrap_or(0)
+    }
+
     /// True if partitions have eligible leaders besides the replicas in sync (KIP-966).
     pub(super) fn has_eligible_leaders(&self) -> bool {
         let level = self.features.get(ELIGIBLE_LEADERS);
@@ -326,6 +332,11 @@ impl ClusterImage {
     pub fn streams_group(&self, group_id: &str) -> StreamsGroupSettings {
         let own = self.resource_configs(GROUP_RESOURCE, group_id);
         self.settings.streams_group(&own)
+    }
+
+    pub fn share_group(&self, group_id: &str) -> ShareGroupSettings {
+        let own = self.resource_configs(GROUP_RESOURCE, group_id);
+        self.settings.share_group(&own)
     }
 
     /// The names of the groups or client metrics subscriptions that have settings.

@@ -22,7 +22,7 @@ use crate::base::limits::CORE_NODE_ID_STEP;
 use crate::quota::ConnectionLimits;
 
 /// Settings that ask for more than one replica, and their effect on a single node.
-const REPLICAS: [(&str, &str); 4] = [
+const REPLICAS: [(&str, &str); 5] = [
     (
         "default.replication.factor",
         "topics get 1 replica, and requests for more are refused",
@@ -34,6 +34,10 @@ const REPLICAS: [(&str, &str); 4] = [
     (
         "transaction.state.log.replication.factor",
         "__transaction_state gets 1 replica",
+    ),
+    (
+        "share.coordinator.state.topic.replication.factor",
+        "__share_group_state gets 1 replica",
     ),
     (
         "min.insync.replicas",
@@ -384,6 +388,7 @@ impl BrokerConfig {
     fn check_together(&self) -> Result<(), String> {
         self.check_cluster()?;
         self.check_cordoned()?;
+        self.check_share_groups()?;
         let topic_ms = |name| match self.topic_default(name) {
             Some(Value::Number(n)) => *n,
             other => unreachable!("{name} is a number, not {other:?}"),

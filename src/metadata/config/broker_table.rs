@@ -50,6 +50,10 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The default number of replicas of a new topic.");
     boolean "delete.topic.enable" = "true",
         in_effect("Allows clients to delete topics.");
+    boolean "errors.deadletterqueue.auto.create.topics.enable" = "false", dynamic,
+        in_effect("Creates the dead-letter topic of a share group if it is missing.");
+    string "errors.deadletterqueue.topic.name.prefix" = "dlq.", dynamic,
+        in_effect("The beginning of the names of all dead-letter topics.");
     int "fetch.max.bytes" = "57671680", at_least(1024),
         in_effect("The most bytes of records in one fetch response.");
     int "group.consumer.assignment.interval.ms" = "1000", at_least(0), dynamic,
@@ -86,6 +90,48 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The most members of a group.");
     int "group.min.session.timeout.ms" = "6000",
         in_effect("The shortest session timeout that a member may ask for.");
+    int "group.share.assignment.interval.ms" = "1000", at_least(0), dynamic,
+        in_effect("The shortest time between two assignments of a share group.");
+    int "group.share.delivery.count.limit" = "5", between(2, 10),
+        in_effect("How often a share group gets a record at most.");
+    int "group.share.heartbeat.interval.ms" = "5000", at_least(1),
+        in_effect("The time between two heartbeats of a member of a share group.");
+    int "group.share.initialize.retry.interval.ms" = "30000", at_least(1), internal,
+        in_effect("The time after which an unfinished initialization of a share-partition is repeated.");
+    int "group.share.max.assignment.interval.ms" = "15000", at_least(0),
+        in_effect("The longest share.assignment.interval.ms of a group.");
+    int "group.share.max.delivery.count.limit" = "10", between(5, 25),
+        in_effect("The highest share.delivery.count.limit of a group.");
+    int "group.share.max.heartbeat.interval.ms" = "15000", at_least(1),
+        in_effect("The longest share.heartbeat.interval.ms of a group.");
+    int "group.share.max.partition.max.record.locks" = "4000", between(2000, 10_000),
+        in_effect("The highest share.partition.max.record.locks of a group.");
+    int "group.share.max.record.lock.duration.ms" = "60000", between(30_000, 3_600_000),
+        in_effect("The longest share.record.lock.duration.ms of a group.");
+    int "group.share.max.session.timeout.ms" = "60000", at_least(1),
+        in_effect("The longest share.session.timeout.ms of a group.");
+    int "group.share.max.share.sessions" = "2000", at_least(1),
+        in_effect("The most share sessions that the broker keeps.");
+    int "group.share.max.size" = "200", between(1, 1000),
+        in_effect("The most members of a share group.");
+    int "group.share.min.assignment.interval.ms" = "0", at_least(0),
+        in_effect("The shortest share.assignment.interval.ms of a group.");
+    int "group.share.min.delivery.count.limit" = "2", between(2, 5),
+        in_effect("The lowest share.delivery.count.limit of a group.");
+    int "group.share.min.heartbeat.interval.ms" = "5000", at_least(1),
+        in_effect("The shortest share.heartbeat.interval.ms of a group.");
+    int "group.share.min.partition.max.record.locks" = "100", between(100, 2000),
+        in_effect("The lowest share.partition.max.record.locks of a group.");
+    int "group.share.min.record.lock.duration.ms" = "15000", between(1000, 30_000),
+        in_effect("The shortest share.record.lock.duration.ms of a group.");
+    int "group.share.min.session.timeout.ms" = "45000", at_least(1),
+        in_effect("The shortest share.session.timeout.ms of a group.");
+    int "group.share.partition.max.record.locks" = "2000", between(100, 10_000),
+        in_effect("The most records of a partition that a share group has in flight.");
+    int "group.share.record.lock.duration.ms" = "30000", between(1000, 3_600_000),
+        in_effect("How long a member of a share group has a record for itself.");
+    int "group.share.session.timeout.ms" = "45000", at_least(1),
+        in_effect("How long a member of a share group may be silent.");
     long "group.streams.acceptable.recovery.lag" = "10000", at_least(0), internal,
         in_effect("The most records that a restored task may lack before it counts as warm.");
     int "group.streams.assignment.interval.ms" = "1000", at_least(0), dynamic,
@@ -260,6 +306,18 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The largest request before the login.");
     string "security.inter.broker.protocol" = "PLAINTEXT", one_of(&["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]),
         in_effect("The listener for connections between brokers, unless inter.broker.listener.name is set.");
+    int "share.coordinator.snapshot.update.records.per.snapshot" = "500", between(0, 500),
+        in_effect("The most updates of a share-partition between two snapshots.");
+    short "share.coordinator.state.topic.min.isr" = "2", at_least(1),
+        in_effect("min.insync.replicas of __share_group_state, in a cluster.");
+    int "share.coordinator.state.topic.num.partitions" = "50", between(1, DEFAULT_PARTITIONS_MAX as i64),
+        in_effect("The partitions of __share_group_state when it is created.");
+    int "share.coordinator.state.topic.prune.interval.ms" = "300000", at_least(1), internal,
+        in_effect("The time between two deletions of old records of __share_group_state.");
+    short "share.coordinator.state.topic.replication.factor" = "3", at_least(1),
+        in_effect("The replicas of __share_group_state, in a cluster.");
+    int "share.coordinator.state.topic.segment.bytes" = "104857600", at_least(1),
+        in_effect("The segment size of __share_group_state.");
     int "socket.listen.backlog.size" = "50", at_least(1),
         in_effect("Connections that may wait to be accepted.");
     int "socket.receive.buffer.bytes" = "102400",

@@ -92,6 +92,8 @@ pub struct TopicConfig {
     pub leader_throttled: ThrottledReplicas,
     /// These brokers copy records from the leader at a limited rate.
     pub follower_throttled: ThrottledReplicas,
+    /// True if share groups may use the topic for dead letters (`errors.deadletterqueue.group.enable`).
+    pub accepts_dead_letters: bool,
 }
 
 impl TopicConfig {
@@ -291,6 +293,7 @@ impl Values {
             validate_compressed: limits_records || self.flag("ringlog.validate.compressed"),
             leader_throttled: self.throttled("leader.replication.throttled.replicas"),
             follower_throttled: self.throttled("follower.replication.throttled.replicas"),
+            accepts_dead_letters: self.flag("errors.deadletterqueue.group.enable"),
         }
     }
 }

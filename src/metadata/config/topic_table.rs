@@ -81,7 +81,7 @@ pub const TOPIC_CONFIGS: &[ConfigDef] = defs! {
     long "remote.copy.lag.bytes" = "-1", at_least(-1),
         not_yet("How many newer bytes there must be before a segment moves to remote storage.");
     boolean "errors.deadletterqueue.group.enable" = "false",
-        not_yet("Allows share groups to send records here that they cannot process (dead-letter queue).");
+        in_effect("Allows share groups to send records here that they cannot process (dead-letter queue).");
     string "ringlog.durability" = "fsync", one_of(&["fsync", "write"]),
         in_effect("acks=all waits for fsync (records survive a power cut) or write (records survive a crash of the process).");
     boolean "ringlog.validate.compressed" = "false",

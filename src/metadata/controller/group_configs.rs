@@ -1,13 +1,10 @@
 //! Checks the settings of groups and client metrics subscriptions, as Kafka's `GroupConfig` and `ClientMetricsConfigs` do.
-//!
-//! The settings for share groups have no effect here. Ringlog stores and shows them, and Kafka finds them when it
-//! takes over.
 
 use std::collections::BTreeMap;
 
 use super::{ApiError, invalid_request};
 use crate::metadata::config::{
-    BrokerConfig, CLIENT_METRICS_CONFIGS, ConfigDef, GROUP_CONFIGS, InvalidValue,
+    BrokerConfig, CLIENT_METRICS_CONFIGS, ConfigDef, GROUP_CONFIGS, InvalidValue, ShareOffsetReset,
 };
 use crate::protocol::ErrorCode;
 use crate::telemetry::Subscription;
@@ -39,6 +36,14 @@ pub(super) fn check_group(configs: &Configs, broker: &BrokerConfig) -> Result<()
         return invalid(format!("Unknown group config name: {name}"));
     }
     check_values(configs, GROUP_CONFIGS)?;
+    let reset = configs.get("share.auto.offset.reset").map(|it| it.trim());
+    if let Some(reset) = reset.filter(|it| ShareOffsetReset::parse(it).is_none()) {
+        return invalid(format!(
+            "Invalid value {reset} for configuration share.auto.offset.reset: Invalid value `{reset}` for configuration \
+             share.auto.offset.reset. The value must be either 'earliest', 'latest' or of the format \
+             'by_duration:<PnDTnHnMn.nS>'."
+        ));
+    }
     let number = |name: &str| match configs.get(name) {
         Some(text) => text.trim().parse().ok(),
         None => broker.number(&format!("group.{name}")),
@@ -57,6 +62,15 @@ pub(super) fn check_group(configs: &Configs, broker: &BrokerConfig) -> Result<()
         if number(&session) <= number(&heartbeat) {
             return invalid(format!("{session} must be greater than {heartbeat}"));
         }
+    }
+    let dead_letters = "errors.deadletterqueue.topic.name";
+    if configs
+        .get(dead_letters)
+        .is_some_and(|it| it.trim().starts_with("__"))
+    {
+        return invalid(format!(
+            "{dead_letters}: DLQ topic name must not start with '__'"
+        ));
     }
     Ok(())
 }
