@@ -95,14 +95,17 @@ fn the_kafka_protocol_crate_agrees() {
 }
 
 /// Fields of Kafka that the crate does not know yet.
-const NEWER_FIELDS: [&str; 8] = [
+const NEWER_FIELDS: [&str; 11] = [
     "ApiVersionsRequest.cluster_id",
     "ApiVersionsRequest.node_id",
     "BrokerHeartbeatRequest.cordoned_log_dirs",
     "DeleteGroupsResponse.results.error_message",
     "DescribeLogDirsResponse.results.is_cordoned",
+    "DescribeShareGroupOffsetsResponse.groups.topics.partitions.lag",
+    "ReadShareGroupStateSummaryResponse.results.partitions.delivery_complete_count",
     "TxnOffsetCommitRequest.topics.topic_id",
     "TxnOffsetCommitResponse.topics.topic_id",
+    "WriteShareGroupStateRequest.topics.partitions.delivery_complete_count",
     "WriteTxnMarkersRequest.markers.transaction_version",
 ];
 
@@ -141,6 +144,8 @@ theirs! {
     AlterPartitionResponse
     AlterReplicaLogDirsRequest
     AlterReplicaLogDirsResponse
+    AlterShareGroupOffsetsRequest
+    AlterShareGroupOffsetsResponse
     AlterUserScramCredentialsRequest
     AlterUserScramCredentialsResponse
     ApiVersionsRequest
@@ -169,6 +174,10 @@ theirs! {
     DeleteGroupsResponse
     DeleteRecordsRequest
     DeleteRecordsResponse
+    DeleteShareGroupOffsetsRequest
+    DeleteShareGroupOffsetsResponse
+    DeleteShareGroupStateRequest
+    DeleteShareGroupStateResponse
     DeleteTopicsRequest
     DeleteTopicsResponse
     DescribeAclsRequest
@@ -187,6 +196,8 @@ theirs! {
     DescribeProducersResponse
     DescribeQuorumRequest
     DescribeQuorumResponse
+    DescribeShareGroupOffsetsRequest
+    DescribeShareGroupOffsetsResponse
     DescribeTopicPartitionsRequest
     DescribeTopicPartitionsResponse
     DescribeTransactionsRequest
@@ -213,6 +224,8 @@ theirs! {
     IncrementalAlterConfigsResponse
     InitProducerIdRequest
     InitProducerIdResponse
+    InitializeShareGroupStateRequest
+    InitializeShareGroupStateResponse
     JoinGroupRequest
     JoinGroupResponse
     LeaveGroupRequest
@@ -241,10 +254,18 @@ theirs! {
     ProduceResponse
     PushTelemetryRequest
     PushTelemetryResponse
+    ReadShareGroupStateRequest
+    ReadShareGroupStateResponse
+    ReadShareGroupStateSummaryRequest
+    ReadShareGroupStateSummaryResponse
     SaslAuthenticateRequest
     SaslAuthenticateResponse
     SaslHandshakeRequest
     SaslHandshakeResponse
+    ShareGroupDescribeRequest
+    ShareGroupDescribeResponse
+    ShareGroupHeartbeatRequest
+    ShareGroupHeartbeatResponse
     SyncGroupRequest
     SyncGroupResponse
     TxnOffsetCommitRequest
@@ -253,6 +274,8 @@ theirs! {
     UnregisterBrokerResponse
     UpdateFeaturesRequest
     UpdateFeaturesResponse
+    WriteShareGroupStateRequest
+    WriteShareGroupStateResponse
     WriteTxnMarkersRequest
     WriteTxnMarkersResponse
 }

@@ -8,6 +8,7 @@ pub mod alter_configs;
 pub mod alter_partition;
 pub mod alter_partition_reassignments;
 pub mod alter_replica_log_dirs;
+pub mod alter_share_group_offsets;
 pub mod alter_user_scram_credentials;
 pub mod api_versions;
 pub mod assign_replicas_to_dirs;
@@ -25,6 +26,8 @@ pub mod default_principal_data;
 pub mod delete_acls;
 pub mod delete_groups;
 pub mod delete_records;
+pub mod delete_share_group_offsets;
+pub mod delete_share_group_state;
 pub mod delete_topics;
 pub mod describe_acls;
 pub mod describe_client_quotas;
@@ -34,6 +37,7 @@ pub mod describe_groups;
 pub mod describe_log_dirs;
 pub mod describe_producers;
 pub mod describe_quorum;
+pub mod describe_share_group_offsets;
 pub mod describe_topic_partitions;
 pub mod describe_transactions;
 pub mod describe_user_scram_credentials;
@@ -48,6 +52,7 @@ pub mod group_records;
 pub mod heartbeat;
 pub mod incremental_alter_configs;
 pub mod init_producer_id;
+pub mod initialize_share_group_state;
 pub mod join_group;
 pub mod leave_group;
 pub mod list_config_resources;
@@ -64,8 +69,14 @@ pub mod offset_for_leader_epoch;
 pub mod produce;
 pub mod push_telemetry;
 pub mod quorum_records;
+pub mod read_share_group_state;
+pub mod read_share_group_state_summary;
 pub mod sasl_authenticate;
 pub mod sasl_handshake;
+pub mod share_group_describe;
+pub mod share_group_heartbeat;
+pub mod share_group_records;
+pub mod share_state_records;
 pub mod streams_group_describe;
 pub mod streams_group_heartbeat;
 pub mod streams_group_records;
@@ -75,6 +86,7 @@ pub mod transaction_records;
 pub mod txn_offset_commit;
 pub mod unregister_broker;
 pub mod update_features;
+pub mod write_share_group_state;
 pub mod write_txn_markers;
 
 pub use add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
@@ -87,6 +99,9 @@ pub use alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
 };
 pub use alter_replica_log_dirs::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse};
+pub use alter_share_group_offsets::{
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse,
+};
 pub use alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse,
 };
@@ -111,6 +126,10 @@ pub use default_principal_data::DefaultPrincipalData;
 pub use delete_acls::{DeleteAclsRequest, DeleteAclsResponse};
 pub use delete_groups::{DeleteGroupsRequest, DeleteGroupsResponse};
 pub use delete_records::{DeleteRecordsRequest, DeleteRecordsResponse};
+pub use delete_share_group_offsets::{
+    DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse,
+};
+pub use delete_share_group_state::{DeleteShareGroupStateRequest, DeleteShareGroupStateResponse};
 pub use delete_topics::{DeleteTopicsRequest, DeleteTopicsResponse};
 pub use describe_acls::{DescribeAclsRequest, DescribeAclsResponse};
 pub use describe_client_quotas::{DescribeClientQuotasRequest, DescribeClientQuotasResponse};
@@ -120,6 +139,9 @@ pub use describe_groups::{DescribeGroupsRequest, DescribeGroupsResponse};
 pub use describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 pub use describe_producers::{DescribeProducersRequest, DescribeProducersResponse};
 pub use describe_quorum::{DescribeQuorumRequest, DescribeQuorumResponse};
+pub use describe_share_group_offsets::{
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse,
+};
 pub use describe_topic_partitions::{
     DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse,
 };
@@ -142,6 +164,9 @@ pub use incremental_alter_configs::{
     IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
 pub use init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
+pub use initialize_share_group_state::{
+    InitializeShareGroupStateRequest, InitializeShareGroupStateResponse,
+};
 pub use join_group::{JoinGroupRequest, JoinGroupResponse};
 pub use leave_group::{LeaveGroupRequest, LeaveGroupResponse};
 pub use list_config_resources::{ListConfigResourcesRequest, ListConfigResourcesResponse};
@@ -172,8 +197,19 @@ pub use quorum_records::{
     KRaftVersionRecord, LeaderChangeMessage, SnapshotFooterRecord, SnapshotHeaderRecord,
     VotersRecord,
 };
+pub use read_share_group_state::{ReadShareGroupStateRequest, ReadShareGroupStateResponse};
+pub use read_share_group_state_summary::{
+    ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse,
+};
 pub use sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 pub use sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
+pub use share_group_describe::{ShareGroupDescribeRequest, ShareGroupDescribeResponse};
+pub use share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
+pub use share_group_records::{
+    ShareGroupCurrentMemberAssignmentValue, ShareGroupMemberMetadataValue, ShareGroupMetadataValue,
+    ShareGroupStatePartitionMetadataValue,
+};
+pub use share_state_records::{ShareSnapshotValue, ShareStateKey, ShareUpdateValue};
 pub use streams_group_describe::{StreamsGroupDescribeRequest, StreamsGroupDescribeResponse};
 pub use streams_group_heartbeat::{StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse};
 pub use streams_group_records::{
@@ -189,6 +225,7 @@ pub use transaction_records::{TransactionLogKey, TransactionLogValue};
 pub use txn_offset_commit::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 pub use unregister_broker::{UnregisterBrokerRequest, UnregisterBrokerResponse};
 pub use update_features::{UpdateFeaturesRequest, UpdateFeaturesResponse};
+pub use write_share_group_state::{WriteShareGroupStateRequest, WriteShareGroupStateResponse};
 pub use write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
 /// Calls `$with!` with the type of every request, response, metadata record and other message.
@@ -204,6 +241,7 @@ macro_rules! every_message {
         AlterPartitionRequest,
         AlterPartitionReassignmentsRequest,
         AlterReplicaLogDirsRequest,
+        AlterShareGroupOffsetsRequest,
         AlterUserScramCredentialsRequest,
         ApiVersionsRequest,
         AssignReplicasToDirsRequest,
@@ -217,6 +255,8 @@ macro_rules! every_message {
         DeleteAclsRequest,
         DeleteGroupsRequest,
         DeleteRecordsRequest,
+        DeleteShareGroupOffsetsRequest,
+        DeleteShareGroupStateRequest,
         DeleteTopicsRequest,
         DescribeAclsRequest,
         DescribeClientQuotasRequest,
@@ -226,6 +266,7 @@ macro_rules! every_message {
         DescribeLogDirsRequest,
         DescribeProducersRequest,
         DescribeQuorumRequest,
+        DescribeShareGroupOffsetsRequest,
         DescribeTopicPartitionsRequest,
         DescribeTransactionsRequest,
         DescribeUserScramCredentialsRequest,
@@ -239,6 +280,7 @@ macro_rules! every_message {
         HeartbeatRequest,
         IncrementalAlterConfigsRequest,
         InitProducerIdRequest,
+        InitializeShareGroupStateRequest,
         JoinGroupRequest,
         LeaveGroupRequest,
         ListConfigResourcesRequest,
@@ -253,8 +295,12 @@ macro_rules! every_message {
         OffsetForLeaderEpochRequest,
         ProduceRequest,
         PushTelemetryRequest,
+        ReadShareGroupStateRequest,
+        ReadShareGroupStateSummaryRequest,
         SaslAuthenticateRequest,
         SaslHandshakeRequest,
+        ShareGroupDescribeRequest,
+        ShareGroupHeartbeatRequest,
         StreamsGroupDescribeRequest,
         StreamsGroupHeartbeatRequest,
         StreamsGroupTopologyDescriptionUpdateRequest,
@@ -262,6 +308,7 @@ macro_rules! every_message {
         TxnOffsetCommitRequest,
         UnregisterBrokerRequest,
         UpdateFeaturesRequest,
+        WriteShareGroupStateRequest,
         WriteTxnMarkersRequest,
         ]
         responses: [
@@ -273,6 +320,7 @@ macro_rules! every_message {
         AlterPartitionResponse,
         AlterPartitionReassignmentsResponse,
         AlterReplicaLogDirsResponse,
+        AlterShareGroupOffsetsResponse,
         AlterUserScramCredentialsResponse,
         ApiVersionsResponse,
         AssignReplicasToDirsResponse,
@@ -286,6 +334,8 @@ macro_rules! every_message {
         DeleteAclsResponse,
         DeleteGroupsResponse,
         DeleteRecordsResponse,
+        DeleteShareGroupOffsetsResponse,
+        DeleteShareGroupStateResponse,
         DeleteTopicsResponse,
         DescribeAclsResponse,
         DescribeClientQuotasResponse,
@@ -295,6 +345,7 @@ macro_rules! every_message {
         DescribeLogDirsResponse,
         DescribeProducersResponse,
         DescribeQuorumResponse,
+        DescribeShareGroupOffsetsResponse,
         DescribeTopicPartitionsResponse,
         DescribeTransactionsResponse,
         DescribeUserScramCredentialsResponse,
@@ -308,6 +359,7 @@ macro_rules! every_message {
         HeartbeatResponse,
         IncrementalAlterConfigsResponse,
         InitProducerIdResponse,
+        InitializeShareGroupStateResponse,
         JoinGroupResponse,
         LeaveGroupResponse,
         ListConfigResourcesResponse,
@@ -322,8 +374,12 @@ macro_rules! every_message {
         OffsetForLeaderEpochResponse,
         ProduceResponse,
         PushTelemetryResponse,
+        ReadShareGroupStateResponse,
+        ReadShareGroupStateSummaryResponse,
         SaslAuthenticateResponse,
         SaslHandshakeResponse,
+        ShareGroupDescribeResponse,
+        ShareGroupHeartbeatResponse,
         StreamsGroupDescribeResponse,
         StreamsGroupHeartbeatResponse,
         StreamsGroupTopologyDescriptionUpdateResponse,
@@ -331,6 +387,7 @@ macro_rules! every_message {
         TxnOffsetCommitResponse,
         UnregisterBrokerResponse,
         UpdateFeaturesResponse,
+        WriteShareGroupStateResponse,
         WriteTxnMarkersResponse,
         ]
         records: [
@@ -384,6 +441,13 @@ macro_rules! every_message {
         OffsetCommitValue,
         GroupMetadataKey,
         GroupMetadataValue,
+        ShareGroupMemberMetadataValue,
+        ShareGroupMetadataValue,
+        ShareGroupCurrentMemberAssignmentValue,
+        ShareGroupStatePartitionMetadataValue,
+        ShareStateKey,
+        ShareSnapshotValue,
+        ShareUpdateValue,
         StreamsGroupMetadataValue,
         StreamsGroupMemberMetadataValue,
         StreamsGroupTargetAssignmentMetadataValue,
