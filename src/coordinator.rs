@@ -80,6 +80,9 @@ pub trait Machine: 'static {
     /// The name of its duty in log lines, such as `consumer groups`.
     const SERVES: &'static str;
 
+    /// True if a record replaces all earlier ones with its key, so that a load may skip those.
+    const IS_COMPACTED: bool = true;
+
     /// The state of the cluster. The driver passes it in before every event.
     fn on_image(&mut self, _image: &Arc<ClusterImage>) {}
 

@@ -52,7 +52,7 @@
 //! | requests of tools to any broker | `client` |
 //! | a simulation of the whole broker, with the feature `sim` | `sim` |
 //!
-//! Not supported yet: share groups and tiered storage.
+//! Not supported yet: tiered storage.
 //! docs/compatibility.md lists what is missing, by API.
 
 pub mod access;

@@ -14,9 +14,7 @@ use common::refusal::{REFUSAL_LIMIT, assert_nothing_created, refused, start};
 use common::wire::{Connection, Heard, LATEST, batch, decode_answer, produce_request, text};
 use common::{Broker, Options, announce, proc, wait_for};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
-use kafka_protocol::messages::{
-    ApiVersionsRequest, FindCoordinatorRequest, MetadataRequest, ProduceRequest, TopicName,
-};
+use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest, ProduceRequest, TopicName};
 
 #[test]
 fn port_zero_picks_free_ports_and_the_ready_line_tells_them() {
@@ -367,7 +365,7 @@ fn a_file_made_for_a_cluster_works_on_one_node() {
 }
 
 #[test]
-fn the_log_names_clients_that_ask_for_what_is_missing() {
+fn the_log_names_the_mistakes_of_clients() {
     if !ringlog() {
         return;
     }
@@ -376,21 +374,6 @@ fn the_log_names_clients_that_ask_for_what_is_missing() {
     let introduction = ApiVersionsRequest::default()
         .with_client_software_name(text("some-library"))
         .with_client_software_version(text("1.2"));
-    connection.call(3, &introduction);
-    for version in [3, 4] {
-        let mut find = FindCoordinatorRequest::default().with_key_type(2);
-        match version {
-            3 => find.key = text("billing"),
-            _ => find.coordinator_keys = vec![text("billing")],
-        }
-        let answer = connection.call(version, &find);
-        let said = match answer.coordinators.first() {
-            Some(coordinator) => coordinator.error_message.clone(),
-            None => answer.error_message,
-        };
-        let said = said.unwrap_or_default();
-        assert!(said.contains("no share groups yet"), "{said}");
-    }
     connection.create_topic("latest", 3, &[("min.insync.replicas", "2")]);
 
     let mut consumer = Connection::open(broker.address());
@@ -415,14 +398,8 @@ fn the_log_names_clients_that_ask_for_what_is_missing() {
     let log = broker.log();
     let lines =
         |part: &str| -> Vec<&str> { log.lines().filter(|line| line.contains(part)).collect() };
-    let client = "127.0.0.1 (ringlog-tests some-library 1.2)";
-    for (part, whom) in [
-        ("no share groups yet", client),
-        ("min.insync.replicas is more", "latest"),
-    ] {
-        let said = lines(part);
-        assert!(said.len() == 1 && said[0].contains(whom), "{part}: {log}");
-    }
+    let said = lines("min.insync.replicas is more");
+    assert!(said.len() == 1 && said[0].contains("latest"), "{log}");
 }
 
 #[test]

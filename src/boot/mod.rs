@@ -14,7 +14,6 @@ pub(crate) mod join;
 pub(crate) mod preview;
 pub(crate) mod properties;
 pub mod recover;
-mod share_groups;
 pub(crate) mod topology;
 pub(crate) mod users;
 
@@ -82,12 +81,6 @@ pub enum BootError {
     /// The cluster has stored settings that ask for other protection.
     #[error("{0}")]
     Protection(String),
-    /// The consumers of these groups would stop.
-    #[error(
-        "the data directory has share groups ({0}), which Ringlog cannot serve: continue with Kafka, or stop their consumers \
-         and delete each group while Kafka runs, with kafka-share-groups.sh --delete --group NAME"
-    )]
-    ShareGroups(String),
     #[error(transparent)]
     Address(#[from] AddressError),
     /// A data directory cannot be used.
@@ -332,7 +325,6 @@ fn open_metadata(
     let now = clock::now().wall;
     let loaded = MetadataLog::load(&directory, empty, now)?;
     check_settings(loaded.image())?;
-    share_groups::check(loaded.image())?;
     let paths = log_dirs.iter().map(|it| (it.id, &*it.path));
     let places = places::find(paths, loaded.image())?;
     let is_emptied = warn_of_lost(log_dirs, loaded.image(), &places);

@@ -11,11 +11,10 @@ use super::checks::{self, HostError};
 use super::data_dir::{self, DataDirError};
 use super::data_dirs::DataPaths;
 use super::recover::{METADATA_DIRECTORY, places};
-use super::{BootConfig, BootError, check_settings, join, listen_options, share_groups};
+use super::{BootConfig, BootError, check_settings, join, listen_options};
 use crate::control::draft::fresh_id;
 use crate::control::metadata_log::MetadataLog;
 use crate::kraft::METADATA_VERSIONS;
-use crate::metadata::topic_name::SHARE_GROUP_STATE;
 use crate::metadata::{Broker, ClusterImage, Places};
 use crate::shard::clients::certificates;
 
@@ -120,26 +119,12 @@ fn read(config: &BootConfig) -> Result<Option<(ClusterImage, Places)>, BootError
     };
     log_dirs.retain(|(_, path)| path.exists());
     check_settings(&image)?;
-    if settings.is_controller() {
-        share_groups::check(&image)?;
-    }
     let places = places::find(log_dirs, &image)?;
     Ok(Some((image, places)))
 }
 
-/// Judges by the internal topics, which a feature creates when it is first used.
 fn missing_features(image: &ClusterImage) -> Vec<String> {
-    let features = [(
-        SHARE_GROUP_STATE,
-        "share groups do not work, and Kafka has served some in this cluster",
-    )];
-    let used = features
-        .into_iter()
-        .filter(|(topic, _)| image.topic(topic).is_some());
-    let texts = used.map(|(_, text)| text.to_owned());
-    texts
-        .chain(image.settings().stored_without_effect())
-        .collect()
+    Vec::from_iter(image.settings().stored_without_effect())
 }
 
 fn is_locked(error: &BootError) -> bool {

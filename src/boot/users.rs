@@ -3,9 +3,9 @@
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
+use super::BootError;
 use super::data_dirs::{DataDirs, DataPaths};
 use super::recover::METADATA_DIRECTORY;
-use super::{BootError, share_groups};
 use crate::base::limits::SCRAM_ITERATIONS_MIN;
 use crate::control::draft::fresh_id;
 use crate::control::metadata_log::MetadataLog;
@@ -30,7 +30,6 @@ pub fn add(config: BrokerConfig, name: &str, password: &str) -> Result<(), BootE
     let now = clock::now().wall;
     let loaded = MetadataLog::load(&data_dir.path.join(METADATA_DIRECTORY), empty, now)?;
     // The next start does not look for them any more.
-    share_groups::check(loaded.image())?;
     if data_dirs.is_new {
         // Other directories keep the mark of their clean shutdown, since no partition changes.
         data_dirs.begin()?;

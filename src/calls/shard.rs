@@ -17,7 +17,7 @@ use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_producers::ProducerState;
 use crate::protocol::records::{BatchError, EndTxnMarker, ValidBatch};
-use crate::transaction;
+use crate::{share_state, transaction};
 
 /// A call to the owner of partitions.
 pub enum Call {
@@ -47,6 +47,8 @@ pub enum Call {
     Group(Box<GroupJob>),
     /// A request to a transaction coordinator.
     Transaction(Box<TransactionJob>),
+    /// A request to a share coordinator.
+    ShareState(Box<ShareStateJob>),
 }
 
 /// The answer to a [`Call`], in its order.
@@ -77,6 +79,8 @@ pub enum Reply {
     Transaction(Box<Result<transaction::Response, ErrorCode>>),
     /// For [`Call::Group`].
     Group(Box<Result<group::Response, ErrorCode>>),
+    /// For [`Call::ShareState`].
+    ShareState(Box<Result<share_state::Response, ErrorCode>>),
 }
 
 questions! { Call => Reply;
@@ -93,6 +97,7 @@ questions! { Call => Reply;
     Vec<JoinTransaction>: Joins -> Vec<Result<Option<Ticket>, ErrorCode>>;
     Box<TransactionJob>: Transaction -> Box<Result<transaction::Response, ErrorCode>>;
     Box<GroupJob>: Group -> Box<Result<group::Response, ErrorCode>>;
+    Box<ShareStateJob>: ShareState -> Box<Result<share_state::Response, ErrorCode>>;
 }
 
 /// A request to the group coordinator of one partition of `__consumer_offsets`.
@@ -105,6 +110,12 @@ pub struct GroupJob {
 pub struct TransactionJob {
     pub partition: TopicPartition,
     pub request: transaction::Request,
+}
+
+/// A request to the share coordinator of one partition of `__share_group_state`.
+pub struct ShareStateJob {
+    pub partition: TopicPartition,
+    pub request: share_state::Request,
 }
 
 /// A producer is about to append a batch of a transaction.

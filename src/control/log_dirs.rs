@@ -61,7 +61,7 @@ impl LogDir {
 
     /// True if it gets no new partitions (KIP-1066).
     pub fn is_cordoned(&self, image: &ClusterImage) -> bool {
-        image.settings().cordons(&self.path) || image.makes_way_for_share_groups()
+        image.settings().cordons(&self.path)
     }
 
     /// Remembers a failed write or sync. New partitions then go to other directories.

@@ -87,12 +87,6 @@ impl MetadataLog {
         Ok(!has_served && !names.logs.is_empty() && !upgrade::is_due(directory, &names)?)
     }
 
-    /// True if Ringlog has written the last change of this state. Kafka adds to the log at each start, but does not move
-    /// the recovery point.
-    pub fn is_last_writer(directory: &Path, image: &ClusterImage) -> bool {
-        recovery_point(directory) == Some(Offset(image.version()))
-    }
-
     /// The state that [`MetadataLog::load`] would find. It has the same errors, and changes nothing.
     pub fn preview(
         directory: &Path,

@@ -440,13 +440,8 @@ impl Control {
         let image = self.controller.image();
         if let Source::Cluster(member) = &self.source
             && image.has_cordons()
-            && member.cordon(self.log_dirs.cordoned(image))
-            && image.makes_way_for_share_groups()
         {
-            tracing::warn!(
-                "the cluster has share groups, which Ringlog cannot serve, so this broker gets no new partitions: to take \
-                 them anyway, set cordoned.log.dirs to an empty value"
-            );
+            member.cordon(self.log_dirs.cordoned(image));
         }
         let avoided = self.log_dirs.avoided(image);
         self.controller.amend(|image| image.avoiding(avoided));

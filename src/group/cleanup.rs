@@ -112,6 +112,14 @@ impl Coordinator {
         tombstones: &mut Tombstones,
         out: &mut Effects,
     ) -> usize {
+        let (groups, cx) = self.split(now, out);
+        // As in Kafka, a share group never expires.
+        if let Some(Group::Share(group)) = groups.get_mut(group_id) {
+            group.forget_past(&cx);
+            let topics = group.partitions.names.len();
+            self.write_group(group_id, None, out);
+            return topics;
+        }
         let Some(group) = self.groups.get(group_id) else {
             return 0;
         };

@@ -1,7 +1,7 @@
 //! The coordinator of one partition of `__consumer_offsets`: its parts, its timers, and the steps after a completed
 //! append. Each request has a file of its own.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::appends::{Appends, OffsetChange, Released, Then, client_error};
@@ -29,18 +29,6 @@ pub fn partition_for(group_id: &str, partitions: i32) -> PartitionIndex {
     PartitionIndex(hash.checked_abs().unwrap_or(0) % partitions.max(1))
 }
 
-/// The id of the group that a request creates if it does not exist.
-fn used_group(request: &Request) -> Option<&str> {
-    match request {
-        Request::JoinGroup(it) => Some(&it.group_id),
-        Request::ConsumerHeartbeat(it) => Some(&it.group_id),
-        Request::StreamsHeartbeat(it) => Some(&it.group_id),
-        Request::OffsetCommit(it) => Some(&it.group_id),
-        Request::TxnOffsetCommit(it) => Some(&it.commit.group_id),
-        _ => None,
-    }
-}
-
 /// The progress of the [clean-up](super::cleanup).
 #[derive(Debug, Default)]
 pub(super) struct Cleanup {
@@ -65,8 +53,6 @@ pub struct Coordinator {
     /// The topics, and the settings of groups.
     pub(super) image: Arc<ClusterImage>,
     pub(super) groups: BTreeMap<Arc<str>, Group>,
-    /// The share groups that Kafka has left. Kafka cannot load a partition in which another group has the same id.
-    pub(super) share_groups: BTreeSet<Arc<str>>,
     pub(super) offsets: Offsets,
     pub(super) pending: Pending,
     pub(super) timers: Timers,
@@ -116,14 +102,6 @@ impl Machine for Coordinator {
     }
 
     fn on_request(&mut self, now: Now, request: Request, token: ReplyToken, out: &mut Effects) {
-        if used_group(&request).is_some_and(|id| self.share_groups.contains(id)) {
-            let response = Err(match request {
-                Request::JoinGroup(_) => ErrorCode::InconsistentGroupProtocol,
-                _ => ErrorCode::GroupIdNotFound,
-            });
-            out.push(Effect::Reply { token, response });
-            return;
-        }
         self.handle(now, request, token, out);
     }
 
@@ -198,7 +176,6 @@ impl Machine for Coordinator {
             group.fail_parked(ErrorCode::NotCoordinator, out);
         }
         self.appends.fail_all(ErrorCode::NotCoordinator, out);
-        self.share_groups.clear();
         self.offsets = Offsets::new(&self.memory);
         self.pending = Pending::new(&self.memory);
         self.timers.clear();
@@ -212,7 +189,6 @@ impl Coordinator {
             config,
             image: Arc::new(ClusterImage::empty(Arc::default())),
             groups: BTreeMap::new(),
-            share_groups: BTreeSet::new(),
             offsets: Offsets::new(&memory),
             pending: Pending::new(&memory),
             timers: Timers::default(),
@@ -290,6 +266,10 @@ impl Coordinator {
                         streams.expel(&member, &mut cx);
                         self.write_group(&group, None, out);
                     }
+                    Some(Group::Share(share)) => {
+                        share.expel(&member, &mut cx);
+                        self.write_group(&group, None, out);
+                    }
                     None => {}
                 }
             }
@@ -305,7 +285,7 @@ impl Coordinator {
                     streams.on_join_timer(&cx);
                     self.write_group(&group, None, out);
                 }
-                Some(Group::Consumer(_)) | None => {}
+                Some(Group::Consumer(_) | Group::Share(_)) | None => {}
             },
             Timer::Sync(group) => {
                 if let Some(Group::Classic(group)) = groups.get_mut(&group) {

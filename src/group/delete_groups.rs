@@ -5,11 +5,16 @@ use std::sync::Arc;
 
 use super::appends::{Named, client_error};
 use super::coordinator::Coordinator;
+use super::groups::Group;
 use super::tombstones::Tombstones;
 use super::{Effects, Response};
 use crate::base::{Now, limits};
 use crate::coordinator::ReplyToken;
 use crate::protocol::ErrorCode;
+
+/// The result for a share group whose share-partitions must be [deleted](super::ShareChange::DeleteAll) first. Clients retry
+/// this error.
+pub const HAS_SHARE_PARTITIONS: ErrorCode = ErrorCode::CoordinatorLoadInProgress;
 
 /// The groups to delete that belong to one coordinator.
 pub struct DeleteGroups(pub Vec<String>);
@@ -45,6 +50,9 @@ impl Coordinator {
         let group = group.ok_or(ErrorCode::GroupIdNotFound)?;
         if !group.is_empty() {
             return Err(ErrorCode::NonEmptyGroup);
+        }
+        if matches!(group, Group::Share(it) if !it.partitions.is_empty()) {
+            return Err(HAS_SHARE_PARTITIONS);
         }
         let offsets = self.offsets_of(group_id);
         // Each tombstone repeats the group's id.

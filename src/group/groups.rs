@@ -12,6 +12,7 @@ use super::consumer::group::ConsumerGroup;
 use super::consumer::key::Key;
 use super::memory::Memory;
 use super::records::{CommittedOffset, group_tombstone};
+use super::share::group::ShareGroup;
 use super::streams::group::StreamsGroup;
 use super::timers::Timers;
 use crate::base::TimestampMs;
@@ -23,6 +24,7 @@ pub(super) enum Group {
     Classic(ClassicGroup),
     Consumer(ConsumerGroup),
     Streams(StreamsGroup),
+    Share(ShareGroup),
 }
 
 impl Group {
@@ -36,6 +38,7 @@ impl Group {
             Group::Classic(group) => &group.id,
             Group::Consumer(group) => &group.id,
             Group::Streams(group) => &group.id,
+            Group::Share(group) => &group.id,
         }
     }
 
@@ -45,6 +48,7 @@ impl Group {
             Group::Classic(group) => group.state == State::Empty,
             Group::Consumer(group) => group.members.is_empty(),
             Group::Streams(group) => group.members.is_empty(),
+            Group::Share(group) => group.members.is_empty(),
         }
     }
 
@@ -57,6 +61,7 @@ impl Group {
             }
             Group::Consumer(group) => group.check_commit(commit, false),
             Group::Streams(group) => group.check_commit(commit, false),
+            Group::Share(_) => Err(ErrorCode::GroupIdNotFound),
         }
     }
 
@@ -73,6 +78,7 @@ impl Group {
             }
             Group::Consumer(group) => group.check_commit(commit, true),
             Group::Streams(group) => group.check_commit(commit, true),
+            Group::Share(_) => Err(ErrorCode::GroupIdNotFound),
         }
     }
 
@@ -83,7 +89,7 @@ impl Group {
         member_epoch: i32,
     ) -> Result<(), ErrorCode> {
         match self {
-            Group::Classic(_) => Ok(()),
+            Group::Classic(_) | Group::Share(_) => Ok(()),
             Group::Consumer(group) => group.check_fetch(member_id, member_epoch),
             Group::Streams(group) => group.check_fetch(member_id, member_epoch),
         }
@@ -95,6 +101,7 @@ impl Group {
             Group::Classic(group) => vec![group_tombstone(&group.id)],
             Group::Consumer(group) => group.tombstones(),
             Group::Streams(group) => group.tombstones(),
+            Group::Share(group) => group.tombstones(),
         }
     }
 
@@ -102,6 +109,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.check_offset_delete(),
             Group::Consumer(_) | Group::Streams(_) => Ok(()),
+            Group::Share(_) => Err(ErrorCode::GroupIdNotFound),
         }
     }
 
@@ -110,6 +118,7 @@ impl Group {
             Group::Classic(group) => group.is_subscribed_to(topic),
             Group::Consumer(group) => group.is_subscribed_to(topic),
             Group::Streams(group) => group.is_subscribed_to(topic),
+            Group::Share(_) => false,
         }
     }
 
@@ -121,7 +130,7 @@ impl Group {
     ) -> bool {
         match self {
             Group::Classic(group) => group.is_expired(committed, now, retention_ms),
-            Group::Consumer(_) | Group::Streams(_) => {
+            Group::Consumer(_) | Group::Streams(_) | Group::Share(_) => {
                 committed.is_expired(committed.commit_timestamp, now, retention_ms)
             }
         }
@@ -132,6 +141,7 @@ impl Group {
             Group::Classic(group) => group.list(),
             Group::Consumer(group) => group.list(),
             Group::Streams(group) => group.list(),
+            Group::Share(group) => group.list(),
         }
     }
 
@@ -140,6 +150,7 @@ impl Group {
         match self {
             Group::Classic(_) => {}
             Group::Consumer(group) => group.unwritten.extend(keys),
+            Group::Share(group) => group.unwritten.extend(keys),
             Group::Streams(group) => {
                 group.unwritten.extend(keys);
                 group.uninformed = group.members.keys().cloned().collect();
@@ -153,6 +164,8 @@ impl Group {
             Group::Classic(group) => group.cancel_timers(timers),
             Group::Consumer(group) => group.cancel_timers(timers),
             Group::Streams(group) => group.cancel_timers(timers),
+            // Only its members have timers.
+            Group::Share(_) => {}
         }
     }
 
@@ -161,7 +174,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.fail_parked(error, out),
             // Their replies wait for appends only.
-            Group::Consumer(_) | Group::Streams(_) => {}
+            Group::Consumer(_) | Group::Streams(_) | Group::Share(_) => {}
         }
     }
 
@@ -171,6 +184,7 @@ impl Group {
             Group::Classic(group) => group.invariants(),
             Group::Consumer(group) => group.invariants(),
             Group::Streams(group) => group.invariants(),
+            Group::Share(group) => group.invariants(),
         }
     }
 
@@ -180,6 +194,7 @@ impl Group {
             Group::Classic(group) => group.liveness_invariants(timers),
             Group::Consumer(group) => group.liveness_invariants(timers),
             Group::Streams(group) => group.liveness_invariants(timers),
+            Group::Share(group) => group.liveness_invariants(timers),
         }
     }
 }

@@ -6,6 +6,7 @@ use super::consumer::describe::TYPE_CONSUMER;
 use super::consumer::group::State as ConsumerState;
 use super::coordinator::Coordinator;
 use super::groups::{Group, ListedGroup};
+use super::share::describe::TYPE_SHARE;
 use super::streams::describe::TYPE_STREAMS;
 use super::streams::group::State as StreamsState;
 use super::{Effects, Response};
@@ -18,6 +19,7 @@ pub struct ListGroups {
     classic: Vec<State>,
     consumer: Vec<ConsumerState>,
     streams: Vec<StreamsState>,
+    share: Vec<ConsumerState>,
 }
 
 impl ListGroups {
@@ -38,6 +40,10 @@ impl ListGroups {
             consumer: consumer
                 .filter(|it| passes(types, TYPE_CONSUMER) && passes(states, it.name()))
                 .collect(),
+            share: ConsumerState::ALL
+                .into_iter()
+                .filter(|it| passes(types, TYPE_SHARE) && passes(states, it.name()))
+                .collect(),
             streams: streams
                 .filter(|it| passes(types, TYPE_STREAMS) && passes(states, it.name()))
                 .collect(),
@@ -48,6 +54,7 @@ impl ListGroups {
         match group {
             Group::Classic(group) => self.classic.contains(&group.state),
             Group::Consumer(group) => self.consumer.contains(&group.state()),
+            Group::Share(group) => self.share.contains(&group.state()),
             Group::Streams(group) => self.streams.contains(&group.state()),
         }
     }

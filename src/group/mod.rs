@@ -1,11 +1,9 @@
-//! The group coordinator: the members of classic groups and of groups with the consumer and the streams protocol, and
-//! committed offsets. It behaves as the coordinator of Kafka 4.4.
+//! The group coordinator: the members of classic groups, of groups with the consumer and the streams protocol and of share
+//! groups, and committed offsets. It behaves as the coordinator of Kafka 4.4.
 //!
 //! One [`Coordinator`] serves one partition of `__consumer_offsets`, as a [`Machine`](crate::coordinator::Machine).
 //! Each API has a file with its request, its response and its decision. The table at the end of this file lists them.
 //! [`records`] has the records of the partition.
-//!
-//! Not supported yet: the share protocol, whose records are skipped at replay.
 
 mod appends;
 mod classic;
@@ -28,6 +26,7 @@ mod offsets;
 mod pending;
 pub mod records;
 mod replay;
+mod share;
 mod streams;
 mod timers;
 mod tombstones;
@@ -48,7 +47,7 @@ pub use consumer::requests::{
     DescribedConsumerGroup, Heard, Refusal,
 };
 pub use coordinator::{Coordinator, partition_for};
-pub use delete_groups::DeleteGroups;
+pub use delete_groups::{DeleteGroups, HAS_SHARE_PARTITIONS};
 pub use describe_groups::DescribeGroups;
 pub use groups::{DescribedGroup, DescribedMember, ListedGroup};
 pub use list_groups::ListGroups;
@@ -56,6 +55,10 @@ pub use memory::Memory;
 pub use offset_delete::{OffsetDelete, OffsetDeleteResponse, PartitionErrors};
 pub use offset_fetch::{FetchTopic, FetchedOffset, FetchedTopic, OffsetFetch};
 pub use records::ReplayError;
+pub use share::changes::{ChangeShares, ListShares, ShareChange, ShareWorkDone};
+pub use share::describe::DescribeShareGroups;
+pub use share::heartbeat::{ShareHeartbeat, ShareHeartbeatResponse};
+pub use share::partitions::ShareWork;
 pub use streams::describe::{
     DescribeStreamsGroups, DescribedStreamsGroup, DescribedStreamsMember, StoreDescription,
 };
@@ -90,4 +93,9 @@ requests! {
     StoreDescription => store_description -> Result<(), Refusal>;
     DescribeStreamsGroups => describe_streams_groups -> Vec<(String, Result<DescribedStreamsGroup, String>)>;
     DescribeConsumerGroups => describe_consumer_groups -> Vec<(String, Result<DescribedConsumerGroup, String>)>;
+    ShareHeartbeat => share_heartbeat -> ShareHeartbeatResponse;
+    DescribeShareGroups => describe_share_groups -> Vec<(String, Result<DescribedConsumerGroup, String>)>;
+    ChangeShares => change_shares -> Result<ShareWork, Refusal>;
+    ShareWorkDone => share_work_done -> ();
+    ListShares => list_shares -> consumer::member::Assignment;
 }

@@ -44,7 +44,7 @@ impl Coordinator {
         let (groups, mut cx) = self.split(now, out);
         match groups.get(request.group_id.as_str()) {
             Some(Group::Classic(group)) => group.on_commit(&request.member_id, &mut cx),
-            Some(Group::Consumer(_) | Group::Streams(_)) | None => {}
+            Some(Group::Consumer(_) | Group::Streams(_) | Group::Share(_)) | None => {}
         }
         let (offsets, results) = accept(request, now, cx.config);
         let response = Response::OffsetCommit(results);

@@ -16,9 +16,6 @@ use crate::coordinator::CoordinatorRecord;
 const KEY_OFFSET_COMMIT_LEGACY: i16 = 0;
 const KEY_OFFSET_COMMIT: i16 = 1;
 const KEY_GROUP_METADATA: i16 = 2;
-const KEY_SHARE_GROUP: i16 = 11;
-/// The partitions of a share group. A group whose offsets were set before its first member came has only this record.
-const KEY_SHARE_GROUP_PARTITIONS: i16 = 15;
 
 /// The only value version with its own expiry time.
 const OFFSET_VALUE_VERSION_EXPIRING: i16 = 1;
@@ -39,8 +36,6 @@ pub enum RecordKey<'a> {
     },
     /// A classic group.
     GroupMetadata { group: &'a str },
-    /// A share group. Only Kafka has these.
-    ShareGroup { group: &'a str },
     /// A record of another type, such as those of newer group types, with its number.
     Other(i16),
 }
@@ -101,9 +96,6 @@ impl<'a> RecordKey<'a> {
                 partition: PartitionIndex(cursor.i32()?),
             }),
             KEY_GROUP_METADATA => Ok(RecordKey::GroupMetadata {
-                group: cursor.str(false)?,
-            }),
-            KEY_SHARE_GROUP | KEY_SHARE_GROUP_PARTITIONS => Ok(RecordKey::ShareGroup {
                 group: cursor.str(false)?,
             }),
             other => Ok(RecordKey::Other(other)),

@@ -11,6 +11,7 @@ use super::consumer::records::decode_key;
 use super::coordinator::Coordinator;
 use super::groups::Group;
 use super::records::{CommittedOffset, GroupValue, RecordKey, ReplayError};
+use super::share::{self, group::ShareGroup};
 use super::streams;
 use super::streams::group::StreamsGroup;
 use crate::base::defects::{Defect, has};
@@ -21,7 +22,7 @@ use crate::coordinator::{AppendId, TopicIds};
 const ALL: AppendId = AppendId(u64::MAX);
 
 impl Coordinator {
-    /// Replays one record of the partition. Skips records of group types that Ringlog lacks.
+    /// Replays one record of the partition. Skips records of unknown types.
     ///
     /// Older brokers, and commits with their own retention, write no topic id. Such a commit belongs to the topic that
     /// currently has the name.
@@ -37,13 +38,9 @@ impl Coordinator {
                     self.replay_consumer_group(group, key, value)?;
                 } else if let Some((group, key)) = streams::records::decode_key(key)? {
                     self.replay_streams_group(group, key, value)?;
+                } else if let Some((group, key)) = share::records::decode_key(key)? {
+                    self.replay_share_group(group, key, value)?;
                 }
-            }
-            (RecordKey::ShareGroup { group }, None) => {
-                self.share_groups.remove(group);
-            }
-            (RecordKey::ShareGroup { group }, Some(_)) => {
-                self.share_groups.insert(Arc::from(group));
             }
             (RecordKey::GroupMetadata { group }, None) => {
                 if let Some(Group::Classic(_)) = self.groups.get(group) {
@@ -96,8 +93,8 @@ impl Coordinator {
             (Some(Group::Consumer(_)), None) if key == Key::Group => self.forget_group(group_id),
             (Some(Group::Consumer(group)), None) => group.replay_tombstone(key),
             (Some(Group::Consumer(group)), Some(value)) => group.replay(key, value)?,
-            (Some(Group::Classic(_) | Group::Streams(_)) | None, None) => {}
-            (Some(Group::Classic(_) | Group::Streams(_)) | None, Some(value)) => {
+            (Some(Group::Classic(_) | Group::Streams(_) | Group::Share(_)) | None, None) => {}
+            (Some(Group::Classic(_) | Group::Streams(_) | Group::Share(_)) | None, Some(value)) => {
                 let mut group = ConsumerGroup::new(Arc::from(group_id), &self.memory);
                 group.replay(key, value)?;
                 let id = Arc::clone(&group.id);
@@ -118,12 +115,36 @@ impl Coordinator {
             (Some(Group::Streams(_)), None) if key == Key::Group => self.forget_group(group_id),
             (Some(Group::Streams(group)), None) => group.replay_tombstone(key),
             (Some(Group::Streams(group)), Some(value)) => group.replay(key, value)?,
-            (Some(Group::Classic(_) | Group::Consumer(_)) | None, None) => {}
-            (Some(Group::Classic(_) | Group::Consumer(_)) | None, Some(value)) => {
+            (Some(Group::Classic(_) | Group::Consumer(_) | Group::Share(_)) | None, None) => {}
+            (
+                Some(Group::Classic(_) | Group::Consumer(_) | Group::Share(_)) | None,
+                Some(value),
+            ) => {
                 let mut group = StreamsGroup::new(Arc::from(group_id), &self.memory);
                 group.replay(key, value)?;
                 let id = Arc::clone(&group.id);
                 self.groups.insert(id, Group::Streams(group));
+            }
+        }
+        Ok(())
+    }
+
+    fn replay_share_group(
+        &mut self,
+        group_id: &str,
+        key: Key,
+        value: Option<&[u8]>,
+    ) -> Result<(), ReplayError> {
+        match (self.groups.get_mut(group_id), value) {
+            (Some(Group::Share(_)), None) if key == Key::Group => self.forget_group(group_id),
+            (Some(Group::Share(group)), None) => group.replay_tombstone(key),
+            (Some(Group::Share(group)), Some(value)) => group.replay(key, value)?,
+            (_, None) => {}
+            (_, Some(value)) => {
+                let mut group = ShareGroup::new(Arc::from(group_id), &self.memory);
+                group.replay(key, value)?;
+                self.groups
+                    .insert(Arc::clone(&group.id), Group::Share(group));
             }
         }
         Ok(())
@@ -187,6 +208,7 @@ impl Coordinator {
                 Group::Classic(group) => group.on_loaded(&mut cx),
                 Group::Consumer(group) => group.on_loaded(&mut cx),
                 Group::Streams(group) => group.on_loaded(&mut cx),
+                Group::Share(group) => group.on_loaded(&mut cx),
             }
         }
         self.begin_cleanup(now);

@@ -1,4 +1,4 @@
-//! Writes the changes of groups with the consumer and the streams protocol. They count in memory at once, and replies wait for
+//! Writes the changes of consumer, streams and share groups. They count in memory at once, and replies wait for
 //! the log.
 //!
 //! If an append fails, its records stay noted as unwritten. The next append of the group has their present values, so the
@@ -34,6 +34,11 @@ impl Coordinator {
                 &mut group.last_append,
             ),
             Some(Group::Streams(group)) => (
+                Arc::clone(&group.id),
+                group.take_unwritten(),
+                &mut group.last_append,
+            ),
+            Some(Group::Share(group)) => (
                 Arc::clone(&group.id),
                 group.take_unwritten(),
                 &mut group.last_append,

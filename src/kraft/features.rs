@@ -72,6 +72,12 @@ pub fn markers_version(metadata_version: i16) -> i16 {
     1 + count_up_to(&[30], metadata_version)
 }
 
+/// The version of WriteShareGroupState and ReadShareGroupStateSummary that all brokers know. The second one has the count for
+/// the lag (KIP-1226).
+pub fn share_state_version(metadata_version: i16) -> i16 {
+    count_up_to(&[28], metadata_version)
+}
+
 fn count_up_to(levels: &[i16], metadata_version: i16) -> i16 {
     let reached = levels
         .iter()

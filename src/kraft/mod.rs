@@ -22,7 +22,7 @@ pub use features::{
     ELIGIBLE_LEADERS, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, METADATA_VERSIONS,
     SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION, follower_fetch_version,
     follower_list_offsets_version, is_supported, loses_metadata, markers_version, new_cluster,
-    oldest_kafka, supported_features,
+    oldest_kafka, share_state_version, supported_features,
 };
 pub use observer::{Heard, ObserveError, Observer};
 pub use quorum::{Quorum, QuorumError, QuorumState, leader_change};

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 
 use super::image::ClusterImage;
 use super::partition_record::moved;
-use super::topic_name::SHARE_GROUP_STATE;
 use crate::base::{PartitionIndex, TopicId, TopicPartition};
 use crate::kraft::Record;
 use crate::protocol::messages::metadata_records::BrokerRegistrationChangeRecord;
@@ -75,15 +74,6 @@ impl ClusterImage {
     /// True if the controllers know cordoned directories (KIP-1066).
     pub fn has_cordons(&self) -> bool {
         self.metadata_version() >= CORDONED_SINCE
-    }
-
-    /// True if this broker takes no partitions, because other brokers serve share groups and it could not. If it has their
-    /// state, the administrator has already chosen to do without them.
-    pub fn makes_way_for_share_groups(&self) -> bool {
-        let state = self.topic(SHARE_GROUP_STATE);
-        state.is_some_and(|it| !it.partitions.iter().any(|info| self.is_here(info)))
-            && self.has_cordons()
-            && !self.settings.has_cordon_setting()
     }
 
     /// True if the metadata log does not know all data directories of this node: one is new, or has a new id. It replaces

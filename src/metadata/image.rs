@@ -427,6 +427,11 @@ pub const FEATURES: &[Feature] = &[
         max_level: 1,
     },
     Feature {
+        name: SHARE_VERSION,
+        min_level: 0,
+        max_level: 2,
+    },
+    Feature {
         name: STREAMS_VERSION,
         min_level: 0,
         max_level: 1,

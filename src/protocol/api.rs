@@ -111,8 +111,18 @@ api_table! {
     PushTelemetry = 72: 0-0, flexible Some(0);
     ListConfigResources = 74: 0-1, flexible Some(0);
     DescribeTopicPartitions = 75: 0-0, flexible Some(0);
+    ShareGroupHeartbeat = 76: 1-1, flexible Some(0);
+    ShareGroupDescribe = 77: 1-1, flexible Some(0);
+    InitializeShareGroupState = 83: 0-0, flexible Some(0);
+    ReadShareGroupState = 84: 0-0, flexible Some(0);
+    WriteShareGroupState = 85: 0-1, flexible Some(0);
+    DeleteShareGroupState = 86: 0-0, flexible Some(0);
+    ReadShareGroupStateSummary = 87: 0-1, flexible Some(0);
     StreamsGroupHeartbeat = 88: 0-1, flexible Some(0);
     StreamsGroupDescribe = 89: 0-1, flexible Some(0);
+    DescribeShareGroupOffsets = 90: 0-1, flexible Some(0);
+    AlterShareGroupOffsets = 91: 0-0, flexible Some(0);
+    DeleteShareGroupOffsets = 92: 0-0, flexible Some(0);
     StreamsGroupTopologyDescriptionUpdate = 93: 0-0, flexible Some(0);
 }
 

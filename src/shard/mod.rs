@@ -196,6 +196,10 @@ impl Shard {
                 let answer = self.coordinators.ask_transaction(self, *job);
                 Box::pin(async move { Reply::Transaction(Box::new(answer.await)) })
             }
+            Call::ShareState(job) => {
+                let answer = self.coordinators.ask_share_state(self, *job);
+                Box::pin(async move { Reply::ShareState(Box::new(answer.await)) })
+            }
             Call::Group(job) => {
                 let answer = self.coordinators.ask(self, *job);
                 Box::pin(async move { Reply::Group(Box::new(answer.await)) })

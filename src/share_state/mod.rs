@@ -1,5 +1,18 @@
-//! The durable state of share-partitions (KIP-932). A share-partition is the view that one share group has of one partition.
+//! The share coordinator: the durable state of share-partitions (KIP-932). A share-partition is the view that one share
+//! group has of one partition. The partition's leader decides who gets which record, and stores the outcome here.
+//!
+//! One [`Coordinator`] serves one partition of `__share_group_state`, as a [`Machine`](crate::coordinator::Machine). It
+//! behaves as the coordinator of Kafka 4.4, and each can load the records of the other.
 
+mod batches;
+mod coordinator;
+mod operation;
+mod records;
 mod state;
 
-pub use state::{NO_START_OFFSET, ShareKey, ShareState, StateBatch, StateError};
+#[cfg(test)]
+mod tests;
+
+pub use coordinator::{Coordinator, Request, Response};
+pub use operation::{Operation, Outcome};
+pub use state::{NO_START_OFFSET, ShareKey, ShareState, StateBatch, StateError, general_message};

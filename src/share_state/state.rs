@@ -48,12 +48,47 @@ pub struct StateError {
     pub message: Cow<'static, str>,
 }
 
+impl ShareState {
+    /// The state of a share-partition that does not exist.
+    pub const NONE: ShareState = ShareState {
+        state_epoch: 0,
+        leader_epoch: LeaderEpoch(0),
+        start_offset: NO_START_OFFSET,
+        delivery_complete_count: -1,
+        batches: Vec::new(),
+    };
+}
+
 impl From<ErrorCode> for StateError {
     fn from(code: ErrorCode) -> StateError {
-        StateError {
-            code,
-            message: code.name().into(),
+        let message = general_message(code).into();
+        StateError { code, message }
+    }
+}
+
+/// Kafka's message for an error that has no details. Its tools print it.
+pub fn general_message(code: ErrorCode) -> &'static str {
+    use ErrorCode as E;
+    match code {
+        E::UnknownTopicOrPartition => "This server does not host this topic-partition.",
+        E::CoordinatorLoadInProgress => {
+            "The coordinator is loading and hence can't process requests."
         }
+        E::CoordinatorNotAvailable => "The coordinator is not available.",
+        E::NotCoordinator => "This is not the correct coordinator.",
+        E::InvalidGroupId => "The group id is invalid.",
+        E::TopicAuthorizationFailed => "Topic authorization failed.",
+        E::GroupAuthorizationFailed => "Group authorization failed.",
+        E::ClusterAuthorizationFailed => "Cluster authorization failed.",
+        E::UnsupportedVersion => "The version of API is not supported.",
+        E::NonEmptyGroup => "The group is not empty.",
+        E::FencedLeaderEpoch => {
+            "The leader epoch in the request is older than the epoch on the broker."
+        }
+        E::FencedStateEpoch => {
+            "The coordinator rejected the request because the state epoch did not match."
+        }
+        other => other.name(),
     }
 }
 

@@ -29,13 +29,12 @@ fn tools_see_and_change_the_cluster() {
             (could_create(&cluster, 3) == has_room).then_some(())
         });
     }
-    cluster.create_topic_of(TopicName(text("__share_group_state")), 1);
     cluster.script(&["stop", "3"]);
     cluster.wait_for_isr(2);
     a_stopped_broker_is_shown(&cluster);
     cluster.script(&["start", "3"]);
     cluster.script(&["add"]);
-    assert!(could_create(&cluster, 3) && !could_create(&cluster, 4));
+    assert!(could_create(&cluster, 4));
 }
 
 fn wrong_settings_are_refused(cluster: &Cluster) {

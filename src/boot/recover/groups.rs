@@ -200,7 +200,7 @@ fn home(key: &[u8], partitions: i32) -> Option<PartitionIndex> {
         RecordKey::OffsetCommit { group, .. } | RecordKey::GroupMetadata { group } => {
             Some(partition_for(group, partitions))
         }
-        RecordKey::ShareGroup { .. } | RecordKey::Other(_) => None,
+        RecordKey::Other(_) => None,
     }
 }
 

@@ -216,9 +216,9 @@ impl Member {
         self.cluster.is_outdated.store(true, Ordering::Relaxed);
     }
 
-    /// Reports these directories as cordoned with the next heartbeats. Returns true if that is a change.
-    pub fn cordon(&self, log_dirs: Vec<TopicId>) -> bool {
-        self.cluster.cordoned().replace(log_dirs.clone()) != Some(log_dirs)
+    /// Reports these directories as cordoned with the next heartbeats.
+    pub fn cordon(&self, log_dirs: Vec<TopicId>) {
+        *self.cluster.cordoned() = Some(log_dirs);
     }
 
     /// Has the controller move all leaders to other brokers. [`News::MayStop`] follows.

@@ -75,7 +75,7 @@ impl Coordinator {
     fn take_newer_group(&mut self, group_id: &str) -> Option<Group> {
         let group = self.groups.get(group_id)?;
         match group {
-            Group::Classic(_) => None,
+            Group::Classic(_) | Group::Share(_) => None,
             Group::Consumer(_) | Group::Streams(_) if !group.is_empty() => None,
             Group::Consumer(_) | Group::Streams(_) => self.groups.remove(group_id),
         }
@@ -91,7 +91,8 @@ impl Coordinator {
             return Err(ErrorCode::InvalidSessionTimeout);
         }
         let group = self.groups.get(request.group_id.as_str());
-        if group.is_some_and(|it| matches!(it, Group::Streams(_)) && !it.is_empty()) {
+        let is_streams = group.is_some_and(|it| matches!(it, Group::Streams(_)) && !it.is_empty());
+        if is_streams || matches!(group, Some(Group::Share(_))) {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
         let has_group = group.is_some_and(|it| matches!(it, Group::Classic(_)) || !it.is_empty());
@@ -106,7 +107,9 @@ impl Coordinator {
         match self.groups.get(request.group_id.as_str()) {
             // A consumer group with members checks this itself.
             Some(Group::Consumer(group)) if !group.members.is_empty() => Ok(()),
-            Some(Group::Consumer(_) | Group::Streams(_)) | None => self.memory.check(0, after),
+            Some(Group::Consumer(_) | Group::Streams(_) | Group::Share(_)) | None => {
+                self.memory.check(0, after)
+            }
             Some(Group::Classic(group)) => {
                 let member = group.sender(request);
                 group.memory.check(member.map_or(0, Member::bytes), after)

@@ -37,7 +37,9 @@ impl Coordinator {
         let group = match groups.get(request.group_id.as_str()) {
             Some(Group::Classic(group)) => group,
             Some(Group::Consumer(group)) => return group.beat_classic(request, &mut cx),
-            Some(Group::Streams(_)) | None => return Err(ErrorCode::UnknownMemberId),
+            Some(Group::Streams(_) | Group::Share(_)) | None => {
+                return Err(ErrorCode::UnknownMemberId);
+            }
         };
         group.validate(&request.member_id, request.group_instance_id.as_deref())?;
         if request.generation_id != group.generation_id {
@@ -89,7 +91,7 @@ impl Coordinator {
                 let reply = (token, Response::LeaveGroup(response));
                 return self.write_or_downgrade(now, &request.group_id, Some(reply), out);
             }
-            Some(Group::Streams(_)) | None => {
+            Some(Group::Streams(_) | Group::Share(_)) | None => {
                 let unknown = |who| left(who, ErrorCode::UnknownMemberId);
                 response.members = request.members.into_iter().map(unknown).collect();
                 None

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::group::ConsumerGroup;
-use super::member::Member;
+use super::member::{Assignment, Member};
 use super::requests::{DescribeConsumerGroups, DescribedConsumer, DescribedConsumerGroup};
 use crate::base::Now;
 use crate::coordinator::{Effect, ReplyToken};
@@ -26,7 +26,7 @@ impl Coordinator {
         let described = group_ids.into_iter().map(|id| {
             let described = match self.groups.get(id.as_str()) {
                 Some(Group::Consumer(group)) => Ok(group.describe(&self.image)),
-                Some(Group::Classic(_) | Group::Streams(_)) => {
+                Some(Group::Classic(_) | Group::Streams(_) | Group::Share(_)) => {
                     Err(format!("Group {id} is not a consumer group."))
                 }
                 None => Err(format!("Group {id} not found.")),
@@ -48,29 +48,8 @@ impl ConsumerGroup {
             members: self
                 .members
                 .values()
-                .map(|it| self.describe_member(it))
+                .map(|it| it.describe(self.targets.get(&it.id).cloned().unwrap_or_default()))
                 .collect(),
-        }
-    }
-
-    fn describe_member(&self, member: &Member) -> DescribedConsumer {
-        let (details, current) = (&member.details, &member.current);
-        let mut assigned = current.assigned.clone();
-        for (topic, partitions) in &current.revoking {
-            assigned.entry(*topic).or_default().extend(partitions);
-        }
-        DescribedConsumer {
-            member_id: Arc::clone(&member.id),
-            instance_id: details.instance_id.clone(),
-            rack_id: details.rack_id.clone(),
-            epoch: current.epoch,
-            client_id: Arc::clone(&details.client_id),
-            client_host: Arc::clone(&details.client_host),
-            topics: details.topics.iter().cloned().collect(),
-            pattern: details.pattern.clone(),
-            assigned,
-            target: self.targets.get(&member.id).cloned().unwrap_or_default(),
-            uses_classic_protocol: member.uses_classic_protocol(),
         }
     }
 
@@ -80,6 +59,29 @@ impl ConsumerGroup {
             protocol_type: Arc::from(TYPE_CONSUMER),
             state: self.state().name(),
             group_type: TYPE_CONSUMER,
+        }
+    }
+}
+
+impl Member {
+    pub(crate) fn describe(&self, target: Assignment) -> DescribedConsumer {
+        let (details, current) = (&self.details, &self.current);
+        let mut assigned = current.assigned.clone();
+        for (topic, partitions) in &current.revoking {
+            assigned.entry(*topic).or_default().extend(partitions);
+        }
+        DescribedConsumer {
+            member_id: Arc::clone(&self.id),
+            instance_id: details.instance_id.clone(),
+            rack_id: details.rack_id.clone(),
+            epoch: current.epoch,
+            client_id: Arc::clone(&details.client_id),
+            client_host: Arc::clone(&details.client_host),
+            topics: details.topics.iter().cloned().collect(),
+            pattern: details.pattern.clone(),
+            assigned,
+            target,
+            uses_classic_protocol: self.uses_classic_protocol(),
         }
     }
 }

@@ -91,7 +91,7 @@ impl Coordinator {
             Some(Group::Classic(classic)) if is_joining => {
                 new().upgraded(classic, &self.image).map(Some)
             }
-            Some(Group::Classic(_) | Group::Streams(_)) => Err(other_type(id)),
+            Some(Group::Classic(_) | Group::Streams(_) | Group::Share(_)) => Err(other_type(id)),
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::base::TimestampMs;
 pub(crate) enum Key {
     /// The group's epoch.
     Group,
-    /// The topics of the group, with their partitions. Only older releases write it.
+    /// The topics of the group, with their partitions. Of consumer groups, only older releases write it.
     Topics,
     /// The topics that match a pattern.
     Pattern(Arc<str>),

@@ -24,7 +24,9 @@ impl Coordinator {
         let (groups, mut cx) = self.split(now, out);
         match groups.get_mut(request.group_id.as_str()) {
             Some(Group::Consumer(group)) => group.leave(request, &mut cx),
-            Some(Group::Classic(_) | Group::Streams(_)) => Err(other_type(&request.group_id)),
+            Some(Group::Classic(_) | Group::Streams(_) | Group::Share(_)) => {
+                Err(other_type(&request.group_id))
+            }
             None => {
                 let message = format!("Group {} not found.", request.group_id);
                 Err(Refusal::new(ErrorCode::GroupIdNotFound, message))

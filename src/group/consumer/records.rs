@@ -90,12 +90,7 @@ impl ConsumerGroup {
                 let it: ConsumerGroupTargetAssignmentMetadataValue = read(value)?;
                 self.set_assigned(it.assignment_epoch, TimestampMs(it.assignment_timestamp));
             }
-            Key::Target(member) => {
-                let it: ConsumerGroupTargetAssignmentMemberValue = read(value)?;
-                let topics = it.topic_partitions.into_iter();
-                let target = topics.map(|it| (it.topic_id, indexes(&it.partitions).collect()));
-                self.set_target(&member, Some(target.collect()));
-            }
+            Key::Target(member) => self.set_target(&member, Some(read_target(value)?)),
             Key::Current(member) => self.set_current(&member, current(read(value)?)),
             Key::Classic => {}
         }
@@ -120,24 +115,7 @@ impl ConsumerGroup {
     /// The records that the log lacks, which it has from now on.
     pub(crate) fn take_unwritten(&mut self) -> (Vec<CoordinatorRecord>, BTreeSet<Key>) {
         let keys = std::mem::take(&mut self.unwritten);
-        (self.records(&keys), keys)
-    }
-
-    /// The records with these keys: first the deletions, then the values.
-    fn records(&self, keys: &BTreeSet<Key>) -> Vec<CoordinatorRecord> {
-        let (mut records, mut values) = (Vec::with_capacity(keys.len()), Vec::new());
-        for key in keys.iter().rev() {
-            let Ok(record) = self.record(key) else {
-                debug_assert!(false, "the record {key:?} cannot be encoded");
-                continue;
-            };
-            match record.value {
-                None => records.push(record),
-                Some(_) => values.push(record),
-            }
-        }
-        records.extend(values.into_iter().rev());
-        records
+        (in_order(&keys, |key| self.record(key)), keys)
     }
 
     /// The records that delete the group. Those of members that have just left may not be written yet.
@@ -225,9 +203,29 @@ impl ConsumerGroup {
     }
 }
 
+/// The records with these keys: first the deletions, then the values.
+pub(crate) fn in_order(
+    keys: &BTreeSet<Key>,
+    record: impl Fn(&Key) -> Result<CoordinatorRecord, EncodeError>,
+) -> Vec<CoordinatorRecord> {
+    let (mut records, mut values) = (Vec::with_capacity(keys.len()), Vec::new());
+    for key in keys.iter().rev() {
+        let Ok(record) = record(key) else {
+            debug_assert!(false, "the record {key:?} cannot be encoded");
+            continue;
+        };
+        match record.value {
+            None => records.push(record),
+            Some(_) => values.push(record),
+        }
+    }
+    records.extend(values.into_iter().rev());
+    records
+}
+
 impl Current {
     /// A member whose record with its partitions was deleted.
-    fn gone() -> Current {
+    pub(crate) fn gone() -> Current {
         Current {
             epoch: super::member::EPOCH_LEFT,
             previous_epoch: super::member::EPOCH_LEFT,
@@ -313,7 +311,14 @@ fn pattern_value(resolved: &Resolved) -> Result<Bytes, EncodeError> {
     })
 }
 
-fn target_value(target: &Assignment) -> Result<Bytes, EncodeError> {
+pub(crate) fn read_target(value: &[u8]) -> Result<Assignment, DecodeError> {
+    let it: ConsumerGroupTargetAssignmentMemberValue = read(value)?;
+    let topics = it.topic_partitions.into_iter();
+    let target = topics.map(|it| (it.topic_id, indexes(&it.partitions).collect()));
+    Ok(target.collect())
+}
+
+pub(crate) fn target_value(target: &Assignment) -> Result<Bytes, EncodeError> {
     let topic_partitions = target.iter().map(|(topic_id, partitions)| TopicPartition {
         topic_id: *topic_id,
         partitions: partitions.iter().map(|it| it.get()).collect(),

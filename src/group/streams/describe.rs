@@ -64,7 +64,7 @@ impl Coordinator {
         let id = request.group_id.as_str();
         let stored = match self.groups.get_mut(id) {
             Some(Group::Streams(group)) => group.store_description(request),
-            Some(Group::Classic(_) | Group::Consumer(_)) => Err(other_type(id)),
+            Some(Group::Classic(_) | Group::Consumer(_) | Group::Share(_)) => Err(other_type(id)),
             None => Err(Refusal::new(
                 ErrorCode::GroupIdNotFound,
                 format!("Group {id} not found."),
@@ -84,7 +84,7 @@ impl Coordinator {
         let described = group_ids.into_iter().map(|id| {
             let described = match self.groups.get(id.as_str()) {
                 Some(Group::Streams(group)) => Ok(group.describe(&self.image)),
-                Some(Group::Classic(_) | Group::Consumer(_)) => {
+                Some(Group::Classic(_) | Group::Consumer(_) | Group::Share(_)) => {
                     Err(format!("Group {id} is not a streams group."))
                 }
                 None => Err(format!("Group {id} not found.")),

@@ -86,7 +86,7 @@ impl Coordinator {
                 group.unwritten.insert(Key::Classic);
                 Ok(Some(group))
             }
-            Some(Group::Classic(_) | Group::Consumer(_)) => Err(other_type(id)),
+            Some(Group::Classic(_) | Group::Consumer(_) | Group::Share(_)) => Err(other_type(id)),
         }
     }
 }

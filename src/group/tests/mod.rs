@@ -10,6 +10,7 @@ mod migration;
 mod offsets;
 mod random;
 mod rebalancing;
+mod share;
 mod static_members;
 mod streams;
 
@@ -274,7 +275,7 @@ impl Desk {
     fn group(&self) -> Option<&ClassicGroup> {
         match self.coordinator.groups.get("g")? {
             Group::Classic(group) => Some(group),
-            Group::Consumer(_) | Group::Streams(_) => None,
+            Group::Consumer(_) | Group::Streams(_) | Group::Share(_) => None,
         }
     }
 

@@ -324,21 +324,6 @@ fn offsets_of_a_transaction_wait_for_its_end() {
     }
 }
 
-#[test]
-fn no_other_group_gets_the_id_of_a_share_group() {
-    let mut desk = Desk::new();
-    let key = Bytes::from_static(&[0, 11, 0, 1, b'g']);
-    for value in [Some(Bytes::from_static(&[0, 0])), None] {
-        let expected = value.as_ref().map(|_| ErrorCode::GroupIdNotFound);
-        let key = key.clone();
-        desk.log.push(CoordinatorRecord { key, value });
-        let mut desk = desk.restarted(GroupConfig::default());
-        let request = commit("g", "", -1, "t", 5).into_request();
-        let token = desk.ask(|c, now, token, out| c.on_request(now, request, token, out));
-        assert_eq!(desk.reply(token).as_ref().err().copied(), expected);
-    }
-}
-
 /// As without a restart, the record that was written later wins.
 #[test]
 fn a_record_replaces_the_commit_of_an_open_transaction_during_the_load() {

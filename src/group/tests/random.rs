@@ -253,6 +253,7 @@ fn quiet_state(desk: &Desk) -> Vec<(String, &'static str, i32)> {
     let state = |group: &Group| match group {
         Group::Classic(g) => (g.id.to_string(), g.state.name(), g.generation_id.get()),
         Group::Consumer(g) => (g.id.to_string(), g.state().name(), g.epoch),
+        Group::Share(g) => (g.id.to_string(), g.state().name(), g.epoch),
         Group::Streams(g) => (g.id.to_string(), g.state().name(), g.edition.epoch),
     };
     groups.map(state).collect()

@@ -19,11 +19,6 @@ impl BrokerConfig {
         self.log_dirs.iter().all(|it| self.cordons(Path::new(it)))
     }
 
-    /// True if the administrator has said which directories are cordoned, even if none is.
-    pub fn has_cordon_setting(&self) -> bool {
-        self.is_given(SETTING) || self.dynamic.own.contains_key(SETTING)
-    }
-
     pub(super) fn check_cordoned(&self) -> Result<(), String> {
         let named = self.cordoned();
         match named.iter().find(|it| !self.log_dirs.contains(it)) {

@@ -86,6 +86,9 @@ const SEGMENT_BYTES_MIN: i32 = 1 << 20;
 /// The topic of a coordinator. A node of its own gives it one replica. In a cluster, it waits for enough brokers, because it
 /// keeps its replicas for ever.
 pub fn internal_topic(name: &str, image: &ClusterImage) -> CreateTopic {
+    if name == topic_name::SHARE_GROUP_STATE {
+        return share_state_topic(image);
+    }
     let settings = image.settings();
     let is_of_groups = name == topic_name::CONSUMER_OFFSETS;
     let (num_partitions, replicas, segment_bytes, compression) = match is_of_groups {
@@ -123,6 +126,32 @@ pub fn internal_topic(name: &str, image: &ClusterImage) -> CreateTopic {
         replication_factor: replicas,
         assignments: Vec::new(),
         configs,
+    }
+}
+
+/// The topic of the share coordinators. They delete its old records themselves.
+fn share_state_topic(image: &ClusterImage) -> CreateTopic {
+    let settings = image.settings().share_state();
+    let replicas = if image.is_alone() {
+        1
+    } else {
+        settings.replicas
+    };
+    let in_sync = settings.min_insync_replicas.min(replicas.into());
+    let segment_bytes = settings.segment_bytes.max(SEGMENT_BYTES_MIN);
+    let configs = [
+        ("cleanup.policy", "delete".to_owned()),
+        ("compression.type", "producer".to_owned()),
+        ("segment.bytes", segment_bytes.to_string()),
+        ("min.insync.replicas", in_sync.to_string()),
+        ("retention.ms", "-1".to_owned()),
+    ];
+    CreateTopic {
+        name: topic_name::SHARE_GROUP_STATE.to_owned(),
+        num_partitions: settings.partitions,
+        replication_factor: replicas,
+        assignments: Vec::new(),
+        configs: configs.map(|(name, it)| (name.to_owned(), Some(it))).into(),
     }
 }
 

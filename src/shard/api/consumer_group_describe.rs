@@ -65,7 +65,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
 }
 
 /// True if the client may see the topics of all members.
-fn shows(access: &Access, group: &DescribedConsumerGroup, image: &ClusterImage) -> bool {
+pub(super) fn shows(access: &Access, group: &DescribedConsumerGroup, image: &ClusterImage) -> bool {
     let topics = group.members.iter();
     let topics = topics.flat_map(|member| member.assigned.keys().chain(member.target.keys()));
     let topics: BTreeSet<&TopicId> = match access.is_controlled() {
@@ -76,7 +76,7 @@ fn shows(access: &Access, group: &DescribedConsumerGroup, image: &ClusterImage) 
     topics.all(|topic| access.shows(Operation::Describe, ResourceType::Topic, &topic.name))
 }
 
-fn bytes(group: &DescribedConsumerGroup) -> usize {
+pub(super) fn bytes(group: &DescribedConsumerGroup) -> usize {
     let member = |member: &DescribedConsumer| {
         let texts = member.member_id.len() + member.client_id.len();
         let topics: usize = member.topics.iter().map(|topic| topic.len()).sum();

@@ -1,11 +1,13 @@
 //! DeleteGroups (key 42), versions 0 to 3.
 //!
 //! - Deletes only empty groups. Other errors: NON_EMPTY_GROUP and GROUP_ID_NOT_FOUND.
+//! - The share-partitions of a share group are deleted first.
 
 use std::rc::Rc;
 
 use crate::access::Operation;
-use crate::group::DeleteGroups;
+use crate::group::{DeleteGroups, HAS_SHARE_PARTITIONS, ShareChange};
+use crate::protocol::ErrorCode;
 use crate::protocol::messages::delete_groups::{
     DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse,
 };
@@ -13,7 +15,8 @@ use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::calls::oneshot::join_all;
-use crate::shard::coordinators::route::ask_at;
+use crate::shard::coordinators::route::{ask, ask_at};
+use crate::shard::coordinators::share_groups::change;
 use crate::shard::coordinators::spread::{by_coordinator, once_each};
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
@@ -29,7 +32,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         async move {
             let delete = DeleteGroups(ids.clone());
             match ask_at(shard, coordinator, delete).await {
-                Ok(results) => results,
+                Ok(results) => delete_share_groups(shard, results).await,
                 Err(error) => ids.into_iter().map(|id| (id, error)).collect(),
             }
         }
@@ -50,4 +53,31 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             ..Default::default()
         },
     )
+}
+
+/// Takes the further steps for share groups that still have share-partitions.
+async fn delete_share_groups(
+    shard: &Rc<Shard>,
+    mut results: Vec<(String, ErrorCode)>,
+) -> Vec<(String, ErrorCode)> {
+    for (id, error) in &mut results {
+        if *error == HAS_SHARE_PARTITIONS {
+            *error = delete_share_group(shard, id)
+                .await
+                .unwrap_or_else(|error| error);
+        }
+    }
+    results
+}
+
+async fn delete_share_group(shard: &Rc<Shard>, id: &str) -> Result<ErrorCode, ErrorCode> {
+    let outcomes = change(shard, id, ShareChange::DeleteAll).await;
+    let mut outcomes = outcomes.map_err(|error| error.code)?.into_values();
+    outcomes.try_for_each(|outcome| outcome.map(drop).map_err(|error| error.code))?;
+    let deleted = ask(shard, id, DeleteGroups(vec![id.to_owned()]))
+        .await?
+        .pop();
+    deleted
+        .map(|(_, error)| error)
+        .ok_or(ErrorCode::UnknownServerError)
 }

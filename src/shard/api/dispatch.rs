@@ -10,7 +10,6 @@ use crate::shard::Shard;
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
 use crate::shard::api::{Answer, answer, api_versions, sasl_authenticate};
-use crate::shard::clients::missing::Missing;
 use crate::shard::clients::peer::Peer;
 use crate::shard::clients::pressure::Held;
 
@@ -69,8 +68,8 @@ fn read_header(
     let raw = RequestHeader::decode(&mut reader).map_err(Response::malformed)?;
     let known = ApiKey::from_code(raw.api_key);
     let Some(api) = known else {
-        let why = Missing::of_api(raw.api_key).map_or("it is not served", Missing::text);
-        return Err(Response::close(format!("API key {}: {why}", raw.api_key)));
+        let why = format!("API key {}: it is not served", raw.api_key);
+        return Err(Response::close(why));
     };
     let is_enabled = || {
         api.unstable_version() == Some(raw.api_version)

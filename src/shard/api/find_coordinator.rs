@@ -3,16 +3,17 @@
 //! - Key type 0 is a group, and 1 a transactional id. Their coordinator is this broker, or one of its cores if cores are
 //!   advertised as nodes. The first request creates `__consumer_offsets` or `__transaction_state`, and waits for it. Kafka
 //!   returns an error instead, and the client retries.
-//! - Key type 2 is a share group, which is not supported yet. The error message and the log name the missing feature.
+//! - From version 6, key type 2 is a share-partition, as `group:topic id:partition`. Only brokers ask for it (KIP-932).
 //! - From version 4, one request may have several keys (KIP-699). Each is answered once.
 
 use std::collections::HashSet;
 use std::rc::Rc;
 
 use crate::access::{Operation, ResourceType};
-use crate::base::ShardId;
+use crate::base::{PartitionIndex, ShardId, TopicPartition};
 use crate::calls::control::CoordinatorTopic;
-use crate::metadata::topic_name::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use crate::log::files::parse_uuid;
+use crate::metadata::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use crate::metadata::{ClusterImage, Elsewhere, Node};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::find_coordinator::{
@@ -21,8 +22,8 @@ use crate::protocol::messages::find_coordinator::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::clients::missing::Missing;
 use crate::shard::coordinators::route::find_coordinator;
+use crate::share_state::ShareKey;
 
 const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
@@ -33,10 +34,11 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),
     };
-    let missing = (asked.key_type == SHARE).then_some(Missing::ShareGroups);
-    if let Some(missing) = missing {
-        shard.clients.log_missing(&request.peer, missing);
-    }
+    let is_share = asked.key_type == SHARE && request.header.api_version >= 6;
+    let of_brokers = match is_share {
+        true => request.access.cluster(Operation::ClusterAction),
+        false => Ok(()),
+    };
     let resource = match asked.key_type {
         GROUP => ResourceType::Group,
         _ => ResourceType::TransactionalId,
@@ -51,6 +53,9 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         GROUP | TRANSACTION if !keys.any(describes) => Err(resource.refusal()),
         GROUP => ensure_topic(&shard, CONSUMER_OFFSETS).await,
         TRANSACTION => ensure_topic(&shard, TRANSACTION_STATE).await,
+        SHARE if is_share && of_brokers.is_ok() && keys.any(|key| share_key(key).is_some()) => {
+            ensure_topic(&shard, SHARE_GROUP_STATE).await
+        }
         _ => Err(ErrorCode::InvalidRequest),
     };
     let image = shard.image();
@@ -58,7 +63,15 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         if [GROUP, TRANSACTION].contains(&asked.key_type) {
             request.access.check(Operation::Describe, resource, id)?;
         }
-        coordinator(&image, &request.peer.listener, topic?, id)
+        of_brokers?;
+        let key = is_share.then(|| share_key(id).ok_or(ErrorCode::InvalidRequest));
+        let key = key.transpose()?.map(|key| key.to_string());
+        coordinator(
+            &image,
+            &request.peer.listener,
+            topic?,
+            key.as_deref().unwrap_or(id),
+        )
     };
     let mut seen = HashSet::new();
     let response = match request.header.api_version {
@@ -68,7 +81,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             let (node_id, host, port) = told(found);
             FindCoordinatorResponse {
                 error_code: error.code(),
-                error_message: Some(missing.map_or(error.name(), Missing::text)),
+                error_message: Some(error.name()),
                 node_id,
                 host,
                 port,
@@ -81,7 +94,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
                 .iter()
                 .filter(|key| seen.insert(**key))
                 .map(|key| Coordinator {
-                    error_message: Some(missing.map_or("", Missing::text)),
+                    error_message: Some(""),
                     ..entry(key, find(key))
                 })
                 .collect(),
@@ -89,6 +102,18 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         },
     };
     Response::encode(&request.header, &response)
+}
+
+/// Reads the key of a share-partition. The id of its group may have colons.
+fn share_key(text: &str) -> Option<ShareKey> {
+    let (rest, partition) = text.rsplit_once(':')?;
+    let (group, topic) = rest.rsplit_once(':')?;
+    let partition = TopicPartition {
+        topic: parse_uuid(topic)?,
+        partition: PartitionIndex(partition.parse().ok()?),
+    };
+    let group = (!group.trim().is_empty()).then(|| group.into())?;
+    Some(ShareKey { group, partition })
 }
 
 /// The node that runs the coordinator of a group or a transactional id, for a client of this listener.

@@ -5,6 +5,7 @@ pub(crate) mod add_offsets_to_txn;
 pub(crate) mod add_partitions_to_txn;
 pub(crate) mod alter_partition_reassignments;
 pub(crate) mod alter_replica_log_dirs;
+pub(crate) mod alter_share_group_offsets;
 pub(crate) mod api_versions;
 mod config_changes;
 pub(crate) mod consumer_group_describe;
@@ -13,6 +14,8 @@ pub(crate) mod create_acls;
 pub(crate) mod delete_acls;
 pub(crate) mod delete_groups;
 pub(crate) mod delete_records;
+pub(crate) mod delete_share_group_offsets;
+pub(crate) mod delete_share_group_state;
 pub(crate) mod describe_acls;
 pub(crate) mod describe_client_quotas;
 pub(crate) mod describe_cluster;
@@ -21,6 +24,7 @@ pub(crate) mod describe_groups;
 pub(crate) mod describe_log_dirs;
 pub(crate) mod describe_producers;
 pub(crate) mod describe_quorum;
+pub(crate) mod describe_share_group_offsets;
 pub(crate) mod describe_topic_partitions;
 pub(crate) mod describe_transactions;
 pub(crate) mod describe_user_scram_credentials;
@@ -33,6 +37,7 @@ pub(crate) mod find_coordinator;
 pub(crate) mod get_telemetry_subscriptions;
 pub(crate) mod heartbeat;
 pub(crate) mod init_producer_id;
+pub(crate) mod initialize_share_group_state;
 pub(crate) mod join_group;
 pub(crate) mod leave_group;
 pub(crate) mod list_config_resources;
@@ -49,11 +54,16 @@ pub mod offset_fetch;
 pub mod offset_for_leader_epoch;
 pub mod produce;
 pub(crate) mod push_telemetry;
+pub(crate) mod read_share_group_state;
+pub(crate) mod read_share_group_state_summary;
 pub(crate) mod readable;
 pub mod request;
 pub mod response;
 pub(crate) mod sasl_authenticate;
 pub(crate) mod sasl_handshake;
+pub(crate) mod share_group_describe;
+pub(crate) mod share_group_heartbeat;
+mod share_states;
 pub(crate) mod streams_group_describe;
 pub(crate) mod streams_group_heartbeat;
 pub(crate) mod streams_group_topology_description_update;
@@ -61,6 +71,7 @@ pub mod sync_group;
 pub mod to_control;
 pub(crate) mod txn_offset_commit;
 pub mod unregister_broker;
+pub(crate) mod write_share_group_state;
 pub(crate) mod write_txn_markers;
 
 use std::future::Future;
@@ -117,6 +128,26 @@ fn answer(shard: Rc<Shard>, request: Request) -> Answer {
             Box::pin(consumer_group_heartbeat::handle(shard, request))
         }
         ApiKey::ConsumerGroupDescribe => Box::pin(consumer_group_describe::handle(shard, request)),
+        ApiKey::ShareGroupHeartbeat => Box::pin(share_group_heartbeat::handle(shard, request)),
+        ApiKey::ShareGroupDescribe => Box::pin(share_group_describe::handle(shard, request)),
+        ApiKey::InitializeShareGroupState => {
+            Box::pin(initialize_share_group_state::handle(shard, request))
+        }
+        ApiKey::ReadShareGroupState => Box::pin(read_share_group_state::handle(shard, request)),
+        ApiKey::WriteShareGroupState => Box::pin(write_share_group_state::handle(shard, request)),
+        ApiKey::DeleteShareGroupState => Box::pin(delete_share_group_state::handle(shard, request)),
+        ApiKey::ReadShareGroupStateSummary => {
+            Box::pin(read_share_group_state_summary::handle(shard, request))
+        }
+        ApiKey::DescribeShareGroupOffsets => {
+            Box::pin(describe_share_group_offsets::handle(shard, request))
+        }
+        ApiKey::AlterShareGroupOffsets => {
+            Box::pin(alter_share_group_offsets::handle(shard, request))
+        }
+        ApiKey::DeleteShareGroupOffsets => {
+            Box::pin(delete_share_group_offsets::handle(shard, request))
+        }
         ApiKey::StreamsGroupHeartbeat => Box::pin(streams_group_heartbeat::handle(shard, request)),
         ApiKey::StreamsGroupDescribe => Box::pin(streams_group_describe::handle(shard, request)),
         ApiKey::StreamsGroupTopologyDescriptionUpdate => Box::pin(

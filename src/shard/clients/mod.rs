@@ -5,7 +5,6 @@ pub mod allowance;
 pub mod arrivals;
 pub mod certificates;
 pub mod connection;
-pub mod missing;
 pub mod peer;
 pub mod pressure;
 pub mod quotas;

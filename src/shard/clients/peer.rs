@@ -30,8 +30,6 @@ pub struct Peer {
     pub source_port: u16,
     /// The client's id and library, once ApiVersions has named them.
     pub client: OnceCell<Introduced>,
-    /// True once the log has a warning that this client needs a missing feature.
-    pub is_warned_of: Cell<bool>,
     /// The bytes of its requests in flight.
     pub in_flight_bytes: Cell<usize>,
     /// True while later requests must wait for the last started one. Its place in the log is not fixed yet, for instance

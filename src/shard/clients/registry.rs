@@ -169,14 +169,6 @@ impl Connections {
         let reason: String = reason.chars().take(FAULT_LOG_CHARS_MAX).collect();
         tracing::warn!(client = host, suppressed, "closed a connection: {reason}");
     }
-
-    /// Logs that a client's request was refused. The rate is limited.
-    pub fn log_refusal(&self, client: &str, reason: &str, now: MonoMs) {
-        let Some(suppressed) = self.faults.borrow_mut().admit(now) else {
-            return;
-        };
-        tracing::warn!(client, suppressed, "refused a client's request: {reason}");
-    }
 }
 
 fn publish_count(shard: &Shard) {

@@ -59,6 +59,7 @@ impl<M: Machine> Host<M> {
     pub async fn load(self: Rc<Self>, shard: Rc<Shard>) {
         let start = self.partition.state.borrow().log().log_start_offset();
         let mut progress = Progress::new(start);
+        progress.latest.take_if(|_| !M::IS_COMPACTED);
         let mut pause = PAUSE_MIN;
         loop {
             let step = self.load_step(&shard, &mut progress).await;

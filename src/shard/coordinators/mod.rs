@@ -2,11 +2,16 @@
 //! an internal topic.
 
 pub(crate) mod endings;
+pub(crate) mod high_watermarks;
 pub(crate) mod host;
 pub(crate) mod joining;
 mod load;
 pub(crate) mod producer_ids;
+mod pruning;
 pub(crate) mod route;
+pub(crate) mod share_groups;
+mod share_peers;
+pub(crate) mod share_state;
 pub(crate) mod spread;
 
 #[cfg(test)]
@@ -18,15 +23,16 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::{ProducerId, TopicPartition};
-use crate::calls::shard::{GroupJob, TransactionJob};
+use crate::calls::shard::{GroupJob, ShareStateJob, TransactionJob};
 use crate::coordinator::Machine;
 use crate::group::{self, EndOffsets, GroupRequest, Memory};
-use crate::metadata::topic_name::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use crate::metadata::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::settings::{group_config, transaction_config};
 use crate::shard::timer::TaskBell;
+use crate::share_state as shares;
 use crate::transaction;
 use host::{AnyHost, Host};
 use producer_ids::ProducerIds;
@@ -38,6 +44,7 @@ type Hosts<M> = RefCell<HashMap<TopicPartition, Rc<Host<M>>>>;
 pub struct Coordinators {
     groups: Hosts<group::Coordinator>,
     transactions: Hosts<transaction::Coordinator>,
+    shares: Hosts<shares::Coordinator>,
     group_memory: Memory,
     timers: TaskBell,
     /// The producer ids that this shard may assign.
@@ -49,9 +56,10 @@ impl Coordinators {
     pub fn all(&self) -> Vec<Rc<dyn AnyHost>> {
         let (groups, transactions) = (self.groups.borrow(), self.transactions.borrow());
         let groups = groups.values().map(|host| host.clone() as Rc<dyn AnyHost>);
-        let transactions = transactions.values();
+        let (transactions, shares) = (transactions.values(), self.shares.borrow());
         groups
             .chain(transactions.map(|host| host.clone() as Rc<dyn AnyHost>))
+            .chain(shares.values().map(|host| host.clone() as Rc<dyn AnyHost>))
             .collect()
     }
 
@@ -77,6 +85,15 @@ impl Coordinators {
         ask(&self.transactions, shard, job.partition, job.request)
     }
 
+    /// Passes a request to the share coordinator of a partition. Its changes are complete when this returns.
+    pub fn ask_share_state(
+        &self,
+        shard: &Rc<Shard>,
+        job: ShareStateJob,
+    ) -> impl Future<Output = Result<shares::Response, ErrorCode>> + use<> {
+        ask(&self.shares, shard, job.partition, job.request)
+    }
+
     /// Loads the coordinator of a partition, if its topic has coordinators. Call it together with
     /// [`Partition::lead`](crate::partition::Partition::lead), without waiting in between. If this shard was already
     /// the leader, its coordinator continues, as in Kafka.
@@ -100,6 +117,12 @@ impl Coordinators {
                     endings::write_all(shard_then, host).await;
                 });
             }
+            SHARE_GROUP_STATE if !self.shares.borrow().contains_key(&partition.id) => {
+                let machine = shares::Coordinator::new(shard.image());
+                let host = begin(&self.shares, partition, machine);
+                shard.spawn(pruning::run(shard.clone(), Rc::downgrade(&host)));
+                shard.spawn(host.load(shard.clone()));
+            }
             _ => {}
         }
     }
@@ -108,6 +131,10 @@ impl Coordinators {
     /// requests get NOT_COORDINATOR. A load in progress ends.
     pub fn resign(&self, shard: &Rc<Shard>, partition: TopicPartition) {
         let host = self.groups.borrow_mut().remove(&partition);
+        if let Some(host) = host {
+            host.unload(shard);
+        }
+        let host = self.shares.borrow_mut().remove(&partition);
         if let Some(host) = host {
             host.unload(shard);
         }

@@ -233,5 +233,15 @@ fn empty_request(api: ApiKey, version: i16) -> Request {
         AddOffsetsToTxn: AddOffsetsToTxnRequest,
         EndTxn: EndTxnRequest,
         TxnOffsetCommit: TxnOffsetCommitRequest,
+        ShareGroupHeartbeat: ShareGroupHeartbeatRequest,
+        ShareGroupDescribe: ShareGroupDescribeRequest,
+        InitializeShareGroupState: InitializeShareGroupStateRequest,
+        ReadShareGroupState: ReadShareGroupStateRequest,
+        WriteShareGroupState: WriteShareGroupStateRequest,
+        DeleteShareGroupState: DeleteShareGroupStateRequest,
+        ReadShareGroupStateSummary: ReadShareGroupStateSummaryRequest,
+        DescribeShareGroupOffsets: DescribeShareGroupOffsetsRequest,
+        AlterShareGroupOffsets: AlterShareGroupOffsetsRequest,
+        DeleteShareGroupOffsets: DeleteShareGroupOffsetsRequest,
     }
 }

@@ -1,0 +1,189 @@
+//! The state of a share group. Every change also notes which record must be written.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::partitions::Partitions;
+use crate::base::limits::GROUP_MEMBER_RECORD_BYTES_MAX;
+use crate::base::{MonoMs, TimestampMs};
+use crate::coordinator::AppendId;
+use crate::group::consumer::hash::hash_topics;
+use crate::group::consumer::key::Key;
+use crate::group::consumer::member::{Assignment, Member};
+use crate::group::context::Context;
+use crate::group::memory::{CountedBytes, Memory};
+use crate::group::timers::{Timer, Timers};
+use crate::metadata::ClusterImage;
+use crate::metadata::config::ShareGroupSettings;
+
+/// The epoch of a new group, and of its empty assignment.
+const FIRST_EPOCH: i32 = 1;
+/// The memory of a group without members and topics. Share groups never expire, so it counts.
+const GROUP_BYTES: usize = 1024;
+
+#[derive(Debug)]
+pub(crate) struct ShareGroup {
+    pub(crate) id: Arc<str>,
+    /// Grows with each change of the members, their subscriptions or their share-partitions.
+    pub(crate) epoch: i32,
+    /// The hash of all subscribed topics with their partitions.
+    pub(super) metadata_hash: i64,
+    pub(crate) members: BTreeMap<Arc<str>, Member>,
+    /// The partitions that each member gets with its next heartbeat.
+    pub(super) targets: BTreeMap<Arc<str>, Assignment>,
+    /// The group's epoch for which the targets were computed.
+    pub(super) assignment_epoch: i32,
+    /// The time when they were computed; 0 if that does not delay the next computation.
+    pub(super) assigned_at: TimestampMs,
+    pub(crate) partitions: Partitions,
+    /// The settings, and the version of the cluster's metadata that they are from.
+    settings: Option<(i64, ShareGroupSettings)>,
+    /// The next heartbeat must compare the subscriptions with the topics and the share-partitions. Others skip that.
+    pub(super) is_stale: bool,
+    /// The records that differ from the log. [`Key::Topics`] stands for the one with the share-partitions.
+    pub(crate) unwritten: BTreeSet<Key>,
+    /// The last append of this group.
+    pub(crate) last_append: Option<AppendId>,
+    pub(super) memory: Memory,
+    held: CountedBytes,
+}
+
+impl ShareGroup {
+    /// A new group on the shard of this memory.
+    pub(crate) fn new(id: Arc<str>, memory: &Memory) -> ShareGroup {
+        let memory = memory.of_new_group();
+        ShareGroup {
+            held: memory.hold(GROUP_BYTES + id.len()),
+            id,
+            epoch: FIRST_EPOCH,
+            metadata_hash: 0,
+            members: BTreeMap::new(),
+            targets: BTreeMap::new(),
+            assignment_epoch: FIRST_EPOCH,
+            assigned_at: TimestampMs(0),
+            partitions: Partitions::default(),
+            settings: None,
+            is_stale: true,
+            unwritten: BTreeSet::new(),
+            last_append: None,
+            memory,
+        }
+    }
+
+    /// The group's settings. Reads them again if the cluster's metadata has changed.
+    pub(super) fn follow(&mut self, image: &ClusterImage) -> &ShareGroupSettings {
+        let version = image.version();
+        let old = self.settings.take_if(|(known, _)| *known != version);
+        self.is_stale |= old.is_some();
+        let read = || (version, image.share_group(&self.id));
+        &self.settings.get_or_insert_with(read).1
+    }
+
+    /// The names of all subscribed topics.
+    pub(super) fn subscribed(&self) -> BTreeSet<Arc<str>> {
+        let mut names = BTreeSet::new();
+        for member in self.members.values() {
+            names.extend(member.details.topics.iter().cloned());
+        }
+        names
+    }
+
+    pub(super) fn begin_epoch(&mut self, metadata_hash: i64) {
+        self.epoch = self.epoch.saturating_add(1);
+        self.metadata_hash = metadata_hash;
+        self.unwritten.insert(Key::Group);
+    }
+
+    /// The targets are those of the present epoch.
+    pub(super) fn set_assigned(&mut self, at: TimestampMs) {
+        self.assignment_epoch = self.epoch;
+        self.assigned_at = at;
+        self.unwritten.insert(Key::Targets);
+    }
+
+    /// Changes a member, and adds it if it is new.
+    pub(super) fn change_member(&mut self, id: &Arc<str>, change: impl FnOnce(&mut Member)) {
+        let member = self.members.entry(Arc::clone(id));
+        let member = member.or_insert_with_key(|id| Member::new(Arc::clone(id), &self.memory));
+        change(member);
+        member.count_memory();
+    }
+
+    /// Removes a member. The others get its partitions in the next epoch.
+    pub(crate) fn expel(&mut self, id: &Arc<str>, cx: &mut Context<'_>) {
+        if self.members.remove(id).is_none() {
+            return;
+        }
+        self.targets.remove(id);
+        cx.timers.cancel(&self.session_timer(id));
+        let keys = [Key::Details, Key::Target, Key::Current];
+        self.unwritten.extend(keys.map(|key| key(Arc::clone(id))));
+        self.begin_epoch(hash_topics(cx.image, self.subscribed().iter()));
+        if self.members.is_empty() {
+            self.set_assigned(TimestampMs(0));
+        }
+    }
+
+    /// Call it after each change of the share-partitions.
+    pub(super) fn partitions_changed(&mut self) {
+        self.held
+            .set(GROUP_BYTES + self.id.len() + self.partitions.bytes());
+        self.unwritten.insert(Key::Topics);
+        self.is_stale = true;
+    }
+
+    /// True if the record and the memory of the group have room for further share-partitions.
+    pub(super) fn has_room(&self, bytes: usize) -> bool {
+        self.held.bytes() + bytes <= GROUP_MEMBER_RECORD_BYTES_MAX && self.memory.has_spare(bytes)
+    }
+
+    /// Forgets deleted topics and abandoned changes.
+    pub(crate) fn forget_past(&mut self, cx: &Context<'_>) {
+        self.partitions.busy.retain(|_, until| *until > cx.now.mono);
+        if self.partitions.forget_deleted(cx.image) {
+            self.partitions_changed();
+        }
+    }
+
+    /// The time when a change of share-partitions that begins now counts as abandoned.
+    pub(super) fn busy_until(&mut self, cx: &Context<'_>) -> MonoMs {
+        let retry_ms = self.follow(cx.image).initialize_retry_ms;
+        cx.now.mono.plus_ms(retry_ms.into())
+    }
+
+    /// The sessions of all members begin, because the coordinator has loaded. The last coordinator may still be changing
+    /// share-partitions.
+    pub(crate) fn on_loaded(&mut self, cx: &mut Context<'_>) {
+        self.unwritten.clear();
+        let session_timeout_ms = self.follow(cx.image).session_timeout_ms;
+        for id in self.members.keys() {
+            cx.schedule(self.session_timer(id), session_timeout_ms);
+        }
+        let (until, it) = (self.busy_until(cx), &mut self.partitions);
+        let unfinished = it.initializing.keys().chain(&it.deleting);
+        it.busy = unfinished.map(|topic| (*topic, until)).collect();
+    }
+
+    pub(super) fn session_timer(&self, member_id: &Arc<str>) -> Timer {
+        Timer::Session {
+            group: Arc::clone(&self.id),
+            member: Arc::clone(member_id),
+        }
+    }
+
+    /// Panics unless the group is consistent.
+    pub(crate) fn invariants(&self) {
+        assert!(self.members.values().all(Member::is_memory_counted));
+        let it = &self.partitions;
+        let listed = it.initializing.keys().chain(it.initialized.keys());
+        let listed: BTreeSet<_> = listed.chain(&it.deleting).collect();
+        assert_eq!(listed, it.names.keys().collect());
+    }
+
+    /// Panics if a member has no timer that ends its session. This holds once the group is loaded.
+    pub(crate) fn liveness_invariants(&self, timers: &Timers) {
+        for id in self.members.keys() {
+            assert!(timers.is_set(&self.session_timer(id)), "a member for ever");
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! AlterShareGroupOffsets (key 91), version 0.
+//!
+//! - Gives share-partitions a new start offset, and forgets their deliveries (KIP-932). It creates a group that does not exist.
+//! - A group with members is NON_EMPTY_GROUP.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use crate::access::Operation;
+use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
+use crate::group::ShareChange;
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::alter_share_group_offsets::{
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse,
+    AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
+};
+use crate::shard::Shard;
+use crate::shard::api::named::check_named;
+use crate::shard::api::request::Request;
+use crate::shard::api::response::Response;
+use crate::shard::coordinators::share_groups::change;
+use crate::share_state::StateError;
+
+pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+    let asked = match request.decode::<AlterShareGroupOffsetsRequest<'_>>() {
+        Ok(asked) => asked,
+        Err(error) => return Response::malformed(error),
+    };
+    if let Err(close) = check_named(
+        asked
+            .topics
+            .iter()
+            .map(|it| (it.topic_name, it.partitions.len())),
+    ) {
+        return close;
+    }
+    let image = shard.image();
+    if image.share_version() == 0 {
+        return refuse(&request, &ErrorCode::UnsupportedVersion.into());
+    }
+    if let Err(error) = request.access.group(Operation::Read, asked.group_id) {
+        return refuse(&request, &error.into());
+    }
+    let mut starts: BTreeMap<TopicId, BTreeMap<_, _>> = BTreeMap::new();
+    let mut checked = Vec::with_capacity(asked.topics.len());
+    for topic in &asked.topics {
+        let allowed = request.access.topic(Operation::Read, topic.topic_name);
+        let known = image.topic(topic.topic_name).filter(|_| allowed.is_ok());
+        for it in &topic.partitions {
+            let index = PartitionIndex(it.partition_index);
+            if let Some(known) = known.filter(|known| known.partition(index).is_some()) {
+                starts
+                    .entry(known.id)
+                    .or_default()
+                    .insert(index, Offset(it.start_offset));
+            }
+        }
+        let otherwise = allowed.err().unwrap_or(ErrorCode::UnknownTopicOrPartition);
+        checked.push((
+            known.map_or(TopicId::ZERO, |it| it.id),
+            StateError::from(otherwise),
+        ));
+    }
+    let outcomes = match change(&shard, asked.group_id, ShareChange::Start(starts)).await {
+        Ok(outcomes) => outcomes,
+        Err(error) => return refuse(&request, &error),
+    };
+    let topics = asked
+        .topics
+        .iter()
+        .zip(&checked)
+        .map(|(asked, (topic, otherwise))| {
+            let partitions = asked.partitions.iter().map(|it| {
+                let (topic, partition) = (*topic, PartitionIndex(it.partition_index));
+                let outcome = outcomes.get(&TopicPartition { topic, partition });
+                let error = outcome.map_or(Some(otherwise), |it| it.as_ref().err());
+                AlterShareGroupOffsetsResponsePartition {
+                    partition_index: it.partition_index,
+                    error_code: error.map_or(0, |it| it.code.code()),
+                    error_message: error.map(|it| &*it.message),
+                }
+            });
+            AlterShareGroupOffsetsResponseTopic {
+                topic_name: asked.topic_name,
+                topic_id: *topic,
+                partitions: partitions.collect(),
+            }
+        });
+    let response = AlterShareGroupOffsetsResponse {
+        responses: topics.collect(),
+        ..Default::default()
+    };
+    Response::encode(&request.header, &response)
+}
+
+fn refuse(request: &Request, error: &StateError) -> Response {
+    let response = AlterShareGroupOffsetsResponse {
+        error_code: error.code.code(),
+        error_message: Some(&error.message),
+        ..Default::default()
+    };
+    Response::encode(&request.header, &response)
+}

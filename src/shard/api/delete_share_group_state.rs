@@ -1,0 +1,50 @@
+//! DeleteShareGroupState (key 86), version 0.
+//!
+//! - A group coordinator deletes share-partitions (KIP-932). One that does not exist is no error.
+
+use std::rc::Rc;
+
+use crate::access::Operation::ClusterAction;
+use crate::protocol::messages::delete_share_group_state::{
+    DeleteShareGroupStateRequest, DeleteShareGroupStateResponse, DeleteStateResult, PartitionData,
+    PartitionResult,
+};
+use crate::shard::Shard;
+use crate::shard::api::request::Request;
+use crate::shard::api::response::Response;
+use crate::shard::api::share_states::{Served, serve};
+use crate::share_state::Operation;
+
+pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+    let asked = match request.decode::<DeleteShareGroupStateRequest<'_>>() {
+        Ok(asked) => asked,
+        Err(error) => return Response::malformed(error),
+    };
+    let topics = asked.topics.iter();
+    let topics = topics.map(|it| (it.topic_id, it.partitions.iter().map(operation).collect()));
+    let access = request.access.cluster(ClusterAction);
+    let served = match serve(&shard, access, asked.group_id, topics.collect()).await {
+        Ok(served) => served,
+        Err(close) => return close,
+    };
+    let results = served
+        .iter()
+        .map(|(topic_id, partitions)| DeleteStateResult {
+            topic_id: *topic_id,
+            partitions: partitions.iter().map(result).collect(),
+        });
+    let results = results.collect();
+    Response::encode(&request.header, &DeleteShareGroupStateResponse { results })
+}
+
+fn operation(it: &PartitionData) -> (i32, Operation) {
+    (it.partition, Operation::Delete)
+}
+
+fn result(served: &Served) -> PartitionResult<'_> {
+    PartitionResult {
+        partition: served.partition,
+        error_code: served.error_code(),
+        error_message: served.error_message(),
+    }
+}
