@@ -2,6 +2,8 @@
 #![cfg(feature = "broker")]
 
 mod common;
+#[path = "kafka_directory/share_groups.rs"]
+mod share_groups;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -20,9 +22,8 @@ use kafka_protocol::messages::offset_commit_request::{
 };
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::{
-    DeleteGroupsRequest, DescribeConfigsRequest, FindCoordinatorRequest, GroupId,
-    InitProducerIdRequest, MetadataRequest, OffsetCommitRequest, OffsetFetchRequest,
-    ShareGroupHeartbeatRequest, TopicName, TransactionalId,
+    DescribeConfigsRequest, FindCoordinatorRequest, GroupId, InitProducerIdRequest,
+    MetadataRequest, OffsetCommitRequest, OffsetFetchRequest, TopicName, TransactionalId,
 };
 
 const TOPIC_RESOURCE: i8 = 2;
@@ -344,7 +345,6 @@ fn a_check_says_beforehand_if_ringlog_can_use_kafkas_directory() {
     connection.create_topic("ours", 1, &[]);
     let (is_fine, said) = check(&broker, 1);
     assert!(is_fine && said.contains("(topics: 1)"), "{said}");
-    assert!(!said.contains("share groups"), "{said}");
     assert!(said.contains("in use: the data directory"), "{said}");
     broker.terminate("TERM");
 
@@ -369,69 +369,6 @@ fn a_check_says_beforehand_if_ringlog_can_use_kafkas_directory() {
     );
     fs::write(&state, quorum).expect("a writable directory");
     assert_eq!(files(&broker.data_dir()), before);
-}
-
-/// Joins the share group `workers` until it has a partition of the topic, and leaves it again.
-fn use_share_group(kafka: &mut Connection, topic: &str) {
-    let coordinator = FindCoordinatorRequest::default().with_key(text("workers"));
-    wait_for("a coordinator", ANSWER_LIMIT, || {
-        (kafka.call(2, &coordinator).error_code == 0).then_some(())
-    });
-    let mut heartbeat = ShareGroupHeartbeatRequest::default()
-        .with_group_id(GroupId(text("workers")))
-        .with_member_id(text("one"))
-        .with_subscribed_topic_names(Some(vec![TopicName(text(topic))]));
-    wait_for("an assignment", ANSWER_LIMIT * 3, || {
-        let answer = kafka.call(1, &heartbeat);
-        heartbeat.member_epoch = answer.member_epoch;
-        (!answer.assignment?.topic_partitions.is_empty()).then_some(())
-    });
-    assert_eq!(
-        kafka.call(1, &heartbeat.with_member_epoch(-1)).error_code,
-        0
-    );
-}
-
-#[test]
-fn share_groups_are_refused_until_kafka_has_deleted_them() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("kafka_directory", "Apache Kafka");
-    }
-    let options = Options::default()
-        .set("share.coordinator.state.topic.num.partitions", 1)
-        .set("offsets.topic.num.partitions", 4);
-    let mut broker = Broker::start_kind(Kind::Kafka, options);
-    let mut kafka = Connection::open(broker.address());
-    kafka.create_topic("jobs", 1, &[]);
-    use_share_group(&mut kafka, "jobs");
-    let (is_fine, checked) = check(&broker, 1);
-    assert!(!is_fine, "{checked}");
-    broker.terminate("TERM");
-
-    let data = broker.data_dir();
-    // Kafka removes the lock file at its shutdown.
-    fs::write(data.join(".lock"), "").expect("a writable directory");
-    let before = files(&data);
-    let said = refusal::refused(&data, &["--data-dir", &data.display().to_string()]);
-    let reason = &said[said.find("the data directory has").expect(&said)..];
-    assert!(reason.contains(r#"share groups ("workers")"#), "{said}");
-    assert!(
-        checked.contains(&format!("cannot run: {reason}\n")),
-        "{checked}"
-    );
-    assert_eq!(files(&data), before);
-
-    broker.restart_as(Kind::Kafka);
-    let mut kafka = Connection::open(broker.address());
-    let deletion = DeleteGroupsRequest::default().with_groups_names(vec![GroupId(text("workers"))]);
-    wait_for("the deletion", ANSWER_LIMIT, || {
-        (kafka.call(2, &deletion).results[0].error_code == 0).then_some(())
-    });
-    let (is_fine, checked) = check(&broker, 1);
-    assert!(is_fine && differs(&checked, "share groups"), "{checked}");
-    broker.terminate("TERM");
-    broker.restart_as(Kind::Ringlog);
-    continue_topic(&mut Connection::open(broker.address()), "jobs", 0);
 }
 
 /// The output of one of Kafka's tools, which must succeed.

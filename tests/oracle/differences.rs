@@ -36,7 +36,7 @@ pub const NAMED: &[Named] = &[
     },
     Named {
         name: "features not served",
-        reason: "A feature says that its APIs are there: clients would use new groups or share groups.",
+        reason: "The features of a cluster's controllers mean nothing on a node of its own.",
         covers: |d| {
             d.is(ApiKey::ApiVersions)
                 && d.only_kafka()
@@ -204,6 +204,15 @@ pub const NAMED: &[Named] = &[
                 && (d.about("a group twice") || d.about("a partition twice"));
             d.only_kafka()
                 && (of_groups || d.about("one twice") && asked.iter().any(|api| d.is(*api)))
+        },
+    },
+    Named {
+        name: "a missed assignment is sent again",
+        reason: "Kafka accepts the old epoch of a share consumer that has missed a response, but does not repeat the partitions in it.",
+        covers: |d| {
+            d.is(ApiKey::ShareGroupHeartbeat)
+                && d.about("a missed response")
+                && d.path.starts_with("assignment")
         },
     },
     Named {

@@ -42,6 +42,7 @@ fn ringlog_answers_as_apache_kafka_does() {
             "group.streams.topology.description.plugin.class",
             DESCRIPTIONS,
         )
+        .set("share.coordinator.state.topic.num.partitions", 2)
         .set("offsets.topic.num.partitions", 4)
         .set("offsets.topic.replication.factor", 1);
     let with_acls = options

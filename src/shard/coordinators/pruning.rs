@@ -19,7 +19,7 @@ use crate::share_state::{Coordinator, Request, Response};
 /// Prunes the partition of a coordinator until that is unloaded.
 pub async fn run(shard: Rc<Shard>, host: Weak<Host<Coordinator>>) {
     let interval_ms = shard.config().share_state().prune_interval_ms;
-    // While the log ends here, it has nothing but the snapshots of the last round.
+    // While the log ends here, it has only the records of the last round.
     let mut quiet_end = Offset::ZERO;
     loop {
         sleep(Duration::from_millis(interval_ms.unsigned_abs().into())).await;

@@ -14,6 +14,7 @@ use crate::pair::{Pair, Side};
 
 mod cluster;
 mod groups;
+mod share_groups;
 mod topics;
 mod transactions;
 
@@ -106,6 +107,7 @@ pub fn run(pair: &mut Pair) {
     change(pair, rules);
     topics::run(pair);
     groups::run(pair);
+    share_groups::run(pair);
     transactions::run(pair);
     cluster::run(pair);
 }

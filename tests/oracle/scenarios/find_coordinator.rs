@@ -29,7 +29,7 @@ pub fn run(pair: &mut Pair) {
     for version in pair.versions(ApiKey::FindCoordinator) {
         for (what, kind, keys) in cases {
             let batched = version >= 4;
-            // Do not ask for share coordinators, because version 6 would create their topic.
+            // Version 6 would create the topic of share coordinators. Their own scenario asks for them.
             let skipped = (!batched && keys.len() != 1)
                 || (version == 0 && *kind != GROUP)
                 || (*kind == SHARE && version >= 6);

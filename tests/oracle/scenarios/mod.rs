@@ -24,6 +24,8 @@ mod offsets;
 mod partitions;
 mod produce;
 mod quotas;
+mod share_group;
+mod share_state;
 mod streams_group;
 mod telemetry;
 mod topics;
@@ -60,6 +62,8 @@ pub const ALL: &[Scenario] = &[
     ("consumer group", consumer_group::run),
     ("users", users::run),
     ("streams group", streams_group::run),
+    ("share state", share_state::run),
+    ("share group", share_group::run),
     ("hostile", hostile::run),
 ];
 
