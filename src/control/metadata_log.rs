@@ -32,7 +32,7 @@ use crate::log::files::{
 use crate::metadata::ClusterImage;
 use lead::new_quorum;
 pub use load::Loaded;
-use load::{Names, QUORUM_STATE, log_path, recovery_point};
+use load::{Names, QUORUM_STATE, log_path};
 
 /// The size of a change of one partition's leader epoch. A start after a crash changes all epochs, even on a full disk.
 const EPOCH_CHANGE_BYTES: u64 = 64;

@@ -299,7 +299,7 @@ impl Loaded {
 }
 
 /// The offset up to which Ringlog has synced the log, at least.
-pub(super) fn recovery_point(directory: &Path) -> Option<Offset> {
+fn recovery_point(directory: &Path) -> Option<Offset> {
     parse_recovery_point(&fs::read_to_string(directory.join(RECOVERY_POINT)).ok()?)
 }
 

@@ -4,13 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::partitions::Partitions;
+use crate::base::TimestampMs;
 use crate::base::limits::GROUP_MEMBER_RECORD_BYTES_MAX;
-use crate::base::{MonoMs, TimestampMs};
 use crate::coordinator::AppendId;
-use crate::group::consumer::hash::hash_topics;
 use crate::group::consumer::key::Key;
 use crate::group::consumer::member::{Assignment, Member};
-use crate::group::context::Context;
 use crate::group::memory::{CountedBytes, Memory};
 use crate::group::timers::{Timer, Timers};
 use crate::metadata::ClusterImage;
@@ -109,21 +107,6 @@ impl ShareGroup {
         member.count_memory();
     }
 
-    /// Removes a member. The others get its partitions in the next epoch.
-    pub(crate) fn expel(&mut self, id: &Arc<str>, cx: &mut Context<'_>) {
-        if self.members.remove(id).is_none() {
-            return;
-        }
-        self.targets.remove(id);
-        cx.timers.cancel(&self.session_timer(id));
-        let keys = [Key::Details, Key::Target, Key::Current];
-        self.unwritten.extend(keys.map(|key| key(Arc::clone(id))));
-        self.begin_epoch(hash_topics(cx.image, self.subscribed().iter()));
-        if self.members.is_empty() {
-            self.set_assigned(TimestampMs(0));
-        }
-    }
-
     /// Call it after each change of the share-partitions.
     pub(super) fn partitions_changed(&mut self) {
         self.held
@@ -135,33 +118,6 @@ impl ShareGroup {
     /// True if the record and the memory of the group have room for further share-partitions.
     pub(super) fn has_room(&self, bytes: usize) -> bool {
         self.held.bytes() + bytes <= GROUP_MEMBER_RECORD_BYTES_MAX && self.memory.has_spare(bytes)
-    }
-
-    /// Forgets deleted topics and abandoned changes.
-    pub(crate) fn forget_past(&mut self, cx: &Context<'_>) {
-        self.partitions.busy.retain(|_, until| *until > cx.now.mono);
-        if self.partitions.forget_deleted(cx.image) {
-            self.partitions_changed();
-        }
-    }
-
-    /// The time when a change of share-partitions that begins now counts as abandoned.
-    pub(super) fn busy_until(&mut self, cx: &Context<'_>) -> MonoMs {
-        let retry_ms = self.follow(cx.image).initialize_retry_ms;
-        cx.now.mono.plus_ms(retry_ms.into())
-    }
-
-    /// The sessions of all members begin, because the coordinator has loaded. The last coordinator may still be changing
-    /// share-partitions.
-    pub(crate) fn on_loaded(&mut self, cx: &mut Context<'_>) {
-        self.unwritten.clear();
-        let session_timeout_ms = self.follow(cx.image).session_timeout_ms;
-        for id in self.members.keys() {
-            cx.schedule(self.session_timer(id), session_timeout_ms);
-        }
-        let (until, it) = (self.busy_until(cx), &mut self.partitions);
-        let unfinished = it.initializing.keys().chain(&it.deleting);
-        it.busy = unfinished.map(|topic| (*topic, until)).collect();
     }
 
     pub(super) fn session_timer(&self, member_id: &Arc<str>) -> Timer {

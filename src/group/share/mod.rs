@@ -7,6 +7,7 @@
 mod assignor;
 pub(super) mod changes;
 pub(super) mod describe;
+mod expiry;
 pub(super) mod group;
 pub(super) mod heartbeat;
 pub(super) mod partitions;
