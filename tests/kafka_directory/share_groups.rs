@@ -1,5 +1,6 @@
 //! A share group that Kafka and Ringlog serve in turns.
 
+use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use kafka_protocol::messages::{
     DeleteGroupsRequest, ReadShareGroupStateRequest, ShareGroupHeartbeatRequest,
     WriteShareGroupStateRequest, read_share_group_state_request as read,
@@ -45,11 +46,18 @@ impl Member {
     }
 }
 
+/// The metadata of a topic, in a version that has its id.
+fn described(connection: &mut Connection, topic: &str) -> MetadataResponseTopic {
+    let topic = MetadataRequestTopic::default().with_name(Some(TopicName(text(topic))));
+    let request = MetadataRequest::default().with_topics(Some(vec![topic]));
+    connection.call(12, &request).topics.remove(0)
+}
+
 /// The acknowledged records of a share-partition. `None` if it does not exist.
 fn acknowledged(connection: &mut Connection, topic: &str, partition: i32) -> Option<Vec<i64>> {
     let partition = read::PartitionData::default().with_partition(partition);
     let topic = read::ReadStateData::default()
-        .with_topic_id(connection.metadata(topic).topics[0].topic_id)
+        .with_topic_id(described(connection, topic).topic_id)
         .with_partitions(vec![partition.with_leader_epoch(EPOCH)]);
     let request = ReadShareGroupStateRequest::default()
         .with_group_id(text(GROUP))
@@ -83,7 +91,7 @@ fn acknowledge(connection: &mut Connection, topic: &str, partition: i32, offset:
         .with_leader_epoch(EPOCH)
         .with_state_batches(vec![batch]);
     let topic = write::WriteStateData::default()
-        .with_topic_id(connection.metadata(topic).topics[0].topic_id)
+        .with_topic_id(described(connection, topic).topic_id)
         .with_partitions(vec![partition]);
     let request = WriteShareGroupStateRequest::default()
         .with_group_id(text(GROUP))

@@ -123,7 +123,12 @@ impl Names {
             // An empty list has no fields, because the type of its elements is unknown here.
             Tree::List(elements) if elements.is_empty() => {}
             Tree::List(elements) if elements.iter().all(|e| matches!(e, Tree::Leaf(_))) => {
-                out.insert(path.to_owned(), format!("{:?}", self.leaves(elements)));
+                let mut leaves = self.leaves(elements);
+                // Kafka has these in a hash set.
+                if name == "subscribed_topic_names" {
+                    leaves.sort();
+                }
+                out.insert(path.to_owned(), format!("{leaves:?}"));
             }
             Tree::List(elements) => {
                 for (at, element) in elements.iter().enumerate() {

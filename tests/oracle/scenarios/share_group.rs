@@ -67,11 +67,11 @@ pub fn describe(pair: &mut Pair, what: &str, groups: &[&str]) {
     pair.ask(what, |_| request(1, &asked));
 }
 
-/// Asks for the partitions 0 to 2 of these topics, or for all that the group has.
+/// Asks for these topics, or for all that the group has. Kafka retries a partition that does not exist for a long time.
 pub fn offsets_of(version: i16, group_id: &str, topics: Option<&[&str]>) -> Request {
     let topic = |topic_name| DescribeShareGroupOffsetsRequestTopic {
         topic_name,
-        partitions: vec![0, 1, 2],
+        partitions: (0..=i32::from(topic_name == "sg")).collect(),
     };
     let topics = topics.map(|names| names.iter().copied().map(topic).collect());
     let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id, topics }];
