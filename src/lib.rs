@@ -21,6 +21,7 @@
 //! | what a coordinator is; consumer groups and their offsets | [`coordinator`], [`group`] |
 //! | which producer may use a transactional id, and how its transactions end | [`transaction`] |
 //! | the durable state of share-partitions | [`share_state`] |
+//! | which member of a share group has which records; dead letters | [`share_partition`] |
 //! | the records and files of Kafka's metadata log | [`kraft`] |
 //! | who a client is, and what it may do | [`access`] |
 //! | how clients log in; certificates and their keys | [`sasl`], [`certificates`] |
@@ -70,6 +71,7 @@ pub mod protocol;
 pub mod quota;
 pub mod replication;
 pub mod sasl;
+pub mod share_partition;
 pub mod share_state;
 pub mod telemetry;
 pub mod transaction;

@@ -9,7 +9,7 @@ mod source;
 use source::{Named, Source};
 
 /// Bytes and state machines.
-const PURE: [&str; 18] = [
+const PURE: [&str; 19] = [
     "access",
     "base",
     "certificates",
@@ -24,6 +24,7 @@ const PURE: [&str; 18] = [
     "kraft",
     "quota",
     "sasl",
+    "share_partition",
     "share_state",
     "telemetry",
     "transaction",

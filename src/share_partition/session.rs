@@ -1,0 +1,70 @@
+//! A share session: the partitions that a member fetches, so that its requests name only changes.
+
+use std::collections::BTreeMap;
+
+use crate::base::TopicPartition;
+use crate::protocol::ErrorCode;
+
+/// The epoch of a request that opens a session.
+pub const OPENING_EPOCH: i32 = 0;
+/// The epoch of a request that closes a session.
+pub const CLOSING_EPOCH: i32 = -1;
+
+#[derive(Debug, Default)]
+pub struct Session {
+    /// The epoch of the next request.
+    epoch: i32,
+    /// The flag is true if the next response must name the partition, because it is new or had an error.
+    partitions: BTreeMap<TopicPartition, bool>,
+}
+
+impl Session {
+    /// Counts a request.
+    pub fn advance(&mut self, epoch: i32) -> Result<(), ErrorCode> {
+        if epoch != self.epoch {
+            return Err(ErrorCode::InvalidShareSessionEpoch);
+        }
+        self.epoch = epoch.checked_add(1).unwrap_or(1);
+        Ok(())
+    }
+
+    /// Adds partitions, and then removes others.
+    ///
+    /// # Errors
+    /// The session would have more than `len_max` partitions. It is empty then, and the member must open a new one.
+    pub fn update(
+        &mut self,
+        added: impl Iterator<Item = TopicPartition>,
+        forgotten: impl Iterator<Item = TopicPartition>,
+        len_max: usize,
+    ) -> Result<(), ErrorCode> {
+        let before = self.partitions.len();
+        for partition in added {
+            self.partitions.entry(partition).or_insert(true);
+        }
+        for partition in forgotten {
+            self.partitions.remove(&partition);
+        }
+        // The limit falls when topics are deleted. A session may keep what it has.
+        if self.partitions.len() > len_max.max(before) {
+            *self = Session::default();
+            return Err(ErrorCode::InvalidRequest);
+        }
+        Ok(())
+    }
+
+    /// The partitions to fetch. Each request begins with another one, so that none starves.
+    pub fn partitions(&self) -> Vec<TopicPartition> {
+        let mut all: Vec<_> = self.partitions.keys().copied().collect();
+        let turn = usize::try_from(self.epoch - 1).unwrap_or(0);
+        let first = turn.checked_rem(all.len()).unwrap_or(0);
+        all.rotate_left(first);
+        all
+    }
+
+    /// Notes the outcome of a fetch. Returns true if the response must name the partition, even without records.
+    pub fn must_report(&mut self, partition: TopicPartition, has_failed: bool) -> bool {
+        let flag = self.partitions.get_mut(&partition);
+        flag.is_some_and(|flag| std::mem::replace(flag, has_failed)) || has_failed
+    }
+}
