@@ -1,5 +1,8 @@
 //! Every bound of the broker, with its reason. Relations between them are checked at compile time.
 
+mod shares;
+pub use shares::*;
+
 /// The unit of direct I/O: every write begins and ends on a multiple of it. 4 KiB suits all current disks.
 pub const PAGE_BYTES: u64 = 4096;
 

@@ -36,6 +36,7 @@ macro_rules! questions {
 
 pub mod control;
 pub mod shard;
+pub mod share;
 
 use crate::base::ShardId;
 use crate::io::listener::RawConnection;

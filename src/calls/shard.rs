@@ -10,6 +10,7 @@ use bytes::Bytes;
 use crate::base::{
     LeaderEpoch, MonoMs, NodeId, Offset, ProducerEpoch, ProducerId, TopicId, TopicPartition,
 };
+use crate::calls::share::{Acknowledge, AcquireJob, Leave, ShareResult, ShareWatchJob};
 use crate::group;
 use crate::io::send_queue::Piece;
 use crate::log::{JoiningProducer, Ticket};
@@ -17,6 +18,7 @@ use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_producers::ProducerState;
 use crate::protocol::records::{BatchError, EndTxnMarker, ValidBatch};
+use crate::share_state::StateError;
 use crate::{share_state, transaction};
 
 /// A call to the owner of partitions.
@@ -27,6 +29,14 @@ pub enum Call {
     Fetch(FetchJob),
     /// Wait until one of the partitions has new records.
     Watch(WatchJob),
+    /// Acquire records for a member of a share group.
+    ShareAcquire(Box<AcquireJob>),
+    /// Wait until a member of a share group may be able to acquire records.
+    ShareWatch(ShareWatchJob),
+    /// End the locks of a member of a share group.
+    ShareAcknowledge(Vec<Acknowledge>),
+    /// Release the records of a share session that has ended.
+    ShareLeave(Vec<Leave>),
     /// Look up offsets.
     Offsets(Vec<OffsetQuery>),
     /// Look up the ends of leader epochs.
@@ -59,6 +69,14 @@ pub enum Reply {
     Fetch(FetchResult),
     /// For [`Call::Watch`]: new records may have arrived.
     Watch(()),
+    /// For [`Call::ShareAcquire`].
+    ShareAcquire(Vec<ShareResult>),
+    /// For [`Call::ShareWatch`].
+    ShareWatch(()),
+    /// For [`Call::ShareAcknowledge`], when the changes are durable.
+    ShareAcknowledge(Vec<Result<(), StateError>>),
+    /// For [`Call::ShareLeave`], when the changes are durable.
+    ShareLeave(Vec<Result<(), StateError>>),
     /// For [`Call::Offsets`].
     Offsets(Vec<OffsetAnswer>),
     /// For [`Call::EpochEnds`].
@@ -87,6 +105,10 @@ questions! { Call => Reply;
     ProduceJob: Produce -> Vec<ProduceResult>;
     FetchJob: Fetch -> FetchResult;
     WatchJob: Watch -> ();
+    Box<AcquireJob>: ShareAcquire -> Vec<ShareResult>;
+    ShareWatchJob: ShareWatch -> ();
+    Vec<Acknowledge>: ShareAcknowledge -> Vec<Result<(), StateError>>;
+    Vec<Leave>: ShareLeave -> Vec<Result<(), StateError>>;
     Vec<OffsetQuery>: Offsets -> Vec<OffsetAnswer>;
     Vec<EpochQuery>: EpochEnds -> Vec<EpochAnswer>;
     Vec<DeleteRecords>: DeleteRecords -> Vec<Result<Offset, ErrorCode>>;

@@ -73,6 +73,9 @@ const GAUGES: &[Row] = &[
         "Fetches waiting for records",
         |m| &m.parked_fetches,
     ),
+    ("ringlog_share_sessions", "Open share sessions", |m| {
+        &m.share_sessions
+    }),
     (
         "ringlog_tail_bytes",
         "Memory for the newest records of all partitions",
@@ -158,6 +161,16 @@ const COUNTERS: &[Row] = &[
         "ringlog_duplicate_batches",
         "Duplicate batches of idempotent producers",
         |m| &m.duplicate_batches,
+    ),
+    (
+        "ringlog_dead_letters",
+        "Records written to dead-letter topics",
+        |m| &m.dead_letters,
+    ),
+    (
+        "ringlog_dropped_dead_letters",
+        "Records that their dead-letter topic did not take",
+        |m| &m.dropped_dead_letters,
     ),
     ("ringlog_disk_writes", "Writes to segments", |m| {
         &m.disk_writes

@@ -103,6 +103,12 @@ pub struct ShardMetrics {
     pub fetch_sendfile_bytes: Cell,
     /// Record bytes from files that were copied through user space.
     pub fetch_copied_bytes: Cell,
+    /// Share sessions that are open.
+    pub share_sessions: Cell,
+    /// Records written to dead-letter topics.
+    pub dead_letters: Cell,
+    /// Records that were archived without a dead letter, because their topic did not take it.
+    pub dropped_dead_letters: Cell,
     /// Records appended.
     pub records_in: Cell,
     /// Batches appended.

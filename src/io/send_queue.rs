@@ -37,7 +37,7 @@ impl Piece {
     }
 
     /// The bytes, unless they are in a file.
-    pub(super) fn memory(&self) -> Option<&[u8]> {
+    pub fn memory(&self) -> Option<&[u8]> {
         match self {
             Piece::Bytes(bytes) => Some(bytes),
             Piece::Vec(bytes) => Some(bytes),

@@ -113,6 +113,8 @@ api_table! {
     DescribeTopicPartitions = 75: 0-0, flexible Some(0);
     ShareGroupHeartbeat = 76: 1-1, flexible Some(0);
     ShareGroupDescribe = 77: 1-1, flexible Some(0);
+    ShareFetch = 78: 1-2, flexible Some(0);
+    ShareAcknowledge = 79: 1-2, flexible Some(0);
     InitializeShareGroupState = 83: 0-0, flexible Some(0);
     ReadShareGroupState = 84: 0-0, flexible Some(0);
     WriteShareGroupState = 85: 0-1, flexible Some(0);

@@ -96,6 +96,9 @@ impl Shard {
             partitions.create(id, step.topic, epoch);
         }
         let hosted = partitions.get(id)?;
+        if !matches!(step.change, Change::Configure) {
+            self.shares.resign(id);
+        }
         match step.change {
             Change::Create { .. } | Change::Configure => {
                 let info = step.topic.partition(id.partition)?;

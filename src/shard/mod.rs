@@ -8,6 +8,7 @@
 //! | what happens where a partition lives | [`partitions`] |
 //! | replication between brokers | [`replicas`] |
 //! | group coordinators | [`coordinators`] |
+//! | the records that share groups have in flight | [`shares`] |
 //! | what crosses to other cores | [`calls`] |
 //! | how cluster state arrives | [`images`] |
 //! | start and stop | [`run`], [`drain`] |
@@ -22,6 +23,7 @@ pub(crate) mod metrics;
 pub(crate) mod partitions;
 pub(crate) mod replicas;
 pub(crate) mod run;
+pub(crate) mod shares;
 pub(crate) mod start;
 pub(crate) mod timer;
 pub(crate) mod upkeep;
@@ -49,6 +51,7 @@ use images::Applying;
 use metrics::Metrics;
 use partitions::{Partitions, append, delete_records, lookups, markers, moves, read};
 use replicas::links::Links;
+use shares::Shares;
 
 /// The part of the broker that runs on one core.
 pub struct Shard {
@@ -57,6 +60,7 @@ pub struct Shard {
     pub partitions: Rc<Partitions>,
     pub clients: Clients,
     pub coordinators: Coordinators,
+    pub shares: Shares,
     /// The calls between this shard and others.
     pub calls: Calls,
     /// Connections to other brokers.
@@ -80,6 +84,7 @@ impl Shard {
             partitions,
             clients,
             coordinators: Coordinators::default(),
+            shares: Shares::default(),
             calls: Calls::default(),
             links: Links::default(),
             applying: RefCell::default(),
@@ -184,6 +189,10 @@ impl Shard {
             Call::Produce(job) => append::produce(partitions, job),
             Call::Fetch(job) => read::fetch(partitions, job),
             Call::Watch(job) => read::watch(partitions, job),
+            Call::ShareAcquire(job) => shares::acquire::acquire(self, *job),
+            Call::ShareWatch(job) => shares::acquire::watch(self, &job),
+            Call::ShareAcknowledge(jobs) => shares::acknowledge::acknowledge(self, &jobs),
+            Call::ShareLeave(jobs) => shares::acknowledge::leave(self, &jobs),
             Call::Offsets(queries) => lookups::offsets(partitions, queries),
             Call::EpochEnds(queries) => Box::pin(ready(lookups::epoch_ends(partitions, &queries))),
             Call::DeleteRecords(asked) => delete_records::delete_records(partitions, asked),

@@ -95,7 +95,7 @@ fn the_kafka_protocol_crate_agrees() {
 }
 
 /// Fields of Kafka that the crate does not know yet.
-const NEWER_FIELDS: [&str; 11] = [
+const NEWER_FIELDS: [&str; 15] = [
     "ApiVersionsRequest.cluster_id",
     "ApiVersionsRequest.node_id",
     "BrokerHeartbeatRequest.cordoned_log_dirs",
@@ -103,6 +103,10 @@ const NEWER_FIELDS: [&str; 11] = [
     "DescribeLogDirsResponse.results.is_cordoned",
     "DescribeShareGroupOffsetsResponse.groups.topics.partitions.lag",
     "ReadShareGroupStateSummaryResponse.results.partitions.delivery_complete_count",
+    "ShareAcknowledgeRequest.is_renew_ack",
+    "ShareAcknowledgeResponse.acquisition_lock_timeout_ms",
+    "ShareFetchRequest.is_renew_ack",
+    "ShareFetchRequest.share_acquire_mode",
     "TxnOffsetCommitRequest.topics.topic_id",
     "TxnOffsetCommitResponse.topics.topic_id",
     "WriteShareGroupStateRequest.topics.partitions.delivery_complete_count",
@@ -266,6 +270,10 @@ theirs! {
     ShareGroupDescribeResponse
     ShareGroupHeartbeatRequest
     ShareGroupHeartbeatResponse
+    ShareAcknowledgeRequest
+    ShareAcknowledgeResponse
+    ShareFetchRequest
+    ShareFetchResponse
     SyncGroupRequest
     SyncGroupResponse
     TxnOffsetCommitRequest

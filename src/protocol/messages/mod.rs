@@ -73,6 +73,8 @@ pub mod read_share_group_state;
 pub mod read_share_group_state_summary;
 pub mod sasl_authenticate;
 pub mod sasl_handshake;
+pub mod share_acknowledge;
+pub mod share_fetch;
 pub mod share_group_describe;
 pub mod share_group_heartbeat;
 pub mod share_group_records;
@@ -203,6 +205,8 @@ pub use read_share_group_state_summary::{
 };
 pub use sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 pub use sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
+pub use share_acknowledge::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
+pub use share_fetch::{ShareFetchRequest, ShareFetchResponse};
 pub use share_group_describe::{ShareGroupDescribeRequest, ShareGroupDescribeResponse};
 pub use share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 pub use share_group_records::{
@@ -299,6 +303,8 @@ macro_rules! every_message {
         ReadShareGroupStateSummaryRequest,
         SaslAuthenticateRequest,
         SaslHandshakeRequest,
+        ShareAcknowledgeRequest,
+        ShareFetchRequest,
         ShareGroupDescribeRequest,
         ShareGroupHeartbeatRequest,
         StreamsGroupDescribeRequest,
@@ -378,6 +384,8 @@ macro_rules! every_message {
         ReadShareGroupStateSummaryResponse,
         SaslAuthenticateResponse,
         SaslHandshakeResponse,
+        ShareAcknowledgeResponse,
+        ShareFetchResponse,
         ShareGroupDescribeResponse,
         ShareGroupHeartbeatResponse,
         StreamsGroupDescribeResponse,

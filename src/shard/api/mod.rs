@@ -61,8 +61,11 @@ pub mod request;
 pub mod response;
 pub(crate) mod sasl_authenticate;
 pub(crate) mod sasl_handshake;
+pub(crate) mod share_acknowledge;
+pub(crate) mod share_fetch;
 pub(crate) mod share_group_describe;
 pub(crate) mod share_group_heartbeat;
+pub(crate) mod share_request;
 mod share_states;
 pub(crate) mod streams_group_describe;
 pub(crate) mod streams_group_heartbeat;
@@ -101,6 +104,8 @@ fn answer(shard: Rc<Shard>, request: Request) -> Answer {
         }
         ApiKey::Produce => Box::pin(produce::handle(shard, request)),
         ApiKey::Fetch => Box::pin(fetch::handle(shard, request)),
+        ApiKey::ShareFetch => Box::pin(share_fetch::handle(shard, request)),
+        ApiKey::ShareAcknowledge => Box::pin(share_acknowledge::handle(shard, request)),
         ApiKey::ListOffsets => Box::pin(list_offsets::handle(shard, request)),
         ApiKey::Metadata => Box::pin(metadata::handle(shard, request)),
         ApiKey::OffsetCommit => Box::pin(offset_commit::handle(shard, request)),

@@ -77,6 +77,7 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
             in_flight_bytes: Cell::new(0),
             is_exclusive: Cell::new(false),
             fetch_session: Cell::new(0),
+            share_sessions: Default::default(),
             allowance: Allowance::default(),
             telemetry: Cell::new(None),
         }),
@@ -131,6 +132,7 @@ impl Drop for Connection {
         // Clients begin a new session on a new connection.
         let session = self.peer.fetch_session.get();
         self.shard.clients.sessions.borrow_mut().close(session);
+        self.peer.share_sessions.close_all(&self.shard);
         if let Some(instance) = self.peer.telemetry.get() {
             self.shard.clients.telemetry.instances().forget(instance);
         }

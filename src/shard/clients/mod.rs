@@ -10,6 +10,7 @@ pub mod pressure;
 pub mod quotas;
 pub mod registry;
 pub mod session;
+pub mod share_sessions;
 
 use std::cell::RefCell;
 use std::sync::Arc;

@@ -10,6 +10,7 @@ use crate::metadata::ClusterImage;
 use crate::protocol::ApiKey;
 use crate::shard::clients::allowance::Allowance;
 use crate::shard::clients::session::Session;
+use crate::shard::clients::share_sessions::ShareSessions;
 use crate::telemetry::InstanceId;
 
 /// The client of a connection, as its requests see it.
@@ -37,6 +38,7 @@ pub struct Peer {
     pub is_exclusive: Cell<bool>,
     /// The id of the connection's newest fetch session, or 0. The session ends with the connection.
     pub fetch_session: Cell<i32>,
+    pub share_sessions: ShareSessions,
     pub allowance: Allowance,
     /// The client instance of the last telemetry request. It is forgotten with the connection.
     pub telemetry: Cell<Option<InstanceId>>,

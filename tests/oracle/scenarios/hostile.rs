@@ -180,6 +180,8 @@ fn empty_request(api: ApiKey, version: i16) -> Request {
         SaslHandshake: SaslHandshakeRequest,
         Produce: ProduceRequest,
         Fetch: FetchRequest,
+        ShareFetch: ShareFetchRequest,
+        ShareAcknowledge: ShareAcknowledgeRequest,
         ListOffsets: ListOffsetsRequest,
         Metadata: MetadataRequest,
         OffsetCommit: OffsetCommitRequest,

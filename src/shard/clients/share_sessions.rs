@@ -1,0 +1,101 @@
+//! The share sessions of a connection. They end with it, and the records of their members are released.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::future::Future;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use crate::base::{ShardId, TopicPartition};
+use crate::calls::share::{Leave, Member};
+use crate::metadata::{ClusterImage, Route};
+use crate::protocol::ErrorCode;
+use crate::shard::Shard;
+use crate::share_partition::session::Session;
+
+/// The ids of a group and of its member.
+pub type SessionKey = (Arc<str>, Arc<str>);
+
+#[derive(Default)]
+pub struct ShareSessions(RefCell<BTreeMap<SessionKey, Rc<ShareSession>>>);
+
+pub struct ShareSession {
+    pub member: Arc<Member>,
+    pub state: RefCell<Session>,
+    /// The partitions in which the member may have locks, even if it no longer fetches them, and their shards.
+    visited: RefCell<BTreeMap<TopicPartition, ShardId>>,
+}
+
+impl ShareSessions {
+    pub fn get(&self, key: &SessionKey) -> Result<Rc<ShareSession>, ErrorCode> {
+        let session = self.0.borrow().get(key).cloned();
+        session.ok_or(ErrorCode::ShareSessionNotFound)
+    }
+
+    /// Opens a session without partitions. If it replaces one, the member keeps its locks.
+    pub fn open(&self, shard: &Shard, key: &SessionKey) -> Result<Rc<ShareSession>, ErrorCode> {
+        if let Ok(session) = self.get(key) {
+            session.state.take();
+            return Ok(session);
+        }
+        if shard.metrics.share_sessions_of_all() >= shard.config().share_sessions_max() as u64 {
+            return Err(ErrorCode::ShareSessionLimitReached);
+        }
+        shard.metrics.share_sessions.increment();
+        let session = Rc::new(ShareSession {
+            member: Arc::new(Member {
+                group: key.0.clone(),
+                id: key.1.clone(),
+                session: (shard.id, shard.shares.number()),
+            }),
+            state: RefCell::default(),
+            visited: RefCell::default(),
+        });
+        self.0.borrow_mut().insert(key.clone(), session.clone());
+        Ok(session)
+    }
+
+    /// Closes a session, and waits until its records are released.
+    pub async fn close(&self, shard: &Rc<Shard>, key: &SessionKey) {
+        let session = self.0.borrow_mut().remove(key);
+        if let Some(session) = session {
+            session.end(shard).await;
+        }
+    }
+
+    /// The connection has ended.
+    pub fn close_all(&self, shard: &Rc<Shard>) {
+        for session in self.0.take().into_values() {
+            drop(session.end(shard));
+        }
+    }
+}
+
+impl ShareSession {
+    /// The member is about to fetch from a partition.
+    pub fn visit(&self, image: &ClusterImage, route: Route) {
+        let mut visited = self.visited.borrow_mut();
+        if visited.len() > 2 * image.partition_count() {
+            visited.retain(|it, _| image.partition(it.topic, it.partition).is_some());
+        }
+        visited.insert(route.partition, route.owner);
+    }
+
+    /// Tells the owners of all visited partitions, even if the future is dropped.
+    fn end(&self, shard: &Rc<Shard>) -> impl Future<Output = ()> + use<> {
+        shard.metrics.share_sessions.decrement();
+        let mut by_owner: BTreeMap<ShardId, Vec<Leave>> = BTreeMap::new();
+        for (partition, owner) in self.visited.take() {
+            let member = self.member.clone();
+            let leaves = by_owner.entry(owner).or_default();
+            leaves.push(Leave { member, partition });
+        }
+        let calls = by_owner.into_iter();
+        let calls: Vec<_> = calls.map(|(to, leaves)| shard.ask(to, leaves)).collect();
+        async move {
+            for call in calls {
+                call.await;
+            }
+        }
+    }
+}

@@ -1,0 +1,233 @@
+//! ShareFetch on the shard that owns the partition. It reads as Fetch does, locks records, and keeps the batches with them.
+
+use std::future::Future;
+use std::pin::Pin;
+use std::rc::Rc;
+
+use crate::base::Offset;
+use crate::base::limits::SHARE_READ_BYTES_MAX;
+use crate::calls::shard::{FetchItem, FetchJob, FetchPart, Reply};
+use crate::calls::share::{AcquireJob, Budget, Seen, SharePart, ShareResult, ShareWatchJob};
+use crate::io::executor::yield_to_io;
+use crate::log::locate::{BatchAt, Extent};
+use crate::log::transactions::Fate;
+use crate::protocol::ErrorCode;
+use crate::shard::Shard;
+use crate::shard::partitions::hosted::Hosted;
+use crate::shard::partitions::watch::Watch;
+use crate::shard::shares::served::Served;
+use crate::shard::shares::{Settings, pieces};
+use crate::shard::timer::TaskBell;
+use crate::share_partition::{Acquired, LogBatch, Span};
+
+/// The number of partitions to serve before other tasks of the core get their turn.
+const PARTITIONS_PER_TURN: usize = 256;
+
+/// Acquires the records that are available now. The member has joined all share-partitions when this returns, so the end
+/// of its session cannot overtake the call.
+pub fn acquire(shard: &Rc<Shard>, job: AcquireJob) -> Pin<Box<dyn Future<Output = Reply>>> {
+    let join = |partition: &_| shard.join_share_partition(&job.member, *partition);
+    let joined: Vec<_> = job.partitions.iter().map(join).collect();
+    let shard = shard.clone();
+    Box::pin(async move {
+        let settings = shard.share_settings(&job.member.group);
+        let (mut results, mut budget) = (Vec::with_capacity(joined.len()), job.budget);
+        for (index, served) in joined.into_iter().enumerate() {
+            if index % PARTITIONS_PER_TURN == PARTITIONS_PER_TURN - 1 {
+                yield_to_io().await;
+            }
+            let result = match served {
+                Ok(served) => acquire_one(&shard, &served, &job, budget, &settings).await,
+                Err(error) => Err(error),
+            };
+            result.iter().for_each(|part| budget.spend(part));
+            results.push(result);
+        }
+        Reply::ShareAcquire(results)
+    })
+}
+
+async fn acquire_one(
+    shard: &Rc<Shard>,
+    served: &Served,
+    job: &AcquireJob,
+    budget: Budget,
+    settings: &Settings,
+) -> ShareResult {
+    if let Some(error) = served.failure() {
+        shard.shares.remove(served);
+        return Err(error);
+    }
+    let (seen, wanted) = look(served, settings);
+    let mut part = SharePart {
+        seen,
+        ..SharePart::default()
+    };
+    let Some((from, end)) = wanted.filter(|_| !budget.is_spent()) else {
+        return Ok(part);
+    };
+    let (hosted, changes) = (&served.hosted, served.hosted.changes());
+    let read = match read(shard, hosted, from, budget, settings).await {
+        // The start of the log has moved meanwhile.
+        Err(ErrorCode::OffsetOutOfRange) => return Ok(SharePart::default()),
+        read => read?,
+    };
+    let fits = budget.is_untouched || read.record_bytes <= budget.bytes_max;
+    if job.only_counts || !fits || read.record_bytes == 0 {
+        part.record_bytes = if fits { read.record_bytes } else { 0 };
+        return Ok(part);
+    }
+    let batches = pieces::batches(&read.pieces, end.plus(budget.wish.records_max)).await;
+    let batches = batches.map_err(|error| hosted.read_failed(&error))?;
+    // A compaction may have removed aborted transactions of these batches from the log's list.
+    if hosted.changes() != changes || !served.has(&job.member) {
+        return Ok(SharePart::default());
+    }
+    let log = log_batches(hosted, &batches, settings);
+    let (member, now) = (&job.member.id, shard.now().mono);
+    let acquired =
+        served.with(|state| state.acquire(member, budget.wish, (from, &log), &settings.rules, now));
+    part.acquired = acquired.unwrap_or_default();
+    let Some(extent) = extent_of(&batches, &part.acquired) else {
+        // Another member was faster, or the records were aborted. Later ones may be available.
+        return Ok(if batches.is_empty() {
+            part
+        } else {
+            SharePart::default()
+        });
+    };
+    served.keeper.ring();
+    part.record_bytes = (extent.end - extent.from) as usize;
+    part.pieces = pieces::cut(read.pieces, extent);
+    Ok(part)
+}
+
+/// The state of a share-partition. If records can be acquired, also their first offset and the end of those in flight.
+fn look(served: &Served, settings: &Settings) -> (Seen, Option<(Offset, Offset)>) {
+    let offsets = served.hosted.state.borrow().offsets();
+    let readable_end = match settings.group.read_committed {
+        true => offsets.last_stable,
+        false => offsets.high_watermark,
+    };
+    let mut seen = Seen {
+        edition: served.edition(),
+        high_watermark: None,
+    };
+    let wanted = served.with(|state| {
+        if state.next_offset(&settings.rules)? < offsets.log_start {
+            state.skip_to(offsets.log_start);
+        }
+        let from = state.next_offset(&settings.rules)?;
+        if from < readable_end && !state.is_start_safe() {
+            state.secure_start();
+            served.keeper.ring();
+            return None;
+        }
+        seen.high_watermark = Some(offsets.high_watermark);
+        (from < readable_end).then(|| (from, state.end().min(readable_end)))
+    });
+    (seen, wanted.flatten())
+}
+
+async fn read(
+    shard: &Rc<Shard>,
+    hosted: &Hosted,
+    offset: Offset,
+    budget: Budget,
+    settings: &Settings,
+) -> Result<FetchPart, ErrorCode> {
+    let max_bytes = budget.bytes_max.min(SHARE_READ_BYTES_MAX);
+    let job = FetchJob {
+        items: vec![FetchItem {
+            partition: hosted.id,
+            offset,
+            max_bytes,
+            current_leader_epoch: -1,
+            last_fetched_epoch: -1,
+            log_start: Offset(-1),
+        }],
+        max_bytes,
+        min_bytes: 0,
+        deadline: None,
+        read_committed: settings.group.read_committed,
+        is_impatient: false,
+        follower: None,
+        rack: None,
+    };
+    let result = shard.ask(shard.id, job).await;
+    match result.and_then(|mut result| result.parts.pop()) {
+        Some(part) if part.error.is_none() => Ok(part),
+        Some(part) => Err(part.error),
+        None => Err(ErrorCode::NotLeaderOrFollower),
+    }
+}
+
+fn log_batches(hosted: &Hosted, batches: &[BatchAt], settings: &Settings) -> Vec<LogBatch> {
+    let log_batch = |BatchAt { header, .. }: &BatchAt| LogBatch {
+        span: Span::new(header.base_offset, header.last_offset()),
+        is_aborted: settings.group.read_committed
+            && !header.attributes.is_control()
+            && hosted.fate(header) == Fate::Aborted,
+    };
+    batches.iter().map(log_batch).collect()
+}
+
+/// The place of the batches with the acquired offsets. A response with acquired offsets has at least one batch.
+fn extent_of(batches: &[BatchAt], acquired: &[Acquired]) -> Option<Extent> {
+    let (first, last) = (acquired.first()?.span.first, acquired.last()?.span.last);
+    let head = batches.partition_point(|it| it.header.last_offset() < first);
+    let end = batches.partition_point(|it| it.header.base_offset <= last);
+    Some(Extent {
+        from: batches.get(head)?.position,
+        end: batches.get(end.saturating_sub(1).max(head))?.end(),
+    })
+}
+
+/// Waits until one of the share-partitions is no longer as a fetch has seen it, or until the deadline.
+pub fn watch(shard: &Rc<Shard>, job: &ShareWatchJob) -> Pin<Box<dyn Future<Output = Reply>>> {
+    let mut watcher = Watcher {
+        number: shard.shares.number(),
+        bell: Rc::default(),
+        watched: Vec::new(),
+    };
+    for (partition, seen) in &job.seen {
+        match shard.shares.get(&job.member.group, *partition) {
+            Some(served) if served.edition() == seen.edition => watcher.add(served),
+            _ => watcher.bell.ring(),
+        }
+    }
+    if shard.partitions.waits_are_over() {
+        watcher.bell.ring();
+    }
+    let ends = job.seen.iter();
+    let ends = ends.filter_map(|(partition, seen)| Some((*partition, seen.high_watermark?)));
+    let (records, deadline) = (Watch::register(&shard.partitions, ends), job.deadline);
+    Box::pin(async move {
+        futures_lite::future::or(watcher.bell.rung(), records.fired(deadline)).await;
+        drop(watcher);
+        Reply::ShareWatch(())
+    })
+}
+
+/// Watches share-partitions until it is dropped.
+struct Watcher {
+    number: u64,
+    bell: Rc<TaskBell>,
+    watched: Vec<Rc<Served>>,
+}
+
+impl Watcher {
+    fn add(&mut self, served: Rc<Served>) {
+        let bell = self.bell.clone();
+        served.watchers.borrow_mut().insert(self.number, bell);
+        self.watched.push(served);
+    }
+}
+
+impl Drop for Watcher {
+    fn drop(&mut self) {
+        for served in &self.watched {
+            served.watchers.borrow_mut().remove(&self.number);
+        }
+    }
+}

@@ -1,0 +1,302 @@
+//! Writes the records that a share group has given up to its dead-letter topic (KIP-1191).
+//!
+//! The share coordinator has these records as `Archiving` before, and gets `Archived` afterwards. So the next leader
+//! finishes the work after a crash, and may repeat the last batch.
+
+use std::io;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::access::{Access, Principal};
+use crate::base::limits::{
+    DEAD_LETTER_READ_BYTES_MAX, DEAD_LETTER_RETRY_MS_MAX, DEAD_LETTER_WRITE_MS_MAX, SHARE_RETRY_MS,
+};
+use crate::base::{NodeId, Offset, PartitionIndex};
+use crate::calls::control::ForwardedRequest;
+use crate::calls::shard::{ProduceItem, ProduceJob};
+use crate::io::blocking;
+use crate::metadata::controller::Mutations;
+use crate::metadata::{Elsewhere, Topic};
+use crate::protocol::frame::LENGTH_BYTES;
+use crate::protocol::messages::create_topics::{
+    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
+};
+use crate::protocol::messages::produce::{
+    PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData,
+};
+use crate::protocol::{ApiKey, ErrorCode, Message, Reader, Records, decode_header_for};
+use crate::shard::Shard;
+use crate::shard::shares::served::Served;
+use crate::shard::timer::sleep;
+use crate::share_partition::dead_letter::{Origin, dead_letters};
+use crate::share_partition::{Span, Undeliverable};
+
+/// The versions of requests to other brokers. All brokers with dead-letter queues have them.
+const PRODUCE_VERSION: i16 = 13;
+const CREATE_TOPICS_VERSION: i16 = 7;
+
+/// The reasons why dead letters were not written.
+enum Failure {
+    /// The records wait for the next attempt.
+    Passing(String),
+    /// The records up to this offset are archived without a letter, as in Kafka. They would stop the group for good.
+    Lasting(Offset, String),
+}
+
+impl Failure {
+    fn of(error: ErrorCode, topic: &str, last: Offset) -> Failure {
+        let why = format!(
+            "the request for topic {topic} has failed with {}",
+            error.name()
+        );
+        match error {
+            ErrorCode::MessageTooLarge
+            | ErrorCode::RecordListTooLarge
+            | ErrorCode::InvalidRecord
+            | ErrorCode::InvalidTopicException
+            | ErrorCode::InvalidConfig
+            | ErrorCode::PolicyViolation
+            | ErrorCode::TopicAuthorizationFailed => Failure::Lasting(last, why),
+            _ => Failure::Passing(why),
+        }
+    }
+}
+
+impl From<io::Error> for Failure {
+    fn from(error: io::Error) -> Failure {
+        Failure::Passing(error.to_string())
+    }
+}
+
+/// Runs until no record waits for the dead-letter topic.
+pub async fn write_all(shard: Rc<Shard>, served: Rc<Served>) {
+    let (group, partition) = (&*served.key.group, served.hosted.name());
+    let mut pause_ms = SHARE_RETRY_MS;
+    loop {
+        let waiting = served.with(|state| state.undeliverable().collect());
+        let waiting: Vec<Undeliverable> = waiting.unwrap_or_default();
+        if waiting.is_empty() {
+            break;
+        }
+        let (last, counter) = match write_some(&shard, &served, &waiting).await {
+            Ok(last) => (last, &shard.metrics.dead_letters),
+            Err(Failure::Lasting(last, why)) => {
+                tracing::warn!(
+                    group, %partition, first = %waiting[0].span.first, %last,
+                    "records are archived without dead letters: {why}"
+                );
+                (last, &shard.metrics.dropped_dead_letters)
+            }
+            Err(Failure::Passing(why)) => {
+                if pause_ms == DEAD_LETTER_RETRY_MS_MAX {
+                    tracing::warn!(group, %partition, "dead letters wait for their topic: {why}");
+                }
+                sleep(Duration::from_millis(pause_ms)).await;
+                pause_ms = (2 * pause_ms).min(DEAD_LETTER_RETRY_MS_MAX);
+                continue;
+            }
+        };
+        for run in waiting.iter().take_while(|run| run.span.first <= last) {
+            let done = Span::new(run.span.first, run.span.last.min(last));
+            served.with(|state| state.archive(done));
+            counter.add(done.count().unsigned_abs());
+        }
+        served.keeper.ring();
+        pause_ms = SHARE_RETRY_MS;
+    }
+    served.is_archiving.set(false);
+    served.keeper.ring();
+}
+
+/// Writes one batch, from the first waiting record on. Returns the last offset that it stands for.
+async fn write_some(
+    shard: &Rc<Shard>,
+    served: &Served,
+    waiting: &[Undeliverable],
+) -> Result<Offset, Failure> {
+    let (first, last) = (waiting[0].span.first, waiting[waiting.len() - 1].span.last);
+    let settings = shard.share_settings(&served.key.group);
+    let name = settings.group.dead_letter_topic.as_deref();
+    let topic = destination(shard, name.unwrap_or_default(), last).await?;
+    let log = match settings.group.dead_letter_copies_record {
+        true => originals(shard, served, first).await,
+        false => Vec::new(),
+    };
+    let origin = Origin {
+        group: served.key.group.clone(),
+        topic: served.hosted.topic.borrow().name.clone(),
+        partition: served.key.partition.partition,
+    };
+    let partition = PartitionIndex(origin.partition.get() % (topic.partitions.len() as i32).max(1));
+    let bytes_max = usize::try_from(topic.config.max_message_bytes).unwrap_or(0);
+    let (waiting, now) = (waiting.to_vec(), shard.now().wall);
+    let built = blocking::open(move || {
+        let (batch, last) = dead_letters(&origin, &waiting, &log, bytes_max, now);
+        Ok((batch.build().map_err(io::Error::other)?, last))
+    });
+    let (batch, last) = built.await?;
+    if served.is_closed() {
+        return Err(Failure::Passing("the partition has a new leader".into()));
+    }
+    match produce(shard, &topic, partition, batch).await? {
+        ErrorCode::None => Ok(last),
+        error => Err(Failure::of(error, &topic.name, last)),
+    }
+}
+
+/// The dead-letter topic with this name, if the settings allow it. They keep a group's administrator from writing to any
+/// topic with the broker's rights.
+async fn destination(shard: &Rc<Shard>, name: &str, last: Offset) -> Result<Arc<Topic>, Failure> {
+    let image = shard.image();
+    let refused = |why| Err(Failure::Lasting(last, why));
+    let prefix = image.settings().dead_letter_topic_prefix();
+    if name.is_empty() || name.starts_with("__") || !name.starts_with(prefix) {
+        return refused(format!(
+            "the group's errors.deadletterqueue.topic.name is {name:?}: it must begin with {prefix:?}, and not with \"__\""
+        ));
+    }
+    match image.topic(name) {
+        Some(topic) if topic.config.accepts_dead_letters => Ok(topic.clone()),
+        Some(_) => refused(format!(
+            "topic {name} lacks the setting errors.deadletterqueue.group.enable=true"
+        )),
+        None if !image.settings().creates_dead_letter_topics() => refused(format!(
+            "topic {name} does not exist: create it, or set errors.deadletterqueue.auto.create.topics.enable=true"
+        )),
+        None => {
+            let error = create(shard, name).await?;
+            let topic = shard.image().topic(name).cloned();
+            let topic = topic.filter(|topic| topic.config.accepts_dead_letters);
+            topic.ok_or_else(|| Failure::of(error, name, last))
+        }
+    }
+}
+
+/// Batches of the log from an offset on. If they cannot be read, the letters get no copies.
+async fn originals(shard: &Shard, served: &Served, first: Offset) -> Vec<u8> {
+    let hosted = &served.hosted;
+    let from = first.max(Offset(hosted.log_start()));
+    let read = hosted.read_bytes(&shard.partitions, from, DEAD_LETTER_READ_BYTES_MAX);
+    read.await.unwrap_or_else(|error| {
+        hosted.read_failed(&error);
+        Vec::new()
+    })
+}
+
+async fn create(shard: &Rc<Shard>, name: &str) -> io::Result<ErrorCode> {
+    let config = |name, value| CreatableTopicConfig {
+        name,
+        value: Some(value),
+    };
+    let request = CreateTopicsRequest {
+        topics: vec![CreatableTopic {
+            name,
+            num_partitions: -1,
+            replication_factor: -1,
+            assignments: Vec::new(),
+            configs: vec![
+                config("errors.deadletterqueue.group.enable", "true"),
+                config("message.timestamp.type", "CreateTime"),
+            ],
+        }],
+        ..Default::default()
+    };
+    let error = |response: CreateTopicsResponse<'_>| {
+        error_of(response.topics.first().map(|topic| topic.error_code))
+    };
+    let (image, version) = (shard.image(), CREATE_TOPICS_VERSION);
+    if !image.is_alone() {
+        // On the listener for brokers, the request gets the broker's own principal, which the controller checks.
+        let own = image.settings().node_id;
+        let answer = shard.links.call(&image, own, version, &request).await?;
+        return Ok(error(answer.read()?));
+    }
+    let forwarded = ForwardedRequest {
+        api: ApiKey::CreateTopics,
+        version,
+        correlation_id: 0,
+        body: request.to_bytes(version).map_err(io::Error::other)?.into(),
+        principal: Arc::new(Principal::anonymous()),
+        host: std::net::Ipv4Addr::LOCALHOST.into(),
+        access: Access::new(None, ApiKey::CreateTopics),
+        mutations: Mutations::unlimited(),
+    };
+    let Some(Ok(answer)) = shard.ask_control(forwarded).await else {
+        return Ok(ErrorCode::NotController);
+    };
+    let frame = answer.frame.buf.get(LENGTH_BYTES..).unwrap_or_default();
+    let mut reader = Reader::new(frame);
+    decode_header_for::<CreateTopicsRequest<'_>>(&mut reader, version).map_err(io::Error::other)?;
+    let response = CreateTopicsResponse::decode(&mut reader, version);
+    Ok(error(response.map_err(io::Error::other)?))
+}
+
+/// Appends a batch with `acks=all`, on any shard or broker.
+async fn produce(
+    shard: &Rc<Shard>,
+    topic: &Topic,
+    partition: PartitionIndex,
+    batch: Vec<u8>,
+) -> io::Result<ErrorCode> {
+    let route = match shard.image().route(topic, partition) {
+        Ok(route) => route,
+        Err(Elsewhere::LedBy(node)) => {
+            return ask_peer(shard, node, topic, partition, &batch).await;
+        }
+        Err(Elsewhere::Unknown) => return Ok(ErrorCode::UnknownTopicOrPartition),
+    };
+    let job = ProduceJob {
+        version: PRODUCE_VERSION,
+        acks: -1,
+        timeout_ms: DEAD_LETTER_WRITE_MS_MAX,
+        internal_allowed: false,
+        items: vec![ProduceItem {
+            partition: route.partition,
+            records: batch.into(),
+            checked: None,
+        }],
+    };
+    let results = shard.ask(route.owner, job).await.unwrap_or_default();
+    Ok(results
+        .first()
+        .map_or(ErrorCode::NotLeaderOrFollower, |it| it.error))
+}
+
+async fn ask_peer(
+    shard: &Shard,
+    node: NodeId,
+    topic: &Topic,
+    partition: PartitionIndex,
+    batch: &[u8],
+) -> io::Result<ErrorCode> {
+    let request = ProduceRequest {
+        transactional_id: None,
+        acks: -1,
+        timeout_ms: DEAD_LETTER_WRITE_MS_MAX as i32,
+        topic_data: vec![TopicProduceData {
+            name: "",
+            topic_id: topic.id,
+            partition_data: vec![PartitionProduceData {
+                index: partition.get(),
+                records: Some(Records::Inline(batch)),
+            }],
+        }],
+    };
+    let image = shard.image();
+    let answer = shard
+        .links
+        .call(&image, node, PRODUCE_VERSION, &request)
+        .await?;
+    let response: ProduceResponse<'_> = answer.read()?;
+    let mut partitions = response
+        .responses
+        .iter()
+        .flat_map(|it| &it.partition_responses);
+    Ok(error_of(partitions.next().map(|it| it.error_code)))
+}
+
+fn error_of(code: Option<i16>) -> ErrorCode {
+    code.and_then(ErrorCode::from_code)
+        .unwrap_or(ErrorCode::UnknownServerError)
+}

@@ -1,0 +1,129 @@
+//! The task of a share-partition. It loads the state, writes its changes, and ends the locks whose time is over.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use crate::base::Offset;
+use crate::base::limits::SHARE_RETRY_MS;
+use crate::calls::shard::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, OffsetQuery};
+use crate::metadata::config::ShareOffsetReset;
+use crate::partition::Isolation;
+use crate::protocol::ErrorCode;
+use crate::shard::Shard;
+use crate::shard::coordinators::share_state;
+use crate::shard::shares::dead_letters;
+use crate::shard::shares::served::Served;
+use crate::shard::timer::sleep;
+use crate::share_partition::SharePartition;
+use crate::share_state::{NO_START_OFFSET, ShareState, StateError};
+
+/// Runs until the share-partition is closed, or nobody uses it any more.
+pub async fn keep(shard: Rc<Shard>, served: Rc<Served>) {
+    served.loaded(load(&shard, &served).await);
+    served.begin_edition(shard.shares.number());
+    while !served.is_closed() {
+        let has_dead_letters = served.with(|state| state.undeliverable().next().is_some());
+        if has_dead_letters == Some(true) && !served.is_archiving.replace(true) {
+            shard.spawn(dead_letters::write_all(shard.clone(), served.clone()));
+        }
+        let (rules, now) = (shard.share_settings(&served.key.group).rules, shard.now());
+        let due = served.with(|state| {
+            state.expire(&rules, now.mono);
+            state.next_write()
+        });
+        if let Some(changes) = due.flatten() {
+            write(&shard, &served, changes).await;
+        } else if served.is_unused() {
+            shard.shares.remove(&served);
+        } else {
+            let expiry = served.with(|state| state.next_expiry()).flatten();
+            let left = expiry.map(|it| Duration::from_millis(it.0.saturating_sub(now.mono.0)));
+            served.keeper.rung_within(left).await;
+        }
+    }
+}
+
+async fn load(shard: &Rc<Shard>, served: &Served) -> Result<SharePartition, ErrorCode> {
+    let leader_epoch = served.hosted.state.borrow().leader_epoch();
+    let stored = share_state::read(shard, &served.key, leader_epoch).await;
+    let mut stored = stored.map_err(|error| for_member(error).code)?;
+    stored.leader_epoch = leader_epoch;
+    let settings = shard.share_settings(&served.key.group);
+    let reset = settings.group.offset_reset;
+    let is_new = stored.start_offset == NO_START_OFFSET;
+    if is_new {
+        stored.start_offset = first_offset(shard, served, reset).await?;
+    }
+    let is_start_safe = !is_new || reset == ShareOffsetReset::Earliest;
+    Ok(SharePartition::new(&stored, is_start_safe, &settings.rules))
+}
+
+/// The offset at which a group begins, by `share.auto.offset.reset`.
+async fn first_offset(
+    shard: &Rc<Shard>,
+    served: &Served,
+    reset: ShareOffsetReset,
+) -> Result<Offset, ErrorCode> {
+    let wanted = match reset {
+        ShareOffsetReset::Latest => LATEST_TIMESTAMP,
+        ShareOffsetReset::Earliest => EARLIEST_TIMESTAMP,
+        ShareOffsetReset::ByDurationMs(ms) => shard.now().wall.0.saturating_sub(ms).max(0),
+    };
+    let query = |timestamp| OffsetQuery {
+        partition: served.key.partition,
+        timestamp,
+        current_leader_epoch: -1,
+        isolation: Isolation::ReadUncommitted,
+    };
+    // The end counts if no record is young enough. It is looked up first, so that no record can slip in between.
+    let queries = vec![query(LATEST_TIMESTAMP), query(wanted)];
+    let answers = shard.ask(shard.id, queries).await.unwrap_or_default();
+    let mut answers = answers.iter().rev();
+    match answers.find(|it| it.offset >= 0 || !it.error.is_none()) {
+        Some(answer) if answer.error.is_none() => Ok(Offset(answer.offset)),
+        Some(answer) => Err(answer.error),
+        None => Err(ErrorCode::NotLeaderOrFollower),
+    }
+}
+
+/// Has the share coordinator store changes, and answers the requests that have made them.
+async fn write(shard: &Rc<Shard>, served: &Served, changes: ShareState) {
+    let writers = served.writers.take();
+    let result = share_state::write(shard, &served.key, changes).await;
+    let result = result.map_err(for_member);
+    let rules = shard.share_settings(&served.key.group).rules;
+    let has_news = served.with(|state| {
+        let before = state.next_offset(&rules).filter(|_| state.is_start_safe());
+        state.written(result.is_ok());
+        state.next_offset(&rules) != before
+    });
+    if has_news == Some(true) {
+        served.begin_edition(shard.shares.number());
+    }
+    for writer in writers {
+        writer.send(result.clone());
+    }
+    match result.map_err(|error| error.code) {
+        Ok(()) => {}
+        Err(ErrorCode::CoordinatorNotAvailable) => {
+            sleep(Duration::from_millis(SHARE_RETRY_MS)).await;
+        }
+        // Another leader or an administrator has changed the state.
+        Err(_) => shard.shares.remove(served),
+    }
+}
+
+/// The error of the share coordinator in terms that a consumer knows.
+fn for_member(error: StateError) -> StateError {
+    let code = match error.code {
+        ErrorCode::NotCoordinator
+        | ErrorCode::CoordinatorNotAvailable
+        | ErrorCode::CoordinatorLoadInProgress => ErrorCode::CoordinatorNotAvailable,
+        ErrorCode::FencedLeaderEpoch | ErrorCode::FencedStateEpoch => {
+            ErrorCode::NotLeaderOrFollower
+        }
+        ErrorCode::GroupIdNotFound | ErrorCode::UnknownTopicOrPartition => error.code,
+        _ => ErrorCode::UnknownServerError,
+    };
+    StateError { code, ..error }
+}

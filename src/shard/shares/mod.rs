@@ -1,0 +1,145 @@
+//! The share-partitions of a shard (KIP-932). Each one lives on the shard that leads its partition, from the first fetch
+//! until the last session that has fetched from it ends.
+//!
+//! | to see | look at |
+//! | --- | --- |
+//! | a share-partition with its members and waiting requests | [`served`] |
+//! | loads, writes and the timer of the locks | [`keeper`] |
+//! | fetches | [`acquire`] |
+//! | acknowledgements, and members that leave | [`acknowledge`] |
+//! | the dead-letter topic | [`dead_letters`] |
+
+pub(crate) mod acknowledge;
+pub(crate) mod acquire;
+pub(crate) mod dead_letters;
+pub(crate) mod keeper;
+mod pieces;
+pub(crate) mod served;
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use crate::base::TopicPartition;
+use crate::base::limits::CACHED_SHARE_GROUPS_MAX;
+use crate::calls::share::Member;
+use crate::metadata::ClusterImage;
+use crate::metadata::config::ShareGroupSettings;
+use crate::protocol::ErrorCode;
+use crate::shard::Shard;
+use crate::share_partition::Rules;
+use crate::share_state::ShareKey;
+use served::Served;
+
+type ByGroup<T> = BTreeMap<Arc<str>, Rc<T>>;
+
+/// The share-partitions of a shard.
+#[derive(Default)]
+pub struct Shares {
+    served: RefCell<BTreeMap<TopicPartition, ByGroup<Served>>>,
+    /// The settings of groups in the image with this version.
+    settings: RefCell<(i64, ByGroup<Settings>)>,
+    last_number: Cell<u64>,
+}
+
+/// The settings of a share group.
+pub struct Settings {
+    pub group: ShareGroupSettings,
+    pub rules: Rules,
+}
+
+impl Shares {
+    /// A number above 0 that this shard has not used before.
+    pub fn number(&self) -> u64 {
+        self.last_number.update(|last| last + 1);
+        self.last_number.get()
+    }
+
+    /// Closes the share-partitions of a partition whose leader epoch has ended. Another leader may change their states.
+    pub fn resign(&self, partition: TopicPartition) {
+        let groups = self.served.borrow_mut().remove(&partition);
+        for served in groups.iter().flat_map(BTreeMap::values) {
+            served.close();
+        }
+    }
+
+    fn get(&self, group: &str, partition: TopicPartition) -> Option<Rc<Served>> {
+        self.served.borrow().get(&partition)?.get(group).cloned()
+    }
+
+    /// Closes a share-partition. The next fetch loads it again.
+    fn remove(&self, served: &Served) {
+        if served.is_closed() {
+            return;
+        }
+        served.close();
+        let mut all = self.served.borrow_mut();
+        if let Some(groups) = all.get_mut(&served.key.partition) {
+            groups.remove(&served.key.group);
+            if groups.is_empty() {
+                all.remove(&served.key.partition);
+            }
+        }
+    }
+}
+
+impl Shard {
+    /// The current settings of a share group.
+    pub fn share_settings(&self, group: &Arc<str>) -> Rc<Settings> {
+        let image = self.image();
+        let (version, known) = &mut *self.shares.settings.borrow_mut();
+        if *version != image.version() || known.len() > CACHED_SHARE_GROUPS_MAX {
+            *version = image.version();
+            known.clear();
+        }
+        let settings = known.entry(group.clone());
+        let settings = settings.or_insert_with(|| Rc::new(Settings::of(&image, group)));
+        settings.clone()
+    }
+
+    /// Adds a member to the share-partition of its group. If that is new, it begins to load.
+    fn join_share_partition(
+        self: &Rc<Self>,
+        member: &Member,
+        partition: TopicPartition,
+    ) -> Result<Rc<Served>, ErrorCode> {
+        let group = &member.group;
+        let hosted = self.partitions.get(partition);
+        let hosted = hosted.ok_or_else(|| self.partitions.not_hosted(partition))?;
+        if let Some(error) = hosted.state.borrow().refusal() {
+            return Err(error);
+        }
+        if let Some(served) = self.shares.get(group, partition) {
+            served.join(member);
+            return Ok(served);
+        }
+        let key = ShareKey {
+            group: group.clone(),
+            partition,
+        };
+        let served = Rc::new(Served::new(key, hosted, self.shares.number()));
+        let mut all = self.shares.served.borrow_mut();
+        let groups = all.entry(partition).or_default();
+        groups.insert(group.clone(), served.clone());
+        drop(all);
+        // The task may run at once, and would end without a member.
+        served.join(member);
+        self.spawn(keeper::keep(self.clone(), served.clone()));
+        Ok(served)
+    }
+}
+
+impl Settings {
+    fn of(image: &ClusterImage, group: &str) -> Settings {
+        let group = image.share_group(group);
+        let rules = Rules {
+            lock_ms: group.record_lock_duration_ms.into(),
+            deliveries_max: group.delivery_count_limit,
+            in_flight_max: group.record_locks_max as i64,
+            may_renew: group.may_renew,
+            has_dead_letters: group.dead_letter_topic.is_some() && image.share_version() >= 2,
+        };
+        Settings { group, rules }
+    }
+}

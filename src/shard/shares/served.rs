@@ -1,0 +1,133 @@
+//! A share-partition on its shard: the pure state machine, the members that use it, and the requests that wait for it.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use crate::calls::share::{Member, SessionId};
+use crate::protocol::ErrorCode;
+use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
+use crate::shard::partitions::hosted::Hosted;
+use crate::shard::timer::TaskBell;
+use crate::share_partition::SharePartition;
+use crate::share_state::{ShareKey, StateError};
+
+pub struct Served {
+    pub key: ShareKey,
+    pub hosted: Rc<Hosted>,
+    phase: RefCell<Phase>,
+    /// The members that have fetched, each with its latest session.
+    members: RefCell<BTreeMap<Arc<str>, SessionId>>,
+    /// See [`Seen`](crate::calls::share::Seen).
+    edition: Cell<u64>,
+    /// The fetches that wait for the next edition.
+    pub watchers: RefCell<BTreeMap<u64, Rc<TaskBell>>>,
+    /// The requests that wait for the next write.
+    pub writers: RefCell<Vec<Sender<Result<(), StateError>>>>,
+    /// Wakes the task that keeps the share-partition.
+    pub keeper: TaskBell,
+    /// True while a task writes to the dead-letter topic.
+    pub is_archiving: Cell<bool>,
+}
+
+enum Phase {
+    Loading,
+    /// The next fetch gets the error of the load.
+    Failed(ErrorCode),
+    Open(SharePartition),
+    Closed,
+}
+
+impl Served {
+    pub fn new(key: ShareKey, hosted: Rc<Hosted>, edition: u64) -> Served {
+        Served {
+            key,
+            hosted,
+            phase: RefCell::new(Phase::Loading),
+            members: RefCell::default(),
+            edition: Cell::new(edition),
+            watchers: RefCell::default(),
+            writers: RefCell::default(),
+            keeper: TaskBell::default(),
+            is_archiving: Cell::new(false),
+        }
+    }
+
+    /// Uses the state machine. `None` before it is loaded, and after it is closed.
+    pub fn with<T>(&self, work: impl FnOnce(&mut SharePartition) -> T) -> Option<T> {
+        match &mut *self.phase.borrow_mut() {
+            Phase::Open(state) => Some(work(state)),
+            Phase::Loading | Phase::Failed(_) | Phase::Closed => None,
+        }
+    }
+
+    pub fn loaded(&self, result: Result<SharePartition, ErrorCode>) {
+        if !self.is_closed() {
+            self.phase
+                .replace(result.map_or_else(Phase::Failed, Phase::Open));
+        }
+    }
+
+    /// The error of the load.
+    pub fn failure(&self) -> Option<ErrorCode> {
+        match *self.phase.borrow() {
+            Phase::Failed(error) => Some(error),
+            Phase::Loading | Phase::Open(_) | Phase::Closed => None,
+        }
+    }
+
+    /// Forgets all locks, and ends all waits.
+    pub fn close(&self) {
+        self.phase.replace(Phase::Closed);
+        self.writers.take();
+        self.wake_watchers();
+        self.keeper.ring();
+    }
+
+    pub fn is_closed(&self) -> bool {
+        matches!(*self.phase.borrow(), Phase::Closed)
+    }
+
+    pub fn edition(&self) -> u64 {
+        self.edition.get()
+    }
+
+    /// Other records can be acquired than before.
+    pub fn begin_edition(&self, edition: u64) {
+        self.edition.set(edition);
+        self.wake_watchers();
+    }
+
+    /// The result of the write with the changes that were just made.
+    pub fn next_write(&self) -> Receiver<Result<(), StateError>> {
+        let (sender, receiver) = oneshot();
+        self.writers.borrow_mut().push(sender);
+        self.keeper.ring();
+        receiver
+    }
+
+    /// A member fetches. Its locks belong to this session from now on.
+    pub fn join(&self, member: &Member) {
+        let mut members = self.members.borrow_mut();
+        members.insert(member.id.clone(), member.session);
+    }
+
+    /// True if this is the member's latest session, and it has not ended.
+    pub fn has(&self, member: &Member) -> bool {
+        self.members.borrow().get(&member.id) == Some(&member.session)
+    }
+
+    pub fn forget(&self, member: &Member) {
+        self.members.borrow_mut().remove(&member.id);
+        self.keeper.ring();
+    }
+
+    pub fn is_unused(&self) -> bool {
+        self.members.borrow().is_empty() && !self.is_archiving.get()
+    }
+
+    fn wake_watchers(&self) {
+        self.watchers.borrow().values().for_each(|bell| bell.ring());
+    }
+}
