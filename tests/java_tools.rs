@@ -9,8 +9,10 @@ mod common;
 
 use std::fs;
 use std::process::Command;
+use std::time::Duration;
 
 use common::broker::Kind;
+use common::wire::Connection;
 use common::{Broker, Options, client, deps, kafka};
 
 #[test]
@@ -161,6 +163,72 @@ fn verifiable_clients() {
     let said = tool(&broker, "VerifiableConsumer", &arguments, "");
     assert!(said.contains("\"maxOffset\":499"), "{said}");
     assert!(said.contains("\"offset\":500}],\"success\":true"), "{said}");
+}
+
+/// Members of share groups get their partitions soon, and their locks outlast a test.
+fn quick_share_groups() -> Options {
+    Options::quick_groups()
+        .set("group.share.min.heartbeat.interval.ms", 200)
+        .set("group.share.heartbeat.interval.ms", 200)
+        .set("group.share.assignment.interval.ms", 0)
+        .set("group.share.min.record.lock.duration.ms", 1000)
+        .set("group.share.max.record.lock.duration.ms", 3_600_000)
+        .set("group.share.record.lock.duration.ms", 3_600_000)
+        .set("share.coordinator.state.topic.num.partitions", 2)
+}
+
+#[test]
+fn share_consumers() {
+    if deps::kafka_class_path().is_none() {
+        return deps::skip("java_tools::share_consumers", "Java and Kafka's jars");
+    }
+    // One node cannot create a topic with two replicas, so dead letters wait for their topic until the restart.
+    let options = quick_share_groups()
+        .set("errors.deadletterqueue.auto.create.topics.enable", true)
+        .set("default.replication.factor", 2);
+    let mut broker = Broker::start(options);
+    let mut command = java();
+    command.arg(deps::root().join("tests/clients/java/Queues.java"));
+    client::run_with(
+        &broker.bootstrap(),
+        command,
+        Duration::from_secs(200),
+        || {
+            broker.kill();
+            broker.configure("default.replication.factor", "1");
+            broker.restart();
+        },
+    );
+}
+
+#[test]
+fn share_tools() {
+    if deps::kafka_class_path().is_none() {
+        return deps::skip("java_tools::share_tools", "Java and Kafka's jars");
+    }
+    let broker = Broker::start(quick_share_groups());
+    let mut connection = Connection::open(broker.address());
+    connection.create_topic("jobs", 4, &[]);
+    for group in ["console-share-consumer", "perf-share-consumer"] {
+        connection.configure(32, group, "share.auto.offset.reset", Some("earliest"));
+    }
+    for partition in (0..4).cycle().take(100) {
+        let batch = common::wire::batch(&[&b"job"[..]; 100]);
+        assert_eq!(connection.produce("jobs", partition, batch).0, 0);
+    }
+    let arguments = ["--topic", "jobs", "--max-messages", "3"];
+    let said = tool(&broker, "consumer.ConsoleShareConsumer", &arguments, "");
+    assert_eq!(said, "job\njob\njob\n");
+    let arguments = [
+        "--topic",
+        "jobs",
+        "--num-records",
+        "10000",
+        "--timeout",
+        "60000",
+    ];
+    let said = tool(&broker, "ShareConsumerPerformance", &arguments, "");
+    assert!(said.contains(", 10000, "), "{said}");
 }
 
 /// Runs one of Kafka's tools with this broker as its bootstrap server, and returns what it prints.

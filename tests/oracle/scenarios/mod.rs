@@ -24,6 +24,7 @@ mod offsets;
 mod partitions;
 mod produce;
 mod quotas;
+mod share_fetch;
 mod share_group;
 mod share_state;
 mod streams_group;
@@ -53,6 +54,7 @@ pub const ALL: &[Scenario] = &[
     ("transactions", transactions::run),
     ("fetch", fetch::run),
     ("fetch session", fetch_session::run),
+    ("share fetch", share_fetch::run),
     ("offsets", offsets::run),
     ("find coordinator", find_coordinator::run),
     ("group membership", group_membership::run),
