@@ -90,7 +90,7 @@ pub fn run(args: &ConsumeArgs) -> Result<ExitCode, CommandError> {
     }
 }
 
-fn fetch(
+pub fn fetch(
     cluster: &mut Cluster,
     topic: &Topic,
     leader: i32,
@@ -123,7 +123,7 @@ fn fetch(
 }
 
 /// Calls `on_batch` for each batch of an answer, with its partition.
-fn each_batch(
+pub fn each_batch(
     answer: &Answer,
     mut on_batch: impl FnMut(i32, &BatchView<'_>) -> Result<(), CommandError>,
 ) -> Result<(), CommandError> {

@@ -215,7 +215,7 @@ fn reset(
     Ok(ExitCode::SUCCESS)
 }
 
-fn commit(
+pub fn commit(
     cluster: &mut Cluster,
     group: &str,
     offsets: &BTreeMap<Place, i64>,

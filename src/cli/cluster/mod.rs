@@ -9,10 +9,13 @@
 
 mod config;
 mod consume;
+mod dlq;
 mod group;
 mod groups;
+mod letters;
 mod nodes;
 mod produce;
+mod redrive;
 mod status;
 mod table;
 mod topic;
@@ -39,6 +42,8 @@ pub enum ClusterCommand {
     Produce(produce::ProduceArgs),
     /// Read records.
     Consume(consume::ConsumeArgs),
+    /// Show the dead letters of share groups, write their records again, or delete them.
+    Dlq(dlq::DlqArgs),
     /// Show and change the settings of the brokers.
     Config(config::ConfigArgs),
     /// Show the health of the cluster in a few lines. Fails if partitions are offline.
@@ -126,6 +131,7 @@ pub fn run(command: &ClusterCommand) -> Result<ExitCode, CommandError> {
         ClusterCommand::Group(args) => group::run(args),
         ClusterCommand::Produce(args) => produce::run(args),
         ClusterCommand::Consume(args) => consume::run(args),
+        ClusterCommand::Dlq(args) => dlq::run(args),
         ClusterCommand::Config(args) => config::run(args),
         ClusterCommand::Status(args) => status::run(args),
     }

@@ -23,7 +23,7 @@ use crate::protocol::{ApiKey, Records};
 const PRODUCE_BY_NAME: i16 = 12;
 
 /// Records are sent in batches of about this size.
-const BATCH_BYTES: usize = 256 << 10;
+pub const BATCH_BYTES: usize = 256 << 10;
 
 #[derive(Clone, Debug, Args)]
 pub struct ProduceArgs {
@@ -181,7 +181,7 @@ fn add(batches: &mut Batches, partition: i32, line: &Line) {
 }
 
 /// Sends the batches, and waits until all replicas in sync have them. Returns the number of records.
-fn send(cluster: &mut Cluster, topic: &Topic, batches: Batches) -> Result<u64, CommandError> {
+pub fn send(cluster: &mut Cluster, topic: &Topic, batches: Batches) -> Result<u64, CommandError> {
     let mut written = 0;
     for (index, batch) in batches {
         let records = batch

@@ -307,7 +307,7 @@ fn grow(cluster: &mut Cluster, name: &str, partitions: i32) -> Result<(), Comman
     Ok(())
 }
 
-fn trim(
+pub fn trim(
     server: &ServerArgs,
     cluster: &mut Cluster,
     name: &str,
