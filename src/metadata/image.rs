@@ -345,6 +345,13 @@ impl ClusterImage {
         records.map(|it| &*it.resource_name).collect()
     }
 
+    /// The groups that have a value of their own for a setting.
+    pub fn groups_with_setting<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        let records = self.carried.configs(GROUP_RESOURCE, None);
+        let records = records.filter(move |it| it.name == name && it.value.is_some());
+        records.map(|it| &*it.resource_name)
+    }
+
     /// The SCRAM credential of a user.
     pub fn credential(&self, mechanism: i8, user: &str) -> Option<&UserScramCredentialRecord> {
         self.carried.credential(mechanism, user)

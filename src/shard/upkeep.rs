@@ -16,6 +16,7 @@ use crate::partition::Effects;
 use crate::shard::Shard;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
+use crate::shard::shares::expiry;
 use crate::shard::timer::sleep;
 
 /// Checks connections and partitions periodically.
@@ -57,6 +58,7 @@ pub async fn run_periodic(shard: Rc<Shard>) {
         if shard.id.index() == 0 && quotas.is_due(now.mono) {
             shard.clients.quotas.forget_idle();
         }
+        expiry::follow_settings(&shard);
         let tasks = Tasks {
             retention: retention.is_due(now.mono),
             expire_producers: producers.is_due(now.mono),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{Rules, Run, SharePartition, Span, State};
+use super::{Cause, Change, Rules, Run, SharePartition, Span, State};
 use crate::base::{MonoMs, Offset};
 
 /// The meaning of a member's limit on records (KIP-1206).
@@ -27,8 +27,8 @@ pub struct Wish {
 #[derive(Clone, Copy, Debug)]
 pub struct LogBatch {
     pub span: Span,
-    /// True if its transaction was aborted, and the group reads only committed records.
-    pub is_aborted: bool,
+    /// True if the group passes over it, as over an aborted transaction with `read_committed`.
+    pub is_skipped: bool,
 }
 
 /// Offsets that a member has acquired. Some may have no record, or a control record. The member reports those as gaps.
@@ -92,6 +92,30 @@ impl SharePartition {
         }
         self.advance();
         call.acquired
+    }
+
+    /// Sends the available records before the offset `young` to the dead-letter topic, as far as they may be in flight.
+    pub fn give_up(&mut self, (from, log): (Offset, &[LogBatch]), young: Offset, rules: &Rules) {
+        let mut next = from;
+        for batch in log {
+            self.skip(Span::new(next, batch.span.first.plus(-1)));
+            self.advance();
+            let end = young.min(self.end().plus(self.room(rules).max(0)));
+            let span = batch.span.within(Span::new(from, end.plus(-1)));
+            if batch.is_skipped {
+                self.skip(span);
+            } else {
+                for run in self.available(span) {
+                    run.change = Change::to(State::Archiving(Cause::Expired));
+                }
+                self.is_write_due = true;
+            }
+            next = batch.span.last.next();
+            if next >= end {
+                break;
+            }
+        }
+        self.advance();
     }
 
     /// Puts offsets in flight that were never delivered, from the first of `rest` on. It ends with a batch of the log.
@@ -163,7 +187,7 @@ impl SharePartition {
         let within = log[from..]
             .iter()
             .take_while(|it| it.span.first <= span.last);
-        for batch in within.filter(|batch| batch.is_aborted) {
+        for batch in within.filter(|batch| batch.is_skipped) {
             self.skip(batch.span.within(span));
         }
     }

@@ -27,11 +27,12 @@ pub struct Origin {
 }
 
 impl Cause {
-    /// The value of the header [`MESSAGE`]. Programs compare it, so it is Kafka's.
+    /// The value of the header [`MESSAGE`]. Programs compare it, so the first two are Kafka's.
     fn message(self) -> &'static str {
         match self {
             Cause::Rejected => "Offset rejected by client.",
             Cause::DeliveryLimit => "Offset delivery count exceeded the threshold.",
+            Cause::Expired => "Offset not acknowledged in time.",
         }
     }
 }

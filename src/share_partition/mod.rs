@@ -71,6 +71,8 @@ pub struct Rules {
 pub enum Cause {
     Rejected,
     DeliveryLimit,
+    /// Nobody has acknowledged it in time.
+    Expired,
 }
 
 /// Records that wait for the dead-letter topic.
@@ -106,6 +108,7 @@ impl State {
     fn stored(batch: &StateBatch, rules: &Rules) -> State {
         match batch.delivery_state {
             2 => State::Acknowledged,
+            3 if batch.delivery_count == 0 => State::Archiving(Cause::Expired),
             3 if batch.delivery_count < rules.deliveries_max => State::Archiving(Cause::Rejected),
             3 => State::Archiving(Cause::DeliveryLimit),
             4 => State::Archived,
@@ -156,7 +159,7 @@ impl Run {
     }
 
     fn is_available(&self) -> bool {
-        self.state == State::Available
+        self.state == State::Available && self.change.is_none()
     }
 
     /// The member that may acknowledge the records, and the end of its lock.
@@ -229,9 +232,9 @@ impl SharePartition {
         self.is_start_safe
     }
 
-    /// Asks for a write, which makes the start offset safe.
+    /// Asks for a write, unless the start offset is safe.
     pub fn secure_start(&mut self) {
-        self.is_write_due = true;
+        self.is_write_due |= !self.is_start_safe;
     }
 
     /// The log begins at this offset now. Records before it are not delivered again.
@@ -345,20 +348,25 @@ impl SharePartition {
     /// Archives the offsets of a span that could still be acquired, because the log has no records to deliver there. This
     /// needs no write: the next leader finds the same in the log.
     fn skip(&mut self, span: Span) {
+        for run in self.available(span) {
+            run.state = State::Archived;
+        }
+    }
+
+    /// Puts all offsets of a span in flight, from the start offset on. Returns the available ones.
+    fn available(&mut self, span: Span) -> impl Iterator<Item = &mut Run> {
         let span = Span::new(span.first.max(self.start), span.last);
         let (mut next, mut holes) = (span.first, Vec::new());
         for run in self.isolate(span) {
             holes.push(Span::new(next, run.span.first.plus(-1)));
             next = run.span.last.next();
-            if run.is_available() {
-                run.state = State::Archived;
-            }
         }
         holes.push(Span::new(next, span.last));
         for hole in holes.into_iter().filter(|hole| !hole.is_empty()) {
-            let run = Run::new(hole, State::Archived, 0);
+            let run = Run::new(hole, State::Available, 0);
             self.runs.insert(hole.first, run);
         }
+        self.isolate(span).filter(|run| run.is_available())
     }
 
     /// The last run that begins at or before an offset.

@@ -51,7 +51,7 @@ fn fetch(partition: &mut SharePartition, log: &[(i64, i64)], wish: Wish) -> Vec<
     let log = log.iter().filter(|(_, last)| *last >= from.get());
     let log = log.map(|(first, last)| LogBatch {
         span: span(*first, *last),
-        is_aborted: false,
+        is_skipped: false,
     });
     let log: Vec<_> = log.collect();
     let acquired = partition.acquire(&"a".into(), wish, (from, &log), &RULES, MonoMs(0));

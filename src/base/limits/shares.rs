@@ -21,3 +21,8 @@ pub const DEAD_LETTER_WRITE_MS_MAX: u64 = 20_000;
 
 /// One read of records that are copied into dead letters.
 pub const DEAD_LETTER_READ_BYTES_MAX: usize = 1 << 20;
+
+/// The time between two searches for records that a share group has not acknowledged in time. Within these bounds, it is a
+/// tenth of the group's limit. A search loads the share-partitions that have no members.
+pub const EXPIRY_INTERVAL_MS_MIN: i64 = 1_000;
+pub const EXPIRY_INTERVAL_MS_MAX: i64 = 10_000;

@@ -32,6 +32,7 @@ pub(in crate::metadata) const GROUP_CONFIGS: &[ConfigDef] = defs! {
     string "streams.assignor.name";
     string "errors.deadletterqueue.topic.name" = "";
     boolean "errors.deadletterqueue.copy.record.enable" = "false";
+    long "ringlog.deadletterqueue.after.ms", at_least(1000), internal;
 };
 
 /// Every setting of a client metrics subscription.

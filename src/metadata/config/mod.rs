@@ -47,7 +47,9 @@ pub(super) use group_table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
 pub use listener::{Listener, security_protocol};
 pub use peers::{PeerSecurity, Peers};
 pub use security::{ListenerSecurity, Logins, SecurityProtocol};
-pub use share_settings::{ShareGroupSettings, ShareOffsetReset, ShareStateSettings};
+pub use share_settings::{
+    DEAD_LETTER_AFTER_MS, ShareGroupSettings, ShareOffsetReset, ShareStateSettings,
+};
 pub use tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
 pub use topic::{ThrottledReplicas, TopicConfig};
 pub use topic_table::{TOPIC_CONFIGS, topic_config_def};

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use super::BrokerConfig;
 use super::def::Value;
 
+pub const DEAD_LETTER_AFTER_MS: &str = "ringlog.deadletterqueue.after.ms";
+
 /// The settings of a share group. Its own settings override the broker's.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ShareGroupSettings {
@@ -26,6 +28,8 @@ pub struct ShareGroupSettings {
     pub dead_letter_topic: Option<String>,
     /// True if a dead letter has the key and the value of its record.
     pub dead_letter_copies_record: bool,
+    /// The age at which a record that nobody has acknowledged goes to the dead-letter topic.
+    pub dead_letter_after_ms: Option<i64>,
 }
 
 /// The start of a new share-partition (`share.auto.offset.reset`).
@@ -87,6 +91,7 @@ impl BrokerConfig {
             read_committed: text("share.isolation.level") == "read_committed",
             may_renew: !text("share.renew.acknowledge.enable").eq_ignore_ascii_case("false"),
             dead_letter_topic: (!dead_letter_topic.is_empty()).then(|| dead_letter_topic.into()),
+            dead_letter_after_ms: text(DEAD_LETTER_AFTER_MS).parse().ok(),
             dead_letter_copies_record: text("errors.deadletterqueue.copy.record.enable")
                 .eq_ignore_ascii_case("true"),
         }

@@ -67,7 +67,7 @@ async fn acquire_one(
         return Ok(part);
     };
     let (hosted, changes) = (&served.hosted, served.hosted.changes());
-    let read = match read(shard, hosted, from, budget, settings).await {
+    let read = match read(shard, hosted, from, budget.bytes_max, settings).await {
         // The start of the log has moved meanwhile.
         Err(ErrorCode::OffsetOutOfRange) => return Ok(SharePart::default()),
         read => read?,
@@ -103,7 +103,7 @@ async fn acquire_one(
 }
 
 /// The state of a share-partition. If records can be acquired, also their first offset and the end of those in flight.
-fn look(served: &Served, settings: &Settings) -> (Seen, Option<(Offset, Offset)>) {
+pub(super) fn look(served: &Served, settings: &Settings) -> (Seen, Option<(Offset, Offset)>) {
     let offsets = served.hosted.state.borrow().offsets();
     let readable_end = match settings.group.read_committed {
         true => offsets.last_stable,
@@ -129,14 +129,14 @@ fn look(served: &Served, settings: &Settings) -> (Seen, Option<(Offset, Offset)>
     (seen, wanted.flatten())
 }
 
-async fn read(
+pub(super) async fn read(
     shard: &Rc<Shard>,
     hosted: &Hosted,
     offset: Offset,
-    budget: Budget,
+    bytes_max: usize,
     settings: &Settings,
 ) -> Result<FetchPart, ErrorCode> {
-    let max_bytes = budget.bytes_max.min(SHARE_READ_BYTES_MAX);
+    let max_bytes = bytes_max.min(SHARE_READ_BYTES_MAX);
     let job = FetchJob {
         items: vec![FetchItem {
             partition: hosted.id,
@@ -162,10 +162,14 @@ async fn read(
     }
 }
 
-fn log_batches(hosted: &Hosted, batches: &[BatchAt], settings: &Settings) -> Vec<LogBatch> {
+pub(super) fn log_batches(
+    hosted: &Hosted,
+    batches: &[BatchAt],
+    settings: &Settings,
+) -> Vec<LogBatch> {
     let log_batch = |BatchAt { header, .. }: &BatchAt| LogBatch {
         span: Span::new(header.base_offset, header.last_offset()),
-        is_aborted: settings.group.read_committed
+        is_skipped: settings.group.read_committed
             && !header.attributes.is_control()
             && hosted.fate(header) == Fate::Aborted,
     };

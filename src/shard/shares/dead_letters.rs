@@ -145,6 +145,18 @@ async fn write_some(
     }
 }
 
+/// Fails with the reason if a group has no topic that takes its dead letters.
+pub async fn check_destination(shard: &Rc<Shard>, group: &Arc<str>) -> Result<(), String> {
+    if shard.image().share_version() < 2 {
+        return Err("dead-letter queues need the feature share.version=2".to_owned());
+    }
+    let name = shard.share_settings(group).group.dead_letter_topic.clone();
+    match destination(shard, &name.unwrap_or_default(), Offset(-1)).await {
+        Ok(_) => Ok(()),
+        Err(Failure::Passing(why) | Failure::Lasting(_, why)) => Err(why),
+    }
+}
+
 /// The dead-letter topic with this name, if the settings allow it. They keep a group's administrator from writing to any
 /// topic with the broker's rights.
 async fn destination(shard: &Rc<Shard>, name: &str, last: Offset) -> Result<Arc<Topic>, Failure> {

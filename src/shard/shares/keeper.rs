@@ -59,7 +59,7 @@ async fn load(shard: &Rc<Shard>, served: &Served) -> Result<SharePartition, Erro
 }
 
 /// The offset at which a group begins, by `share.auto.offset.reset`.
-async fn first_offset(
+pub(super) async fn first_offset(
     shard: &Rc<Shard>,
     served: &Served,
     reset: ShareOffsetReset,

@@ -8,16 +8,18 @@
 //! | fetches | [`acquire`] |
 //! | acknowledgements, and members that leave | [`acknowledge`] |
 //! | the dead-letter topic | [`dead_letters`] |
+//! | records that nobody acknowledges in time | [`expiry`] |
 
 pub(crate) mod acknowledge;
 pub(crate) mod acquire;
 pub(crate) mod dead_letters;
+pub(crate) mod expiry;
 pub(crate) mod keeper;
 mod pieces;
 pub(crate) mod served;
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -40,6 +42,10 @@ pub struct Shares {
     served: RefCell<BTreeMap<TopicPartition, ByGroup<Served>>>,
     /// The settings of groups in the image with this version.
     settings: RefCell<(i64, ByGroup<Settings>)>,
+    /// The groups whose old records are looked for.
+    expiring: RefCell<BTreeSet<Arc<str>>>,
+    /// The version of the last image that was searched for such groups.
+    expiring_as_of: Cell<i64>,
     last_number: Cell<u64>,
 }
 

@@ -27,6 +27,8 @@ enum Step {
     /// The write in flight ends: if it has reached the coordinator, and if the leader knows that. The next one begins.
     Write(bool, bool),
     DeadLetters,
+    /// The records before this offset are too old.
+    GiveUp(i64),
     DeleteRecords(i64),
     Crash,
 }
@@ -44,6 +46,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         10 => Just(Step::Write(true, true)),
         2 => any::<bool>().prop_map(|has_arrived| Step::Write(has_arrived, false)),
         2 => Just(Step::DeadLetters),
+        1 => (0..30i64).prop_map(Step::GiveUp),
         1 => (0..4i64).prop_map(Step::DeleteRecords),
         1 => Just(Step::Crash),
     ];
@@ -58,7 +61,7 @@ fn logs() -> impl Strategy<Value = Vec<LogBatch>> {
             next += gap.max(0) + len;
             LogBatch {
                 span: span(next - len, next - 1),
-                is_aborted: kind == 0,
+                is_skipped: kind == 0,
             }
         };
         batches.into_iter().map(batch).collect()
@@ -109,7 +112,7 @@ struct World {
 impl World {
     fn has_record(&self, offset: i64) -> bool {
         let has =
-            |it: &LogBatch| !it.is_aborted && !it.span.within(span(offset, offset)).is_empty();
+            |it: &LogBatch| !it.is_skipped && !it.span.within(span(offset, offset)).is_empty();
         offset >= self.log_start && self.log.iter().any(has)
     }
 
@@ -145,6 +148,7 @@ impl World {
                     }
                 }
             }
+            Step::GiveUp(young) => self.give_up(young),
             Step::DeleteRecords(count) => {
                 self.log_start = (self.log_start + count).min(self.slots.len() as i64);
             }
@@ -159,7 +163,8 @@ impl World {
             return assert!(self.partition.room(&self.rules) <= 0);
         };
         let is_available = |offset: &i64| {
-            self.has_record(*offset) && self.slots[*offset as usize].state == AVAILABLE
+            let slot = &self.slots[*offset as usize];
+            self.has_record(*offset) && slot.state == AVAILABLE && slot.change.is_none()
         };
         let first = (0..self.slots.len() as i64).find(is_available);
         assert!(first.is_none_or(|first| from.get() <= first));
@@ -174,15 +179,41 @@ impl World {
         assert!(acquired.is_sorted_by(|a, b| a.span.last < b.span.first));
         for it in acquired {
             assert!(read.last().is_some_and(|end| it.span.last <= end.span.last));
-            let is_aborted =
-                |batch: &LogBatch| batch.is_aborted && !batch.span.within(it.span).is_empty();
-            assert!(!read.iter().any(is_aborted) && it.span.first.get() >= self.log_start);
+            let is_skipped =
+                |batch: &LogBatch| batch.is_skipped && !batch.span.within(it.span).is_empty();
+            assert!(!read.iter().any(is_skipped) && it.span.first.get() >= self.log_start);
             for slot in &mut self.slots[it.span.first.get() as usize..=it.span.last.get() as usize]
             {
                 assert_eq!((slot.state, slot.count + 1), (AVAILABLE, it.delivery_count));
-                assert!(it.delivery_count <= self.rules.deliveries_max);
+                assert!(slot.change.is_none() && it.delivery_count <= self.rules.deliveries_max);
                 (slot.state, slot.count) = (ACQUIRED, it.delivery_count);
                 slot.lock = (member, self.now + self.rules.lock_ms as u64);
+            }
+        }
+    }
+
+    fn give_up(&mut self, young: i64) {
+        self.partition.skip_to(Offset(self.log_start));
+        let Some(from) = self.partition.next_offset(&self.rules) else {
+            return;
+        };
+        let read = self.log.iter().filter(|it| it.span.last >= from);
+        let read: Vec<_> = read.copied().collect();
+        (self.partition).give_up((from, &read), Offset(young), &self.rules);
+        let has_moved = self.partition.next_offset(&self.rules) != Some(from);
+        assert!(read.is_empty() || from.get() >= young || has_moved);
+        for run in self
+            .partition
+            .runs
+            .values()
+            .filter(|it| it.change.is_some())
+        {
+            for offset in run.span.first.get()..=run.span.last.get() {
+                if self.slots[offset as usize].change.is_none() {
+                    assert!(offset < young && self.has_record(offset));
+                    assert_eq!(self.slots[offset as usize].state, AVAILABLE);
+                    self.slots[offset as usize].change = Some((ARCHIVING, false));
+                }
             }
         }
     }
@@ -267,7 +298,7 @@ impl World {
             (slot.change, slot.has_letter) = (None, false);
             if offset < self.stored_start {
                 slot.state = ARCHIVED;
-            } else if slot.count > 0 {
+            } else if slot.stored != (0, AVAILABLE) {
                 batches.push(StateBatch {
                     first_offset: Offset(offset),
                     last_offset: Offset(offset),

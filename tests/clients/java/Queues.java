@@ -26,7 +26,8 @@ public class Queues {
     public static void main(String[] arguments) throws Exception {
         admin = Admin.create(properties());
         kill();
-        List<Callable<Void>> all = List.of(Queues::implicit, Queues::deadLetters, Queues::locks, Queues::transactions);
+        List<Callable<Void>> all = List.of(Queues::implicit, Queues::deadLetters, Queues::locks, Queues::transactions,
+            Queues::expiry);
         for (Future<Void> done : Executors.newCachedThreadPool(Queues::daemon).invokeAll(all)) done.get();
         System.out.println("{\"ok\": true}");
         System.exit(0);
@@ -142,6 +143,23 @@ public class Queues {
             while (!seen.contains(5)) next(consumer).forEach(record -> seen.add(number(record)));
         }
         check(seen.equals(List.of(3, 5)), seen);
+        return null;
+    }
+
+    /** A group without members has more old records than may be in flight. They move, and a young one stays. */
+    static Void expiry() throws Exception {
+        prepare("late", 1, DLQ + "dlq.late", COPY, "share.partition.max.record.locks=100",
+            "ringlog.deadletterqueue.after.ms=1000");
+        admin.alterShareGroupOffsets("late", Map.of(new TopicPartition("late", 0), 0L)).all().get();
+        produce("late", 1, 250);
+        try (var producer = producer()) {
+            producer.send(new ProducerRecord<>("late", 0, System.currentTimeMillis() + 3_000_000, "k", "250"));
+        }
+        List<String> letters = letters("dlq.late", 250);
+        check(letters.get(249).equals("k249 249 late 0 249 late 0 Offset not acknowledged in time."), letters);
+        try (var consumer = consumer("late")) {
+            check(number(next(consumer).get(0)) == 250, "an expired record is delivered");
+        }
         return null;
     }
 

@@ -1,0 +1,178 @@
+//! Moves records that are older than `ringlog.deadletterqueue.after.ms` to the dead-letter topic of their share group.
+//!
+//! This also works while the group has no members. Each shard regularly asks the group's coordinator for its partitions,
+//! and visits those that it leads, like a member.
+
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::base::limits::{EXPIRY_INTERVAL_MS_MAX, EXPIRY_INTERVAL_MS_MIN, SHARE_READ_BYTES_MAX};
+use crate::base::{Offset, PartitionIndex, TopicPartition};
+use crate::calls::share::{Member, ShareWatchJob};
+use crate::group::ListShares;
+use crate::io::executor::yield_to_io;
+use crate::metadata::Elsewhere;
+use crate::metadata::config::{DEAD_LETTER_AFTER_MS, ShareOffsetReset};
+use crate::metadata::topic_name::CONSUMER_OFFSETS;
+use crate::protocol::messages::describe_share_group_offsets::{
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
+    DescribeShareGroupOffsetsResponse,
+};
+use crate::shard::Shard;
+use crate::shard::coordinators::route::{ask, find_coordinator};
+use crate::shard::shares::acquire::{log_batches, look, read};
+use crate::shard::shares::served::Served;
+use crate::shard::shares::{dead_letters, keeper, pieces};
+use crate::shard::timer::sleep;
+
+/// Starts a task for each group that has got the setting since the last call.
+pub fn follow_settings(shard: &Rc<Shard>) {
+    let image = shard.image();
+    if shard.shares.expiring_as_of.replace(image.version()) == image.version() {
+        return;
+    }
+    for group in image.groups_with_setting(DEAD_LETTER_AFTER_MS) {
+        let is_new = shard.shares.expiring.borrow_mut().insert(group.into());
+        if is_new {
+            shard.spawn(watch_group(shard.clone(), group.into()));
+        }
+    }
+}
+
+/// Runs until the group no longer has the setting.
+async fn watch_group(shard: Rc<Shard>, group: Arc<str>) {
+    // No consumer has an empty id.
+    let member = Arc::new(Member {
+        group: group.clone(),
+        id: "".into(),
+        session: (shard.id, 0),
+    });
+    let mut has_warned = false;
+    while let Some(after_ms) = shard.share_settings(&group).group.dead_letter_after_ms {
+        let partitions = led_here(&shard, &group).await.unwrap_or_default();
+        if !partitions.is_empty() {
+            // Without a topic for the letters, the records would be skipped.
+            match dead_letters::check_destination(&shard, &group).await {
+                Ok(()) => {
+                    has_warned = false;
+                    partitions
+                        .iter()
+                        .for_each(|it| visit(&shard, &member, *it, after_ms));
+                }
+                Err(why) if !std::mem::replace(&mut has_warned, true) => {
+                    tracing::warn!(%group, "{DEAD_LETTER_AFTER_MS} has no effect: {why}");
+                }
+                Err(_) => {}
+            }
+        }
+        let pause_ms = (after_ms / 10).clamp(EXPIRY_INTERVAL_MS_MIN, EXPIRY_INTERVAL_MS_MAX);
+        sleep(Duration::from_millis(pause_ms.unsigned_abs())).await;
+    }
+    shard.shares.expiring.borrow_mut().remove(&group);
+}
+
+/// The partitions of a group that this shard leads. `None` if the group's coordinator does not answer.
+async fn led_here(shard: &Rc<Shard>, group: &Arc<str>) -> Option<Vec<TopicPartition>> {
+    let image = shard.image();
+    let mut all = Vec::new();
+    if let Err(Elsewhere::LedBy(node)) = find_coordinator(&image, CONSUMER_OFFSETS, group) {
+        let request = DescribeShareGroupOffsetsRequest {
+            groups: vec![DescribeShareGroupOffsetsRequestGroup {
+                group_id: group,
+                topics: None,
+            }],
+        };
+        let answer = shard.links.call(&image, node, 0, &request).await.ok()?;
+        let response: DescribeShareGroupOffsetsResponse<'_> = answer.read().ok()?;
+        for topic in response.groups.iter().flat_map(|group| &group.topics) {
+            let indexes = topic.partitions.iter().map(|it| it.partition_index);
+            all.extend(indexes.map(|index| (topic.topic_id, PartitionIndex(index))));
+        }
+    } else {
+        for (topic, indexes) in ask(shard, group, ListShares(group.as_ref().into()))
+            .await
+            .ok()?
+        {
+            all.extend(indexes.iter().map(|index| (topic, *index)));
+        }
+    }
+    let routes = all.into_iter();
+    let routes = routes.filter_map(|(id, index)| image.route(image.topic_by_id(id)?, index).ok());
+    let own = routes.filter(|route| route.owner == shard.id);
+    Some(own.map(|route| route.partition).collect())
+}
+
+/// Begins to look for old records in a partition, unless the last visit still lasts.
+fn visit(shard: &Rc<Shard>, member: &Arc<Member>, partition: TopicPartition, after_ms: i64) {
+    let known = shard.shares.get(&member.group, partition);
+    if known.is_some_and(|served| served.has(member)) {
+        return;
+    }
+    let Ok(served) = shard.join_share_partition(member, partition) else {
+        return;
+    };
+    let (shard, member) = (shard.clone(), member.clone());
+    shard.clone().spawn(async move {
+        let young = ShareOffsetReset::ByDurationMs(after_ms);
+        if let Ok(young) = keeper::first_offset(&shard, &served, young).await {
+            while give_up_some(&shard, &served, &member, young)
+                .await
+                .is_some()
+            {
+                yield_to_io().await;
+            }
+        }
+        served.forget(&member);
+    });
+}
+
+/// Gives up records before an offset, or waits until that may be possible. `None` if the visit is over.
+async fn give_up_some(
+    shard: &Rc<Shard>,
+    served: &Served,
+    member: &Arc<Member>,
+    young: Offset,
+) -> Option<()> {
+    let settings = shard.share_settings(&member.group);
+    if served.is_closed() || served.failure().is_some() || !settings.rules.has_dead_letters {
+        return None;
+    }
+    // Otherwise the next visit would begin at the end of the log again.
+    served.with(|state| state.secure_start());
+    served.keeper.ring();
+    let (seen, wanted) = look(served, &settings);
+    let Some((from, end)) = wanted else {
+        // The state is loading, or too many records are in flight.
+        let has_old = served.with(|state| state.end() < young) != Some(false);
+        let job = ShareWatchJob {
+            member: member.clone(),
+            seen: vec![(served.key.partition, seen)],
+            deadline: shard.now().mono.plus_ms(EXPIRY_INTERVAL_MS_MAX),
+        };
+        if !has_old || seen.high_watermark.is_some() {
+            return None;
+        }
+        shard.ask(shard.id, job).await;
+        return (served.edition() != seen.edition).then_some(());
+    };
+    if from >= young {
+        return None;
+    }
+    let (hosted, changes) = (&served.hosted, served.hosted.changes());
+    let read = read(shard, hosted, from, SHARE_READ_BYTES_MAX, &settings)
+        .await
+        .ok()?;
+    let end = end.plus(settings.rules.in_flight_max).min(young);
+    let batches = pieces::batches(&read.pieces, end).await.ok()?;
+    if batches.is_empty() || hosted.changes() != changes {
+        return None;
+    }
+    let mut log = log_batches(hosted, &batches, &settings);
+    for (batch, found) in log.iter_mut().zip(&batches) {
+        batch.is_skipped |= found.header.attributes.is_control();
+    }
+    served.with(|state| state.give_up((from, &log), young, &settings.rules))?;
+    served.keeper.ring();
+    Some(())
+}
