@@ -182,23 +182,13 @@ fn share_consumers() {
     if deps::kafka_class_path().is_none() {
         return deps::skip("java_tools::share_consumers", "Java and Kafka's jars");
     }
-    // One node cannot create a topic with two replicas, so dead letters wait for their topic until the restart.
-    let options = quick_share_groups()
-        .set("errors.deadletterqueue.auto.create.topics.enable", true)
-        .set("default.replication.factor", 2);
+    let options =
+        quick_share_groups().set("errors.deadletterqueue.auto.create.topics.enable", true);
     let mut broker = Broker::start(options);
     let mut command = java();
     command.arg(deps::root().join("tests/clients/java/Queues.java"));
-    client::run_with(
-        &broker.bootstrap(),
-        command,
-        Duration::from_secs(200),
-        || {
-            broker.kill();
-            broker.configure("default.replication.factor", "1");
-            broker.restart();
-        },
-    );
+    command.args((broker.kind() == Kind::Ringlog).then_some("expiry"));
+    client::run(&mut broker, command, Duration::from_secs(150));
 }
 
 #[test]

@@ -102,6 +102,15 @@ pub const NAMED: &[Named] = &[
         },
     },
     Named {
+        name: "refused acknowledgements in words of our own",
+        reason: "Kafka's messages speak of its cache, and a wrong request gets none.",
+        covers: |d| {
+            (d.is(ApiKey::ShareFetch) || d.is(ApiKey::ShareAcknowledge))
+                && d.path.contains("].partitions[")
+                && d.path.ends_with("error_message")
+        },
+    },
+    Named {
         name: "a refusal says why",
         reason: "Kafka leaves the error message of many refused batches empty; a code alone does not tell what is wrong.",
         covers: |d| {

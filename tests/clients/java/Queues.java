@@ -1,5 +1,4 @@
 // Java's KafkaShareConsumer in all its modes, the dead-letter queue, and a kill of the broker.
-// The broker cannot create topics by itself before the kill, and can afterwards.
 
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
@@ -26,8 +25,9 @@ public class Queues {
     public static void main(String[] arguments) throws Exception {
         admin = Admin.create(properties());
         kill();
-        List<Callable<Void>> all = List.of(Queues::implicit, Queues::deadLetters, Queues::locks, Queues::transactions,
-            Queues::expiry);
+        List<Callable<Void>> all = new ArrayList<>();
+        all.addAll(List.of(Queues::implicit, Queues::deadLetters, Queues::locks, Queues::transactions));
+        if (List.of(arguments).contains("expiry")) all.add(Queues::expiry);
         for (Future<Void> done : Executors.newCachedThreadPool(Queues::daemon).invokeAll(all)) done.get();
         System.out.println("{\"ok\": true}");
         System.exit(0);

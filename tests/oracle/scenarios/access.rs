@@ -108,6 +108,7 @@ pub fn run(pair: &mut Pair) {
     topics::run(pair);
     groups::run(pair);
     share_groups::run(pair);
+    super::share_fetch::denied(pair);
     transactions::run(pair);
     cluster::run(pair);
 }

@@ -4,11 +4,14 @@ use ringlog::protocol::ApiKey;
 use ringlog::protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig,
 };
+use ringlog::protocol::messages::write_share_group_state as state;
 use ringlog::protocol::messages::{
-    IncrementalAlterConfigsRequest, ShareAcknowledgeRequest, ShareFetchRequest,
-    ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, share_acknowledge, share_fetch,
+    FetchResponse, IncrementalAlterConfigsRequest, ShareAcknowledgeRequest, ShareFetchRequest,
+    ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, WriteShareGroupStateRequest,
+    share_acknowledge, share_fetch,
 };
 
+use super::fetch::{Fetch as Read, fetch_request};
 use super::find_coordinator::settle_coordinators;
 use super::produce::append;
 use crate::batches::plain;
@@ -77,33 +80,101 @@ pub fn run(pair: &mut Pair) {
     settle_coordinators(pair);
     for version in pair.versions(ApiKey::ShareFetch) {
         let name = format!("sf-{version}");
-        prepare(pair, &name);
+        prepare(pair, &name, &[]);
         for (what, member, epoch, asks) in STEPS {
             if version >= 2 || !matches!(asks, Strictly(_) | Renew(_)) {
-                let build = |side: &Side| step(side, version, &name, (member, *epoch), *asks);
+                let build =
+                    |side: &Side| step(side, version, [&name, member, &name], *epoch, *asks);
                 pair.ask(what, build);
             }
+        }
+    }
+    dead_letters(pair);
+}
+
+/// A leader finds a record that a crash has left on its way to the dead-letter topic. Then a member rejects another one.
+fn dead_letters(pair: &mut Pair) {
+    let (name, letters) = ("sf-dead", "dlq.sf-dead");
+    pair.create_topic(
+        letters,
+        1,
+        &[("errors.deadletterqueue.group.enable", "true")],
+    );
+    let settings = [
+        ("errors.deadletterqueue.topic.name", letters),
+        ("errors.deadletterqueue.copy.record.enable", "true"),
+    ];
+    prepare(pair, name, &settings);
+    pair.ask("the state after a crash", |side| {
+        request(0, &archiving(side, name))
+    });
+    for (epoch, asks) in (0i32..).zip([Fetch(1, &[]), Acknowledge(&[(5, 5, &[3])])]) {
+        pair.ask("dead letters", |side| {
+            step(side, 2, [name, "a", name], epoch, asks)
+        });
+        let next = |side: &Side| fetch_request(side, 12, Read::from(letters, 0, epoch.into()));
+        pair.until("the next letter", next, |answer| {
+            let answer: FetchResponse<'_> = answer.decode();
+            answer.responses[0].partitions[0].high_watermark > i64::from(epoch)
+        });
+        pair.ask("the next letter", next);
+    }
+}
+
+/// Stores that the first record is being archived.
+fn archiving<'a>(side: &Side, name: &'a str) -> WriteShareGroupStateRequest<'a> {
+    let partition = state::PartitionData {
+        state_epoch: 1000,
+        state_batches: vec![state::StateBatch {
+            first_offset: 0,
+            last_offset: 0,
+            delivery_state: 3,
+            delivery_count: 1,
+        }],
+        ..Default::default()
+    };
+    WriteShareGroupStateRequest {
+        group_id: name,
+        topics: vec![state::WriteStateData {
+            topic_id: side.topic_id(name),
+            partitions: vec![partition],
+        }],
+    }
+}
+
+/// The client may not read the group `describes`, nor the topic with that name.
+pub fn denied(pair: &mut Pair) {
+    const ACCEPT: Acks = &[(0, 0, &[1])];
+    for group in ["describes", "reads"] {
+        for (epoch, asks) in (0..).zip([Fetch(1, &[]), Fetch(1, ACCEPT), Acknowledge(ACCEPT)]) {
+            pair.ask("a share consumer", |side| {
+                step(side, 2, [group, "a", "describes"], epoch, asks)
+            });
         }
     }
 }
 
 /// Creates a topic with records, and a group with the same name that reads it from the start.
-fn prepare(pair: &mut Pair, name: &str) {
+fn prepare(pair: &mut Pair, name: &str, settings: &[(&str, &str)]) {
     pair.create_topic(name, 1, &[]);
     for _ in 0..10 {
         pair.ask("records", |side| {
             append(side, 9, name, &plain(&["job"; 10]))
         });
     }
+    let settings = settings
+        .iter()
+        .chain(&[("share.auto.offset.reset", "earliest")]);
+    let configs = settings.map(|(name, value)| AlterableConfig {
+        name,
+        config_operation: 0,
+        value: Some(value),
+    });
     let earliest = IncrementalAlterConfigsRequest {
         resources: vec![AlterConfigsResource {
             resource_type: 32,
             resource_name: name,
-            configs: vec![AlterableConfig {
-                name: "share.auto.offset.reset",
-                config_operation: 0,
-                value: Some("earliest"),
-            }],
+            configs: configs.collect(),
         }],
         validate_only: false,
     };
@@ -129,15 +200,15 @@ fn prepare(pair: &mut Pair, name: &str) {
 fn step(
     side: &Side,
     version: i16,
-    name: &str,
-    (member, epoch): (&str, i32),
+    [group, member, name]: [&str; 3],
+    epoch: i32,
     asks: Asks,
 ) -> Request {
     let mut fetch = ShareFetchRequest {
-        group_id: Some(name),
+        group_id: Some(group),
         member_id: Some(member),
         share_session_epoch: epoch,
-        max_wait_ms: 20_000,
+        max_wait_ms: 14_000,
         min_bytes: 1,
         max_records: 30,
         batch_size: 500,
@@ -152,7 +223,7 @@ fn step(
         From(other, index) => (topic, partition_index) = (other, index),
         Acknowledge(acks) | Renew(acks) => {
             let acknowledge = ShareAcknowledgeRequest {
-                group_id: Some(name),
+                group_id: Some(group),
                 member_id: Some(member),
                 share_session_epoch: epoch,
                 is_renew_ack: matches!(asks, Renew(_)),
