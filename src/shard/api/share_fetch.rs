@@ -43,7 +43,12 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),
     };
-    if let Err(close) = check_named(asked.topics.iter().map(|it| ("", it.partitions.len()))) {
+    let added = asked.topics.iter().map(|it| it.partitions.len());
+    let forgotten = asked
+        .forgotten_topics_data
+        .iter()
+        .map(|it| it.partitions.len());
+    if let Err(close) = check_named(added.chain(forgotten).map(|count| ("", count))) {
         return close;
     }
     let wait = Duration::from_millis(asked.max_wait_ms.max(0).unsigned_abs().into());

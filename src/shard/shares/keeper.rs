@@ -28,6 +28,10 @@ pub async fn keep(shard: Rc<Shard>, served: Rc<Served>) {
         }
         let (rules, now) = (shard.share_settings(&served.key.group).rules, shard.now());
         let due = served.with(|state| {
+            if served.is_unused() {
+                // The next member must not begin at a later end of the log.
+                state.secure_start();
+            }
             state.expire(&rules, now.mono);
             state.next_write()
         });
