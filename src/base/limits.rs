@@ -448,25 +448,6 @@ pub const SNAPSHOT_BATCH_RECORDS_MAX: usize = 200;
 /// Topics that one log line names. One request or one changed default may affect thousands.
 pub const TOPICS_NAMED_MAX: usize = 10;
 
-/// The batches in the state of a share-partition. Its snapshot has 20 bytes for each, and must fit in one batch of the log
-/// (1 MiB by default). A leader has at most 10,000 records in flight.
-pub const SHARE_STATE_BATCHES_MAX: usize = 40_000;
-
-/// The memory for the share-partitions of one share coordinator, without their batches: about 100,000 of them.
-pub const SHARE_STATE_KEYS_BYTES_MAX: usize = 16 << 20;
-
-/// The state that one step of a share coordinator's clean-up or pruning visits: a few hundred share-partitions.
-pub const SHARE_STATE_STEP_BYTES: usize = 64 << 10;
-
-/// The operations on share-partitions that a shard begins before it does other work.
-pub const SHARE_STATE_OPERATIONS_PER_STEP: usize = 256;
-
-/// How long a call to share coordinators is retried. An election of a leader takes less, and clients wait 30 s.
-pub const SHARE_STATE_CALL_MS_MAX: i64 = 10_000;
-
-/// The share-partitions in one response to DescribeShareGroupOffsets. Each costs a call to its coordinator.
-pub const SHARE_OFFSETS_DESCRIBED_MAX: usize = 250_000;
-
 /// Connections of the admin server. A further one replaces the oldest.
 pub const ADMIN_CONNECTIONS_MAX: usize = 64;
 

@@ -1,4 +1,4 @@
-//! The bounds of share-partitions and their dead letters.
+//! The bounds of share-partitions, their coordinators and their dead letters.
 
 /// One read for a share consumer. It mostly acquires a few hundred records, so a read of its whole `max_bytes` would load
 /// far more from the disk than it uses.
@@ -26,3 +26,22 @@ pub const DEAD_LETTER_READ_BYTES_MAX: usize = 1 << 20;
 /// tenth of the group's limit. A search loads the share-partitions that have no members.
 pub const EXPIRY_INTERVAL_MS_MIN: i64 = 1_000;
 pub const EXPIRY_INTERVAL_MS_MAX: i64 = 10_000;
+
+/// The batches in the state of a share-partition. Its snapshot has 20 bytes for each, and must fit in one batch of the log
+/// (1 MiB by default). A leader has at most 10,000 records in flight.
+pub const SHARE_STATE_BATCHES_MAX: usize = 40_000;
+
+/// The memory for the share-partitions of one share coordinator, without their batches: about 100,000 of them.
+pub const SHARE_STATE_KEYS_BYTES_MAX: usize = 16 << 20;
+
+/// The state that one step of a share coordinator's clean-up or pruning visits: a few hundred share-partitions.
+pub const SHARE_STATE_STEP_BYTES: usize = 64 << 10;
+
+/// The operations on share-partitions that a shard begins before it does other work.
+pub const SHARE_STATE_OPERATIONS_PER_STEP: usize = 256;
+
+/// How long a call to share coordinators is retried. An election of a leader takes less, and clients wait 30 s.
+pub const SHARE_STATE_CALL_MS_MAX: i64 = 10_000;
+
+/// The share-partitions in one response to DescribeShareGroupOffsets. Each costs a call to its coordinator.
+pub const SHARE_OFFSETS_DESCRIBED_MAX: usize = 250_000;
