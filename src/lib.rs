@@ -20,6 +20,8 @@
 //! | which records are committed; where the logs of two replicas diverge | [`replication`] |
 //! | what a coordinator is; consumer groups and their offsets | [`coordinator`], [`group`] |
 //! | which producer may use a transactional id, and how its transactions end | [`transaction`] |
+//! | the durable state of share-partitions | [`share_state`] |
+//! | which member of a share group has which records; dead letters | [`share_partition`] |
 //! | the records and files of Kafka's metadata log | [`kraft`] |
 //! | who a client is, and what it may do | [`access`] |
 //! | who did what, from where, and with what result | [`audit`] |
@@ -53,7 +55,7 @@
 //! | requests of tools to any broker | `client` |
 //! | a simulation of the whole broker, with the feature `sim` | `sim` |
 //!
-//! Not supported yet: share groups and tiered storage.
+//! Not supported yet: tiered storage.
 //! docs/compatibility.md lists what is missing, by API.
 
 pub mod access;
@@ -73,6 +75,8 @@ pub mod protocol;
 pub mod quota;
 pub mod replication;
 pub mod sasl;
+pub mod share_partition;
+pub mod share_state;
 pub mod telemetry;
 pub mod transaction;
 

@@ -26,6 +26,8 @@ const PURE: &[&str] = &[
     "kraft",
     "quota",
     "sasl",
+    "share_partition",
+    "share_state",
     "telemetry",
     "transaction",
     "metadata",

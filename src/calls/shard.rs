@@ -10,6 +10,7 @@ use bytes::Bytes;
 use crate::base::{
     LeaderEpoch, MonoMs, NodeId, Offset, ProducerEpoch, ProducerId, TopicId, TopicPartition,
 };
+use crate::calls::share::{Acknowledge, AcquireJob, Leave, ShareResult, ShareWatchJob};
 use crate::group;
 use crate::io::send_queue::Piece;
 use crate::log::{JoiningProducer, Ticket};
@@ -17,7 +18,8 @@ use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_producers::ProducerState;
 use crate::protocol::records::{BatchError, EndTxnMarker, ValidBatch};
-use crate::transaction;
+use crate::share_state::StateError;
+use crate::{share_state, transaction};
 
 /// A call to the owner of partitions.
 pub enum Call {
@@ -27,6 +29,14 @@ pub enum Call {
     Fetch(FetchJob),
     /// Wait until one of the partitions has new records.
     Watch(WatchJob),
+    /// Acquire records for a member of a share group.
+    ShareAcquire(Box<AcquireJob>),
+    /// Wait until a member of a share group may be able to acquire records.
+    ShareWatch(ShareWatchJob),
+    /// End the locks of a member of a share group.
+    ShareAcknowledge(Vec<Acknowledge>),
+    /// Release the records of a share session that has ended.
+    ShareLeave(Vec<Leave>),
     /// Look up offsets.
     Offsets(Vec<OffsetQuery>),
     /// Look up the ends of leader epochs.
@@ -47,6 +57,8 @@ pub enum Call {
     Group(Box<GroupJob>),
     /// A request to a transaction coordinator.
     Transaction(Box<TransactionJob>),
+    /// A request to a share coordinator.
+    ShareState(Box<ShareStateJob>),
 }
 
 /// The answer to a [`Call`], in its order.
@@ -57,6 +69,14 @@ pub enum Reply {
     Fetch(FetchResult),
     /// For [`Call::Watch`]: new records may have arrived.
     Watch(()),
+    /// For [`Call::ShareAcquire`].
+    ShareAcquire(Vec<ShareResult>),
+    /// For [`Call::ShareWatch`].
+    ShareWatch(()),
+    /// For [`Call::ShareAcknowledge`], when the changes are durable.
+    ShareAcknowledge(Vec<Result<(), StateError>>),
+    /// For [`Call::ShareLeave`], when the changes are durable.
+    ShareLeave(Vec<Result<(), StateError>>),
     /// For [`Call::Offsets`].
     Offsets(Vec<OffsetAnswer>),
     /// For [`Call::EpochEnds`].
@@ -77,12 +97,18 @@ pub enum Reply {
     Transaction(Box<Result<transaction::Response, ErrorCode>>),
     /// For [`Call::Group`].
     Group(Box<Result<group::Response, ErrorCode>>),
+    /// For [`Call::ShareState`].
+    ShareState(Box<Result<share_state::Response, ErrorCode>>),
 }
 
 questions! { Call => Reply;
     ProduceJob: Produce -> Vec<ProduceResult>;
     FetchJob: Fetch -> FetchResult;
     WatchJob: Watch -> ();
+    Box<AcquireJob>: ShareAcquire -> Vec<ShareResult>;
+    ShareWatchJob: ShareWatch -> ();
+    Vec<Acknowledge>: ShareAcknowledge -> Vec<Result<(), StateError>>;
+    Vec<Leave>: ShareLeave -> Vec<Result<(), StateError>>;
     Vec<OffsetQuery>: Offsets -> Vec<OffsetAnswer>;
     Vec<EpochQuery>: EpochEnds -> Vec<EpochAnswer>;
     Vec<DeleteRecords>: DeleteRecords -> Vec<Result<Offset, ErrorCode>>;
@@ -93,6 +119,7 @@ questions! { Call => Reply;
     Vec<JoinTransaction>: Joins -> Vec<Result<Option<Ticket>, ErrorCode>>;
     Box<TransactionJob>: Transaction -> Box<Result<transaction::Response, ErrorCode>>;
     Box<GroupJob>: Group -> Box<Result<group::Response, ErrorCode>>;
+    Box<ShareStateJob>: ShareState -> Box<Result<share_state::Response, ErrorCode>>;
 }
 
 /// A request to the group coordinator of one partition of `__consumer_offsets`.
@@ -105,6 +132,12 @@ pub struct GroupJob {
 pub struct TransactionJob {
     pub partition: TopicPartition,
     pub request: transaction::Request,
+}
+
+/// A request to the share coordinator of one partition of `__share_group_state`.
+pub struct ShareStateJob {
+    pub partition: TopicPartition,
+    pub request: share_state::Request,
 }
 
 /// A producer is about to append a batch of a transaction.

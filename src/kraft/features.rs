@@ -21,6 +21,9 @@ pub const GROUP_VERSION: &str = "group.version";
 /// The feature that allows groups with the streams protocol (KIP-1071).
 pub const STREAMS_VERSION: &str = "streams.version";
 
+/// The feature that allows share groups (KIP-932), and from level 2 their dead-letter queues (KIP-1191).
+pub const SHARE_VERSION: &str = "share.version";
+
 /// The feature that decides where the voters are named.
 pub const KRAFT_VERSION: &str = "kraft.version";
 
@@ -69,6 +72,12 @@ pub fn markers_version(metadata_version: i16) -> i16 {
     1 + count_up_to(&[30], metadata_version)
 }
 
+/// The version of WriteShareGroupState and ReadShareGroupStateSummary that all brokers know. The second one has the count for
+/// the lag (KIP-1226).
+pub fn share_state_version(metadata_version: i16) -> i16 {
+    count_up_to(&[28], metadata_version)
+}
+
 fn count_up_to(levels: &[i16], metadata_version: i16) -> i16 {
     let reached = levels
         .iter()
@@ -81,7 +90,7 @@ const NEW_CLUSTER: [(&str, i16); 6] = [
     (METADATA_VERSION, *METADATA_VERSIONS.end()),
     (ELIGIBLE_LEADERS, 1),
     (GROUP_VERSION, 1),
-    ("share.version", 2),
+    (SHARE_VERSION, 2),
     (STREAMS_VERSION, 1),
     (TRANSACTION_VERSION, 2),
 ];

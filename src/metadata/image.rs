@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use super::carried::Carried;
 use super::config::{
-    BrokerConfig, ConsumerGroupSettings, InvalidValue, StreamsGroupSettings, TopicConfig,
+    BrokerConfig, ConsumerGroupSettings, InvalidValue, ShareGroupSettings, StreamsGroupSettings,
+    TopicConfig,
 };
 use super::spread::{Spread, spread};
 use super::tokens::Tokens;
@@ -15,8 +16,8 @@ use super::topics::Topics;
 use crate::access::Acls;
 use crate::base::{LeaderEpoch, NodeId, PartitionIndex, ProducerId, TopicId};
 use crate::kraft::{
-    ELIGIBLE_LEADERS, GROUP_VERSION, METADATA_VERSION, METADATA_VERSIONS, STREAMS_VERSION,
-    TRANSACTION_VERSION,
+    ELIGIBLE_LEADERS, GROUP_VERSION, METADATA_VERSION, METADATA_VERSIONS, SHARE_VERSION,
+    STREAMS_VERSION, TRANSACTION_VERSION,
 };
 use crate::protocol::messages::metadata_records::{ConfigRecord, UserScramCredentialRecord};
 use crate::quota::ClientQuotas;
@@ -300,6 +301,11 @@ impl ClusterImage {
         level.is_some_and(|level| *level > 0)
     }
 
+    /// The level of `share.version`. Share groups need 1, and their dead-letter queues 2.
+    pub fn share_version(&self) -> i16 {
+        self.features.get(SHARE_VERSION).copied().unwrap_or(0)
+    }
+
     /// True if partitions have eligible leaders besides the replicas in sync (KIP-966).
     pub(super) fn has_eligible_leaders(&self) -> bool {
         let level = self.features.get(ELIGIBLE_LEADERS);
@@ -331,10 +337,22 @@ impl ClusterImage {
         self.settings.streams_group(&own)
     }
 
+    pub fn share_group(&self, group_id: &str) -> ShareGroupSettings {
+        let own = self.resource_configs(GROUP_RESOURCE, group_id);
+        self.settings.share_group(&own)
+    }
+
     /// The names of the groups or client metrics subscriptions that have settings.
     pub fn configured_resources(&self, kind: i8) -> BTreeSet<&str> {
         let records = self.carried.configs(kind, None);
         records.map(|it| &*it.resource_name).collect()
+    }
+
+    /// The groups that have a value of their own for a setting.
+    pub fn groups_with_setting<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        let records = self.carried.configs(GROUP_RESOURCE, None);
+        let records = records.filter(move |it| it.name == name && it.value.is_some());
+        records.map(|it| &*it.resource_name)
     }
 
     /// The SCRAM credential of a user.
@@ -428,6 +446,11 @@ pub const FEATURES: &[Feature] = &[
         name: GROUP_VERSION,
         min_level: 0,
         max_level: 1,
+    },
+    Feature {
+        name: SHARE_VERSION,
+        min_level: 0,
+        max_level: 2,
     },
     Feature {
         name: STREAMS_VERSION,

@@ -17,6 +17,7 @@ use crate::partition::Effects;
 use crate::shard::Shard;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
+use crate::shard::shares::expiry;
 use crate::shard::timer::sleep;
 
 /// Checks connections and partitions periodically.
@@ -70,6 +71,7 @@ pub async fn run_periodic(shard: Rc<Shard>) {
         if tallies.is_due(now.mono) {
             shard.forget_deleted_topics();
         }
+        expiry::follow_settings(&shard);
         let tasks = Tasks {
             retention: retention.is_due(now.mono),
             expire_producers: producers.is_due(now.mono),

@@ -95,14 +95,21 @@ fn the_kafka_protocol_crate_agrees() {
 }
 
 /// Fields of Kafka that the crate does not know yet.
-const NEWER_FIELDS: [&str; 8] = [
+const NEWER_FIELDS: [&str; 15] = [
     "ApiVersionsRequest.cluster_id",
     "ApiVersionsRequest.node_id",
     "BrokerHeartbeatRequest.cordoned_log_dirs",
     "DeleteGroupsResponse.results.error_message",
     "DescribeLogDirsResponse.results.is_cordoned",
+    "DescribeShareGroupOffsetsResponse.groups.topics.partitions.lag",
+    "ReadShareGroupStateSummaryResponse.results.partitions.delivery_complete_count",
+    "ShareAcknowledgeRequest.is_renew_ack",
+    "ShareAcknowledgeResponse.acquisition_lock_timeout_ms",
+    "ShareFetchRequest.is_renew_ack",
+    "ShareFetchRequest.share_acquire_mode",
     "TxnOffsetCommitRequest.topics.topic_id",
     "TxnOffsetCommitResponse.topics.topic_id",
+    "WriteShareGroupStateRequest.topics.partitions.delivery_complete_count",
     "WriteTxnMarkersRequest.markers.transaction_version",
 ];
 
@@ -141,6 +148,8 @@ theirs! {
     AlterPartitionResponse
     AlterReplicaLogDirsRequest
     AlterReplicaLogDirsResponse
+    AlterShareGroupOffsetsRequest
+    AlterShareGroupOffsetsResponse
     AlterUserScramCredentialsRequest
     AlterUserScramCredentialsResponse
     ApiVersionsRequest
@@ -171,6 +180,10 @@ theirs! {
     DeleteGroupsResponse
     DeleteRecordsRequest
     DeleteRecordsResponse
+    DeleteShareGroupOffsetsRequest
+    DeleteShareGroupOffsetsResponse
+    DeleteShareGroupStateRequest
+    DeleteShareGroupStateResponse
     DeleteTopicsRequest
     DeleteTopicsResponse
     DescribeAclsRequest
@@ -191,6 +204,8 @@ theirs! {
     DescribeProducersResponse
     DescribeQuorumRequest
     DescribeQuorumResponse
+    DescribeShareGroupOffsetsRequest
+    DescribeShareGroupOffsetsResponse
     DescribeTopicPartitionsRequest
     DescribeTopicPartitionsResponse
     DescribeTransactionsRequest
@@ -219,6 +234,8 @@ theirs! {
     IncrementalAlterConfigsResponse
     InitProducerIdRequest
     InitProducerIdResponse
+    InitializeShareGroupStateRequest
+    InitializeShareGroupStateResponse
     JoinGroupRequest
     JoinGroupResponse
     LeaveGroupRequest
@@ -249,10 +266,22 @@ theirs! {
     PushTelemetryResponse
     RenewDelegationTokenRequest
     RenewDelegationTokenResponse
+    ReadShareGroupStateRequest
+    ReadShareGroupStateResponse
+    ReadShareGroupStateSummaryRequest
+    ReadShareGroupStateSummaryResponse
     SaslAuthenticateRequest
     SaslAuthenticateResponse
     SaslHandshakeRequest
     SaslHandshakeResponse
+    ShareGroupDescribeRequest
+    ShareGroupDescribeResponse
+    ShareGroupHeartbeatRequest
+    ShareGroupHeartbeatResponse
+    ShareAcknowledgeRequest
+    ShareAcknowledgeResponse
+    ShareFetchRequest
+    ShareFetchResponse
     SyncGroupRequest
     SyncGroupResponse
     TxnOffsetCommitRequest
@@ -261,6 +290,8 @@ theirs! {
     UnregisterBrokerResponse
     UpdateFeaturesRequest
     UpdateFeaturesResponse
+    WriteShareGroupStateRequest
+    WriteShareGroupStateResponse
     WriteTxnMarkersRequest
     WriteTxnMarkersResponse
 }

@@ -128,7 +128,12 @@ impl Names {
                 out.insert(path.to_owned(), format!("<{} bytes>", bytes.len()));
             }
             Tree::List(elements) if elements.iter().all(|e| matches!(e, Tree::Leaf(_))) => {
-                out.insert(path.to_owned(), format!("{:?}", self.leaves(elements)));
+                let mut leaves = self.leaves(elements);
+                // Kafka has these in a hash set.
+                if name == "subscribed_topic_names" {
+                    leaves.sort();
+                }
+                out.insert(path.to_owned(), format!("{leaves:?}"));
             }
             Tree::List(elements) => {
                 for (at, element) in elements.iter().enumerate() {

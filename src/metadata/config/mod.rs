@@ -28,6 +28,7 @@ mod peers;
 pub mod provider;
 mod secrets;
 mod security;
+mod share_settings;
 mod tls;
 mod tokens;
 mod topic;
@@ -56,6 +57,9 @@ pub(super) use group_table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
 pub use listener::{Listener, security_protocol};
 pub use peers::{PeerSecurity, Peers};
 pub use security::{ListenerSecurity, Logins, SecurityProtocol};
+pub use share_settings::{
+    DEAD_LETTER_AFTER_MS, ShareGroupSettings, ShareOffsetReset, ShareStateSettings,
+};
 pub use tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
 pub use tokens::TokenSettings;
 pub use topic::{ThrottledReplicas, TopicConfig};

@@ -6,12 +6,12 @@ pub mod arrivals;
 pub mod certificates;
 pub mod connection;
 mod errors;
-pub mod missing;
 pub mod peer;
 pub mod pressure;
 pub mod quotas;
 pub mod registry;
 pub mod session;
+pub mod share_sessions;
 mod timings;
 
 use std::cell::RefCell;

@@ -13,6 +13,7 @@ use crate::metrics::Library;
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::shard::clients::allowance::Allowance;
 use crate::shard::clients::session::Session;
+use crate::shard::clients::share_sessions::ShareSessions;
 use crate::telemetry::InstanceId;
 
 /// The client of a connection, as its requests see it.
@@ -35,8 +36,6 @@ pub struct Peer {
     pub source_port: u16,
     /// The client's id and library, once ApiVersions has named them.
     pub client: OnceCell<Introduced>,
-    /// True once the log has a warning that this client needs a missing feature.
-    pub is_warned_of: Cell<bool>,
     /// The bytes of its requests in flight.
     pub in_flight_bytes: Cell<usize>,
     /// True while later requests must wait for the last started one. Its place in the log is not fixed yet, for instance
@@ -44,6 +43,7 @@ pub struct Peer {
     pub is_exclusive: Cell<bool>,
     /// The id of the connection's newest fetch session, or 0. The session ends with the connection.
     pub fetch_session: Cell<i32>,
+    pub share_sessions: ShareSessions,
     pub allowance: Allowance,
     /// The client instance of the last telemetry request. It is forgotten with the connection.
     pub telemetry: Cell<Option<InstanceId>>,

@@ -24,6 +24,9 @@ mod offsets;
 mod partitions;
 mod produce;
 mod quotas;
+mod share_fetch;
+mod share_group;
+mod share_state;
 mod streams_group;
 mod telemetry;
 mod tokens;
@@ -52,6 +55,7 @@ pub const ALL: &[Scenario] = &[
     ("transactions", transactions::run),
     ("fetch", fetch::run),
     ("fetch session", fetch_session::run),
+    ("share fetch", share_fetch::run),
     ("offsets", offsets::run),
     ("find coordinator", find_coordinator::run),
     ("group membership", group_membership::run),
@@ -61,6 +65,8 @@ pub const ALL: &[Scenario] = &[
     ("consumer group", consumer_group::run),
     ("users", users::run),
     ("streams group", streams_group::run),
+    ("share state", share_state::run),
+    ("share group", share_group::run),
     ("hostile", hostile::run),
 ];
 
