@@ -10,7 +10,7 @@ use super::checkpoints::{Checkpoints, PartitionCheckpoint};
 use super::turns::{Inflows, Turns};
 use crate::base::{ShardId, TopicId, TopicPartition};
 use crate::log::files::{LOG_START_OFFSETS, future_directory};
-use crate::metadata::{ClusterImage, is_named};
+use crate::metadata::{ClusterImage, INCOMPLETE, is_named};
 
 /// A data directory with its checkpoint files.
 #[derive(Debug)]
@@ -132,6 +132,18 @@ impl LogDirs {
             .unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// True once the controller knows all replicas that it must not elect. The shards report them. Until then, only the old
+    /// checkpoints show that these replicas had records, so they must not be replaced.
+    pub fn are_losses_reported(&self, image: &ClusterImage) -> bool {
+        let (incomplete, me) = (self.incomplete(), image.settings().node_id);
+        let partitions = incomplete
+            .iter()
+            .filter_map(|id| image.partition(id.topic, id.partition));
+        partitions
+            .filter_map(|info| info.reported_directory(me))
+            .all(|directory| directory == INCOMPLETE)
+    }
+
     /// The directory with this id. Old metadata logs do not name directories. Their partitions are in the first one.
     pub fn get(&self, id: TopicId) -> &Arc<LogDir> {
         let found = self.all.iter().find(|log_dir| log_dir.id == id);
@@ -181,7 +193,14 @@ impl LogDirs {
     }
 
     /// Ends a shutdown in every directory, even if another one fails. Each one gets its own mark of a clean shutdown.
-    pub fn close(&self, broker_epoch: i64) -> io::Result<()> {
+    pub fn close(&self, image: &ClusterImage) -> io::Result<()> {
+        if !self.are_losses_reported(image) {
+            tracing::warn!(
+                "the controller does not know yet that some replicas lack records: the next start recovers all partitions"
+            );
+            return Ok(());
+        }
+        let broker_epoch = image.broker_epoch();
         let closed = self.all.iter().map(|log_dir| {
             let named = |why: io::Error| {
                 io::Error::new(why.kind(), format!("{}: {why}", log_dir.path.display()))
@@ -196,9 +215,40 @@ impl LogDirs {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::log::files::CLEAN_SHUTDOWN;
+    use crate::base::PartitionIndex;
+    use crate::log::files::{CLEAN_SHUTDOWN, RECOVERY_POINTS};
+    use crate::metadata::testing;
+    use crate::protocol::messages::metadata_records::PartitionRecord;
 
     const IDS: [TopicId; 3] = [TopicId([1; 16]), TopicId([2; 16]), TopicId([3; 16])];
+
+    /// Otherwise the next start takes the empty replica for a new one, and it is elected.
+    #[test]
+    fn a_shutdown_keeps_the_proof_of_a_loss_until_the_controller_knows_of_it() {
+        let id = TopicPartition {
+            topic: TopicId([7; 16]),
+            partition: PartitionIndex(0),
+        };
+        for (reported, is_kept) in [(IDS[0], true), (INCOMPLETE, false)] {
+            let root = tempfile::tempdir().unwrap();
+            let (file, points) = (root.path().join(RECOVERY_POINTS), "0\n1\nt 0 9\n");
+            std::fs::write(&file, points).unwrap();
+            let partition = PartitionRecord {
+                topic_id: id.topic,
+                partition_id: 0,
+                replicas: vec![1, 2],
+                directories: vec![reported, IDS[1]],
+                ..PartitionRecord::default()
+            };
+            let records = [testing::topic(id.topic, "t"), partition.into()];
+            let image = testing::member_image(&IDS[..1]).apply(&records).unwrap();
+            let log_dirs = LogDirs::one(root.path(), true);
+            log_dirs.incomplete().insert(id);
+            log_dirs.close(&image).unwrap();
+            assert_eq!(std::fs::read_to_string(file).unwrap() == points, is_kept);
+            assert_eq!(root.path().join(CLEAN_SHUTDOWN).exists(), !is_kept);
+        }
+    }
 
     #[test]
     fn a_directory_that_fails_leaves_the_others_alone() {
@@ -212,7 +262,7 @@ mod tests {
             all.map(|(id, path)| LogDir::read(*id, path, true))
                 .collect(),
         );
-        let image = crate::metadata::testing::empty_image(1);
+        let image = testing::empty_image(1);
         assert_eq!(log_dirs.avoided(&image), []);
         log_dirs.get(IDS[1]).note_failure();
         assert_eq!(log_dirs.avoided(&image), [IDS[1]]);
@@ -220,7 +270,7 @@ mod tests {
 
         log_dirs.get(IDS[1]).leave_open();
         std::fs::remove_dir(&paths[0]).unwrap();
-        let error = log_dirs.close(5).unwrap_err().to_string();
+        let error = log_dirs.close(&image).unwrap_err().to_string();
         assert!(error.starts_with(&*paths[0].to_string_lossy()), "{error}");
         let is_clean = |path: &PathBuf| path.join(CLEAN_SHUTDOWN).exists();
         assert_eq!(paths.each_ref().map(is_clean), [false, false, true]);

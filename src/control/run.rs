@@ -24,7 +24,7 @@ use crate::base::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::base::{Offset, ShardId};
 use crate::calls::Message;
 use crate::mesh::{Address, Endpoint, Receiver, Sender};
-use crate::metadata::{ApplyError, Changes, ClusterImage, INCOMPLETE};
+use crate::metadata::{ApplyError, Changes, ClusterImage};
 use crate::telemetry::Telemetry;
 
 /// Further signals within this time belong to the first one.
@@ -294,16 +294,8 @@ impl Control {
         self.serve_until(|control| control.is_unfenced).await
     }
 
-    /// True once the controller knows all replicas that it must not elect. The shards report them.
     fn has_reported_incomplete(&self) -> bool {
-        let (image, incomplete) = (self.controller.image(), self.log_dirs.incomplete());
-        let me = image.settings().node_id;
-        let partitions = incomplete
-            .iter()
-            .filter_map(|id| image.partition(id.topic, id.partition));
-        partitions
-            .filter_map(|info| info.reported_directory(me))
-            .all(|directory| directory == INCOMPLETE)
+        self.log_dirs.are_losses_reported(self.controller.image())
     }
 
     async fn serve_until(&mut self, is_done: fn(&Control) -> bool) -> Result<(), ControlError> {
@@ -393,8 +385,7 @@ impl Control {
 
     /// Marks the data directories as complete.
     pub(crate) fn close(&self) -> Result<(), ControlError> {
-        let broker_epoch = self.controller.image().broker_epoch();
-        let closed = self.log_dirs.close(broker_epoch);
+        let closed = self.log_dirs.close(self.controller.image());
         closed.map_err(ControlError::Checkpoints)
     }
 

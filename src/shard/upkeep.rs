@@ -84,7 +84,7 @@ async fn write_checkpoints(shard: &Shard) {
     {
         tracing::debug!(%error, "cannot write the log start offsets: the next attempt writes newer ones");
     }
-    if shard.id.index() > 0 {
+    if shard.id.index() > 0 || !log_dirs.are_losses_reported(&shard.image()) {
         return;
     }
     for log_dir in log_dirs.iter().cloned() {

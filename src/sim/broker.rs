@@ -203,7 +203,7 @@ async fn control(
         }
     }
     // If this fails, the next start must recover everything.
-    let _ = log_dirs.close(controller.image().broker_epoch());
+    let _ = log_dirs.close(controller.image());
     stop.has_stopped.set(true);
 }
 
