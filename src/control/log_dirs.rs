@@ -102,6 +102,8 @@ pub struct LogDirs {
     pub compactions: Turns,
     pub inflows: Inflows,
     incomplete: Mutex<BTreeSet<TopicPartition>>,
+    /// The shards that have reported their partitions in this round of checkpoints.
+    round: Mutex<BTreeSet<ShardId>>,
 }
 
 impl LogDirs {
@@ -112,6 +114,7 @@ impl LogDirs {
             compactions: Turns::default(),
             inflows: Inflows::default(),
             incomplete: Mutex::default(),
+            round: Mutex::default(),
         }
     }
 
@@ -192,6 +195,17 @@ impl LogDirs {
         }
     }
 
+    /// True if the report of this shard was the last one of a round. Earlier checkpoints would lack partitions.
+    pub fn ends_round(&self, shard: ShardId, shards: u16) -> bool {
+        let mut round = self.round.lock().unwrap_or_else(PoisonError::into_inner);
+        round.insert(shard);
+        let is_complete = round.len() >= usize::from(shards);
+        if is_complete {
+            round.clear();
+        }
+        is_complete
+    }
+
     /// Ends a shutdown in every directory, even if another one fails. Each one gets its own mark of a clean shutdown.
     pub fn close(&self, image: &ClusterImage) -> io::Result<()> {
         if !self.are_losses_reported(image) {
@@ -248,6 +262,14 @@ mod tests {
             assert_eq!(std::fs::read_to_string(file).unwrap() == points, is_kept);
             assert_eq!(root.path().join(CLEAN_SHUTDOWN).exists(), !is_kept);
         }
+    }
+
+    #[test]
+    fn checkpoints_wait_for_the_reports_of_all_shards() {
+        let root = tempfile::tempdir().unwrap();
+        let log_dirs = LogDirs::one(root.path(), true);
+        let ends = [0, 0, 1, 1, 0].map(|shard| log_dirs.ends_round(ShardId(shard), 2));
+        assert_eq!(ends, [false, false, true, false, true]);
     }
 
     #[test]

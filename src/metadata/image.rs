@@ -179,6 +179,11 @@ impl ClusterImage {
         self.voter_directory
     }
 
+    /// The number of this node's shards.
+    pub fn shard_count(&self) -> u16 {
+        self.spread.shards()
+    }
+
     /// The same state with all partitions spread anew over the shards. For the start only: files stay where they are, so it
     /// costs nothing then.
     pub fn spread_anew(mut self) -> ClusterImage {

@@ -72,7 +72,7 @@ pub async fn run_periodic(shard: Rc<Shard>) {
     }
 }
 
-/// Reports the checkpoints of this shard's partitions. The first shard writes those of all shards.
+/// Reports the checkpoints of this shard's partitions. The last shard that reports writes those of all.
 async fn write_checkpoints(shard: &Shard) {
     let all = shard.partitions.all();
     let open = all.iter().filter(|hosted| !hosted.is_closed());
@@ -84,7 +84,8 @@ async fn write_checkpoints(shard: &Shard) {
     {
         tracing::debug!(%error, "cannot write the log start offsets: the next attempt writes newer ones");
     }
-    if shard.id.index() > 0 || !log_dirs.are_losses_reported(&shard.image()) {
+    let ends_round = log_dirs.ends_round(shard.id, shard.image().shard_count());
+    if !ends_round || !log_dirs.are_losses_reported(&shard.image()) {
         return;
     }
     for log_dir in log_dirs.iter().cloned() {
