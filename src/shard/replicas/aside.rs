@@ -8,7 +8,7 @@
 //! that does not exist, which the cluster remembers across a restart. It returns when its copies have brought it into the ISR.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,6 +30,8 @@ use crate::shard::timer::{TaskBell, sleep};
 #[derive(Default)]
 pub struct Asides {
     watched: RefCell<BTreeMap<TopicPartition, Rc<Hosted>>>,
+    /// The incomplete replicas that were outside of the ISR at the start.
+    outsiders: RefCell<BTreeSet<TopicPartition>>,
     bell: TaskBell,
 }
 
@@ -59,6 +61,8 @@ struct Watched {
     is_incomplete: bool,
     /// Its log is online, and does not end at offset 0.
     has_records: bool,
+    /// It was outside of the ISR when this broker started.
+    was_outside: bool,
 }
 
 /// Decides what a replica does next. It never steps aside without another replica in sync, because it still serves readers.
@@ -68,8 +72,10 @@ fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
     let may_repair = watched.is_damaged && watched.is_aside && follows && !is_in_sync;
     if watched.is_incomplete || may_repair {
         // The mark leaves a replica in the ISR only as its last member, and then nobody leads. So a member with records has
-        // copied them and joined again, even if its leader has failed since.
-        let has_copied = is_in_sync && (follows || watched.has_records && !watched.is_damaged);
+        // copied them and joined again, even if its leader has failed since. So has a member that was outside.
+        let has_joined =
+            follows || (watched.has_records || watched.was_outside) && !watched.is_damaged;
+        let has_copied = is_in_sync && has_joined;
         // If no replica has more, nobody is left to copy from.
         let may_return = has_copied || info.replicas.iter().all(is_marked);
         return match (is_marked(&me), may_repair, may_return) {
@@ -126,6 +132,7 @@ impl Partitions {
                 is_damaged: hosted.damages.first().is_some(),
                 is_incomplete: self.log_dirs.incomplete().contains(&hosted.id),
                 has_records: has_records(&hosted),
+                was_outside: self.asides.outsiders.borrow().contains(&hosted.id),
             };
             let is_here = self
                 .get(hosted.id)
@@ -165,6 +172,11 @@ pub async fn run_asides(shard: Rc<Shard>) {
     let asides = &shard.partitions.asides;
     let incomplete = shard.partitions.log_dirs.incomplete().clone();
     for hosted in incomplete.iter().filter_map(|id| shard.partitions.get(*id)) {
+        let image = shard.image();
+        let info = image.partition(hosted.id.topic, hosted.id.partition);
+        if info.is_some_and(|it| !it.isr.contains(&image.settings().node_id)) {
+            asides.outsiders.borrow_mut().insert(hosted.id);
+        }
         hosted.is_aside.set(true);
         shard.partitions.note_unfit(&hosted);
     }
@@ -300,6 +312,7 @@ mod tests {
                 is_damaged: false,
                 is_incomplete: false,
                 has_records: true,
+                was_outside: false,
             };
             let step = next_step(&info, NodeId(1), watched);
             assert_eq!(step, expected, "{leader} {isr:?} {watched:?}");
@@ -308,9 +321,32 @@ mod tests {
 
     #[test]
     fn a_replica_that_lacks_records_returns_only_with_them() {
-        let [damaged, empty, copying] = [[true, true], [false, false], [false, true]];
+        let empty = Watched {
+            is_resting: false,
+            is_aside: true,
+            is_fit: true,
+            is_damaged: false,
+            is_incomplete: true,
+            has_records: false,
+            was_outside: false,
+        };
+        let copying = Watched {
+            has_records: true,
+            ..empty
+        };
+        let joined = Watched {
+            was_outside: true,
+            ..empty
+        };
+        let damaged = Watched {
+            is_resting: true,
+            is_fit: false,
+            is_damaged: true,
+            is_incomplete: false,
+            ..copying
+        };
         // The leader, the ISR, which of the two replicas are marked, and the state of this one.
-        for (leader, isr, marked, [is_damaged, has_records], expected) in [
+        for (leader, isr, marked, watched, expected) in [
             (2, &[2][..], [false, false], damaged, Step::Mark),
             (2, &[2], [true, false], damaged, Step::Repair),
             (-1, &[2], [true, false], damaged, Step::Return),
@@ -321,6 +357,8 @@ mod tests {
             (2, &[1, 2], [true, false], empty, Step::Return),
             // The leader has failed just after this replica had joined.
             (-1, &[1], [true, false], copying, Step::Return),
+            (-1, &[1], [true, false], joined, Step::Return),
+            (-1, &[2], [true, false], joined, Step::Wait),
             (-1, &[], [true, true], empty, Step::Return),
         ] {
             let standing = Standing {
@@ -333,14 +371,6 @@ mod tests {
                 isr: isr.iter().copied().map(NodeId).collect(),
                 standing: Some(Arc::new(standing)),
                 ..PartitionInfo::new(vec![NodeId(1), NodeId(2)], TopicId::ZERO)
-            };
-            let watched = Watched {
-                is_resting: is_damaged,
-                is_aside: true,
-                is_fit: !is_damaged,
-                is_damaged,
-                is_incomplete: !is_damaged,
-                has_records,
             };
             let step = next_step(&info, NodeId(1), watched);
             assert_eq!(step, expected, "{info:?} {watched:?}");
