@@ -81,6 +81,8 @@ pub struct Hosted {
     pub damages: Damages,
     /// It copies nothing from its leader, because its disk is full or damaged.
     pub is_resting: Cell<bool>,
+    /// It has removed damaged records, and has not reached the high watermark of a leader since.
+    pub is_refilling: Cell<bool>,
     /// The controller knows that, so the other replicas do without this one.
     pub is_aside: Cell<bool>,
     /// Its directory may have segments that a truncation has kept.
@@ -161,6 +163,7 @@ impl Hosted {
             is_uncleanable: Cell::default(),
             damages: Damages::default(),
             is_resting: Cell::default(),
+            is_refilling: Cell::default(),
             is_aside: Cell::default(),
             may_have_removed: Cell::default(),
             has_left: Cell::default(),

@@ -63,6 +63,8 @@ struct Watched {
     has_records: bool,
     /// It was outside of the ISR when this broker started.
     was_outside: bool,
+    /// It has removed damaged records, and has not reached the high watermark of a leader since.
+    is_refilling: bool,
 }
 
 /// Decides what a replica does next. It never steps aside without another replica in sync, because it still serves readers.
@@ -75,7 +77,8 @@ fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
         // copied them and joined again, even if its leader has failed since. So has a member that was outside.
         let has_joined =
             follows || (watched.has_records || watched.was_outside) && !watched.is_damaged;
-        let has_copied = is_in_sync && has_joined;
+        // A fetch from before the repair may arrive late, and bring the replica into the ISR too early.
+        let has_copied = is_in_sync && has_joined && !watched.is_refilling;
         // If no replica has more, nobody is left to copy from.
         let may_return = has_copied || info.replicas.iter().all(is_marked);
         return match (is_marked(&me), may_repair, may_return) {
@@ -133,6 +136,7 @@ impl Partitions {
                 is_incomplete: self.log_dirs.incomplete().contains(&hosted.id),
                 has_records: has_records(&hosted),
                 was_outside: self.asides.outsiders.borrow().contains(&hosted.id),
+                is_refilling: hosted.is_refilling.get(),
             };
             let is_here = self
                 .get(hosted.id)
@@ -313,6 +317,7 @@ mod tests {
                 is_incomplete: false,
                 has_records: true,
                 was_outside: false,
+                is_refilling: false,
             };
             let step = next_step(&info, NodeId(1), watched);
             assert_eq!(step, expected, "{leader} {isr:?} {watched:?}");
@@ -329,6 +334,7 @@ mod tests {
             is_incomplete: true,
             has_records: false,
             was_outside: false,
+            is_refilling: false,
         };
         let copying = Watched {
             has_records: true,
@@ -337,6 +343,10 @@ mod tests {
         let joined = Watched {
             was_outside: true,
             ..empty
+        };
+        let early = Watched {
+            is_refilling: true,
+            ..copying
         };
         let damaged = Watched {
             is_resting: true,
@@ -355,6 +365,8 @@ mod tests {
             (2, &[2], [true, false], copying, Step::Wait),
             (-1, &[2], [true, false], copying, Step::Wait),
             (2, &[1, 2], [true, false], empty, Step::Return),
+            (2, &[1, 2], [true, false], early, Step::Wait),
+            (-1, &[1], [true, false], early, Step::Wait),
             // The leader has failed just after this replica had joined.
             (-1, &[1], [true, false], copying, Step::Return),
             (-1, &[1], [true, false], joined, Step::Return),

@@ -46,6 +46,9 @@ impl Hosted {
         let mut state = self.state.borrow_mut();
         state.take_over(fetched.high_watermark, fetched.log_start, &mut effects);
         state.when_safe(token, &mut effects);
+        if state.log().log_end_offset() >= fetched.high_watermark {
+            self.is_refilling.set(false);
+        }
         drop(state);
         self.count_unwritten(partitions);
         partitions.mark_dirty(self);
@@ -103,6 +106,7 @@ impl Hosted {
             "the records from this offset on are copied again, because some are damaged"
         );
         self.damages.clear();
+        self.is_refilling.set(true);
         self.cut(partitions, |state, effects| state.truncate(first, effects));
         self.note_damages().await;
     }
