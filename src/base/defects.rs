@@ -34,10 +34,10 @@ defects! {
     JoinBeforeWatermark: "A follower joins the ISR before it has reached the high watermark.";
     WatermarkMovesAlone: "The high watermark moves while the ISR is smaller than `min.insync.replicas`.";
     MinInsyncIsIgnored: "`acks=all` succeeds with fewer replicas than `min.insync.replicas`.";
-    OldBrokersCount: "Fetches count that a broker sent before its restart.";
+    OldBrokersCount: "A leader ignores the broker epochs of fetches, so those from before a restart count.";
     OldLeadersCount: "Leaders and followers of different epochs exchange records.";
     CutByLeaderOnly: "A follower truncates its log without a look at its own epochs.";
-    EpochStartIsForgotten: "A leader notes its epoch only with its first record.";
+    EpochStartIsForgotten: "A leader knows the start of its epoch only with its first record.";
     LeaderCommitsAlone: "The high watermark does not wait for followers.";
     FetchBeforeSync: "A follower fetches again before its records are synced.";
     FollowersForgetProducers: "Followers do not note the sequence numbers of idempotent producers.";

@@ -188,7 +188,7 @@ impl Partition {
             true => Some(EpochEnd { epoch, end_offset }),
             false => epochs
                 .end_offset_for(epoch, end_offset)
-                .or_else(|| Some(before_leader())),
+                .or_else(|| (!has(Defect::EpochStartIsForgotten)).then(before_leader)),
         }
     }
 

@@ -176,11 +176,15 @@ impl Leader {
         let Some(follower) = followers.find(|f| f.replica.node == fetch.node) else {
             return false;
         };
-        if follower.is_outdated(fetch.broker_epoch) {
+        let broker_epoch = match holds(Rule::CheckBrokerEpoch) {
+            true => fetch.broker_epoch,
+            false => -1,
+        };
+        if follower.is_outdated(broker_epoch) {
             return false;
         }
         let synced = fetch.synced_end.filter(|_| holds(Rule::CountSynced));
-        follower.broker_epoch = fetch.broker_epoch;
+        follower.broker_epoch = broker_epoch;
         follower.log_start = fetch.log_start;
         follower.log_end = fetch.log_end;
         follower.safe_end = synced.unwrap_or(fetch.log_end).min(fetch.log_end);
@@ -316,16 +320,12 @@ impl Follower {
     /// True if its node has registered again since it sent a fetch with this broker epoch.
     fn is_outdated(&self, broker_epoch: i64) -> bool {
         let newest = self.replica.broker_epoch.max(Some(self.broker_epoch));
-        broker_epoch != -1
-            && newest.is_some_and(|newest| broker_epoch < newest)
-            && holds(Rule::CheckBrokerEpoch)
+        broker_epoch != -1 && newest.is_some_and(|newest| broker_epoch < newest)
     }
 
     /// True if its node is up, and is still the process that fetched last.
     fn is_eligible(&self) -> bool {
-        let is_same = |registered| {
-            [-1, registered].contains(&self.broker_epoch) || !holds(Rule::CheckBrokerEpoch)
-        };
+        let is_same = |registered| [-1, registered].contains(&self.broker_epoch);
         self.replica.broker_epoch.is_some_and(is_same)
     }
 

@@ -434,7 +434,7 @@ impl World {
         let is_known = |&(node, broker_epoch): &(NodeId, i64)| {
             let registered = next.registered[node.0 as usize];
             let is_same = broker_epoch == -1 || registered == Some(broker_epoch);
-            registered.is_some() && (is_same || !holds(Rule::CheckBrokerEpoch))
+            registered.is_some() && is_same
         };
         if !proposal.others.iter().all(is_known) {
             self.messages.push(Message::Refused {

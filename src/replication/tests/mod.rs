@@ -239,14 +239,14 @@ fn nothing_committed_is_lost() {
 fn without_any_one_rule_something_is_lost() {
     // For each rule, a seed that detects its absence. After a change of the simulated cluster, search for another seed.
     for (rule, first) in [
-        (Rule::CountProposed, 74),
+        (Rule::CountProposed, 260),
         (Rule::CountLeaving, 1),
         (Rule::CountSynced, 271),
-        (Rule::JoinAfterEpochStart, 100),
-        (Rule::JoinAtHighWatermark, 163),
+        (Rule::JoinAfterEpochStart, 1384),
+        (Rule::JoinAtHighWatermark, 204),
         (Rule::StandStill, 747),
-        (Rule::CheckBrokerEpoch, 1473),
-        (Rule::CompareBoth, 38),
+        (Rule::CheckBrokerEpoch, 4424),
+        (Rule::CompareBoth, 48),
     ] {
         LEFT_OUT.set(Some(rule));
         let fails = |seed: &u64| std::panic::catch_unwind(|| cluster::run(*seed)).is_err();
