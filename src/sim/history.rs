@@ -151,6 +151,12 @@ impl History {
         Some((offset, self.partitions.get(&place)?.get(&offset)?.record))
     }
 
+    /// The leader epoch of the record at an offset, if a consumer has read it.
+    #[cfg(feature = "sim")]
+    pub fn epoch_at(&self, place: Place, offset: i64) -> Option<i32> {
+        self.partitions.get(&place)?.get(&offset)?.epoch
+    }
+
     pub fn record_count(&self) -> usize {
         self.partitions.values().map(BTreeMap::len).sum()
     }

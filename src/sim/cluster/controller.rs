@@ -379,21 +379,22 @@ impl Controller {
             .for_each(|it| it.last_contact_us = now);
     }
 
-    /// Elects the first replica of each partition, if it is in sync.
-    pub fn prefer_first(&mut self) {
-        let records = self.change_each(Event::default(), true, |_| true);
+    /// Elects the replica at this place of each partition, if it is in sync. For any but the first place, an administrator
+    /// has changed the order of the replicas.
+    pub fn prefer(&mut self, place: usize) {
+        let records = self.change_each(Event::default(), Some(place), |_| true);
         self.append(records);
     }
 
     fn elect(&mut self, event: Event, concerns: impl Fn(&Partition) -> bool) -> Vec<Record> {
-        self.change_each(event, false, concerns)
+        self.change_each(event, None, concerns)
     }
 
     /// Changes the partitions that an event concerns.
     fn change_each(
         &mut self,
         event: Event,
-        prefers_first: bool,
+        preferred: Option<usize>,
         concerns: impl Fn(&Partition) -> bool,
     ) -> Vec<Record> {
         let gone = [event.leaving, event.damaged];
@@ -412,7 +413,7 @@ impl Controller {
                 may_lead: &may_lead,
                 min_insync_replicas: self.min_insync_replicas,
                 has_eligible: self.has_eligible,
-                prefers_first,
+                preferred,
             };
             let isr = partition.isr.iter().copied();
             let isr = isr.filter(|it| !gone.contains(&Some(*it))).collect();
@@ -500,7 +501,7 @@ impl Controller {
             may_lead: &may_lead,
             min_insync_replicas: self.min_insync_replicas,
             has_eligible: self.has_eligible,
-            prefers_first: false,
+            preferred: None,
         };
         let mut new = known.changed(isr, None, &rules);
         if new.recovery != asked.leader_recovery_state {

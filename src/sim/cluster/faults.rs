@@ -26,6 +26,15 @@ enum End {
 }
 
 impl Cluster {
+    /// Starts the faults that concern more than one host.
+    pub fn start_faults(self: &Rc<Self>) {
+        executor::start(OUTSIDE, self.clone().run_controller());
+        executor::start(OUTSIDE, self.clone().run_network());
+        executor::start(OUTSIDE, self.clone().run_blackouts());
+        executor::start(OUTSIDE, self.clone().run_elections());
+        executor::start(OUTSIDE, self.clone().run_repairs());
+    }
+
     /// Starts the processes of a host, one after the other, and ends them.
     pub async fn keep_alive(self: Rc<Self>, host: u32) {
         let plan = Plan {
@@ -59,7 +68,9 @@ impl Cluster {
         let (mut is_disturbed, mut is_broken) = (false, false);
         let has_ended = || progress.has_stopped.get() || executor::within(process, fs::has_ended);
         let until_us = clock::mono_us() + random::below(random::between(20, 300) * SECOND_US);
-        while !has_ended() && clock::mono_us() < until_us && !self.world.is_ending() {
+        let is_repaired = || self.in_repair.get() == Some(process.host);
+        let is_due = || clock::mono_us() >= until_us || is_repaired();
+        while !has_ended() && !is_due() && !self.world.is_ending() {
             sleep(Duration::from_millis(20)).await;
             if !is_disturbed && progress.has_started.get() {
                 is_disturbed = true;
@@ -76,6 +87,9 @@ impl Cluster {
                 return true;
             }
         }
+        if is_repaired() {
+            end = End::Stop;
+        }
         if end == End::Stop && !has_ended() {
             self.stop(process, &progress).await;
         }
@@ -84,7 +98,7 @@ impl Cluster {
             end = End::PowerCut;
         }
         tracing::debug!(?process, ?end, "a process ends");
-        let down_us = random::below(20 * SECOND_US);
+        let down_us = random::below(if is_repaired() { 5 } else { 20 } * SECOND_US);
         if end == End::PowerCut {
             self.power_cuts.update(|it| it + 1);
             cut_off(process.host, down_us); // Nobody hears that the host is down.
@@ -106,7 +120,11 @@ impl Cluster {
     /// Gives a host an empty disk, if the controller does not trust the old one anyway.
     fn replace_disk(&self, process: Process) {
         let is_trusted = self.controller.borrow().trusts(process.host as i32);
-        if !is_trusted && random::one_in(3) {
+        let is_repaired = self.in_repair.get() == Some(process.host);
+        if is_repaired {
+            self.in_repair.set(None);
+        }
+        if !is_trusted && (is_repaired || random::one_in(3)) {
             tracing::debug!(process.host, "a disk is replaced");
             let disk = self.disk(process.host);
             std::fs::remove_dir_all(&disk).expect("the old disk is there");
@@ -152,7 +170,7 @@ impl Cluster {
     }
 
     /// Cuts the power of all hosts at the same time, now and then.
-    pub async fn run_blackouts(self: Rc<Self>) {
+    async fn run_blackouts(self: Rc<Self>) {
         loop {
             pause(400_000).await;
             if self.world.is_ending() {
@@ -169,7 +187,7 @@ impl Cluster {
     }
 
     /// Interrupts the network or slows it down, between two hosts or around one.
-    pub async fn run_network(self: Rc<Self>) {
+    async fn run_network(self: Rc<Self>) {
         loop {
             pause(60_000).await;
             if self.world.is_ending() {
@@ -208,8 +226,57 @@ impl Cluster {
         }
     }
 
+    /// Moves the leaders several times, while brokers cannot reach each other. Each leader then keeps records that the others
+    /// lack, so their histories diverge in more than one epoch (KIP-279).
+    async fn run_elections(self: Rc<Self>) {
+        loop {
+            pause(150_000).await;
+            if self.world.is_ending() {
+                return;
+            }
+            let span_us = random::between(SECOND_US, 8 * SECOND_US);
+            for host in 1..=BROKERS {
+                if !random::one_in(4) {
+                    cut(host, next(host), span_us);
+                }
+            }
+            let until_us = clock::mono_us() + span_us;
+            while clock::mono_us() < until_us {
+                pause(2000).await;
+                let mut controller = self.controller.borrow_mut();
+                if controller.away_until_us <= clock::mono_us() {
+                    controller.prefer(random::below(BROKERS.into()) as usize);
+                }
+            }
+        }
+    }
+
+    /// Replaces the disk of a follower, while the network holds back its last fetch. That fetch reaches the leader after the
+    /// restart, and promises records that the broker no longer has (KIP-903).
+    async fn run_repairs(self: Rc<Self>) {
+        loop {
+            pause(150_000).await;
+            while !self.controller.borrow().is_in_sync() && !self.world.is_ending() {
+                pause(2000).await;
+            }
+            if self.world.is_ending() {
+                return;
+            }
+            let Some(leader) = self.any_leader() else {
+                continue;
+            };
+            // Without the other follower, the high watermark stays where that fetch reaches it.
+            let (repaired, other) = (next(leader), next(next(leader)));
+            let span_us = random::between(10 * SECOND_US, FAULT_US_MAX / 2);
+            hold_back(repaired, leader, span_us);
+            hold_back(other, leader, span_us + SECOND_US);
+            sleep(Duration::from_secs(1)).await;
+            self.in_repair.set(Some(repaired));
+        }
+    }
+
     /// Lets the time pass for the controller, which is sometimes away.
-    pub async fn run_controller(self: Rc<Self>) {
+    async fn run_controller(self: Rc<Self>) {
         loop {
             sleep(Duration::from_millis(100)).await;
             if random::one_in(1000) && !self.world.is_ending() {
@@ -221,7 +288,7 @@ impl Cluster {
             let mut controller = self.controller.borrow_mut();
             controller.expire();
             if random::one_in(300) {
-                controller.prefer_first();
+                controller.prefer(0);
             }
         }
     }
@@ -233,13 +300,23 @@ fn others(host: u32) -> impl Iterator<Item = u32> {
     brokers.chain([OUTSIDE.host, CONTROLLER])
 }
 
-fn cut(one: u32, other: u32, span_us: u64) {
+/// The next broker in a circle.
+fn next(host: u32) -> u32 {
+    host % BROKERS + 1
+}
+
+/// Interrupts the network in one direction.
+fn hold_back(from: u32, to: u32, span_us: u64) {
     let trouble = wire::Trouble {
         cut_until_us: clock::mono_us() + span_us,
         ..wire::Trouble::default()
     };
-    wire::trouble(one, other, trouble);
-    wire::trouble(other, one, trouble);
+    wire::trouble(from, to, trouble);
+}
+
+fn cut(one: u32, other: u32, span_us: u64) {
+    hold_back(one, other, span_us);
+    hold_back(other, one, span_us);
 }
 
 fn cut_off(host: u32, span_us: u64) {

@@ -8,9 +8,11 @@
 //! | how a broker reaches its controller | [`office`] |
 //! | what the controller decides | [`controller`], [`partition`] |
 //! | how the logs of replicas are read | [`replicas`] |
+//! | what a new leader must say about earlier epochs | [`epochs`] |
 
 pub mod broker;
 pub mod controller;
+pub mod epochs;
 pub mod faults;
 pub mod office;
 pub mod partition;

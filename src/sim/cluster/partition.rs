@@ -31,8 +31,8 @@ pub struct Rules<'a> {
     pub min_insync_replicas: usize,
     /// True if the cluster has eligible leader replicas.
     pub has_eligible: bool,
-    /// True if the first replica should lead.
-    pub prefers_first: bool,
+    /// The place of the replica that should lead, in the list of replicas.
+    pub preferred: Option<usize>,
 }
 
 impl Partition {
@@ -117,8 +117,9 @@ impl Partition {
             false => new.isr.contains(replica),
         };
         let is_valid = |replica: &i32| is_complete(replica) && (rules.may_lead)(*replica);
-        if rules.prefers_first && is_valid(&self.replicas[0]) {
-            return (self.replicas[0], false);
+        let preferred = rules.preferred.map(|place| self.replicas[place]);
+        if let Some(leader) = preferred.filter(is_valid) {
+            return (leader, false);
         }
         if is_valid(&self.leader) {
             return (self.leader, false);

@@ -38,6 +38,8 @@ pub struct Cluster {
     pub power_cuts: Cell<u32>,
     /// The number of times that all hosts have lost their power at once.
     pub blackouts: Cell<u32>,
+    /// The host that should shut down now, and return with an empty disk.
+    pub in_repair: Cell<Option<u32>>,
     /// The number of brokers that run until the end.
     pub settled: Cell<u32>,
     topics: RefCell<Vec<Topic>>,
@@ -81,6 +83,7 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         starts: Cell::new(0),
         power_cuts: Cell::new(0),
         blackouts: Cell::new(0),
+        in_repair: Cell::new(None),
         settled: Cell::new(0),
         topics: RefCell::default(),
         checked: Cell::new(0),
@@ -91,9 +94,7 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         executor::within(Process { host, life: 0 }, || fs::mount(&disk));
         executor::start(OUTSIDE, cluster.clone().keep_alive(host));
     }
-    executor::start(OUTSIDE, cluster.clone().run_controller());
-    executor::start(OUTSIDE, cluster.clone().run_network());
-    executor::start(OUTSIDE, cluster.clone().run_blackouts());
+    cluster.start_faults();
     executor::start(OUTSIDE, cluster.clone().begin());
     let end_us = (hours * 3600.0 * SECOND_US as f64) as u64;
     cluster.run(|| clock::mono_us() >= end_us);
@@ -125,6 +126,13 @@ impl Cluster {
     /// The directory that stands for the disk of a host.
     pub fn disk(&self, host: u32) -> PathBuf {
         self.directory.join(host.to_string())
+    }
+
+    /// The leader of one of the topics whose replicas are checked.
+    pub fn any_leader(&self) -> Option<u32> {
+        let topics = self.topics.borrow();
+        let topic = topics.get(random::below(topics.len().max(1) as u64) as usize)?;
+        u32::try_from(self.controller.borrow().partition((topic.id, 0)).leader).ok()
     }
 
     /// Runs until `is_over`. Checks the replicas whenever a client learns of a record or the controller decides something.
@@ -232,7 +240,8 @@ impl Cluster {
             let producer = Producer::new(world.clone(), number as u32, topic, 0);
             executor::start(OUTSIDE, producer.run());
         }
-        for topic in topics {
+        for (name, topic) in TOPICS.into_iter().zip(topics) {
+            executor::start(OUTSIDE, self.clone().audit_epochs(name, topic));
             let consumer = Consumer::new(world.clone(), topic, 1, 0);
             executor::start(OUTSIDE, consumer.run());
         }
