@@ -249,7 +249,7 @@ impl<'a> Message<'a> for AddPartitionsToTxnResponse<'a> {
         let flexible = version >= 3;
         w.throttle_time_ms(self.throttle_time_ms);
         if version >= 4 {
-            w.i16(self.error_code);
+            w.error_code(self.error_code);
         }
         if version >= 4 {
             w.array(flexible, &self.results_by_transaction, |w, it| {
@@ -351,7 +351,7 @@ impl AddPartitionsToTxnPartitionResult {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
-        w.i16(self.partition_error_code);
+        w.error_code(self.partition_error_code);
         w.uvarint(0);
         Ok(())
     }
@@ -415,7 +415,7 @@ impl AddPartitionsToTxnClientPartitionResult {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 3;
         w.i32(self.partition_index);
-        w.i16(self.partition_error_code);
+        w.error_code(self.partition_error_code);
         if flexible {
             w.uvarint(0);
         }

@@ -215,7 +215,7 @@ impl<'a> AlteredEntryData<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 1;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
         w.array(flexible, &self.entity, |w, it| it.write(w, version))?;
         if flexible {

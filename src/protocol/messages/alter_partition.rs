@@ -189,7 +189,7 @@ impl<'a> Message<'a> for AlterPartitionResponse {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(true, &self.topics, |w, it| it.write(w, version))?;
         w.uvarint(0);
         Ok(())
@@ -250,7 +250,7 @@ impl AlteredPartitionResult {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.i32(self.leader_id);
         w.i32(self.leader_epoch);
         w.array(true, &self.isr, |w, it| {

@@ -154,7 +154,7 @@ impl<'a> Message<'a> for AlterPartitionReassignmentsResponse<'a> {
         if version >= 1 {
             w.bool(self.allow_replication_factor_change);
         }
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.array(true, &self.responses, |w, it| it.write(w, version))?;
         w.uvarint(0);
@@ -218,7 +218,7 @@ impl<'a> ReassignablePartitionResponse<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.uvarint(0);
         Ok(())

@@ -119,7 +119,7 @@ impl<'a> Message<'a> for AlterShareGroupOffsetsResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.array(true, &self.responses, |w, it| it.write(w, version))?;
         w.uvarint(0);
@@ -178,7 +178,7 @@ impl<'a> AlterShareGroupOffsetsResponsePartition<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.uvarint(0);
         Ok(())

@@ -148,7 +148,7 @@ impl<'a> Message<'a> for ApiVersionsResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 3;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(flexible, &self.api_keys, |w, it| it.write(w, version))?;
         if version >= 1 {
             w.throttle_time_ms(self.throttle_time_ms);

@@ -146,7 +146,7 @@ impl<'a> Message<'a> for AssignReplicasToDirsResponse {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(true, &self.directories, |w, it| it.write(w, version))?;
         w.uvarint(0);
         Ok(())
@@ -222,7 +222,7 @@ impl AssignedPartitionResult {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.uvarint(0);
         Ok(())
     }

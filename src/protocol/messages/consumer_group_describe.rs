@@ -113,7 +113,7 @@ impl<'a> DescribedGroup<'a> {
     }
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.string(true, self.group_id)?;
         w.string(true, self.group_state)?;

@@ -158,7 +158,7 @@ impl<'a> Message<'a> for ConsumerGroupHeartbeatResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.nullable_string(true, self.member_id)?;
         w.i32(self.member_epoch);

@@ -164,7 +164,7 @@ impl<'a> AclCreationResult<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
         if flexible {
             w.uvarint(0);

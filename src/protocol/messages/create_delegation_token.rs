@@ -175,7 +175,7 @@ impl<'a> Message<'a> for CreateDelegationTokenResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.string(flexible, self.principal_type)?;
         w.string(flexible, self.principal_name)?;
         if version >= 3 {

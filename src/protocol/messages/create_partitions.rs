@@ -185,7 +185,7 @@ impl<'a> CreatePartitionsTopicResult<'a> {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.string(flexible, self.name)?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
         if flexible {
             w.uvarint(0);

@@ -278,7 +278,7 @@ impl<'a> CreatableTopicResult<'a> {
         if version >= 7 {
             w.uuid(self.topic_id);
         }
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
         if version >= 5 {
             w.i32(self.num_partitions);
@@ -292,7 +292,7 @@ impl<'a> CreatableTopicResult<'a> {
             w.uvarint(u32::from(has_topic_config_error_code));
             if has_topic_config_error_code {
                 w.tagged_field(0, |w| {
-                    w.i16(self.topic_config_error_code);
+                    w.error_code(self.topic_config_error_code);
                     Ok(())
                 })?;
             }

@@ -167,7 +167,7 @@ impl<'a> DeleteAclsFilterResult<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
         w.array(flexible, &self.matching_acls, |w, it| it.write(w, version))?;
         if flexible {
@@ -229,7 +229,7 @@ impl<'a> DeleteAclsMatchingAcl<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
         w.i8(self.resource_type);
         w.string(flexible, self.resource_name)?;

@@ -103,7 +103,7 @@ impl<'a> DeletableGroupResult<'a> {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.string(flexible, self.group_id)?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if version >= 3 {
             w.message(flexible, self.error_message)?;
         }

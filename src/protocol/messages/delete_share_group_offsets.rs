@@ -89,7 +89,7 @@ impl<'a> Message<'a> for DeleteShareGroupOffsetsResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.array(true, &self.responses, |w, it| it.write(w, version))?;
         w.uvarint(0);
@@ -121,7 +121,7 @@ impl<'a> DeleteShareGroupOffsetsResponseTopic<'a> {
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.topic_name)?;
         w.uuid(self.topic_id);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.uvarint(0);
         Ok(())

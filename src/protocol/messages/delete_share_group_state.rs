@@ -155,7 +155,7 @@ impl<'a> PartitionResult<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.uvarint(0);
         Ok(())

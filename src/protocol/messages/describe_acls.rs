@@ -112,7 +112,7 @@ impl<'a> Message<'a> for DescribeAclsResponse<'a> {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
         w.array(flexible, &self.resources, |w, it| it.write(w, version))?;
         if flexible {

@@ -127,7 +127,7 @@ impl<'a> Message<'a> for DescribeClientQuotasResponse<'a> {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 1;
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
         w.nullable_array(flexible, self.entries.as_deref(), |w, it| {
             it.write(w, version)

@@ -115,7 +115,7 @@ impl<'a> Message<'a> for DescribeClusterResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         if version >= 1 {
             w.i8(self.endpoint_type);

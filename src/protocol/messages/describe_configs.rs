@@ -175,7 +175,7 @@ impl<'a> DescribeConfigsResult<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 4;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
         w.i8(self.resource_type);
         w.string(flexible, self.resource_name)?;

@@ -109,7 +109,7 @@ impl<'a> Message<'a> for DescribeDelegationTokenResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(flexible, &self.tokens, |w, it| it.write(w, version))?;
         w.throttle_time_ms(self.throttle_time_ms);
         if flexible {

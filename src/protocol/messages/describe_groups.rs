@@ -142,7 +142,7 @@ impl<'a> DescribedGroup<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 5;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if version >= 6 {
             w.message(flexible, self.error_message)?;
         } else if self.error_message.is_some() {

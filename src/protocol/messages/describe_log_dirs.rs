@@ -113,7 +113,7 @@ impl<'a> Message<'a> for DescribeLogDirsResponse<'a> {
         let flexible = version >= 2;
         w.throttle_time_ms(self.throttle_time_ms);
         if version >= 3 {
-            w.i16(self.error_code);
+            w.error_code(self.error_code);
         }
         w.array(flexible, &self.results, |w, it| it.write(w, version))?;
         if flexible {
@@ -169,7 +169,7 @@ impl<'a> DescribeLogDirsResult<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.string(flexible, self.log_dir)?;
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
         if version >= 4 {

@@ -137,7 +137,7 @@ impl<'a> PartitionResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.array(true, &self.active_producers, |w, it| it.write(w, version))?;
         w.uvarint(0);

@@ -127,7 +127,7 @@ impl<'a> Message<'a> for DescribeQuorumResponse<'a> {
     }
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if version >= 2 {
             w.message(true, self.error_message)?;
         }
@@ -218,7 +218,7 @@ impl<'a> PartitionData<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if version >= 2 {
             w.message(true, self.error_message)?;
         }

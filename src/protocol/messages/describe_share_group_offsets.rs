@@ -156,7 +156,7 @@ impl<'a> DescribeShareGroupOffsetsResponseGroup<'a> {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.group_id)?;
         w.array(true, &self.topics, |w, it| it.write(w, version))?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.uvarint(0);
         Ok(())
@@ -239,7 +239,7 @@ impl<'a> DescribeShareGroupOffsetsResponsePartition<'a> {
         if version >= 1 {
             w.i64(self.lag);
         }
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.uvarint(0);
         Ok(())

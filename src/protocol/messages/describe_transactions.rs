@@ -91,7 +91,7 @@ impl<'a> TransactionState<'a> {
     }
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.string(true, self.transactional_id)?;
         w.string(true, self.transaction_state)?;
         w.i32(self.transaction_timeout_ms);

@@ -102,7 +102,7 @@ impl<'a> Message<'a> for DescribeUserScramCredentialsResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.array(true, &self.results, |w, it| it.write(w, version))?;
         w.uvarint(0);
@@ -144,7 +144,7 @@ impl<'a> DescribeUserScramCredentialsResult<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.user)?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.array(true, &self.credential_infos, |w, it| it.write(w, version))?;
         w.uvarint(0);

@@ -131,7 +131,7 @@ impl<'a> Message<'a> for ElectLeadersResponse<'a> {
         let flexible = version >= 2;
         w.throttle_time_ms(self.throttle_time_ms);
         if version >= 1 {
-            w.i16(self.error_code);
+            w.error_code(self.error_code);
         } else if self.error_code != 0 {
             return Err(EncodeError::absent(
                 "ElectLeadersResponse.error_code",
@@ -216,7 +216,7 @@ impl<'a> PartitionResult<'a> {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.i32(self.partition_id);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
         if flexible {
             w.uvarint(0);

@@ -91,7 +91,7 @@ impl<'a> Message<'a> for EndTxnResponse {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 3;
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if version >= 5 {
             w.i64(self.producer_id);
             w.i16(self.producer_epoch);

@@ -71,7 +71,7 @@ impl<'a> Message<'a> for EnvelopeResponse<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.nullable_bytes(true, self.response_data)?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.uvarint(0);
         Ok(())
     }

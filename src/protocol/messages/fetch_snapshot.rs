@@ -198,7 +198,7 @@ impl<'a> Message<'a> for FetchSnapshotResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(true, &self.topics, |w, it| it.write(w, version))?;
         if version < 1 && !self.node_endpoints.is_empty() {
             return Err(EncodeError::absent(
@@ -278,7 +278,7 @@ impl<'a> FetchedSnapshot<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         self.snapshot_id.write(w, version)?;
         w.i64(self.size);
         w.i64(self.position);

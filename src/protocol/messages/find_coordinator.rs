@@ -148,7 +148,7 @@ impl<'a> Message<'a> for FindCoordinatorResponse<'a> {
             w.throttle_time_ms(self.throttle_time_ms);
         }
         if version <= 3 {
-            w.i16(self.error_code);
+            w.error_code(self.error_code);
         } else if self.error_code != 0 {
             return Err(EncodeError::absent(
                 "FindCoordinatorResponse.error_code",
@@ -234,7 +234,7 @@ impl<'a> Coordinator<'a> {
         w.i32(self.node_id);
         w.string(true, self.host)?;
         w.i32(self.port);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.uvarint(0);
         Ok(())

@@ -70,7 +70,7 @@ impl<'a> Message<'a> for GetTelemetrySubscriptionsResponse<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.uuid(self.client_instance_id);
         w.i32(self.subscription_id);
         w.array(true, &self.accepted_compression_types, |w, it| {

@@ -89,7 +89,7 @@ impl<'a> Message<'a> for HeartbeatResponse {
         if version >= 1 {
             w.throttle_time_ms(self.throttle_time_ms);
         }
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if flexible {
             w.uvarint(0);
         }

@@ -198,7 +198,7 @@ impl<'a> Message<'a> for JoinGroupResponse<'a> {
         if version >= 2 {
             w.throttle_time_ms(self.throttle_time_ms);
         }
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.i32(self.generation_id);
         if version >= 7 {
             w.nullable_string(flexible, self.protocol_type)?;

@@ -140,7 +140,7 @@ impl<'a> Message<'a> for LeaveGroupResponse<'a> {
         if version >= 1 {
             w.throttle_time_ms(self.throttle_time_ms);
         }
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if version >= 3 {
             w.array(flexible, &self.members, |w, it| it.write(w, version))?;
         } else if !self.members.is_empty() {
@@ -189,7 +189,7 @@ impl<'a> MemberResponse<'a> {
         let flexible = version >= 4;
         w.string(flexible, self.member_id)?;
         w.nullable_string(flexible, self.group_instance_id)?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if flexible {
             w.uvarint(0);
         }

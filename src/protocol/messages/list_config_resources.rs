@@ -72,7 +72,7 @@ impl<'a> Message<'a> for ListConfigResourcesResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(true, &self.config_resources, |w, it| it.write(w, version))?;
         w.uvarint(0);
         Ok(())

@@ -99,7 +99,7 @@ impl<'a> Message<'a> for ListGroupsResponse<'a> {
         if version >= 1 {
             w.throttle_time_ms(self.throttle_time_ms);
         }
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(flexible, &self.groups, |w, it| it.write(w, version))?;
         if flexible {
             w.uvarint(0);

@@ -112,7 +112,7 @@ impl<'a> Message<'a> for ListPartitionReassignmentsResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.array(true, &self.topics, |w, it| it.write(w, version))?;
         w.uvarint(0);

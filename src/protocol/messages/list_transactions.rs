@@ -102,7 +102,7 @@ impl<'a> Message<'a> for ListTransactionsResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(true, &self.unknown_state_filters, |w, it| {
             w.string(true, it)
         })?;

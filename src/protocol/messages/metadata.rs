@@ -235,7 +235,7 @@ impl<'a> Message<'a> for MetadataResponse<'a> {
             ));
         }
         if version >= 13 {
-            w.i16(self.error_code);
+            w.error_code(self.error_code);
         }
         if flexible {
             w.uvarint(0);
@@ -345,7 +345,7 @@ impl<'a> MetadataResponseTopic<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 9;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if version < 12 && self.name.is_none() {
             return Err(EncodeError::null("MetadataResponseTopic.name", version));
         }
@@ -424,7 +424,7 @@ impl MetadataResponsePartition {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 9;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.i32(self.partition_index);
         w.i32(self.leader_id);
         if version >= 7 {

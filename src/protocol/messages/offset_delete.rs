@@ -95,7 +95,7 @@ impl<'a> Message<'a> for OffsetDeleteResponse<'a> {
     }
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(false, &self.topics, |w, it| it.write(w, version))?;
         Ok(())
@@ -143,7 +143,7 @@ impl OffsetDeleteResponsePartition {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         Ok(())
     }
 }

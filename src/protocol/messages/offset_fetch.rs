@@ -283,7 +283,7 @@ impl<'a> Message<'a> for OffsetFetchResponse<'a> {
             return Err(EncodeError::absent("OffsetFetchResponse.topics", version));
         }
         if (2..=7).contains(&version) {
-            w.i16(self.error_code);
+            w.error_code(self.error_code);
         }
         if version >= 8 {
             w.array(flexible, &self.groups, |w, it| it.write(w, version))?;
@@ -377,7 +377,7 @@ impl<'a> OffsetFetchResponsePartition<'a> {
             w.i32(self.committed_leader_epoch);
         }
         w.nullable_string(flexible, self.metadata)?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if flexible {
             w.uvarint(0);
         }
@@ -407,7 +407,7 @@ impl<'a> OffsetFetchResponseGroup<'a> {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.group_id)?;
         w.array(true, &self.topics, |w, it| it.write(w, version))?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.uvarint(0);
         Ok(())
     }
@@ -493,7 +493,7 @@ impl<'a> OffsetFetchResponsePartitions<'a> {
         w.i64(self.committed_offset);
         w.i32(self.committed_leader_epoch);
         w.nullable_string(true, self.metadata)?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.uvarint(0);
         Ok(())
     }

@@ -80,7 +80,7 @@ impl<'a> Message<'a> for SaslAuthenticateResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
         w.bytes(flexible, self.auth_bytes)?;
         if version >= 1 {

@@ -49,7 +49,7 @@ impl<'a> Message<'a> for SaslHandshakeResponse<'a> {
     }
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(false, &self.mechanisms, |w, it| w.string(false, it))?;
         Ok(())
     }

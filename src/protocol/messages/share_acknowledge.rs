@@ -183,7 +183,7 @@ impl<'a> Message<'a> for ShareAcknowledgeResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         if version >= 2 {
             w.i32(self.acquisition_lock_timeout_ms);
@@ -243,7 +243,7 @@ impl<'a> PartitionData<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         self.current_leader.write(w, version)?;
         w.uvarint(0);

@@ -241,7 +241,7 @@ impl<'a> Message<'a> for ShareFetchResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.i32(self.acquisition_lock_timeout_ms);
         w.array(true, &self.responses, |w, it| it.write(w, version))?;
@@ -307,9 +307,9 @@ impl<'a> PartitionData<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
-        w.i16(self.acknowledge_error_code);
+        w.error_code(self.acknowledge_error_code);
         w.message(true, self.acknowledge_error_message)?;
         self.current_leader.write(w, version)?;
         w.records(true, self.records)?;

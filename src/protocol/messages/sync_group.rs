@@ -159,7 +159,7 @@ impl<'a> Message<'a> for SyncGroupResponse<'a> {
         if version >= 1 {
             w.throttle_time_ms(self.throttle_time_ms);
         }
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if version >= 5 {
             w.nullable_string(flexible, self.protocol_type)?;
             w.nullable_string(flexible, self.protocol_name)?;

@@ -157,7 +157,7 @@ impl<'a> Message<'a> for UpdateFeaturesResponse<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.throttle_time_ms(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         if version <= 1 {
             w.array(true, &self.results, |w, it| it.write(w, version))?;
@@ -198,7 +198,7 @@ impl<'a> UpdatableFeatureResult<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.feature)?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.message(true, self.error_message)?;
         w.uvarint(0);
         Ok(())
