@@ -135,5 +135,14 @@ pub fn preview(config: &BrokerConfig, empty: ClusterImage) -> Result<ClusterImag
             "broker {id} runs with other data directories: stop it, or choose another node.id"
         ));
     }
+    let listener = &config.inter_broker_listener;
+    let is_out_of_reach = |broker: &&Broker| {
+        broker.id != config.node_id && broker.endpoints.iter().all(|it| it.listener != *listener)
+    };
+    if let Some(id) = image.brokers().find(is_out_of_reach).map(|it| it.id) {
+        return refused(format!(
+            "broker {id} has no listener {listener}, so no replica here could follow it: set inter.broker.listener.name as there"
+        ));
+    }
     Ok(image)
 }

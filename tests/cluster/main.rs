@@ -62,6 +62,32 @@ impl Cluster {
         cluster
     }
 
+    /// `ringlog check` says what keeps a new broker out of the cluster.
+    fn check_newcomers(&self) {
+        let file = self.home.path().join("newcomer.properties");
+        let first = self.home.path().join("broker-1/server.properties");
+        let first = std::fs::read_to_string(first).expect("the script wrote it");
+        let check = |changes: &str| {
+            let own = "node.id=9\nlisteners=PLAINTEXT://127.0.0.1:0";
+            std::fs::write(&file, format!("{first}{own}\n{changes}")).expect("writable");
+            let mut command = Command::new(env!("CARGO_BIN_EXE_ringlog"));
+            command.args(["check", "--admin", "127.0.0.1:0", "--config"]);
+            command.arg(&file).arg("--data-dir").arg(self.data_dir(9));
+            let said = command.output().expect("the binary runs").stdout;
+            String::from_utf8_lossy(&said).into_owned()
+        };
+        let inside = "listeners=INSIDE://127.0.0.1:0\ninter.broker.listener.name=INSIDE\n\
+                      listener.security.protocol.map=CONTROLLER:PLAINTEXT,INSIDE:PLAINTEXT";
+        for (changes, expected) in [
+            ("", "The broker can run here"),
+            ("node.id=2", "broker 2 runs with other data directories"),
+            (inside, "has no listener INSIDE"),
+        ] {
+            let said = check(changes);
+            assert!(said.contains(expected), "{said}");
+        }
+    }
+
     fn data_dir(&self, broker: i32) -> PathBuf {
         self.home.path().join(format!("broker-{broker}/data"))
     }
@@ -267,6 +293,7 @@ fn other_brokers_take_over_and_nothing_is_lost() {
     cluster.create_topic();
     cluster.write(0..1000);
     cluster.check_closest_reads();
+    cluster.check_newcomers();
     let mut written = 1000;
     for how in ["kill", "stop"] {
         let (leader, _) = cluster.partition(1);
