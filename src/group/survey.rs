@@ -25,6 +25,7 @@ impl Coordinator {
             Group::Classic(group) => (group.members.len(), group.generation_id.get()),
             Group::Consumer(group) => (group.members.len(), group.epoch),
             Group::Streams(group) => (group.members.len(), group.edition.epoch),
+            Group::Share(group) => (group.members.len(), group.epoch),
         };
         Some(GroupFigures {
             id: Arc::clone(id),
