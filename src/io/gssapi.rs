@@ -302,6 +302,11 @@ impl Drop for Output<'_> {
 }
 
 type Handle = *mut c_void;
+
+/// Frees an object.
+///
+/// # Safety
+/// The handle must be of the function's type, and nothing may use it afterwards.
 type Release = unsafe extern "C" fn(*mut u32, *mut Handle) -> u32;
 
 /// `gss_buffer_desc`.
@@ -355,6 +360,10 @@ struct Store {
 /// the major status.
 macro_rules! functions {
     ($($name:ident($($argument:ty),*);)*) => {
+        /// The loaded functions.
+        ///
+        /// # Safety
+        /// Each pointer in a call must be what RFC 2744 asks for.
         struct Library {
             $($name: unsafe extern "C" fn(*mut u32, $($argument),*) -> u32,)*
         }
