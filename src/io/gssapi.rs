@@ -360,6 +360,10 @@ struct Store {
 /// the major status.
 macro_rules! functions {
     ($($name:ident($($argument:ty),*);)*) => {
+        /// The loaded functions.
+        ///
+        /// # Safety
+        /// Each pointer in a call must be what RFC 2744 asks for.
         struct Library {
             $($name: unsafe extern "C" fn(*mut u32, $($argument),*) -> u32,)*
         }
