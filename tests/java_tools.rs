@@ -36,6 +36,11 @@ fn groups() {
 }
 
 #[test]
+fn shares() {
+    transcript_with("shares", quick_share_groups());
+}
+
+#[test]
 fn cluster() {
     transcript("cluster");
 }

@@ -45,6 +45,7 @@ public final class Tools {
             "kafka-client-metrics ClientMetricsCommand", "kafka-transactions TransactionsCommand",
             "kafka-verifiable-producer VerifiableProducer", "kafka-verifiable-consumer VerifiableConsumer",
             "kafka-console-producer ConsoleProducer", "kafka-console-consumer consumer.ConsoleConsumer",
+            "kafka-console-share-consumer consumer.ConsoleShareConsumer",
             "kafka-producer-perf-test ProducerPerformance", "kafka-consumer-perf-test ConsumerPerformance",
             "kafka-e2e-latency EndToEndLatency", "kafka-streams-application-reset StreamsResetter",
         };
