@@ -14,6 +14,8 @@ pub const CLOSING_EPOCH: i32 = -1;
 pub struct Session {
     /// The epoch of the next request.
     epoch: i32,
+    /// The place at which the next fetch begins. The epoch would skip places, because it also counts acknowledgements.
+    turn: usize,
     /// The flag is true if the next response must name the partition, because it is new or had an error.
     partitions: BTreeMap<TopicPartition, bool>,
 }
@@ -54,10 +56,10 @@ impl Session {
     }
 
     /// The partitions to fetch. Each request begins with another one, so that none starves.
-    pub fn partitions(&self) -> Vec<TopicPartition> {
+    pub fn partitions(&mut self) -> Vec<TopicPartition> {
         let mut all: Vec<_> = self.partitions.keys().copied().collect();
-        let turn = usize::try_from(self.epoch - 1).unwrap_or(0);
-        let first = turn.checked_rem(all.len()).unwrap_or(0);
+        let first = self.turn.checked_rem(all.len()).unwrap_or(0);
+        self.turn = first + 1;
         all.rotate_left(first);
         all
     }

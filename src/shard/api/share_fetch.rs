@@ -247,7 +247,7 @@ impl Fetch {
         let image = shard.image();
         let mut topics = Topics::new(&image, access);
         let (mut owners, mut errors) = (Owners::new(), Results::new());
-        for id in self.session.state.borrow().partitions() {
+        for id in self.session.state.borrow_mut().partitions() {
             let topic = topics.readable(id.topic);
             let route = match topic.and_then(|topic| Ok(image.route(topic, id.partition)?)) {
                 Ok(route) => route,
