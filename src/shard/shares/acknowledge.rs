@@ -24,6 +24,8 @@ pub fn acknowledge(shard: &Shard, jobs: &[Acknowledge]) -> Pin<Box<dyn Future<Ou
         let has_changes = served
             .with(|state| state.acknowledge(&member.id, &job.acknowledgements, &rules, now))
             .ok_or(ErrorCode::InvalidRecordState)??;
+        // A renewed lock ends earlier than before if the group's setting has fallen.
+        served.keeper.ring();
         Ok(has_changes.then(|| served.next_write()))
     };
     let begun = jobs.iter().map(begin).collect();
