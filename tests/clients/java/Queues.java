@@ -38,31 +38,36 @@ public class Queues {
         prepare("kill", 2, EARLIEST, "share.delivery.count.limit=10", DLQ + "dlq.kill", COPY);
         produce("kill", 2, 200);
         Set<Integer> finished = new HashSet<>();
-        var before = consumer("kill", EXPLICIT, "share.acquire.mode=record_limit", "max.poll.records=30");
+        var consumer = consumer("kill", EXPLICIT, "share.acquire.mode=record_limit", "max.poll.records=30");
         // The first record of each poll is released, so that the start offsets cannot pass all accepted records.
         int rejected = -1;
         for (int polls = 0; polls < 4; polls++) {
-            List<ConsumerRecord<String, String>> records = next(before);
+            List<ConsumerRecord<String, String>> records = next(consumer);
             for (var record : records.subList(1, records.size())) {
                 if (rejected < 0) rejected = number(record);
-                before.acknowledge(record, number(record) == rejected ? AcknowledgeType.REJECT : AcknowledgeType.ACCEPT);
+                consumer.acknowledge(record, number(record) == rejected ? AcknowledgeType.REJECT : AcknowledgeType.ACCEPT);
                 check(finished.add(number(record)), "twice before the kill: " + record);
             }
-            before.acknowledge(records.get(0), AcknowledgeType.RELEASE);
-            commit(before);
+            consumer.acknowledge(records.get(0), AcknowledgeType.RELEASE);
+            commit(consumer);
         }
-        next(before);
+        var interrupted = next(consumer);
         System.out.println("@restart");
         new BufferedReader(new InputStreamReader(System.in)).readLine();
-        before.close(Duration.ZERO);
-        try (var after = consumer("kill")) {
-            while (finished.size() < 200) {
-                for (var record : next(after)) check(finished.add(number(record)), "again after the kill: " + record);
+        interrupted.forEach(record -> consumer.acknowledge(record, AcknowledgeType.RELEASE));
+        consumer.commitSync();
+        while (finished.size() < 200) {
+            var records = next(consumer);
+            for (var record : records) {
+                check(!finished.contains(number(record)), "again after the kill: " + record);
+                consumer.acknowledge(record);
             }
-            commit(after);
-            String letter = letters("dlq.kill", 1).get(0);
-            check(letter.startsWith("k" + rejected + " " + rejected + " kill "), letter);
+            boolean isConfirmed = consumer.commitSync().values().stream().noneMatch(Optional::isPresent);
+            if (isConfirmed) records.forEach(record -> finished.add(number(record)));
         }
+        String letter = letters("dlq.kill", 1).get(0);
+        check(letter.startsWith("k" + rejected + " " + rejected + " kill "), letter);
+        consumer.close();
         awaitNoLag("kill", 2);
     }
 
