@@ -27,6 +27,10 @@ impl Value {
         match (self, other) {
             (Value::Struct(ours), Value::Struct(theirs)) => {
                 for (name, theirs) in theirs {
+                    // Only version 0 of ShareFetch had this field, and Kafka has removed that version.
+                    if name == "partition_max_bytes" && path.starts_with("ShareFetchRequest") {
+                        continue;
+                    }
                     let ours = ours
                         .get(name)
                         .unwrap_or_else(|| panic!("{path} lacks {name}"));
