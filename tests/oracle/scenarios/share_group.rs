@@ -30,9 +30,9 @@ type Heartbeat<'a> = ShareGroupHeartbeatRequest<'a>;
 pub fn run(pair: &mut Pair) {
     settings(pair);
     settle_coordinators(pair);
-    pair.create_topic("sg", 2, &[]);
-    pair.create_topic("sg-other", 1, &[]);
-    settle_share_coordinators(pair, "sg");
+    pair.create_topic("shared", 2, &[]);
+    pair.create_topic("shared-other", 1, &[]);
+    settle_share_coordinators(pair, "shared");
     refusals(pair);
     members(pair);
     other_protocols(pair);
@@ -71,7 +71,7 @@ pub fn describe(pair: &mut Pair, what: &str, groups: &[&str]) {
 pub fn offsets_of(version: i16, group_id: &str, topics: Option<&[&str]>) -> Request {
     let topic = |topic_name| DescribeShareGroupOffsetsRequestTopic {
         topic_name,
-        partitions: (0..=i32::from(topic_name == "sg")).collect(),
+        partitions: (0..=i32::from(topic_name == "shared")).collect(),
     };
     let topics = topics.map(|names| names.iter().copied().map(topic).collect());
     let groups = vec![DescribeShareGroupOffsetsRequestGroup { group_id, topics }];
@@ -133,7 +133,7 @@ fn settings(pair: &mut Pair) {
         let asked = IncrementalAlterConfigsRequest {
             resources: vec![AlterConfigsResource {
                 resource_type: GROUP_RESOURCE,
-                resource_name: "sg",
+                resource_name: "shared",
                 configs: vec![config],
             }],
             validate_only: false,
@@ -146,23 +146,32 @@ fn refusals(pair: &mut Pair) {
     let long = "m".repeat(37);
     let in_no_rack = Heartbeat {
         rack_id: Some(" "),
-        ..joining("sg-refused", "a", &["sg"])
+        ..joining("shared-refused", "a", &["shared"])
     };
     for (what, asked) in [
-        ("no group", joining("", "a", &["sg"])),
-        ("no member", joining("sg-refused", "", &["sg"])),
-        ("a blank member", joining("sg-refused", " ", &["sg"])),
-        ("a long member", joining("sg-refused", &long, &["sg"])),
-        ("no topics", joining("sg-refused", "a", &[])),
-        ("no subscription", steady("sg-refused", "a", 0)),
+        ("no group", joining("", "a", &["shared"])),
+        ("no member", joining("shared-refused", "", &["shared"])),
+        (
+            "a blank member",
+            joining("shared-refused", " ", &["shared"]),
+        ),
+        (
+            "a long member",
+            joining("shared-refused", &long, &["shared"]),
+        ),
+        ("no topics", joining("shared-refused", "a", &[])),
+        ("no subscription", steady("shared-refused", "a", 0)),
         ("an empty rack", in_no_rack),
-        ("an epoch below all", steady("sg-refused", "a", -2)),
-        ("an unknown group", steady("sg-refused", "a", 1)),
-        ("leaving an unknown group", steady("sg-refused", "a", -1)),
+        ("an epoch below all", steady("shared-refused", "a", -2)),
+        ("an unknown group", steady("shared-refused", "a", 1)),
+        (
+            "leaving an unknown group",
+            steady("shared-refused", "a", -1),
+        ),
     ] {
         beat(pair, what, &asked);
     }
-    describe(pair, "no such groups", &["sg-refused", ""]);
+    describe(pair, "no such groups", &["shared-refused", ""]);
 }
 
 /// Which member keeps which partition depends on the order of a hash map in Kafka. So members share one partition.
@@ -170,41 +179,47 @@ fn members(pair: &mut Pair) {
     beat(
         pair,
         "the first member",
-        &joining("sg", "a", &["sg-other", "sg-none"]),
+        &joining("shared", "a", &["shared-other", "shared-none"]),
     );
-    await_initialized(pair, "sg", 1);
+    await_initialized(pair, "shared", 1);
     let more = Heartbeat {
         member_epoch: 3,
         rack_id: Some("north"),
-        ..joining("sg", "a", &["sg-other", "sg"])
+        ..joining("shared", "a", &["shared-other", "shared"])
     };
-    beat(pair, "its partition", &steady("sg", "a", 2));
-    beat(pair, "no change", &steady("sg", "a", 3));
-    beat(pair, "a missed response", &steady("sg", "a", 2));
-    beat(pair, "a second member", &joining("sg", "b", &["sg-other"]));
-    describe(pair, "one is behind", &["sg"]);
+    beat(pair, "its partition", &steady("shared", "a", 2));
+    beat(pair, "no change", &steady("shared", "a", 3));
+    beat(pair, "a missed response", &steady("shared", "a", 2));
+    beat(
+        pair,
+        "a second member",
+        &joining("shared", "b", &["shared-other"]),
+    );
+    describe(pair, "one is behind", &["shared"]);
     beat(pair, "another topic", &more);
-    await_initialized(pair, "sg", 3);
+    await_initialized(pair, "shared", 3);
     for (what, asked) in [
-        ("the other topic", steady("sg", "a", 5)),
-        ("a new epoch alone", steady("sg", "b", 4)),
-        ("an old epoch", steady("sg", "a", 2)),
-        ("a later epoch", steady("sg", "a", 9)),
-        ("an unknown member", steady("sg", "c", 6)),
-        ("an unknown member leaves", steady("sg", "c", -1)),
-        ("joining again", joining("sg", "b", &["sg-other"])),
-        ("one leaves", steady("sg", "b", -1)),
-        ("the other stays", steady("sg", "a", 6)),
+        ("the other topic", steady("shared", "a", 5)),
+        ("a new epoch alone", steady("shared", "b", 4)),
+        ("an old epoch", steady("shared", "a", 2)),
+        ("a later epoch", steady("shared", "a", 9)),
+        ("an unknown member", steady("shared", "c", 6)),
+        ("an unknown member leaves", steady("shared", "c", -1)),
+        ("joining again", joining("shared", "b", &["shared-other"])),
+        ("one leaves", steady("shared", "b", -1)),
+        ("the other stays", steady("shared", "a", 6)),
     ] {
         beat(pair, what, &asked);
     }
-    describe(pair, "one member", &["sg"]);
+    describe(pair, "one member", &["shared"]);
     list(pair, "a stable group");
-    pair.ask("altering with members", |_| alter("sg", &[("sg", 0, 0)]));
-    pair.ask("deleting with members", |_| delete("sg", &["sg"]));
-    delete_group(pair, "a group with members", "sg");
-    beat(pair, "the last one leaves", &steady("sg", "a", -1));
-    describe(pair, "no member", &["sg"]);
+    pair.ask("altering with members", |_| {
+        alter("shared", &[("shared", 0, 0)])
+    });
+    pair.ask("deleting with members", |_| delete("shared", &["shared"]));
+    delete_group(pair, "a group with members", "shared");
+    beat(pair, "the last one leaves", &steady("shared", "a", -1));
+    describe(pair, "no member", &["shared"]);
 }
 
 fn list(pair: &mut Pair, what: &str) {
@@ -225,7 +240,7 @@ fn commit(group_id: &str) -> Request {
     let asked = OffsetCommitRequest {
         group_id,
         topics: vec![OffsetCommitRequestTopic {
-            name: "sg",
+            name: "shared",
             partitions: vec![OffsetCommitRequestPartition::default()],
             ..Default::default()
         }],
@@ -236,74 +251,82 @@ fn commit(group_id: &str) -> Request {
 
 fn other_protocols(pair: &mut Pair) {
     let consumer = ConsumerGroupHeartbeatRequest {
-        group_id: "sg",
+        group_id: "shared",
         member_id: "c",
         rebalance_timeout_ms: 60_000,
-        subscribed_topic_names: Some(vec!["sg"]),
+        subscribed_topic_names: Some(vec!["shared"]),
         topic_partitions: Some(Vec::new()),
         ..Default::default()
     };
     let classic = DescribeGroupsRequest {
-        groups: vec!["sg"],
+        groups: vec!["shared"],
         ..Default::default()
     };
     let fetch = OffsetFetchRequest {
-        group_id: "sg",
+        group_id: "shared",
         topics: None,
         ..Default::default()
     };
     let delete_offsets = OffsetDeleteRequest {
-        group_id: "sg",
+        group_id: "shared",
         topics: Vec::new(),
     };
     pair.ask("a consumer joins", |_| request(1, &consumer));
-    pair.ask("a classic member joins", |_| Join::new("sg").request(5));
+    pair.ask("a classic member joins", |_| Join::new("shared").request(5));
     pair.ask("as a classic group", |_| request(6, &classic));
-    pair.ask("a commit", |_| commit("sg"));
+    pair.ask("a commit", |_| commit("shared"));
     pair.ask("its committed offsets", |_| request(7, &fetch));
     pair.ask("deleting committed offsets", |_| {
         request(0, &delete_offsets)
     });
-    pair.ask("a simple consumer", |_| commit("sg-simple"));
+    pair.ask("a simple consumer", |_| commit("shared-simple"));
     beat(
         pair,
         "joining another type",
-        &joining("sg-simple", "a", &["sg"]),
+        &joining("shared-simple", "a", &["shared"]),
     );
-    describe(pair, "another type", &["sg-simple"]);
+    describe(pair, "another type", &["shared-simple"]);
     pair.ask("altering another type", |_| {
-        alter("sg-simple", &[("sg", 0, 0)])
+        alter("shared-simple", &[("shared", 0, 0)])
     });
-    pair.ask("deleting of another type", |_| delete("sg-simple", &["sg"]));
+    pair.ask("deleting of another type", |_| {
+        delete("shared-simple", &["shared"])
+    });
 }
 
 fn show_offsets(pair: &mut Pair, what: &str, group: &str) {
     for version in pair.versions(ApiKey::DescribeShareGroupOffsets) {
-        for topics in [None, Some(&[][..]), Some(&["sg", "sg-none"][..])] {
+        for topics in [None, Some(&[][..]), Some(&["shared", "shared-none"][..])] {
             pair.ask(what, |_| offsets_of(version, group, topics));
         }
     }
 }
 
 fn offsets(pair: &mut Pair) {
-    show_offsets(pair, "before the first fetch", "sg");
-    let starts = [("sg", 1, 7), ("sg-other", 5, 0), ("sg-none", 0, 0)];
-    for group in ["sg", "sg-new"] {
+    show_offsets(pair, "before the first fetch", "shared");
+    let starts = [
+        ("shared", 1, 7),
+        ("shared-other", 5, 0),
+        ("shared-none", 0, 0),
+    ];
+    for group in ["shared", "shared-new"] {
         pair.ask("new offsets", |_| alter(group, &starts));
         show_offsets(pair, "altered", group);
         describe(pair, "altered", &[group]);
         for _ in 0..2 {
-            pair.ask("deleting offsets", |_| delete(group, &["sg", "sg-none"]));
+            pair.ask("deleting offsets", |_| {
+                delete(group, &["shared", "shared-none"])
+            });
         }
         show_offsets(pair, "deleted", group);
         delete_group(pair, "an empty group", group);
         pair.ask("after the group", |_| {
-            offsets_of(1, group, Some(&["sg-other"]))
+            offsets_of(1, group, Some(&["shared-other"]))
         });
     }
-    for group in ["", "sg"] {
+    for group in ["", "shared"] {
         pair.ask("altering nothing", |_| alter(group, &[]));
-        pair.ask("deleting of no group", |_| delete(group, &["sg"]));
+        pair.ask("deleting of no group", |_| delete(group, &["shared"]));
     }
     list(pair, "no group is left");
 }

@@ -17,6 +17,9 @@ pub struct Place<'a>(pub &'a str, pub &'a str, pub i32);
 /// The first and the last offset, the state, and the number of deliveries.
 type Batch = (i64, i64, i8, i16);
 
+/// The description of a request, and the request for each broker.
+type Step<'a> = (&'a str, &'a dyn Fn(&Side) -> Request);
+
 impl Place<'_> {
     pub fn initialize(self, side: &Side, state_epoch: i32, start_offset: i64) -> Request {
         let Place(group_id, topic, partition) = self;
@@ -169,7 +172,7 @@ pub fn run(pair: &mut Pair) {
         (14, 30, 0, 2),
         (40, 41, 4, 1),
     ];
-    let steps: [(&str, &dyn Fn(&Side) -> Request); 11] = [
+    let steps: [Step<'_>; 11] = [
         ("without a start", &|side| it.initialize(side, 3, -1)),
         ("a new leader", &|side| it.read(side, 5)),
         ("overlapping", &|side| {
