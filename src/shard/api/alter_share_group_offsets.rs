@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use crate::access::Operation;
+use crate::access::{Operation, ResourceType};
 use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
 use crate::group::ShareChange;
 use crate::protocol::ErrorCode;
@@ -45,7 +45,14 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let mut checked = Vec::with_capacity(asked.topics.len());
     for topic in &asked.topics {
         let allowed = request.access.topic(Operation::Read, topic.topic_name);
-        let known = image.topic(topic.topic_name).filter(|_| allowed.is_ok());
+        let shows =
+            request
+                .access
+                .shows(Operation::Describe, ResourceType::Topic, topic.topic_name);
+        let shown = image
+            .topic(topic.topic_name)
+            .filter(|_| shows || allowed.is_ok());
+        let known = shown.filter(|_| allowed.is_ok());
         for it in &topic.partitions {
             let index = PartitionIndex(it.partition_index);
             if let Some(known) = known.filter(|known| known.partition(index).is_some()) {
@@ -57,7 +64,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         }
         let otherwise = allowed.err().unwrap_or(ErrorCode::UnknownTopicOrPartition);
         checked.push((
-            known.map_or(TopicId::ZERO, |it| it.id),
+            shown.map_or(TopicId::ZERO, |it| it.id),
             StateError::from(otherwise),
         ));
     }
