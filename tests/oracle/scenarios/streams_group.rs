@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use ringlog::protocol::ApiKey;
+use ringlog::protocol::messages::describe_configs::DescribeConfigsResource;
 use ringlog::protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig,
 };
@@ -11,12 +12,13 @@ use ringlog::protocol::messages::streams_group_heartbeat::{
 };
 use ringlog::protocol::messages::streams_group_topology_description_update as update;
 use ringlog::protocol::messages::{
-    DeleteGroupsRequest, DescribeGroupsRequest, IncrementalAlterConfigsRequest, ListGroupsRequest,
-    StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest,
+    DeleteGroupsRequest, DescribeConfigsRequest, DescribeConfigsResponse, DescribeGroupsRequest,
+    IncrementalAlterConfigsRequest, ListGroupsRequest, StreamsGroupDescribeRequest,
+    StreamsGroupHeartbeatRequest,
 };
 
 use super::find_coordinator::settle_coordinators;
-use crate::client::request;
+use crate::client::{Answer, request};
 use crate::pair::Pair;
 
 /// Longer than the time between two assignments of a group.
@@ -171,8 +173,9 @@ fn descriptions(pair: &mut Pair) {
 
 /// The first assignment of the group does not wait for more members.
 fn hurry(pair: &mut Pair, group: &str) {
+    const DELAY: &str = "streams.initial.rebalance.delay.ms";
     let config = AlterableConfig {
-        name: "streams.initial.rebalance.delay.ms",
+        name: DELAY,
         value: Some("0"),
         ..Default::default()
     };
@@ -186,6 +189,21 @@ fn hurry(pair: &mut Pair, group: &str) {
         validate_only: false,
     };
     pair.ask("a group's delay", |_| request(1, &asked));
+    // Kafka's controller answers before its broker has the change.
+    let shown = DescribeConfigsRequest {
+        resources: vec![DescribeConfigsResource {
+            resource_type: GROUP_RESOURCE,
+            resource_name: group,
+            configuration_keys: Some(vec![DELAY]),
+        }],
+        ..Default::default()
+    };
+    let has_no_delay = |answer: &Answer| {
+        let results = answer.decode::<DescribeConfigsResponse<'_>>().results;
+        let mut configs = results.iter().flat_map(|it| &it.configs);
+        configs.any(|it| it.value == Some("0"))
+    };
+    pair.until("the delay is gone", |_| request(4, &shown), has_no_delay);
 }
 
 fn refusals(pair: &mut Pair, version: i16) {
