@@ -142,6 +142,14 @@ fn claims_are_checked_as_by_kafka() {
 }
 
 #[test]
+fn a_name_with_a_space_of_unicode_is_another_user() {
+    for user in ["ann\u{a0}", "\u{3000}ann", "ann\u{85}"] {
+        let identity = check(&json!({}), &json!({"sub": user}), &json!({}));
+        assert_eq!(identity.unwrap().user, user);
+    }
+}
+
+#[test]
 fn claims_name_groups_and_roles() {
     for (claims, expected) in [
         (json!({"realm": 1}), &[][..]),

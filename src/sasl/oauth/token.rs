@@ -97,7 +97,8 @@ impl Rules {
         self.check_origin(claims)?;
         let expires = self.check_times(claims, now)?;
         self.check_scopes(claims)?;
-        let user = text(claims, &self.subject_claim)?.map(str::trim);
+        // Kafka keeps the spaces of Unicode, too. Otherwise "admin\u{a0}" would be the user "admin".
+        let user = text(claims, &self.subject_claim)?.map(str::trim_ascii);
         let user = user.filter(|user| !user.is_empty());
         let user = user.ok_or_else(|| format!("its claim {} is missing", self.subject_claim))?;
         Ok(Identity {
