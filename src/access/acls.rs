@@ -115,6 +115,15 @@ impl Acls {
         self.0.rules.get(principal)
     }
 
+    /// True if any Deny rule names the principal, for whatever host.
+    pub fn restricts(&self, principal: &str) -> bool {
+        let mut all = self.rules(principal).into_iter().flat_map(|it| it.values());
+        all.any(|patterns| {
+            let mut named = patterns.literal().chain(patterns.prefixed());
+            patterns.everything().is_some_and(Hosts::denies) || named.any(|(_, it)| it.denies())
+        })
+    }
+
     /// True if any ACL applies to the resource, whoever it is for.
     pub fn protects(&self, resource_type: i8, name: &str) -> bool {
         let patterns = self.0.patterns.get(&resource_type);
@@ -246,6 +255,12 @@ impl Hosts {
 
     fn is_empty(&self) -> bool {
         self.all == Rights::default() && self.addresses.is_empty() && self.ranges.is_empty()
+    }
+
+    fn denies(&self) -> bool {
+        let of_ranges = self.ranges.values().map(|(_, rights)| rights);
+        let mut limited = self.addresses.values().chain(of_ranges);
+        self.all.denied != 0 || limited.any(|rights| rights.denied != 0)
     }
 
     /// The rights of a client at this address, which is also given as Java writes it.

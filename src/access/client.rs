@@ -155,6 +155,14 @@ impl Access {
         self.client.is_some()
     }
 
+    /// True if a Deny rule names a group or a role of the client. A login without them would escape it.
+    pub fn is_restricted_by_group(&self) -> bool {
+        self.client.as_ref().is_some_and(|client| {
+            let mut groups = client.principal.groups.iter();
+            !client.is_super_user && groups.any(|group| client.acls.restricts(group))
+        })
+    }
+
     /// Checks an operation that the client asks for.
     ///
     /// # Errors

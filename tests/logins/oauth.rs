@@ -7,7 +7,8 @@ use std::time::Instant;
 use bytes::Bytes;
 use kafka_protocol::messages::create_acls_request::AclCreation;
 use kafka_protocol::messages::{
-    CreateAclsRequest, MetadataRequest, SaslAuthenticateRequest, SaslAuthenticateResponse,
+    CreateAclsRequest, CreateDelegationTokenRequest, MetadataRequest, SaslAuthenticateRequest,
+    SaslAuthenticateResponse,
 };
 use serde_json::json;
 
@@ -21,6 +22,7 @@ const KEYS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
 const MODULE: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
 const INVALID_TOKEN: &str = r#"{"status":"invalid_token"}"#;
 const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
+const DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: i16 = 64;
 
 /// A listener that offers all mechanisms, and gets the keys with TLS.
 pub fn with_tokens(provider: &Provider) -> Options {
@@ -198,7 +200,7 @@ fn a_login_ends_with_its_token() {
 #[test]
 fn acls_name_groups_and_roles() {
     let provider = Provider::start();
-    let broker = Broker::start(with_groups(&provider));
+    let broker = Broker::start(with_groups(&provider).set("delegation.token.secret.key", "key"));
     let open = |claims| logged_in(&broker, &provider.token("ann", claims)).expect("a login");
     let mut root = open(json!({"realm": {"roles": ["root"]}}));
     root.create_topic("a", 1, &[]);
@@ -222,6 +224,12 @@ fn acls_name_groups_and_roles() {
     ] {
         let found = open(json!({"groups": groups})).metadata("a");
         assert_eq!(found.topics[0].error_code, expected, "{groups}");
+    }
+    // A login with a delegation token has no groups, and would escape the Deny rule.
+    for (group, expected) in [("ops", 0), ("guests", DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)] {
+        let asked = CreateDelegationTokenRequest::default();
+        let created = open(json!({"groups": group})).call(3, &asked);
+        assert_eq!(created.error_code, expected, "{group}");
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! - A client that has proven who it is, but not with a token, may create tokens for itself. Others get
 //!   DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
+//! - So does a client with a Deny rule for one of its groups, because a login with the token would have no groups.
 //! - From version 3, the token can have another owner (KIP-373). That needs CreateTokens on this user.
 //! - The controller decides the rest: see `metadata::controller::create_token`.
 
@@ -39,6 +40,8 @@ fn refusal(request: &Request) -> Option<Response> {
         if owner != own {
             let (access, name) = (&request.access, format!("{}:{}", owner.0, owner.1));
             access.check(Operation::CreateTokens, ResourceType::User, &name)?;
+        } else if request.access.is_restricted_by_group() {
+            return Err(ErrorCode::DelegationTokenRequestNotAllowed);
         }
         let are_users = asked.renewers.iter().all(|it| it.principal_type == "User");
         match are_users && !owner.0.is_empty() {
