@@ -6,9 +6,12 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use kafka_protocol::messages::create_acls_request::AclCreation;
+use kafka_protocol::messages::incremental_alter_configs_request::{
+    AlterConfigsResource, AlterableConfig,
+};
 use kafka_protocol::messages::{
-    CreateAclsRequest, CreateDelegationTokenRequest, MetadataRequest, SaslAuthenticateRequest,
-    SaslAuthenticateResponse,
+    CreateAclsRequest, CreateDelegationTokenRequest, IncrementalAlterConfigsRequest,
+    MetadataRequest, SaslAuthenticateRequest, SaslAuthenticateResponse, ShareGroupHeartbeatRequest,
 };
 use serde_json::json;
 
@@ -22,6 +25,7 @@ const KEYS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
 const MODULE: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
 const INVALID_TOKEN: &str = r#"{"status":"invalid_token"}"#;
 const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
+const CLUSTER_AUTHORIZATION_FAILED: i16 = 31;
 const DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: i16 = 64;
 
 /// A listener that offers all mechanisms, and gets the keys with TLS.
@@ -231,6 +235,46 @@ fn acls_name_groups_and_roles() {
         let created = open(json!({"groups": group})).call(3, &asked);
         assert_eq!(created.error_code, expected, "{group}");
     }
+}
+
+#[test]
+fn dead_letters_show_no_topic_that_a_client_may_not_read() {
+    const AFTER_MS: &str = "ringlog.deadletterqueue.after.ms";
+    let provider = Provider::start();
+    let broker = Broker::start(with_groups(&provider));
+    let open = |claims| logged_in(&broker, &provider.token("ann", claims)).expect("a login");
+    let mut root = open(json!({"realm": {"roles": ["root"]}}));
+    // Ann may write to the topic, and do everything with the group.
+    let acls = [(2, 4), (3, 2)].map(|(resource, operation)| {
+        AclCreation::default()
+            .with_resource_type(resource)
+            .with_resource_name(text("a"))
+            .with_resource_pattern_type(3)
+            .with_principal(text("User:ann"))
+            .with_host(text("*"))
+            .with_operation(operation)
+            .with_permission_type(3)
+    });
+    root.call(3, &CreateAclsRequest::default().with_creations(acls.into()));
+    let mut ann = open(json!({}));
+    ann.configure(32, "a", "share.auto.offset.reset", Some("earliest"));
+    let config = AlterableConfig::default()
+        .with_name(text(AFTER_MS))
+        .with_value(Some(text("1000")));
+    let group = AlterConfigsResource::default()
+        .with_resource_type(32)
+        .with_resource_name(text("a"))
+        .with_configs(vec![config]);
+    let asked = IncrementalAlterConfigsRequest::default().with_resources(vec![group]);
+    let refusal = ann.call(1, &asked).responses[0].error_code;
+    assert_eq!(refusal, CLUSTER_AUTHORIZATION_FAILED);
+    let join = ShareGroupHeartbeatRequest::default()
+        .with_group_id(text("a").into())
+        .with_member_id(text("m"))
+        .with_subscribed_topic_names(Some(vec![text("a").into()]));
+    assert_ne!(ann.call(1, &join).error_code, TOPIC_AUTHORIZATION_FAILED);
+    root.configure(32, "a", AFTER_MS, Some("1000"));
+    assert_eq!(ann.call(1, &join).error_code, TOPIC_AUTHORIZATION_FAILED);
 }
 
 #[test]

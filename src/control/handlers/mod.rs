@@ -17,7 +17,9 @@ use super::draft::Draft;
 use crate::access::{Operation, ResourceType};
 use crate::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
 use crate::metadata::ApplyError;
+use crate::metadata::config::DEAD_LETTER_AFTER_MS;
 use crate::metadata::controller::ApiError;
+use crate::metadata::controller::operation::DELETE;
 use crate::metadata::controller::{AlterResource, Outcome, alter_configs};
 use crate::protocol::{
     ApiKey, DecodeError, EncodeError, Encoded, ErrorCode, LossyStrings, Message, Reader,
@@ -108,9 +110,16 @@ fn alter_allowed(
         let name = resource.name(&it.name);
         let access = &request.access;
         let allowed = access.check(Operation::AlterConfigs, resource, name);
-        allowed.map_err(|_| refusal(resource))
+        allowed.map_err(|_| refusal(resource))?;
+        // With this setting, the broker copies records that no member of the group has read, or may read.
+        let mut given = it.configs.iter().filter(|it| it.operation != DELETE);
+        if given.any(|it| it.name == DEAD_LETTER_AFTER_MS) {
+            let allowed = access.cluster(Operation::AlterConfigs);
+            allowed.map_err(|_| refusal(ResourceType::Cluster))?;
+        }
+        Ok(())
     };
-    let checked: Vec<_> = resources.iter().map(check).collect();
+    let checked: Vec<Result<(), ApiError>> = resources.iter().map(check).collect();
     let mut allowed = checked.iter().map(Result::is_ok);
     let mut resources = resources;
     resources.retain(|_| allowed.next() == Some(true));

@@ -31,7 +31,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     if shard.image().share_version() == 0 {
         return refuse(&request, ErrorCode::UnsupportedVersion, None);
     }
-    if let Err(error) = allows(&request.access, &asked) {
+    if let Err(error) = allows(&shard, &request.access, &asked) {
         return refuse(&request, error, None);
     }
     if let Some(wrong) = check(&asked) {
@@ -60,13 +60,25 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
 }
 
 /// The checks whose errors have no message, in Kafka's order.
-fn allows(access: &Access, asked: &ShareGroupHeartbeatRequest<'_>) -> Result<(), ErrorCode> {
+fn allows(
+    shard: &Shard,
+    access: &Access,
+    asked: &ShareGroupHeartbeatRequest<'_>,
+) -> Result<(), ErrorCode> {
     access.group(Operation::Read, asked.group_id)?;
     if !(1..=MEMBER_ID_CHARS_MAX).contains(&asked.member_id.encode_utf16().count()) {
         return Err(ErrorCode::InvalidRequest);
     }
-    let mut topics = asked.subscribed_topic_names.iter().flatten();
-    topics.try_for_each(|topic| access.topic(Operation::Describe, topic))
+    let Some(topics) = &asked.subscribed_topic_names else {
+        return Ok(());
+    };
+    // If old records move without a fetch, a subscription alone copies them to the dead-letter topic.
+    let settings = shard.share_settings(&asked.group_id.into());
+    let operation = match settings.group.dead_letter_after_ms {
+        Some(_) => Operation::Read,
+        None => Operation::Describe,
+    };
+    topics.iter().try_for_each(|it| access.topic(operation, it))
 }
 
 /// The message for a request that is wrong whatever its group is.
