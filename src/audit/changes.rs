@@ -3,6 +3,8 @@
 //! They come from the request and its response. So they are the same whether this node or a controller of Kafka has decided.
 //! Requests with `validate_only` change nothing, and have no events. No event has a secret.
 
+mod tokens;
+
 use std::collections::HashMap;
 
 use serde_json::{Map, Value, json};
@@ -37,6 +39,11 @@ fn describer(api: ApiKey) -> Option<Describe> {
         ApiKey::AlterClientQuotas => alter_quotas,
         ApiKey::DeleteGroups => delete_groups,
         ApiKey::OffsetDelete => delete_offsets,
+        ApiKey::AlterShareGroupOffsets => alter_share_offsets,
+        ApiKey::DeleteShareGroupOffsets => delete_share_offsets,
+        ApiKey::CreateDelegationToken => tokens::create,
+        ApiKey::RenewDelegationToken => tokens::renew,
+        ApiKey::ExpireDelegationToken => tokens::expire,
         ApiKey::AlterPartitionReassignments => reassign,
         ApiKey::AlterReplicaLogDirs => move_replicas,
         ApiKey::ElectLeaders => elect_leaders,
@@ -82,6 +89,14 @@ impl Changes {
         let mut changes = Changes::new(api);
         describer(api).and_then(|describe| describe(&exchange, &mut changes));
         changes
+    }
+
+    /// Gives the events a name that is in neither the request nor the response.
+    pub fn name(&mut self, name: &str) {
+        let fields = self.events.iter_mut().flat_map(|it| &mut it.fields);
+        for (_, value) in fields.filter(|it| it.0 == "name") {
+            *value = text(name);
+        }
     }
 
     /// Adds an event with this error code, if it is known. Failures have a limit of their own, so they hide no change.
@@ -425,6 +440,43 @@ fn delete_offsets(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> 
             let details = || json!({"topic": text(topic.name), "partition": it.partition_index});
             changes.add(("Group", asked.group_id), code, details);
         }
+    }
+    Some(())
+}
+
+fn alter_share_offsets(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
+    let (asked, told): (
+        m::AlterShareGroupOffsetsRequest<'_>,
+        m::AlterShareGroupOffsetsResponse<'_>,
+    ) = exchange.read()?;
+    let codes = partition_codes!(told.responses, topic_name, partitions, partition_index);
+    for topic in &asked.topics {
+        for it in &topic.partitions {
+            let code = codes.get(&(topic.topic_name, it.partition_index)).copied();
+            let code = exchange.refusal(told.error_code).or(code);
+            changes.add(("Group", asked.group_id), code, || {
+                json!({
+                    "topic": text(topic.topic_name),
+                    "partition": it.partition_index,
+                    "offset": it.start_offset,
+                })
+            });
+        }
+    }
+    Some(())
+}
+
+fn delete_share_offsets(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
+    let (asked, told): (
+        m::DeleteShareGroupOffsetsRequest<'_>,
+        m::DeleteShareGroupOffsetsResponse<'_>,
+    ) = exchange.read()?;
+    let codes = codes!(told.responses, topic_name);
+    for it in &asked.topics {
+        let code = codes.get(it.topic_name).copied();
+        let code = exchange.refusal(told.error_code).or(code);
+        let details = || json!({"topic": text(it.topic_name)});
+        changes.add(("Group", asked.group_id), code, details);
     }
     Some(())
 }

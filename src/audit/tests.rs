@@ -4,6 +4,8 @@ use super::changes::{Changes, is_change};
 use super::*;
 use crate::base::MonoMs;
 use crate::base::limits::{AUDIT_BACKLOG_BYTES_MAX, AUDIT_REPEAT_MS, AUDITED_REFUSALS_MAX};
+use crate::protocol::messages as m;
+use crate::protocol::messages::alter_share_group_offsets as shares;
 use crate::protocol::messages::incremental_alter_configs as configs;
 use crate::protocol::messages::{alter_user_scram_credentials as users, delete_groups as groups};
 use crate::protocol::{ApiKey, Message, encode_response};
@@ -136,4 +138,65 @@ fn failures_in_a_request_hide_no_change() {
     let last = json_of(changes.events.last().unwrap());
     assert_eq!([&last["name"], &last["result"]], ["300", OK]);
     assert!(is_change(ApiKey::DeleteGroups) && !is_change(ApiKey::DescribeGroups));
+}
+
+#[test]
+fn a_token_has_its_id_but_not_its_hmac() {
+    let request = m::CreateDelegationTokenRequest::default();
+    let response = m::CreateDelegationTokenResponse {
+        principal_type: "User",
+        principal_name: "bob",
+        expiry_timestamp_ms: 9,
+        token_id: "id",
+        hmac: b"secret",
+        ..Default::default()
+    };
+    let (request, response) = (request.to_bytes(3), encode_response(7, 3, &response));
+    let (request, response) = (request.unwrap(), response.unwrap().buf);
+    let changes = Changes::of(ApiKey::CreateDelegationToken, 3, &request, Some(&response));
+    let line = json_of(&changes.events[0]);
+    assert_eq!([&line["name"], &line["result"]], ["id", OK]);
+    let expected = json!({"owner": "User:bob", "renewers": [], "expires_ms": 9});
+    assert_eq!(line["details"], expected);
+
+    let request = m::RenewDelegationTokenRequest {
+        hmac: b"secret",
+        renew_period_ms: 1,
+    };
+    // Both requests have the same form.
+    for api in [ApiKey::RenewDelegationToken, ApiKey::ExpireDelegationToken] {
+        let mut changes = Changes::of(api, 2, &request.to_bytes(2).unwrap(), None);
+        changes.name("id");
+        let fields = changes.events[0].fields.iter().map(|it| &it.1);
+        let expected = [api.spec().name, "DelegationToken", "id"];
+        assert_eq!(fields.collect::<Vec<_>>(), expected);
+    }
+}
+
+#[test]
+fn a_refusal_of_a_share_group_is_the_result_of_its_partitions() {
+    let request = m::AlterShareGroupOffsetsRequest {
+        group_id: "workers",
+        topics: vec![shares::AlterShareGroupOffsetsRequestTopic {
+            topic_name: "jobs",
+            partitions: vec![shares::AlterShareGroupOffsetsRequestPartition {
+                partition_index: 1,
+                start_offset: 5,
+            }],
+        }],
+    };
+    let response = m::AlterShareGroupOffsetsResponse {
+        error_code: ErrorCode::NonEmptyGroup.code(),
+        ..Default::default()
+    };
+    let (request, response) = (request.to_bytes(0), encode_response(7, 0, &response));
+    let (request, response) = (request.unwrap(), response.unwrap().buf);
+    let changes = Changes::of(ApiKey::AlterShareGroupOffsets, 0, &request, Some(&response));
+    let line = json_of(&changes.events[0]);
+    assert_eq!(
+        [&line["name"], &line["result"]],
+        ["workers", "NON_EMPTY_GROUP"]
+    );
+    let expected = json!({"topic": "jobs", "partition": 1, "offset": 5});
+    assert_eq!(line["details"], expected);
 }

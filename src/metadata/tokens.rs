@@ -102,7 +102,7 @@ impl Tokens {
         self.0.by_id.get(id).map(Arc::as_ref)
     }
 
-    pub(super) fn by_hmac(&self, hmac: &[u8]) -> Option<&Token> {
+    pub fn by_hmac(&self, hmac: &[u8]) -> Option<&Token> {
         self.0.by_hmac.get(&fingerprint(hmac)).map(Arc::as_ref)
     }
 

@@ -10,6 +10,7 @@ use crate::audit::changes::{Changes, is_change};
 use crate::control::audit::Audit;
 use crate::io::send_queue::Piece;
 use crate::metadata::config::AuditKind;
+use crate::protocol::messages::{ExpireDelegationTokenRequest, RenewDelegationTokenRequest};
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
@@ -28,6 +29,7 @@ pub fn answer(shard: Rc<Shard>, request: Request) -> Answer {
         actor: actor(&request),
         api: request.header.api,
         version: request.header.api_version,
+        token: token_id(&shard, &request),
         body: Some(request.frame.slice(request.body_at..)),
     };
     let answer = api::answer(shard, request);
@@ -54,6 +56,23 @@ pub fn created(request: &Request, topics: &[(String, ErrorCode)]) {
     audit.record_changes(&actor(request), &changes);
 }
 
+/// The id of the token that a request names by its HMAC. After the request, the token may be gone.
+fn token_id(shard: &Shard, request: &Request) -> Option<String> {
+    let hmac = match request.header.api {
+        ApiKey::RenewDelegationToken => {
+            let asked: RenewDelegationTokenRequest<'_> = request.decode().ok()?;
+            asked.hmac
+        }
+        ApiKey::ExpireDelegationToken => {
+            let asked: ExpireDelegationTokenRequest<'_> = request.decode().ok()?;
+            asked.hmac
+        }
+        _ => return None,
+    };
+    let image = shard.image();
+    Some(image.tokens().by_hmac(hmac)?.record.token_id.clone())
+}
+
 fn actor(request: &Request) -> Actor {
     Actor {
         client_id: request.header.client_id.as_deref().map(str::to_owned),
@@ -67,6 +86,7 @@ struct Asked {
     actor: Actor,
     api: ApiKey,
     version: i16,
+    token: Option<String>,
     /// `None` once it is recorded.
     body: Option<Bytes>,
 }
@@ -74,7 +94,10 @@ struct Asked {
 impl Asked {
     fn record(&mut self, response: Option<&[u8]>) {
         if let Some(body) = self.body.take() {
-            let changes = Changes::of(self.api, self.version, &body, response);
+            let mut changes = Changes::of(self.api, self.version, &body, response);
+            if let Some(id) = &self.token {
+                changes.name(id);
+            }
             self.audit.record_changes(&self.actor, &changes);
         }
     }
