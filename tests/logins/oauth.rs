@@ -196,6 +196,26 @@ fn a_login_ends_with_its_token() {
 }
 
 #[test]
+fn each_login_is_audited_once() {
+    let provider = Provider::start();
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let audit = home.path().join("audit");
+    let broker = Broker::start(with_tokens(&provider).set("ringlog.audit.file", audit.display()));
+    let expired = provider.token("ann", json!({"exp": 1}));
+    // This client leaves without an answer to the error.
+    show(&mut Connection::open(broker.address()), &expired);
+    assert!(logged_in(&broker, &expired).is_none());
+    assert!(logged_in(&broker, &provider.token("ann", json!({}))).is_some());
+    let written = wait_for("the last login", LIMIT, || {
+        let written = fs::read_to_string(&audit).expect("the start creates it");
+        written.contains("User:ann").then_some(written)
+    });
+    let failures = written.matches("AUTHENTICATION_FAILED").count();
+    assert_eq!(failures, 2, "{written}");
+    assert!(!written.contains(&expired));
+}
+
+#[test]
 fn acls_name_groups_and_roles() {
     let provider = Provider::start();
     let broker = Broker::start(with_groups(&provider));

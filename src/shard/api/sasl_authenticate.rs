@@ -71,11 +71,20 @@ pub async fn handle_bare(shard: Rc<Shard>, peer: Rc<Peer>, message: Bytes) -> Re
 async fn log_in(shard: &Shard, peer: &Peer, message: &[u8]) -> Result<Progress, Refused> {
     peer.session.await_key(message).await;
     let mechanism = peer.session.mechanism();
+    let is_audited = peer.session.pending_refusal().is_some();
     let progress = peer
         .session
         .log_in(message, shard.image(), shard.now())
-        .await
-        .inspect_err(|refused| peer.audit_login(mechanism, Some(&refused.reason)))?;
+        .await;
+    // A refused token is audited at once, because its client may leave without another message.
+    let failure = match &progress {
+        Ok(_) => peer.session.pending_refusal(),
+        Err(refused) => Some(refused.reason.clone()),
+    };
+    if let Some(reason) = failure.filter(|_| !is_audited) {
+        peer.audit_login(mechanism, Some(&reason));
+    }
+    let progress = progress?;
     if let Some(user) = &progress.user {
         let principal = Principal::user(user).in_groups(progress.groups.clone());
         peer.principal.replace(Arc::new(principal));

@@ -121,6 +121,14 @@ impl Session {
         }
     }
 
+    /// The reason why the login in progress will fail. The client has got an error, and need not answer it.
+    pub fn pending_refusal(&self) -> Option<String> {
+        match &*self.state.borrow() {
+            State::Begun(begun) => begun.login.pending_refusal().map(str::to_owned),
+            _ => None,
+        }
+    }
+
     /// True if the next frame is a message of the login, without a request around it.
     pub fn expects_bare(&self) -> bool {
         matches!(&*self.state.borrow(), State::Begun(begun) if begun.form == Form::Bare)
