@@ -17,9 +17,11 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
+use super::audit::{Audit, Decisions};
 use super::provider;
 use super::tls::server_config;
 use crate::access::{Access, CLUSTER, Client, Operation, Principal, ResourceType};
+use crate::audit::{Actor, Event};
 use crate::base::limits::{ADMIN_REFUSAL_LOG_MS_MIN, ADMIN_RELOAD_MS_MAX, CERTIFICATE_CHECK_MS};
 use crate::certificates::{Rules, subject};
 use crate::metadata::ClusterImage;
@@ -27,6 +29,9 @@ use crate::metadata::config::{BrokerConfig, ClientCertificates, Logins, Tls};
 use crate::protocol::ApiKey;
 use crate::sasl::Mechanism;
 use crate::sasl::http::{Authorization, Basic};
+
+/// The name of the port in the audit log. The names of listeners are in upper case.
+const LISTENER: &str = "admin";
 
 /// The protection of the admin port.
 pub struct Gate {
@@ -36,6 +41,7 @@ pub struct Gate {
     /// Only one password is checked at a time, because that uses a whole core.
     derivations: Arc<Semaphore>,
     last_logged: Mutex<Option<Instant>>,
+    audit: Option<Arc<Audit>>,
 }
 
 struct Certificate {
@@ -48,7 +54,7 @@ struct Certificate {
 #[derive(Clone)]
 pub struct Origin {
     pub gate: Arc<Gate>,
-    pub address: IpAddr,
+    pub address: SocketAddr,
     pub is_encrypted: bool,
     /// The client's certificate, if it has shown a trusted one.
     pub certificate: Option<Arc<[u8]>>,
@@ -57,7 +63,7 @@ pub struct Origin {
 /// The client of a request, which has logged in if the port asks for that.
 pub struct Caller {
     pub principal: Arc<Principal>,
-    address: IpAddr,
+    origin: Origin,
     /// The cluster's state at the time of the request.
     pub image: Arc<ClusterImage>,
 }
@@ -90,7 +96,10 @@ pub fn warning(config: &BrokerConfig, address: SocketAddr) -> Option<String> {
 }
 
 impl Gate {
-    pub fn new(image: watch::Receiver<Arc<ClusterImage>>) -> Result<Gate, String> {
+    pub fn new(
+        image: watch::Receiver<Arc<ClusterImage>>,
+        audit: Option<Arc<Audit>>,
+    ) -> Result<Gate, String> {
         let tls = tls_of(&image.borrow());
         let config = tls.as_ref().map(server_config).transpose()?;
         let certificate = config.map(|config| Certificate {
@@ -102,6 +111,7 @@ impl Gate {
             certificate: certificate.map(Arc::new),
             derivations: Arc::new(Semaphore::new(1)),
             last_logged: Mutex::default(),
+            audit,
         })
     }
 
@@ -142,7 +152,10 @@ impl Gate {
         match parsed.ok_or("the header Authorization is malformed")? {
             Authorization::Basic(basic) => match self.knows(&basic, logins, image).await {
                 true => Ok(Principal::user(&basic.user)),
-                false => Err("the user or the password is wrong".to_owned()),
+                false => Err(format!(
+                    "the user {:?} or its password is wrong",
+                    basic.user
+                )),
             },
             Authorization::Bearer(token) => {
                 let tokens = logins.tokens.as_ref();
@@ -215,11 +228,13 @@ impl Origin {
             tokens: logins.tokens.is_some(),
         };
         let header = headers.get(header::AUTHORIZATION).ok_or_else(unknown)?;
-        let why = match self.gate.log_in(header, logins, image).await {
+        let login = self.gate.log_in(header, logins, image).await;
+        self.audit_login("HTTP", login.as_ref());
+        let why = match login {
             Ok(principal) => return Ok(principal),
             Err(why) => why,
         };
-        self.gate.log_refusal(self.address, &why);
+        self.gate.log_refusal(self.address.ip(), &why);
         let delay_ms = image.settings().connection_failed_authentication_delay_ms;
         sleep(Duration::from_millis(delay_ms.max(0).unsigned_abs())).await;
         Err(unknown())
@@ -234,10 +249,30 @@ impl Origin {
         let user = Rules::parse(&tls.rules)
             .ok()
             .and_then(|it| it.user(&subject));
-        user.map(|user| Principal::user(&user)).ok_or_else(|| {
-            let why = format!("no rule of ssl.principal.mapping.rules fits {subject}");
-            Denied::Forbidden(why)
-        })
+        let login = user.map(|user| Principal::user(&user));
+        let login =
+            login.ok_or_else(|| format!("no rule of ssl.principal.mapping.rules fits {subject}"));
+        self.audit_login("TLS", login.as_ref());
+        login.map_err(Denied::Forbidden)
+    }
+
+    /// Puts a login into the audit log, or the reason why it has failed.
+    pub fn audit_login(&self, mechanism: &str, login: Result<&Principal, &String>) {
+        if let Some(audit) = &self.gate.audit {
+            let actor = self.actor(login.ok().cloned().map(Arc::new));
+            let failure = login.err().map(String::as_str);
+            audit.record(&actor, &Event::login(mechanism, failure));
+        }
+    }
+
+    fn actor(&self, principal: Option<Arc<Principal>>) -> Actor {
+        Actor {
+            principal,
+            host: self.address.ip().to_canonical().to_string(),
+            port: self.address.port(),
+            listener: LISTENER.into(),
+            client_id: None,
+        }
     }
 }
 
@@ -250,7 +285,7 @@ impl<S: Sync> FromRequestParts<S> for Caller {
         let image = origin.gate.image();
         Ok(Caller {
             principal: Arc::new(origin.principal(&parts.headers, &image).await?),
-            address: origin.address,
+            origin: origin.clone(),
             image,
         })
     }
@@ -261,7 +296,16 @@ impl Caller {
     pub fn access(&self, api: ApiKey) -> Access {
         let (image, principal) = (&self.image, self.principal.clone());
         let authorizer = image.settings().authorizer.as_ref();
-        let client = authorizer.map(|it| Client::new(it, image.acls(), principal, self.address));
+        let host = self.origin.address.ip();
+        let mut client = authorizer.map(|it| Client::new(it, image.acls(), principal, host));
+        if let (Some(client), Some(audit)) = (&mut client, &self.origin.gate.audit) {
+            client.watch(Box::new(Decisions {
+                audit: audit.clone(),
+                actor: self.origin.actor(Some(self.principal.clone())),
+                is_broker: false,
+                recent: Mutex::default(),
+            }));
+        }
         Access::new(client.map(Arc::new), api)
     }
 

@@ -130,7 +130,8 @@ async fn serve(start: ControlStart) -> Result<(), ControlError> {
         start.shards,
         start.log_dirs,
     );
-    web::spawn(start.admin, pages, control.published.subscribe())?;
+    let image = control.published.subscribe();
+    web::spawn(start.admin, pages, image, start.audit.clone())?;
     control.wait_for_starts().await?;
     let failure = tokio::select! {
         ended = control.serve_clients(&ready, &start.ready_line) => match ended {

@@ -28,6 +28,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
 use tokio::time::sleep;
 use tokio_rustls::TlsAcceptor;
 
+use super::audit::Audit;
 use super::exposition::{self, Format};
 use super::gate::{self, Gate, Origin};
 use super::metrics::ShardMetrics;
@@ -60,8 +61,9 @@ pub fn spawn(
     listener: std::net::TcpListener,
     pages: Pages,
     image: watch::Receiver<Arc<ClusterImage>>,
+    audit: Option<Arc<Audit>>,
 ) -> io::Result<()> {
-    let gate = Arc::new(Gate::new(image).map_err(io::Error::other)?);
+    let gate = Arc::new(Gate::new(image, audit).map_err(io::Error::other)?);
     listener.set_nonblocking(true)?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -99,7 +101,7 @@ async fn serve(listener: TcpListener, pages: Pages, gate: Arc<Gate>) -> io::Resu
         let (stream, peer, place) = listener.accept().await;
         let origin = Origin {
             gate: gate.clone(),
-            address: peer.ip(),
+            address: peer,
             is_encrypted: false,
             certificate: None,
         };
@@ -113,7 +115,8 @@ async fn serve_connection(stream: TcpStream, mut origin: Origin, router: Router)
     if first == [TLS_HANDSHAKE]
         && let Some(tls) = origin.gate.tls().await
     {
-        let stream = TlsAcceptor::from(tls).accept(stream).await?;
+        let stream = TlsAcceptor::from(tls).accept(stream).await;
+        let stream = stream.inspect_err(|why| origin.audit_login("TLS", Err(&why.to_string())))?;
         let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
         origin.certificate = chain.first().map(|own| Arc::from(&own[..]));
         origin.is_encrypted = true;

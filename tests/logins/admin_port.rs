@@ -1,20 +1,26 @@
 //! The admin port has the certificate, the users and the ACLs of a listener.
 
-use serde_json::json;
+use std::fs;
+
+use serde_json::{Value, json};
 
 use crate::LIMIT;
-use crate::common::{Broker, Options, client, deps};
+use crate::common::{Broker, Options, client, deps, wait_for};
 use crate::oauth::with_groups;
 use crate::provider::Provider;
 
-fn run(options: Options, protocol: &str, tokens: &[(&str, String)]) {
+/// `audited` has events that the audit log must have for the admin port.
+fn run(options: Options, protocol: &str, tokens: &[(&str, String)], audited: &[&str]) {
     let Some(mut command) = deps::python("confluent_kafka") else {
         return deps::skip("logins::admin_port", "confluent_kafka");
     };
     let certificates = deps::root().join("tests/certificates");
     let map = format!("CONTROLLER:PLAINTEXT,PLAINTEXT:{protocol}");
     let keystore = certificates.join("broker.pem");
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let audit = home.path().join("audit");
     let options = options
+        .set("ringlog.audit.file", audit.display())
         .set("listener.security.protocol.map", map)
         .set("ssl.keystore.location", keystore.display())
         .set("ringlog.admin.listener.name", "PLAINTEXT");
@@ -27,6 +33,18 @@ fn run(options: Options, protocol: &str, tokens: &[(&str, String)]) {
         .env("CERTIFICATES", certificates)
         .envs(tokens.iter().cloned());
     client::run(&mut broker, command, LIMIT);
+    wait_for("the events of the admin port", LIMIT, || {
+        let written = fs::read_to_string(&audit).expect("the start creates it");
+        let events = written.lines().flat_map(serde_json::from_str::<Value>);
+        let events = events.filter(|it| it["listener"] == "admin");
+        let summary = |it: Value| {
+            let fields = ["event", "principal", "result"].map(|name| it[name].as_str());
+            fields.into_iter().flatten().collect::<Vec<_>>().join(" ")
+        };
+        let events: Vec<String> = events.map(summary).collect();
+        let is_there = |expected: &&str| events.iter().any(|it| it == expected);
+        audited.iter().all(is_there).then_some(())
+    });
 }
 
 #[test]
@@ -38,7 +56,12 @@ fn metrics_need_a_login_and_an_acl() {
         ("EXPIRED", provider.token("admin", json!({"exp": 1}))),
     ];
     let options = with_groups(&provider).set("super.users", "User:admin");
-    run(options, "SASL_SSL", &tokens);
+    let audited = [
+        "login User:bob OK",
+        "login AUTHENTICATION_FAILED",
+        "denial User:bob CLUSTER_AUTHORIZATION_FAILED",
+    ];
+    run(options, "SASL_SSL", &tokens, &audited);
 }
 
 #[test]
@@ -51,5 +74,5 @@ fn a_certificate_is_a_login() {
         .set("ssl.principal.mapping.rules", "RULE:^CN=(.*?),.*$/$1/")
         .set("authorizer.class.name", authorizer)
         .set("super.users", "User:alice");
-    run(options, "SSL", &[]);
+    run(options, "SSL", &[], &["login User:alice OK"]);
 }
