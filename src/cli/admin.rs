@@ -29,8 +29,12 @@ pub struct AdminArgs {
 impl AdminArgs {
     pub fn metrics(&self) -> Result<String, CommandError> {
         get_metrics(&self.admin).map_err(|why| {
+            let remedy = match why.kind() {
+                io::ErrorKind::Unsupported => "read it with curl",
+                _ => "start the broker, or name its address with --admin HOST:PORT",
+            };
             CommandError::Usage(format!(
-                "cannot read http://{}/metrics: {why}: start the broker, or name its address with --admin HOST:PORT",
+                "cannot read http://{}/metrics: {why}: {remedy}",
                 self.admin
             ))
         })
@@ -52,6 +56,10 @@ fn get_metrics(address: &str) -> io::Result<String> {
     let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
     match head.split(' ').nth(1) {
         Some("200") => Ok(body.to_owned()),
+        Some("401" | "403") => Err(io::Error::new(
+            io::ErrorKind::Unsupported,
+            "the port needs TLS or a login (ringlog.admin.listener.name), and this command has neither",
+        )),
         Some(status) => Err(io::Error::other(format!("HTTP status {status:.3}"))),
         None => Err(io::Error::other("the answer is not plain HTTP")),
     }
