@@ -143,6 +143,7 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
     }
     if !server.json {
         let (state, behind) = (group.state.to_lowercase(), lag(&offsets, &ends));
+        let name = super::table::escaped(name);
         super::table::print(&format!("{name}: {state}, {behind} records behind\n"))?;
     }
     server.show(&Table {

@@ -32,7 +32,7 @@ impl Cell {
 
     fn shown(&self) -> String {
         match self {
-            Cell::Text(text) => text.clone(),
+            Cell::Text(text) => escaped(text),
             Cell::Count(number) if *number < 0 => number.to_string(),
             Cell::Count(number) => count(number.unsigned_abs()),
             Cell::Bytes(bytes) => values::size(*bytes),
@@ -103,6 +103,18 @@ impl Table {
     }
 }
 
+/// The text with escapes for control characters. Other clients choose the names of groups, and must not control the terminal.
+pub fn escaped(text: &str) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for character in text.chars() {
+        match character.is_control() {
+            true => shown.extend(character.escape_default()),
+            false => shown.push(character),
+        }
+    }
+    shown
+}
+
 /// Prints a text. A reader such as `head` may have seen enough.
 pub fn print(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
@@ -115,6 +127,12 @@ pub fn print(text: &str) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_name_cannot_control_the_terminal() {
+        let shown = Cell::text("é\u{1b}[2J\n\u{9b}").shown();
+        assert_eq!(shown, r"é\u{1b}[2J\n\u{9b}");
+    }
 
     #[test]
     fn a_table_is_aligned_and_is_json() {

@@ -250,7 +250,7 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
     if !server.json {
         let settings = overrides(cluster, Resource::Topic(name))?;
         for setting in settings {
-            super::table::print(&format!("{}\n", setting.line()))?;
+            super::table::print(&(super::table::escaped(&setting.line()) + "\n"))?;
         }
     }
     server.show(&table)
