@@ -68,11 +68,19 @@ pub fn run(args: &ConsumeArgs) -> Result<ExitCode, CommandError> {
         .into_iter()
         .map(|(place, offset)| (place.1, (offset, ends[&place])))
         .collect();
-    if progress.is_empty() {
-        return Err(CommandError::Usage(format!(
-            "{}: no such partition",
-            args.topic
-        )));
+    if topic.partitions.is_empty() {
+        let why = format!("{}: no such partition", args.topic);
+        return Err(CommandError::Usage(why));
+    }
+    let offline = topic.partitions.iter().filter(|it| it.leader < 0);
+    let offline: Vec<_> = offline.map(|it| it.index.to_string()).collect();
+    if !offline.is_empty() {
+        let (name, offline) = (&args.topic, offline.join(", "));
+        let why = format!("{name}: cannot read partitions without a leader: {offline}");
+        match progress.is_empty() {
+            true => return Err(CommandError::Usage(why)),
+            false => eprintln!("{why}"),
+        }
     }
     let mut left = args.count.unwrap_or(u64::MAX);
     loop {
