@@ -3,7 +3,9 @@
 use crate::metadata::config::{broker_config_def, unknown_setting};
 
 /// A later prefix overrides an earlier one.
-const PREFIXES: [&str; 2] = ["KAFKA_", "RINGLOG_"];
+const PREFIXES: [&str; 2] = ["KAFKA_", OWN_PREFIX];
+
+const OWN_PREFIX: &str = "RINGLOG_";
 
 /// A setting from a variable.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -35,8 +37,10 @@ impl Environment {
         let mut environment = Environment::default();
         for prefix in PREFIXES {
             for (variable, value) in &all {
-                if let Some(rest) = variable.strip_prefix(prefix) {
-                    environment.add(variable, setting_of(rest), value);
+                if let Some(rest) = variable.strip_prefix(prefix)
+                    && !is_of_service(rest, value)
+                {
+                    environment.add(variable, setting_of(prefix, rest), value);
                 }
             }
         }
@@ -67,13 +71,21 @@ const OF_FLAGS: [&str; 5] = [
     "RINGLOG_SERVER",
 ];
 
+/// Kubernetes gives each pod variables for its services, such as `KAFKA_PORT=tcp://10.0.0.7:9092`.
+fn is_of_service(name: &str, value: &str) -> bool {
+    name.ends_with("PORT") && value.starts_with("tcp://")
+}
+
 /// One underscore stands for a dot, two for an underscore, and three for a dash. Ringlog's own settings need their
-/// prefix only once.
-fn setting_of(variable: &str) -> String {
+/// prefix only once. A variable such as `KAFKA_AUDIT_TOPIC` is not for them, but for some application.
+fn setting_of(prefix: &str, variable: &str) -> String {
     let dotted = variable.to_lowercase().replace('_', ".");
     let name = dotted.replace("...", "-").replace("..", "_");
     let own = format!("ringlog.{name}");
-    broker_config_def(&own).map_or(name, |_| own)
+    match prefix == OWN_PREFIX && broker_config_def(&own).is_some() {
+        true => own,
+        false => name,
+    }
 }
 
 #[cfg(test)]
@@ -93,8 +105,7 @@ mod tests {
             ("RINGLOG_NUM_PARTITION", None, 1),
             ("RINGLOG_LOG_LEVEL", None, 0),
             ("RINGLOG_TEST_BIN", None, 0),
-            ("KAFKA_HEAP_OPTS", None, 0),
-            ("KAFKA_SERVICE_HOST", None, 0),
+            ("KAFKA_RINGLOG_DURABILITY", Some("ringlog.durability"), 0),
             ("NUM_PARTITIONS", None, 0),
         ] {
             let found = Environment::of(vec![(variable.to_owned(), "1".to_owned())]);
@@ -105,5 +116,15 @@ mod tests {
                 "{variable}"
             );
         }
+    }
+
+    #[test]
+    fn variables_of_other_programs_change_nothing() {
+        let names = "KAFKA_HOME KAFKA_OPTS KAFKA_VERSION KAFKA_JARS KAFKA_HEAP_OPTS KAFKA_JMX_OPTS KAFKA_LOG4J_OPTS \
+            KAFKA_DEBUG KAFKA_PORT KAFKA_PORT_9092_TCP KAFKA_SERVICE_HOST KAFKA_SERVICE_PORT KAFKA_AUDIT_TOPIC \
+            RINGLOG_PORT RINGLOG_SERVER RINGLOG_COMMAND_CONFIG";
+        let value = "tcp://10.0.0.7:9092";
+        let all = names.split(' ').map(|it| (it.to_owned(), value.to_owned()));
+        assert_eq!(Environment::of(all.collect()).variables, []);
     }
 }
