@@ -1,6 +1,31 @@
-//! The bounds of logins with tokens, of requests to their provider, and of logins at the admin port.
+//! The bounds of handshakes and logins, also at the admin port, and of requests to the provider of tokens.
 
-use super::LOGIN_REQUEST_BYTES_MAX;
+/// The iterations of a SCRAM credential: Kafka's bounds. Fewer would make a stolen credential too weak, and more would keep
+/// clients busy.
+pub const SCRAM_ITERATIONS_MIN: i32 = 4096;
+pub const SCRAM_ITERATIONS_MAX: i32 = 16_384;
+
+/// The time in which a new client must log in. Clients with slow cores need a second for a SCRAM password. Without this
+/// limit, strangers could hold connections until they count as idle.
+pub const LOGIN_MS_MAX: u64 = 20_000;
+
+/// The most bytes of a request before the login, even if `sasl.server.max.receive.size` allows more. Messages of PLAIN and
+/// SCRAM are short. With more, a few hundred strangers could fill the memory for partly received requests, and so stop those
+/// of clients that have logged in.
+pub const LOGIN_REQUEST_BYTES_MAX: usize = 16 << 10;
+
+/// The time between two checks whether the files of certificates have changed. Tools that renew certificates do so days
+/// before the old ones expire.
+pub const CERTIFICATE_CHECK_MS: u64 = 10_000;
+
+/// The connections of a shard in their TLS handshake or login. Each may hold 128 KiB, and wait for a millisecond of CPU time.
+pub const STRANGERS_MAX: usize = 1000;
+
+/// The connections that a shard accepts before its other tasks get their turn. A flood would otherwise keep the core.
+pub const ACCEPTS_PER_TURN: usize = 8;
+
+/// The shortest time between two logins of one connection, as in Kafka.
+pub const LOGIN_INTERVAL_MS_MIN: i64 = 1000;
 
 /// The most bytes of a token of OAUTHBEARER: as many as a first login can have.
 pub const TOKEN_BYTES_MAX: usize = LOGIN_REQUEST_BYTES_MAX;
