@@ -136,6 +136,7 @@ fn claims_are_checked_as_by_kafka() {
         (json!({"groups": ["a", 1]}), "list of texts"),
         (json!({"groups": many}), "more than 256"),
         (json!({"_claim_names": {"groups": "src"}}), "left out"),
+        (json!({"hasgroups": true}), "left out"),
     ] {
         assert_verdict(check(&json!({}), &claims, &json!({})), expected, &claims);
     }

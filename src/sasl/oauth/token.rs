@@ -156,7 +156,9 @@ impl Rules {
         for (kind, name) in &self.group_claims {
             // Providers move a long list out of the token (OpenID Connect Core, section 5.6.2).
             let moved = claims.get("_claim_names").and_then(|moved| moved.get(name));
-            if moved.is_some() {
+            // Microsoft Entra only says that there are groups, if the token must be short.
+            let is_omitted = name == "groups" && claims.contains_key("hasgroups");
+            if moved.is_some() || is_omitted {
                 return Err(format!("the provider has left out its claim {name}"));
             }
             let names = texts(nested(claims, name), name)?;
