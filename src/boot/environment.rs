@@ -39,6 +39,7 @@ impl Environment {
             for (variable, value) in &all {
                 if let Some(rest) = variable.strip_prefix(prefix)
                     && !is_of_service(rest, value)
+                    && variable != OF_LOG_MESSAGES
                 {
                     environment.add(variable, setting_of(prefix, rest), value);
                 }
@@ -70,6 +71,9 @@ const OF_FLAGS: [&str; 5] = [
     "RINGLOG_LOG_LEVEL",
     "RINGLOG_SERVER",
 ];
+
+/// Many hosts of Kafka have the folder of its log messages in this variable. As `log.dir`, it would hide the data.
+const OF_LOG_MESSAGES: &str = "KAFKA_LOG_DIR";
 
 /// Kubernetes gives each pod variables for its services, such as `KAFKA_PORT=tcp://10.0.0.7:9092`.
 fn is_of_service(name: &str, value: &str) -> bool {
@@ -121,7 +125,7 @@ mod tests {
     #[test]
     fn variables_of_other_programs_change_nothing() {
         let names = "KAFKA_HOME KAFKA_OPTS KAFKA_VERSION KAFKA_JARS KAFKA_HEAP_OPTS KAFKA_JMX_OPTS KAFKA_LOG4J_OPTS \
-            KAFKA_DEBUG KAFKA_PORT KAFKA_PORT_9092_TCP KAFKA_SERVICE_HOST KAFKA_SERVICE_PORT KAFKA_AUDIT_TOPIC \
+            KAFKA_DEBUG KAFKA_LOG_DIR KAFKA_PORT KAFKA_PORT_9092_TCP KAFKA_SERVICE_HOST KAFKA_SERVICE_PORT KAFKA_AUDIT_TOPIC \
             RINGLOG_PORT RINGLOG_SERVER RINGLOG_COMMAND_CONFIG";
         let value = "tcp://10.0.0.7:9092";
         let all = names.split(' ').map(|it| (it.to_owned(), value.to_owned()));
