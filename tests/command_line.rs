@@ -184,6 +184,11 @@ fn dead_letters_are_redriven_once_and_not_for_ever() {
     );
     run("produce dlq.jobs --json", &letter(4, "null"));
     redrive("--max-redrives 1 --yes", [0, 1, 0]);
+    run(
+        "produce dlq.jobs --json",
+        &letter(99, r#""beyond the end""#),
+    );
+    redrive("--yes", [1, 0, 0]);
     assert!(run("dlq purge jobs --yes", "").contains("no dead-letter topic"));
     run("dlq purge dlq.jobs --yes", "");
     assert_eq!(

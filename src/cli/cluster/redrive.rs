@@ -4,6 +4,7 @@
 //! If it is no longer there, the letter's copy is used. The progress is kept as the offsets of a consumer group.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::process::ExitCode;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -140,7 +141,8 @@ struct Counts {
 struct Origin {
     topic: Topic,
     partition: i32,
-    log_start: i64,
+    /// The offsets of its log. A letter is beyond them if the topic was created again.
+    offsets: Range<i64>,
     records: Vec<Stored>,
 }
 
@@ -190,10 +192,12 @@ impl Run<'_> {
             Err(ClientError::Unknown { .. }) if self.to.is_some() => return Ok(()),
             found => found?,
         };
-        let starts = self.cluster.offsets([&topic], EARLIEST)?;
-        let log_start = starts.get(&(topic.name.clone(), letter.partition));
+        let place = (topic.name.clone(), letter.partition);
+        let start = self.cluster.offsets([&topic], EARLIEST)?.remove(&place);
+        let end = self.cluster.offsets([&topic], LATEST)?.remove(&place);
         self.origin = Some(Origin {
-            log_start: log_start.copied().unwrap_or(0),
+            // Without a leader, the read must fail. The record is not gone.
+            offsets: start.unwrap_or(0)..end.unwrap_or(i64::MAX),
             topic,
             partition: letter.partition,
             records: Vec::new(),
@@ -211,7 +215,7 @@ impl Run<'_> {
         let Some(origin) = self
             .origin
             .as_mut()
-            .filter(|it| it.log_start <= letter.offset)
+            .filter(|it| it.offsets.contains(&letter.offset))
         else {
             return Ok(copy);
         };
