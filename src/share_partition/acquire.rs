@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::{Cause, Change, Rules, Run, SharePartition, Span, State};
+use crate::base::limits::SHARE_BATCH_EXCESS_MAX;
 use crate::base::{MonoMs, Offset};
 
 /// The meaning of a member's limit on records (KIP-1206).
@@ -118,7 +119,8 @@ impl SharePartition {
         self.advance();
     }
 
-    /// Puts offsets in flight that were never delivered, from the first of `rest` on. It ends with a batch of the log.
+    /// Puts offsets in flight that were never delivered, from the first of `rest` on. It ends with a batch of the log,
+    /// unless that is huge.
     fn open_batch(&mut self, rest: Span, call: &Acquisition<'_>) -> Span {
         let following = self.runs.range(rest.first..).next();
         let hole_end = following.map_or(rest.last, |(first, _)| first.plus(-1));
@@ -134,7 +136,10 @@ impl SharePartition {
         let (last, state) = match (reaching(rest.first), reaching(enough)) {
             // Compaction has removed these offsets.
             (Some(next), _) if next.first > rest.first => (next.first.plus(-1), State::Archived),
-            (_, Some(batch)) if batch.first <= enough => (batch.last, State::Available),
+            (_, Some(batch)) if batch.first <= enough => {
+                let last = batch.last.min(enough.plus(SHARE_BATCH_EXCESS_MAX));
+                (last, State::Available)
+            }
             _ => (enough, State::Available),
         };
         let batch = Span::new(rest.first, last.min(hole_end)).within(rest);

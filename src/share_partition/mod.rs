@@ -191,7 +191,8 @@ impl SharePartition {
         let mut partition = SharePartition {
             state_epoch: stored.state_epoch,
             leader_epoch: stored.leader_epoch,
-            start: stored.start_offset,
+            // Administrators may store any number. Distances from a negative one could overflow.
+            start: stored.start_offset.max(Offset::ZERO),
             runs: BTreeMap::new(),
             is_start_safe,
             is_write_due: false,

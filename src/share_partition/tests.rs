@@ -85,6 +85,37 @@ fn the_mode_decides_where_an_acquisition_ends() {
 }
 
 #[test]
+fn the_states_of_a_huge_batch_fit_in_a_write() {
+    let (mut partition, log) = (fresh(), [(0, 999_999)]);
+    let all = wish(AcquireMode::BatchOptimized, 500, 500);
+    for expected in [(0, 20_099, 1), (20_100, 40_199, 1)] {
+        assert_eq!(fetch(&mut partition, &log, all), [expected]);
+        assert_eq!(fetch(&mut partition, &log, all), []);
+        let accepted = [ack(expected.0, expected.1, &[1])];
+        let result = partition.acknowledge("a", &accepted, &RULES, MonoMs(0));
+        assert!(result == Ok(true) && partition.next_write().is_some());
+        partition.written(true);
+    }
+}
+
+#[test]
+fn a_stored_state_before_offset_zero_is_cut() {
+    let batch = StateBatch {
+        first_offset: Offset(i64::MIN),
+        last_offset: Offset(3),
+        delivery_state: 0,
+        delivery_count: 1,
+    };
+    let mut partition = SharePartition::new(&stored(i64::MIN, vec![batch]), true, &RULES);
+    partition.skip_to(Offset::ZERO);
+    let all = wish(AcquireMode::BatchOptimized, 500, 500);
+    assert_eq!(
+        fetch(&mut partition, &[(0, 9)], all),
+        [(0, 3, 2), (4, 9, 1)]
+    );
+}
+
+#[test]
 fn a_batch_that_keeps_failing_is_delivered_in_ever_smaller_parts() {
     let (mut partition, log) = (fresh(), [(0, 15)]);
     let mut deliveries = Vec::new();

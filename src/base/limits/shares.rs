@@ -4,6 +4,10 @@
 /// far more from the disk than it uses.
 pub const SHARE_READ_BYTES_MAX: usize = 4 << 20;
 
+/// The records by which an acquisition may exceed its limits, to end with a batch. A batch can have millions of records,
+/// and a member can give each its own state. With those in flight, they must fit in [`SHARE_STATE_BATCHES_MAX`].
+pub const SHARE_BATCH_EXCESS_MAX: i64 = 20_000;
+
 /// The partitions of a share session beyond those that exist. A client may know a topic before this broker does.
 pub const SHARE_SESSION_UNKNOWN_PARTITIONS_MAX: usize = 1000;
 
@@ -28,7 +32,7 @@ pub const EXPIRY_INTERVAL_MS_MIN: i64 = 1_000;
 pub const EXPIRY_INTERVAL_MS_MAX: i64 = 10_000;
 
 /// The batches in the state of a share-partition. Its snapshot has 20 bytes for each, and must fit in one batch of the log
-/// (1 MiB by default). A leader has at most 10,000 records in flight.
+/// (1 MiB by default). A leader has at most 10,000 records in flight, and [`SHARE_BATCH_EXCESS_MAX`] more.
 pub const SHARE_STATE_BATCHES_MAX: usize = 40_000;
 
 /// The memory for the share-partitions of one share coordinator, without their batches: about 100,000 of them.
