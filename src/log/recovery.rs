@@ -166,9 +166,6 @@ fn next_batch<'w, R: ReadAt + ?Sized>(
         Ok(header) => header,
         Err(fault) => return Ok(Err(fault.into())),
     };
-    if let Err(reason) = check_offsets(&header, expected, segment_base) {
-        return Ok(Err(reason));
-    }
     // A damaged length must not cause a large allocation.
     let size = header.size_bytes();
     if size > LOG_BATCH_BYTES_MAX {
@@ -183,9 +180,11 @@ fn next_batch<'w, R: ReadAt + ?Sized>(
         return Ok(Err(BatchFault::Truncated { need, have: there }.into()));
     }
     let batch = BatchView::first(window.read(position, size)?);
+    // Wrong offsets count as damage only in an intact batch: a power cut can leave garbage in a part of the header.
     Ok(batch
         .and_then(|batch| batch.verify_checksum().map(|()| batch))
-        .map_err(CutReason::from))
+        .map_err(CutReason::from)
+        .and_then(|batch| check_offsets(&header, expected, segment_base).map(|()| batch)))
 }
 
 fn check_offsets(

@@ -252,9 +252,22 @@ fn damage_is_told_from_a_torn_end() {
     check_cut(
         |file, third| file[third + 23] = 0x80,
         2,
-        |reason| matches!(reason, CutReason::LastOffset(_)),
+        |reason| matches!(reason, CutReason::Fault(_)),
         true,
     );
+}
+
+#[test]
+fn garbage_that_begins_within_a_header_is_torn() {
+    let (intact, whole) = (batches(2).concat().len(), batches(3).concat());
+    for at in intact..intact + HEADER_BYTES {
+        let mut file = whole.clone();
+        file[at..].fill(0xa5);
+        file.resize(intact + 2 * SECTOR_BYTES, 0xa5);
+        let cut = run(&file).cut.unwrap();
+        assert_eq!(cut.position, intact as u64);
+        assert!(cut.is_torn(&file.as_slice()).unwrap(), "{at}: {cut:?}");
+    }
 }
 
 #[test]
