@@ -233,7 +233,7 @@ mod tests {
             ready: Arc::new(AtomicBool::new(true)),
         };
         let image = Arc::new(ClusterImage::empty(Arc::default()));
-        spawn(listener, pages, watch::channel(image).1).unwrap();
+        spawn(listener, pages, watch::channel(image).1, None).unwrap();
         let open = || TcpStream::connect(address).unwrap();
         let mut idle: Vec<TcpStream> = (0..ADMIN_CONNECTIONS_MAX).map(|_| open()).collect();
         for begun in idle.iter_mut().step_by(2) {

@@ -6,7 +6,7 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | when something is fetched | [`kept`] |
-//! | how it is fetched | [`fetch`] |
+//! | how it is fetched | [`fetch`](mod@fetch) |
 
 mod fetch;
 mod kept;
