@@ -136,7 +136,9 @@ fn the_last_value_of_each_key_stays_while_clients_write_and_read() {
     if broker.kind() == Kind::Kafka {
         return;
     }
-    assert!(metric(&broker, "ringlog_compactions_total") > 0);
+    wait_for("a compaction", LIMIT, || {
+        (metric(&broker, "ringlog_compactions_total") > 0).then_some(())
+    });
     let at_rest = |broker: &mut Broker| {
         let (now, records) = run_client(broker, &["read", "latest"]);
         assert_eq!(now, last);

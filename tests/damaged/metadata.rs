@@ -76,7 +76,12 @@ pub fn take_snapshot(data: &Path) {
 pub fn damage_early(data: &Path) {
     let path = matching(data, METADATA_DIRECTORY, ".log").remove(0);
     let mut bytes = fs::read(&path).expect("the metadata log");
-    let third = bytes.len() / 3;
-    bytes[third] ^= 1;
+    // The last byte of a batch. The checksum does not cover all of a header, and the sizes of batches vary.
+    let mut end = 0;
+    while end < bytes.len() / 3 {
+        let length = bytes[end + 8..end + 12].try_into().expect("four bytes");
+        end += 12 + u32::from_be_bytes(length) as usize;
+    }
+    bytes[end - 1] ^= 1;
     fs::write(path, bytes).expect("a writable file");
 }
