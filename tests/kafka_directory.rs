@@ -449,7 +449,11 @@ fn kafka_and_its_tools_read_a_directory_that_ringlog_created() {
     let log = data.join("__cluster_metadata-0/00000000000000000000.log");
     let log = log.display().to_string();
     let arguments = ["--snapshot", &log, "cat", "/image/topics/byName/first/0"];
-    let said = tool("org.apache.kafka.shell.MetadataShell", &arguments);
+    // The shell does not wait until it has read the whole file.
+    let said = wait_for("the topic in the shell", ANSWER_LIMIT * 4, || {
+        let said = tool("org.apache.kafka.shell.MetadataShell", &arguments);
+        (!said.contains("No such file or directory")).then_some(said)
+    });
     assert!(
         said.contains("PartitionRegistration(replicas=[1]"),
         "{said}"
