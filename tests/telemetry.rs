@@ -251,6 +251,7 @@ fn come_and_go(connection: &mut Connection) {
     let join = JoinGroupRequest::default()
         .with_group_id(GroupId(text("old")))
         .with_session_timeout_ms(300_000)
+        .with_rebalance_timeout_ms(300_000)
         .with_protocol_type(text("any"))
         .with_protocols(vec![
             JoinGroupRequestProtocol::default().with_name(text("p")),
