@@ -137,7 +137,9 @@ impl Contents {
         }
         let (from, sectors) = writes[random::below(writes.len() as u64) as usize];
         let at = from + random::below(sectors) * SECTOR;
-        let before = self.synced.iter().skip(at as usize).take(SECTOR as usize);
+        // Older contents may be zeros, too: the marker of a transaction ends with seven, and may reach into this sector.
+        let (start, end) = (at.saturating_sub(8) as usize, (at + SECTOR) as usize);
+        let before = self.synced.iter().take(end).skip(start);
         before.copied().all(|byte| byte == 0).then_some(at)
     }
 }
