@@ -179,8 +179,8 @@ impl Login {
     pub fn is_slow(&self, message: &[u8]) -> bool {
         match self {
             Login::Scram(_) => message.split(|it| *it == b',').any(scram::names_token),
-            Login::Gssapi(_) => true,
-            _ => false,
+            Login::Bearer(_) | Login::Gssapi(_) => true,
+            Login::Plain => false,
         }
     }
 
