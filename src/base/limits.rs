@@ -48,6 +48,8 @@ pub const RECOVERY_LOOKAHEAD_BYTES: usize = 4 << 20;
 
 /// The delegation tokens of a node of its own. Every user may create tokens, and each change copies their index.
 pub const DELEGATION_TOKENS_MAX: usize = 20_000;
+/// Those of one owner, who must not use up the tokens of all others.
+pub const OWNER_TOKENS_MAX: usize = 4_000;
 
 /// The renewers of one token. Tools name one or two.
 pub const TOKEN_RENEWERS_MAX: usize = 32;

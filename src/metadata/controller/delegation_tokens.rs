@@ -3,7 +3,8 @@
 use super::{ApiError, Outcome};
 use crate::base::TimestampMs;
 use crate::base::limits::{
-    DELEGATION_TOKENS_MAX, TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX, TOKENS_REMOVED_TOGETHER_MAX,
+    DELEGATION_TOKENS_MAX, OWNER_TOKENS_MAX, TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX,
+    TOKENS_REMOVED_TOGETHER_MAX,
 };
 use crate::kraft::Record;
 use crate::metadata::config::TokenSettings;
@@ -93,7 +94,10 @@ fn create(image: &ClusterImage, new: NewToken, now: TimestampMs) -> Decided<Toke
     let settings = settings(image)?;
     let names = [&new.owner, &new.requester].into_iter();
     let names_bytes: usize = names.chain(&new.renewers).map(String::len).sum();
-    if image.tokens().iter().len() >= DELEGATION_TOKENS_MAX
+    let tokens = image.tokens();
+    let owned = tokens.iter().filter(|it| it.record.owner == new.owner);
+    if tokens.iter().len() >= DELEGATION_TOKENS_MAX
+        || owned.count() >= OWNER_TOKENS_MAX
         || new.renewers.len() > TOKEN_RENEWERS_MAX
         || names_bytes > TOKEN_NAMES_BYTES_MAX
     {

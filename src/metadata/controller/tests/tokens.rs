@@ -2,7 +2,8 @@ use std::sync::Arc;
 
 use crate::base::TimestampMs;
 use crate::base::limits::{
-    DELEGATION_TOKENS_MAX, TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX, TOKENS_REMOVED_TOGETHER_MAX,
+    DELEGATION_TOKENS_MAX, OWNER_TOKENS_MAX, TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX,
+    TOKENS_REMOVED_TOGETHER_MAX,
 };
 use crate::kraft::{METADATA_VERSION, Record};
 use crate::metadata::config::BrokerConfig;
@@ -144,6 +145,26 @@ fn snapshots_keep_tokens_even_while_they_are_off() {
     assert_eq!(found.record, token.record);
     let other = image("other key").apply(&off.snapshot()).unwrap();
     assert!(other.tokens().by_hmac(&token.hmac).is_none());
+}
+
+#[test]
+fn one_owner_cannot_use_up_all_tokens() {
+    let token = |at: usize| {
+        Record::DelegationToken(DelegationTokenRecord {
+            token_id: at.to_string(),
+            owner: new_token("a").owner,
+            ..Default::default()
+        })
+    };
+    let all: Vec<Record> = (0..OWNER_TOKENS_MAX).map(token).collect();
+    let mut image = image("key").apply(&all).unwrap();
+    let refused = create(&mut image, new_token("a"));
+    assert_eq!(refused.unwrap_err(), PolicyViolation);
+    let of_other = NewToken {
+        owner: "User:other".to_owned(),
+        ..new_token("a")
+    };
+    assert!(create(&mut image, of_other).is_ok());
 }
 
 #[test]
