@@ -4,10 +4,11 @@
     scripts/measure-security.py [tls] [floods] [acls] [--ringlog target/release/ringlog]
 
 tls      the broker's CPU time for each GB that librdkafka produces and consumes, with and without TLS, beside Kafka's
-floods   the p99 of a producer, while strangers flood the listener with TLS; and the time of an honest handshake meanwhile
-acls     the broker's CPU time for small produce requests, with 1,000 ACLs and without an authorizer
+floods   the p99 of a producer, while strangers flood the listener with TLS; and the time of an honest handshake meanwhile.
+         The flood itself uses this machine, too. So the comparison is with a flood that goes to another process.
+acls     the share of the checks in the broker's CPU time for small produce requests, with 1,000 ACLs
 
-It needs openssl, and the clients and the jars that scripts/test.sh installs: run it with .test-deps/python/bin/python.
+It needs openssl, perf, and the clients and the jars that scripts/test.sh installs: run it with .test-deps/python/bin/python.
 """
 
 import argparse
@@ -17,6 +18,7 @@ import multiprocessing
 import os
 import random
 import resource
+import signal
 import socket
 import ssl
 import statistics
@@ -146,6 +148,14 @@ def flood(kind, port, rate, opened):
         time.sleep(FLOOD_TURN)
 
 
+def swallow(listener):
+    """Takes a flood in place of the broker."""
+    os.nice(19)
+    held = collections.deque(maxlen=500)
+    while True:
+        held.append(listener.accept()[0])
+
+
 def handshake_ms(broker):
     context, begun = ssl.create_default_context(cafile=broker.authority), time.monotonic()
     with context.wrap_socket(socket.create_connection(("127.0.0.1", broker.tls_port), 20), server_hostname="127.0.0.1"):
@@ -157,10 +167,11 @@ def steady(broker, options, **more):
     return bench(broker.ringlog, broker.address, "produce", **load, **more)["produce"]
 
 
-def under_flood(broker, options, kind):
+def under_flood(broker, options, kind, other_port):
     """The p99 of a producer, the time of a handshake, and the flood's connections per second."""
     opened, rate = multiprocessing.Value("q", 0), options.connections * (kind != "no")
-    flooding, begun = multiprocessing.Process(target=flood, args=(kind, broker.tls_port, rate, opened)), time.monotonic()
+    port = other_port if kind == "diverted" else broker.tls_port
+    flooding, begun = multiprocessing.Process(target=flood, args=(kind, port, rate, opened)), time.monotonic()
     flooding.start()
     try:
         p99 = steady(broker, options, linger_ms=0.5)["latency_ms"]["p99"]
@@ -171,9 +182,11 @@ def under_flood(broker, options, kind):
 
 
 def floods(options):
-    kinds = ("no", "silent", "slow", "unfinished")
+    kinds, other = ("diverted", "no", "silent", "slow", "unfinished"), socket.create_server(("127.0.0.1", 0), backlog=4096)
+    multiprocessing.Process(target=swallow, args=(other,), daemon=True).start()
     with running("ringlog", options) as broker:
-        rounds = [[under_flood(broker, options, kind) for kind in kinds] for _ in range(options.rounds)]
+        steady(broker, options)  # Creates the topic.
+        rounds = [[under_flood(broker, options, kind, other.getsockname()[1]) for kind in kinds] for _ in range(options.rounds)]
     medians = [[statistics.median(figures) for figures in zip(*results)] for results in zip(*rounds)]
     for at, (kind, (p99, handshake, rate)) in enumerate(zip(kinds, medians)):
         print(f"{kind} handshakes, {rate:.0f} per second: p99 {p99:.2f} ms, {p99 / medians[0][0]:.2f} times "
@@ -187,12 +200,17 @@ def add_acls(broker):
 
 
 def acls(options):
-    with running("ringlog", options) as without, running("ringlog", options, add_acls) as controlled:
-        cost = lambda broker: broker.cpu_seconds(lambda: steady(broker, options, linger_ms=0))
-        rounds = [(cost(without), cost(controlled)) for _ in range(options.rounds + 1)][1:]
-    before, after = map(statistics.median, zip(*rounds))
-    print(f"ACLs: {after:.3f} CPU seconds, and {before:.3f} without: {(after / before - 1) * 100:+.1f}% "
-          f"(rounds: {', '.join(f'{(b / a - 1) * 100:+.1f}%' for a, b in rounds)})", flush=True)
+    # Two brokers' CPU times differ by far more than the checks cost. So this counts samples within one.
+    with running("ringlog", options, add_acls) as broker:
+        samples = broker.home / "perf.data"
+        perf = subprocess.Popen(["perf", "record", "-q", "-e", "cpu-clock", "-o", samples, "-p", str(broker.process.pid)])
+        for _ in range(options.rounds):
+            steady(broker, options, linger_ms=0)
+        perf.send_signal(signal.SIGINT)
+        perf.wait()
+        places = subprocess.run(["perf", "script", "-F", "ip,sym", "-i", samples], capture_output=True, text=True, check=True).stdout.splitlines()
+    checks = sum("ringlog::access::" in place or "Peer::access" in place for place in places)
+    print(f"ACLs: {checks} of {len(places)} samples, {checks / len(places):.1%}", flush=True)
 
 
 def main():
