@@ -42,7 +42,7 @@ fn a_made_up_host_is_judged() {
     );
     let noatime = place("low: / is mounted without noatime, should be noatime");
     assert!(somaxconn < noatime && place("transparent_hugepage/enabled is always") < noatime);
-    place("This kernel has TLS, but Ringlog does not use it");
+    place("This kernel has TLS, ");
     assert!(said.ends_with("come first.\n"), "{said}");
     assert!(
         said.contains("is new. Kafka 4.4 and later will be able to use it.\n"),

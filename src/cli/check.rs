@@ -7,6 +7,7 @@ use super::{CheckArgs, serve};
 use crate::boot::advice::{Cost, Finding, Host, advise};
 use crate::boot::preview::{Preview, preview};
 use crate::boot::{BootConfig, BootError};
+use crate::io::kernel_tls;
 use crate::kraft::oldest_kafka;
 
 /// A limit of open files below this is too low for many partitions or connections.
@@ -105,12 +106,13 @@ impl Report {
             text.push('\n');
         }
         text.push_str(match self.has_kernel_tls {
+            Some(true) if kernel_tls::is_usable() => {
+                "This kernel has TLS, so listeners with TLS 1.3 can send records without a copy.\n"
+            }
             Some(true) => {
-                "This kernel has TLS, but Ringlog does not use it: it encrypts by itself.\n"
+                "This kernel has TLS, but Ringlog needs Linux 6.14 and `modprobe tls` for it. It encrypts by itself.\n"
             }
-            Some(false) => {
-                "This kernel has no TLS. Ringlog does not use it anyway: it encrypts by itself.\n"
-            }
+            Some(false) => "This kernel has no TLS, so Ringlog encrypts by itself.\n",
             None => "",
         });
         text.push_str(self.data.as_deref().unwrap_or_default());

@@ -19,6 +19,7 @@ use rustls::{
 };
 
 use crate::certificates::{self, KeyFormat, PrivateKey, Store};
+use crate::io::kernel_tls;
 use crate::metadata::config::{ClientCertificates, Keystore, PeerTls, Place, Tls};
 
 pub fn server_config(settings: &Tls) -> Result<ServerConfig, String> {
@@ -48,6 +49,7 @@ pub fn server_config(settings: &Tls) -> Result<ServerConfig, String> {
     // Clients stay connected, so a short second handshake is not worth a table that all cores share.
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
+    config.enable_secret_extraction = settings.allows_kernel && kernel_tls::is_usable();
     Ok(config)
 }
 
@@ -246,6 +248,7 @@ mod tests {
             rules: String::new(),
             versions: versions.clone(),
             suites: Vec::new(),
+            allows_kernel: false,
         });
         let server = Arc::new(server.unwrap());
         for (trusted, host, checks_host, is_accepted) in [

@@ -9,7 +9,7 @@
 //! | read how much processor time a process has used | [`cpu_clock`] |
 //! | wait for another thread | [`event`] |
 //! | open, accept and use connections | [`connect`], [`dial`], [`listener`], [`socket`], [`recv_buffer`], [`send_queue`] |
-//! | encrypt a connection | [`tls`] |
+//! | encrypt a connection | [`tls`], [`kernel_tls`] |
 //! | verify and get tickets of Kerberos | [`gssapi`] |
 //! | name the process that has a port | [`port_holder`] |
 //! | hold the tail of a segment in memory | [`chunk`], [`tail_buffer`] |
@@ -48,6 +48,7 @@ pub mod files;
 #[cfg_attr(feature = "sim", path = "sim/fs.rs")]
 pub mod fs;
 pub mod gssapi;
+pub mod kernel_tls;
 #[cfg_attr(feature = "sim", path = "sim/listener.rs")]
 pub mod listener;
 pub mod loggers;

@@ -159,6 +159,24 @@ impl Socket {
         Poll::Ready(Ok(()))
     }
 
+    /// Makes another system call on the sending side. If that finds the socket full, it is repeated when there is room.
+    pub(super) fn poll_call(
+        &mut self,
+        cx: &mut Context<'_>,
+        call: impl Fn(RawFd) -> io::Result<()>,
+    ) -> Poll<io::Result<()>> {
+        loop {
+            if self.full {
+                ready!(self.readiness.poll_writable(cx))?;
+                self.full = false;
+            }
+            match call(self.fd.as_raw_fd()) {
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => self.full = true,
+                result => return Poll::Ready(result),
+            }
+        }
+    }
+
     /// Signals to the peer that nothing more will be sent. Receiving goes on.
     pub fn end_sending(&self) {
         // An error means that the peer has already closed the connection.

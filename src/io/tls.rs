@@ -1,7 +1,8 @@
 //! TLS for a connection. It wraps a [`Socket`], so connections without TLS keep their zero-copy sends.
 //!
-//! The core itself encrypts and decrypts. Records in files are read from the page cache for that. The handshakes of clients
-//! run on another thread: a signature takes up to milliseconds, and every stranger can ask for one.
+//! The core itself decrypts. It also encrypts, unless [the kernel](super::kernel_tls) does. Records in files are read from the
+//! page cache for that. The handshakes of clients run on another thread: a signature takes up to milliseconds, and every
+//! stranger can ask for one.
 
 use std::future::{Future, poll_fn};
 use std::io::{self, BufRead, Write};
@@ -14,6 +15,7 @@ use rustls::{ClientConnection, Connection, ServerConfig, ServerConnection};
 
 use super::blocking;
 use super::executor::give_way;
+use super::kernel_tls::{Handover, KernelSender};
 use super::recv_buffer::RecvBuffer;
 use super::send_queue::{Head, Piece, SendQueue};
 use super::socket::{Socket, SocketCounters};
@@ -31,13 +33,21 @@ pub enum Channel {
 }
 
 impl Channel {
-    /// Begins a handshake if `tls` has settings.
+    /// Begins a handshake if `tls` has settings. The kernel may encrypt if they allow that secrets leave the session.
     pub fn new(socket: Socket, tls: Option<Arc<ServerConfig>>) -> io::Result<Channel> {
         let Some(config) = tls else {
             return Ok(Channel::Plain(socket));
         };
+        let (sender, config) = match config.enable_secret_extraction {
+            true => {
+                let (handover, config) = Handover::new(&config);
+                (Sender::Undecided(handover), config)
+            }
+            false => (Sender::Session, config),
+        };
         Ok(Channel::Tls(Box::new(TlsSocket {
             socket,
+            sender,
             session: Session::Here(Box::new(
                 ServerConnection::new(config)
                     .map_err(io::Error::other)?
@@ -51,6 +61,7 @@ impl Channel {
     pub async fn to_server(socket: Socket, session: ClientConnection) -> io::Result<Channel> {
         let mut tls = Box::new(TlsSocket {
             socket,
+            sender: Sender::Session,
             session: Session::Here(Box::new(session.into())),
             unsent: SendQueue::new(),
         });
@@ -150,8 +161,17 @@ impl Channel {
 pub struct TlsSocket {
     socket: Socket,
     session: Session,
+    sender: Sender,
     /// Encrypted bytes that the socket has not taken yet.
     unsent: SendQueue,
+}
+
+/// Who encrypts what the connection sends.
+enum Sender {
+    Session,
+    /// The session, until the handshake has ended.
+    Undecided(Arc<Handover>),
+    Kernel(KernelSender),
 }
 
 enum Session {
@@ -250,6 +270,7 @@ impl TlsSocket {
                 let stepped = stepped?;
                 self.session = Session::Here(stepped.session);
                 buffer.extend(&stepped.plain);
+                self.choose_sender(cx);
                 stepped.outcome
             } else {
                 // The socket's buffer is new each time, because the session keeps incomplete records.
@@ -277,7 +298,22 @@ impl TlsSocket {
         }
     }
 
+    /// Lets the kernel encrypt if the handshake has just ended, and nothing is left to send.
+    fn choose_sender(&mut self, cx: &mut Context<'_>) {
+        if let (Sender::Undecided(handover), Session::Here(session)) = (&self.sender, &self.session)
+            && !session.is_handshaking()
+        {
+            let is_idle = !session.wants_write() && self.unsent.is_empty();
+            let kernel =
+                is_idle.then(|| KernelSender::begin(cx, &mut self.socket, session, handover));
+            self.sender = kernel.flatten().map_or(Sender::Session, Sender::Kernel);
+        }
+    }
+
     fn poll_send(&mut self, cx: &mut Context<'_>, queue: &mut SendQueue) -> Poll<io::Result<()>> {
+        if let Sender::Kernel(kernel) = &mut self.sender {
+            return kernel.poll_send(cx, &mut self.socket, self.session.here()?, queue);
+        }
         let mut turn = 0;
         loop {
             ready!(self.poll_unsent(cx))?;
@@ -328,6 +364,7 @@ impl TlsSocket {
     fn poll_unsent(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if let Session::Here(session) = &mut self.session
             && session.wants_write()
+            && !matches!(self.sender, Sender::Kernel(_))
         {
             let mut encrypted = Vec::new();
             while session.wants_write() {
@@ -340,10 +377,14 @@ impl TlsSocket {
 
     /// Ends the session as far as the socket has room. Some clients report an error otherwise.
     fn say_goodbye(&mut self) {
+        let cx = &mut Context::from_waker(Waker::noop());
+        if let Sender::Kernel(kernel) = &self.sender {
+            return kernel.say_goodbye(cx, &mut self.socket);
+        }
         if let Session::Here(session) = &mut self.session {
             session.send_close_notify();
         }
-        let _ = self.poll_unsent(&mut Context::from_waker(Waker::noop()));
+        let _ = self.poll_unsent(cx);
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::io;
 use std::net::SocketAddr;
+use std::os::fd::RawFd;
 use std::task::{Context, Poll, ready};
 
 use crate::io::listener::RawConnection;
@@ -75,6 +76,15 @@ impl Socket {
             self.counters.sent_from_memory += sent - of_chunks;
         }
         Poll::Ready(Ok(()))
+    }
+
+    /// Fails, because a simulated connection has no descriptor.
+    pub(super) fn poll_call(
+        &mut self,
+        _: &mut Context<'_>,
+        _: impl Fn(RawFd) -> io::Result<()>,
+    ) -> Poll<io::Result<()>> {
+        Poll::Ready(Err(io::ErrorKind::Unsupported.into()))
     }
 
     /// Signals to the peer that nothing more will be sent. Receiving goes on.

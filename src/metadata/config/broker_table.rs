@@ -466,6 +466,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The topic for the audit log. The broker creates it if it is missing.");
     boolean "ringlog.core.dumps.enable" = "false",
         in_effect("Allows core dumps and debuggers although the broker has keys or passwords.");
+    boolean "ringlog.ssl.kernel.enable" = "true",
+        in_effect("Lets the kernel encrypt responses with TLS 1.3, if it can.");
     long "ringlog.scrub.interval.ms" = "2419200000",
         in_effect("The time in which all closed segments are checked for damage once. 0 or less: never.");
     long "ringlog.scrub.max.bytes.per.second" = "2097152", at_least(1),

@@ -284,6 +284,7 @@ impl Settings<'_> {
                 .unwrap_or_else(|| "DEFAULT".to_owned()),
             versions: self.items("ssl.enabled.protocols")?,
             suites: self.items("ssl.cipher.suites")?,
+            allows_kernel: self.value(None, "ringlog.ssl.kernel.enable")? == Value::Boolean(true),
         })
     }
 

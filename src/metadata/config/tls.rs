@@ -16,6 +16,8 @@ pub struct Tls {
     pub versions: Vec<String>,
     /// The allowed cipher suites. Empty for all.
     pub suites: Vec<String>,
+    /// True if the kernel may encrypt responses.
+    pub allows_kernel: bool,
 }
 
 /// The settings for TLS of connections to other nodes.
