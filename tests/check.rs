@@ -3,6 +3,8 @@
 #![cfg(feature = "broker")]
 
 mod common;
+#[path = "check/tune.rs"]
+mod tune;
 
 use std::fs;
 use std::net::TcpListener;
@@ -38,9 +40,9 @@ fn a_made_up_host_is_judged() {
             .unwrap_or_else(|| panic!("{part} in {said}"))
     };
     let somaxconn = place(
-        "medium: /proc/sys/net/core/somaxconn is 128, should be 4096: the broker refuses clients when many connect at the same time (tuning/sockets.sh)",
+        "medium: /proc/sys/net/core/somaxconn is 128, should be 4096: the broker refuses clients when many connect at the same time (ringlog tune backlog)",
     );
-    let noatime = place("low: / is mounted without noatime, should be noatime");
+    let noatime = place("low: an option of the mount / is strictatime, should be noatime");
     assert!(somaxconn < noatime && place("transparent_hugepage/enabled is always") < noatime);
     place("This kernel has TLS, but Ringlog does not use it");
     assert!(said.ends_with("come first.\n"), "{said}");
@@ -49,6 +51,14 @@ fn a_made_up_host_is_judged() {
         "{said}"
     );
     assert!(!data.exists(), "it makes nothing");
+
+    let mut command = ringlog("check", &data);
+    command
+        .args(["--json", "--root"])
+        .arg(home.path().join("host"));
+    let report: serde_json::Value = serde_json::from_str(&run(command).1).expect("JSON");
+    let findings = report["findings"].as_array().expect("a list");
+    assert!(findings.iter().any(|it| it["fixed_by"] == "backlog"));
 }
 
 #[test]

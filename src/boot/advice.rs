@@ -1,11 +1,26 @@
-//! Checks of the host's tuning, for `ringlog check`. The facts, targets and reasons are those of the scripts in
-//! `tuning/`. [`Host`] reads the files, and all other functions only evaluate their text.
+//! The host's tuning: what `ringlog check` reports, and `ringlog tune` changes.
+//!
+//! | to see | look at |
+//! | --- | --- |
+//! | the recommended values, with gain and risk | [`steps`] |
+//! | how a setting is read and written | [`setting`] |
+//! | how changes are undone | [`journal`] |
+
+pub mod journal;
+pub mod setting;
+pub mod steps;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use serde::Serialize;
+
+use setting::{Setting, chosen};
+use steps::{Kind, STEPS, Step};
+
 /// The cost of a setting that differs from the recommendation.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Cost {
     /// The broker needs several times the CPU time, or all clients see stalls.
     High,
@@ -15,8 +30,18 @@ pub enum Cost {
     Low,
 }
 
+impl Cost {
+    pub fn name(self) -> &'static str {
+        match self {
+            Cost::High => "high",
+            Cost::Medium => "medium",
+            Cost::Low => "low",
+        }
+    }
+}
+
 /// A setting of the host that differs from the recommendation.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Finding {
     pub cost: Cost,
     /// The current state.
@@ -25,7 +50,7 @@ pub struct Finding {
     pub should_be: String,
     /// The consequence of the current state.
     pub costs: &'static str,
-    /// The script that fixes it, if one can.
+    /// The step of `ringlog tune` that fixes it, if one can.
     pub fixed_by: Option<&'static str>,
 }
 
@@ -44,6 +69,42 @@ impl Host {
         let loaded = read("/proc/sys/net/ipv4/tcp_available_ulp");
         loaded.split_whitespace().any(|name| name == "tls")
             || read(&format!("/lib/modules/{release}/modules.dep")).contains("/net/tls/tls.ko")
+    }
+
+    /// The cores that are online.
+    pub fn cores(&self) -> Vec<usize> {
+        let list = self.read("/sys/devices/system/cpu/online");
+        let range = |part: &str| {
+            let (first, last) = part.split_once('-').unwrap_or((part, part));
+            Some(first.parse::<usize>().ok()?..=last.parse().ok()?)
+        };
+        let list = list.unwrap_or_default();
+        list.split(',').filter_map(range).flatten().collect()
+    }
+
+    pub fn has_interface(&self, name: &str) -> bool {
+        self.names("/sys/class/net").iter().any(|it| it == name)
+    }
+
+    /// The network interface of the default route.
+    fn default_interface(&self) -> Option<String> {
+        self.read("/proc/net/route")?.lines().find_map(|line| {
+            let mut fields = line.split_whitespace();
+            let name = fields.next()?;
+            (fields.next()? == "00000000").then(|| name.to_owned())
+        })
+    }
+
+    /// The numbers in the names of a folder that begin with `prefix`, such as `node1`.
+    fn numbers(&self, folder: &str, prefix: &str) -> Vec<usize> {
+        let number = |name: &String| name.strip_prefix(prefix)?.parse().ok();
+        let mut numbers: Vec<usize> = self.names(folder).iter().filter_map(number).collect();
+        numbers.sort_unstable();
+        numbers
+    }
+
+    fn mount_of(&self, path: &Path) -> Option<Mount> {
+        Mount::of(&self.read("/proc/self/mountinfo")?, path)
     }
 
     /// A file's text without its final line feed. `None` if it cannot be read.
@@ -78,54 +139,150 @@ impl Host {
     }
 }
 
-/// A recommended value for a kernel setting.
-#[derive(Clone, PartialEq, Eq, Debug)]
-struct Wish {
-    path: String,
-    value: Value,
-    cost: Cost,
-    costs: &'static str,
-    script: &'static str,
+/// The parts of a host that a broker uses.
+#[derive(Debug)]
+pub struct Site<'a> {
+    host: &'a Host,
+    /// The cores of the shards.
+    cores: &'a [usize],
+    mounts: Vec<Mount>,
+    disks: Vec<String>,
+    /// The network interface of the clients.
+    interface: Option<String>,
 }
 
-#[derive(Clone, PartialEq, Eq, Debug)]
-enum Value {
-    /// Exactly this value, if the kernel offers it.
-    Is(&'static str),
-    /// Each number must be at least the one at its position.
-    AtLeast(&'static [u64]),
+/// A setting that a step would change.
+#[derive(Clone, Debug)]
+pub struct Change {
+    pub step: &'static Step,
+    pub setting: Setting,
+    pub before: String,
+    pub after: String,
 }
 
-fn is(value: &'static str) -> Value {
-    Value::Is(value)
+/// The settings of the host that are not as recommended, for shards on these cores and data in these directories. The
+/// most important ones come first.
+pub fn advise(host: &Host, cores: &[usize], data_dirs: &[PathBuf]) -> Vec<Finding> {
+    let site = Site::new(host, cores, data_dirs, None);
+    let steps = STEPS.iter().filter(|step| step.kind != Kind::Special);
+    let changes = steps.flat_map(|step| site.changes(step));
+    let mut findings = site.unfixable();
+    findings.extend(changes.map(|change| Finding {
+        cost: change.step.cost,
+        is: format!("{} is {}", change.setting, change.before),
+        should_be: change.after,
+        costs: change.step.fixes,
+        fixed_by: Some(change.step.name),
+    }));
+    findings.sort_by_key(|finding| finding.cost);
+    findings
 }
 
-impl Wish {
-    /// Compares the value with the current text of the file.
-    fn judge(&self, text: &str) -> Option<Finding> {
-        let text = text.replace('\t', " ");
-        let now = chosen(&text);
-        let should_be = match self.value {
-            Value::Is(value) if now == value || !offers(&text, value) => return None,
-            Value::Is(value) => value.to_owned(),
-            Value::AtLeast(least) => raised(now, least)?,
+impl<'a> Site<'a> {
+    /// Without an interface, that of the default route counts.
+    pub fn new(
+        host: &'a Host,
+        cores: &'a [usize],
+        data_dirs: &[PathBuf],
+        interface: Option<String>,
+    ) -> Site<'a> {
+        let mut mounts: Vec<_> = data_dirs
+            .iter()
+            .filter_map(|it| host.mount_of(it))
+            .collect();
+        mounts.sort();
+        mounts.dedup();
+        let mut disks: Vec<_> = mounts.iter().filter_map(|it| host.disk(it)).collect();
+        disks.sort();
+        disks.dedup();
+        Site {
+            host,
+            cores,
+            mounts,
+            disks,
+            interface: interface.or_else(|| host.default_interface()),
+        }
+    }
+
+    /// The changes that a step needs. Settings that the host lacks need none.
+    pub fn changes(&self, step: &'static Step) -> Vec<Change> {
+        let change = |(setting, value): (Setting, Value)| {
+            let text = setting.read(self.host).ok()?;
+            Some(Change {
+                step,
+                setting,
+                before: chosen(&text).to_owned(),
+                after: value.instead_of(&text)?,
+            })
         };
-        Some(Finding {
-            cost: self.cost,
-            is: format!("{} is {now}", self.path),
-            should_be,
-            costs: self.costs,
-            fixed_by: Some(self.script),
+        (step.wants)(self).into_iter().filter_map(change).collect()
+    }
+
+    /// The findings that no step can fix.
+    pub fn unfixable(&self) -> Vec<Finding> {
+        let host = self.host;
+        let mut findings: Vec<_> = self.mounts.iter().flat_map(Mount::judge).collect();
+        let interface = self.interface.iter().map(|name| ("class/net", name));
+        let devices = interface.chain(self.disks.iter().map(|name| ("block", name)));
+        findings.extend(devices.filter_map(|(folder, name)| self.distance(folder, name)));
+        let name = |pid: &usize| host.read(&format!("/proc/{pid}/comm"));
+        if host
+            .numbers("/proc", "")
+            .iter()
+            .filter_map(name)
+            .any(|it| it == "irqbalance")
+        {
+            findings.push(Finding {
+                cost: Cost::Low,
+                is: "irqbalance runs".to_owned(),
+                should_be: "stopped after interrupts were assigned to cores".to_owned(),
+                costs: "it moves interrupts back to the cores of shards",
+                fixed_by: None,
+            });
+        }
+        findings
+    }
+
+    /// The finding for a device that is on another NUMA node than a shard.
+    fn distance(&self, folder: &str, name: &str) -> Option<Finding> {
+        let node = self
+            .host
+            .read(&format!("/sys/{folder}/{name}/device/numa_node"))?;
+        let near = self
+            .host
+            .numbers(&format!("/sys/devices/system/node/node{node}"), "cpu");
+        let far = self.cores.iter().find(|core| !near.contains(core))?;
+        (!near.is_empty()).then(|| Finding {
+            cost: Cost::Low,
+            is: format!("the shard on core {far} is not on NUMA node {node} with {name}"),
+            should_be: "there (--cores)".to_owned(),
+            costs: "access to a device on another node is slower",
+            fixed_by: None,
         })
     }
 }
 
-/// The selected value of a choice such as `none [kyber]`. Other texts stay as they are.
-fn chosen(text: &str) -> &str {
-    let inside = text
-        .split_once('[')
-        .and_then(|(_, rest)| rest.split_once(']'));
-    inside.map_or(text, |(chosen, _)| chosen)
+/// A recommended value.
+#[derive(Clone, PartialEq, Eq, Debug)]
+enum Value {
+    /// Exactly this value, if the kernel offers it.
+    Is(String),
+    /// The second value, but only instead of the first.
+    Replace(&'static str, &'static str),
+    /// Each number must be at least the one at its position.
+    AtLeast(Vec<u64>),
+}
+
+impl Value {
+    /// The value to write into a setting that has this text. `None` if it is as recommended.
+    fn instead_of(&self, text: &str) -> Option<String> {
+        let now = chosen(text);
+        match self {
+            Value::Is(value) => (now != value && offers(text, value)).then(|| value.clone()),
+            Value::Replace(bad, good) => (now == *bad).then(|| (*good).to_owned()),
+            Value::AtLeast(least) => raised(now, least),
+        }
+    }
 }
 
 /// True if the kernel offers this value. Files without a list of choices accept all values.
@@ -147,213 +304,8 @@ fn raised(now: &str, least: &[u64]) -> Option<String> {
     low.then(|| raised.join(" "))
 }
 
-/// All settings of the host that are not as recommended, for shards on these cores and data in these directories. The
-/// most important ones come first.
-pub fn advise(host: &Host, cores: &[usize], data_dirs: &[PathBuf]) -> Vec<Finding> {
-    let mut wishes = system_wishes();
-    wishes.extend(cores.iter().flat_map(|core| core_wishes(host, *core)));
-    wishes.extend(halt_wish(host));
-    if host
-        .names("/sys/devices/system/node")
-        .iter()
-        .filter(|name| is_node(name))
-        .count()
-        > 1
-    {
-        wishes.extend(numa_wishes());
-    }
-    let mut findings = Vec::new();
-    let mounts = host.read("/proc/self/mountinfo").unwrap_or_default();
-    let mut seen = Vec::new();
-    for mount in data_dirs.iter().filter_map(|path| Mount::of(&mounts, path)) {
-        if !seen.contains(&mount) {
-            let disk = host.disk(&mount);
-            wishes.extend(disk.iter().flat_map(|disk| disk_wishes(host, disk)));
-            findings.extend(mount.judge());
-            seen.push(mount);
-        }
-    }
-    let judged = wishes
-        .iter()
-        .filter_map(|wish| wish.judge(&host.read(&wish.path)?));
-    findings.extend(judged);
-    if is_running(host, "irqbalance") {
-        findings.push(Finding {
-            cost: Cost::Low,
-            is: "irqbalance runs".to_owned(),
-            should_be: "stopped after interrupts were assigned to cores".to_owned(),
-            costs: "it moves interrupts back to the cores of shards",
-            fixed_by: None,
-        });
-    }
-    findings.sort_by_key(|finding| finding.cost);
-    findings
-}
-
-fn is_node(name: &str) -> bool {
-    let number = name.strip_prefix("node").unwrap_or("");
-    !number.is_empty() && number.chars().all(|c| c.is_ascii_digit())
-}
-
-fn is_running(host: &Host, name: &str) -> bool {
-    let processes = host.names("/proc").into_iter();
-    let mut processes = processes.filter(|pid| pid.starts_with(|c: char| c.is_ascii_digit()));
-    processes.any(|pid| host.read(&format!("/proc/{pid}/comm")).as_deref() == Some(name))
-}
-
-fn wish(
-    path: impl Into<String>,
-    value: Value,
-    cost: Cost,
-    costs: &'static str,
-    script: &'static str,
-) -> Wish {
-    Wish {
-        path: path.into(),
-        value,
-        cost,
-        costs,
-        script,
-    }
-}
-
-fn system_wishes() -> Vec<Wish> {
-    use Cost::{Low, Medium};
-    let refused = "the broker refuses clients when many connect at the same time";
-    let narrow = "a single connection cannot use the whole bandwidth of a long link";
-    let slow = "TCP sends slowly after each pause";
-    let compacted = "page faults wait until the kernel has compacted memory";
-    let at_least = Value::AtLeast;
-    let sockets = [
-        ("core/somaxconn", at_least(&[4096]), Medium, refused),
-        ("ipv4/tcp_max_syn_backlog", at_least(&[4096]), Low, refused),
-        ("core/rmem_max", at_least(&[16 << 20]), Low, narrow),
-        ("core/wmem_max", at_least(&[16 << 20]), Low, narrow),
-        (
-            "ipv4/tcp_rmem",
-            at_least(&[4096, 87_380, 16 << 20]),
-            Low,
-            narrow,
-        ),
-        (
-            "ipv4/tcp_wmem",
-            at_least(&[4096, 16_384, 16 << 20]),
-            Low,
-            narrow,
-        ),
-        ("ipv4/tcp_slow_start_after_idle", is("0"), Low, slow),
-    ];
-    let sockets = sockets.map(|(name, value, cost, costs)| {
-        let path = format!("/proc/sys/net/{name}");
-        wish(path, value, cost, costs, "sockets.sh")
-    });
-    let huge_pages = ["enabled", "defrag"].map(|name| {
-        let path = format!("/sys/kernel/mm/transparent_hugepage/{name}");
-        wish(path, is("madvise"), Medium, compacted, "thp.sh")
-    });
-    sockets.into_iter().chain(huge_pages).collect()
-}
-
-/// The longest allowed time to leave an idle state, in microseconds.
-const IDLE_LATENCY_US_MAX: u64 = 20;
-
-fn core_wishes(host: &Host, core: usize) -> Vec<Wish> {
-    let base = format!("/sys/devices/system/cpu/cpu{core}");
-    let slow = "the core runs at a low frequency at first";
-    let mut wishes = vec![
-        wish(
-            format!("{base}/cpufreq/scaling_governor"),
-            is("performance"),
-            Cost::Medium,
-            slow,
-            "cpu.sh",
-        ),
-        wish(
-            format!("{base}/cpufreq/energy_performance_preference"),
-            is("performance"),
-            Cost::Medium,
-            slow,
-            "cpu.sh",
-        ),
-    ];
-    for state in host.names(&format!("{base}/cpuidle")) {
-        let latency = host.read(&format!("{base}/cpuidle/{state}/latency"));
-        let latency_us: u64 = latency.and_then(|us| us.parse().ok()).unwrap_or(0);
-        if latency_us > IDLE_LATENCY_US_MAX {
-            let path = format!("{base}/cpuidle/{state}/disable");
-            let costs = "the core needs a long time to leave this idle state";
-            wishes.push(wish(path, is("1"), Cost::Medium, costs, "cpu.sh"));
-        }
-    }
-    wishes
-}
-
-/// The recommended time that a virtual machine waits before it returns an idle core to its host.
-fn halt_wish(host: &Host) -> Option<Wish> {
-    let governor = host.read("/sys/devices/system/cpu/cpuidle/current_governor")?;
-    let waits = wish(
-        "/sys/module/haltpoll/parameters/guest_halt_poll_ns",
-        Value::AtLeast(&[2_000_000]),
-        Cost::High,
-        "the host takes idle cores away, and each acknowledgement has to wait for them several times",
-        "cpu.sh",
-    );
-    (governor == "haltpoll").then_some(waits)
-}
-
-fn disk_wishes(host: &Host, disk: &str) -> Vec<Wish> {
-    let queue = format!("/sys/block/{disk}/queue");
-    // Virtual disks always report that they rotate. Their host sorts the requests again.
-    let is_virtual = disk.starts_with("vd") || disk.starts_with("xvd");
-    let scheduler = match host.read(&format!("{queue}/rotational")).as_deref() {
-        Some("1") if !is_virtual => (
-            is("mq-deadline"),
-            "a rotating disk is slow if its requests are not sorted",
-        ),
-        _ => (
-            is("none"),
-            "the scheduler delays each write and flush without any benefit",
-        ),
-    };
-    vec![
-        wish(
-            format!("{queue}/scheduler"),
-            scheduler.0,
-            Cost::Medium,
-            scheduler.1,
-            "io-scheduler.sh",
-        ),
-        wish(
-            format!("{queue}/rq_affinity"),
-            is("2"),
-            Cost::Low,
-            "another core than the shard's handles completed requests",
-            "io-scheduler.sh",
-        ),
-    ]
-}
-
-fn numa_wishes() -> Vec<Wish> {
-    vec![
-        wish(
-            "/proc/sys/kernel/numa_balancing",
-            is("0"),
-            Cost::Medium,
-            "pinned threads get page faults without any benefit",
-            "numa.sh",
-        ),
-        wish(
-            "/proc/sys/vm/zone_reclaim_mode",
-            is("0"),
-            Cost::Low,
-            "the kernel drops the page cache although other nodes have free memory",
-            "numa.sh",
-        ),
-    ]
-}
-
 /// A mounted file system, from a line of mountinfo.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct Mount {
     device: String,
     point: String,
@@ -387,60 +339,31 @@ impl Mount {
         self.options.iter().any(|had| had == option)
     }
 
+    /// The findings that need another file system, or a new mount.
     fn judge(&self) -> Vec<Finding> {
-        let finding = |cost, is: &str, should_be: &str, costs, script| Finding {
-            cost,
-            is: format!("{} {is}", self.point),
+        let finding = |is: String, should_be: &str, costs| Finding {
+            cost: Cost::High,
+            is: format!("{} is {is}", self.point),
             should_be: should_be.to_owned(),
             costs,
-            fixed_by: script,
+            fixed_by: None,
         };
         let mut findings = Vec::new();
         if !matches!(self.kind.as_str(), "ext4" | "xfs") {
             let costs = "direct writes are impossible or slow";
-            let is = format!("is {}", self.kind);
-            findings.push(finding(Cost::High, &is, "ext4 or xfs", costs, None));
+            findings.push(finding(self.kind.clone(), "ext4 or xfs", costs));
         }
-        if self.has("nobarrier") {
-            let costs = "a power cut loses acknowledged records";
-            findings.push(finding(
-                Cost::High,
-                "is mounted with nobarrier",
-                "mounted without it",
-                costs,
-                None,
-            ));
-        }
-        if self.has("data=journal") {
-            let costs = "all data is written twice";
-            findings.push(finding(
-                Cost::High,
-                "is mounted with data=journal",
-                "data=ordered",
-                costs,
-                None,
-            ));
-        }
-        let script = Some("filesystem.sh");
-        if self.has("discard") {
-            let costs = "each deletion of a segment delays other disk requests";
-            findings.push(finding(
-                Cost::Medium,
-                "is mounted with discard",
-                "nodiscard",
-                costs,
-                script,
-            ));
-        }
-        if !self.has("noatime") {
-            let costs = "each read also writes to the disk";
-            findings.push(finding(
-                Cost::Low,
-                "is mounted without noatime",
-                "noatime",
-                costs,
-                script,
-            ));
+        for (option, better, costs) in [
+            (
+                "nobarrier",
+                "barrier",
+                "a power cut loses acknowledged records",
+            ),
+            ("data=journal", "data=ordered", "all data is written twice"),
+        ] {
+            if self.has(option) {
+                findings.push(finding(format!("mounted with {option}"), better, costs));
+            }
         }
         findings
     }

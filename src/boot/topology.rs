@@ -76,7 +76,11 @@ pub fn choose(choice: &CoreChoice) -> Result<Vec<usize>, TopologyError> {
     choose_among(choice, allowed_cores()?)
 }
 
-fn choose_among(choice: &CoreChoice, mut allowed: Vec<usize>) -> Result<Vec<usize>, TopologyError> {
+/// The same for another set of cores than that of this process.
+pub fn choose_among(
+    choice: &CoreChoice,
+    mut allowed: Vec<usize>,
+) -> Result<Vec<usize>, TopologyError> {
     let chosen = match choice {
         CoreChoice::All => {
             allowed.truncate(SHARDS_MAX);

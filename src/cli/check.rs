@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use serde_json::{Value, json};
+
 use super::{CheckArgs, serve};
 use crate::boot::advice::{Cost, Finding, Host, advise};
 use crate::boot::preview::{Preview, preview};
@@ -21,7 +23,10 @@ pub fn check(args: CheckArgs) -> ExitCode {
         // Without valid settings, there is nothing else to check.
         Err(error) => Report::refused(&error),
     };
-    print!("{}", report.text());
+    match args.json {
+        true => println!("{}", report.json()),
+        false => print!("{}", report.text()),
+    }
     match report.obstacles.is_empty() {
         true => ExitCode::SUCCESS,
         false => ExitCode::FAILURE,
@@ -45,10 +50,8 @@ struct Report {
 impl Report {
     fn of(config: &BootConfig, host: &Host) -> Report {
         let seen = preview(config);
-        let data_dirs = config.broker.log_dirs.iter();
-        let data_dirs: Vec<_> = data_dirs.map(|path| absolute(Path::new(path))).collect();
         let mut findings = own_findings(&seen);
-        findings.extend(advise(host, &config.cores, &data_dirs));
+        findings.extend(advise(host, &config.cores, &data_dirs(config)));
         findings.sort_by_key(|finding| finding.cost);
         let tell = |errors: &[BootError]| errors.iter().map(BootError::to_string).collect();
         Report {
@@ -80,6 +83,17 @@ impl Report {
         }
     }
 
+    fn json(&self) -> Value {
+        json!({
+            "can_run": self.obstacles.is_empty(),
+            "obstacles": self.obstacles,
+            "in_use": self.taken,
+            "differs_from_kafka": self.differences,
+            "findings": self.findings,
+            "data": self.data.as_deref().map(str::trim_end),
+        })
+    }
+
     fn text(&self) -> String {
         let obstacles = self
             .obstacles
@@ -97,10 +111,10 @@ impl Report {
             fixed_by,
         } in &self.findings
         {
-            let name = cost_name(*cost);
+            let name = cost.name();
             text.push_str(&format!("{name}: {is}, should be {should_be}: {costs}"));
-            if let Some(script) = fixed_by {
-                text.push_str(&format!(" (tuning/{script})"));
+            if let Some(step) = fixed_by {
+                text.push_str(&format!(" (ringlog tune {step})"));
             }
             text.push('\n');
         }
@@ -144,14 +158,6 @@ fn describe(directories: &str, topics: Option<usize>, release: &str) -> String {
     }
 }
 
-fn cost_name(cost: Cost) -> &'static str {
-    match cost {
-        Cost::High => "high",
-        Cost::Medium => "medium",
-        Cost::Low => "low",
-    }
-}
-
 /// Findings that need a process on this host.
 fn own_findings(seen: &Preview) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -180,12 +186,18 @@ fn own_findings(seen: &Preview) -> Vec<Finding> {
         findings.push(Finding {
             cost: Cost::Medium,
             is: format!("the limit of open files is {have}"),
-            should_be: format!("{NOFILE_ENOUGH} or more"),
+            should_be: format!("{NOFILE_ENOUGH} or more (ulimit -n, LimitNOFILE=)"),
             costs: "the broker refuses connections and partitions above it",
-            fixed_by: Some("limits.sh"),
+            fixed_by: None,
         });
     }
     findings
+}
+
+/// The absolute paths of the data directories.
+pub(super) fn data_dirs(config: &BootConfig) -> Vec<PathBuf> {
+    let paths = config.broker.log_dirs.iter();
+    paths.map(|path| absolute(Path::new(path))).collect()
 }
 
 /// Makes a path absolute. It does not have to exist.

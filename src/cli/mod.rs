@@ -11,6 +11,7 @@ mod serve;
 #[cfg(feature = "sim")]
 mod sim;
 mod top;
+mod tune;
 mod user;
 
 use std::path::PathBuf;
@@ -22,6 +23,7 @@ use thiserror::Error;
 use crate::bench::error::BenchError;
 use crate::bench::output::OutputError;
 use crate::boot::BootError;
+use crate::boot::advice::journal::JournalError;
 use cluster::{ClusterCommand, CommandError};
 
 /// A Kafka-compatible broker for Linux.
@@ -44,6 +46,8 @@ enum Command {
     Top(top::TopArgs),
     /// Check if this host can run the broker, and which settings reduce its performance.
     Check(CheckArgs),
+    /// Change the settings of this host for the broker, or restore them.
+    Tune(tune::TuneArgs),
     /// Read log segments.
     #[command(subcommand)]
     Log(LogCommand),
@@ -123,6 +127,9 @@ struct CheckArgs {
     /// The directory with /proc and /sys to check, for example those of a container's host.
     #[arg(long, value_name = "DIR", default_value = "/")]
     root: PathBuf,
+    /// Print JSON.
+    #[arg(long)]
+    json: bool,
 }
 
 #[derive(Clone, Debug, Subcommand)]
@@ -161,6 +168,9 @@ pub enum CliError {
     /// A segment cannot be read.
     #[error(transparent)]
     Log(#[from] log::LogFileError),
+    /// The host cannot be tuned.
+    #[error(transparent)]
+    Journal(#[from] JournalError),
     /// A user cannot be added.
     #[error(transparent)]
     User(#[from] user::UserError),
@@ -182,6 +192,7 @@ pub fn run(cli: Cli) -> Result<ExitCode, CliError> {
         Some(Command::Cluster(command)) => Ok(cluster::run(&command)?),
         Some(Command::Top(args)) => Ok(top::top(&args)?),
         Some(Command::Check(args)) => Ok(check::check(args)),
+        Some(Command::Tune(args)) => tune::tune(&args),
         Some(Command::Log(LogCommand::Dump { records, files })) => Ok(log::dump(&files, records)?),
         Some(Command::Log(LogCommand::Verify { files })) => Ok(log::verify(&files)?),
         Some(Command::User(args)) => user::user(&args),

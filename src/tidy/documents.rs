@@ -148,14 +148,7 @@ fn check(find: impl Fn(&Path, &str) -> Vec<String>) {
 
 /// All Markdown files of the project.
 fn documents() -> Vec<PathBuf> {
-    let folders = [
-        "",
-        "docs",
-        "docs/internals",
-        "schema",
-        "tests/clients",
-        "tuning",
-    ];
+    let folders = ["", "docs", "docs/internals", "schema", "tests/clients"];
     let files = folders
         .iter()
         .flat_map(|folder| fs::read_dir(root().join(folder)).expect("the folder exists"));
@@ -195,6 +188,29 @@ fn every_dependency_has_its_reason() {
     for (name, _) in names {
         let told = architecture.contains(&format!("\n- **{name}**: "));
         assert!(told, "ARCHITECTURE.md should say why {name} was chosen");
+    }
+}
+
+#[test]
+fn the_kubernetes_notes_hold_together() {
+    let notes = read("docs/operations.md");
+    let pod = notes.split_once("```yaml\n").expect("a pod").1;
+    let pod = pod.split("```").next().expect("its end");
+    for variable in pod.split("$(").skip(1) {
+        let name = variable.split(')').next().expect("a name");
+        assert!(
+            pod.contains(&format!("{{ name: {name}, valueFrom: ")),
+            "{name}"
+        );
+    }
+    let admin = pod
+        .split_once("--admin, \"0.0.0.0:")
+        .expect("an address that probes reach");
+    let port = admin.1.split('"').next().expect("a port");
+    assert!(pod.contains(&format!("{{ name: admin, containerPort: {port} }}")));
+    for probe in ["startupProbe", "livenessProbe", "readinessProbe"] {
+        let line = pod.lines().find(|line| line.contains(probe)).expect(probe);
+        assert!(line.contains("path: /health/") && line.contains("port: admin"));
     }
 }
 

@@ -4,21 +4,22 @@ use super::*;
 
 #[test]
 fn values_are_compared_as_the_kernel_shows_them() {
-    let wish = |value| wish("/f", value, Cost::Low, "", "x.sh");
+    let is = |value: &str| Value::Is(value.to_owned());
     for (value, text, expected) in [
         (is("none"), "none [mq-deadline] kyber", Some("none")),
         (is("none"), "[none] mq-deadline", None),
         (is("none"), "[mq-deadline] kyber", None),
         (is("0"), "1", Some("0")),
         (is("0"), "0", None),
-        (Value::AtLeast(&[4096]), "128", Some("4096")),
-        (Value::AtLeast(&[4096]), "8192", None),
-        (Value::AtLeast(&[4, 80, 16]), "4\t131\t6", Some("4 131 16")),
-        (Value::AtLeast(&[4, 80, 16]), "4\t80\t16", None),
+        (Value::Replace("a", "b"), "[a] b c", Some("b")),
+        (Value::Replace("a", "b"), "a b [c]", None),
+        (Value::AtLeast(vec![4096]), "128", Some("4096")),
+        (Value::AtLeast(vec![4096]), "8192", None),
+        (Value::AtLeast(vec![4, 80, 16]), "4 131 6", Some("4 131 16")),
+        (Value::AtLeast(vec![4, 80, 16]), "4 80 16", None),
     ] {
-        let judged = wish(value.clone()).judge(text);
-        let should_be = judged.as_ref().map(|finding| finding.should_be.as_str());
-        assert_eq!(should_be, expected, "{value:?} of {text:?}");
+        let should_be = value.instead_of(text);
+        assert_eq!(should_be.as_deref(), expected, "{value:?} of {text:?}");
     }
 }
 
@@ -54,7 +55,8 @@ fn file_systems_are_judged() {
             &[Cost::High],
         ),
     ] {
-        let findings = Mount::parse(line).unwrap().judge();
+        let (_folder, host) = host(&[("proc/self/mountinfo", line)]);
+        let findings = advise(&host, &[], &["/".into()]);
         let costs: Vec<Cost> = findings.iter().map(|finding| finding.cost).collect();
         assert_eq!(costs, expected, "{line}");
     }
@@ -109,17 +111,17 @@ fn findings_come_in_the_order_of_their_cost() {
         shown,
         [
             (Cost::High, "/ is btrfs"),
-            (Cost::Medium, "/proc/sys/net/core/somaxconn is 128"),
             (
                 Cost::Medium,
                 "/sys/devices/system/cpu/cpu1/cpuidle/state2/disable is 0"
             ),
             (Cost::Medium, "/sys/block/sda/queue/scheduler is bfq"),
+            (Cost::Medium, "/proc/sys/net/core/somaxconn is 128"),
+            (Cost::Low, "irqbalance runs"),
             (
                 Cost::Low,
                 "/proc/sys/net/ipv4/tcp_slow_start_after_idle is 1"
             ),
-            (Cost::Low, "irqbalance runs"),
         ]
     );
 }
@@ -157,34 +159,5 @@ fn nodes_are_counted_before_they_are_balanced() {
             .unwrap();
         }
         assert_eq!(advise(&host, &[0], &["/".into()]).len(), expected);
-    }
-}
-
-#[test]
-fn every_script_that_is_named_exists() {
-    let governor = "sys/devices/system/cpu/cpuidle/current_governor";
-    let (_folder, host) = host(&[(governor, "haltpoll")]);
-    let mut wishes = system_wishes();
-    wishes.extend(numa_wishes());
-    wishes.extend(halt_wish(&host));
-    wishes.extend(core_wishes(&host, 0));
-    wishes.extend(disk_wishes(&host, "sda"));
-    for wish in wishes {
-        let script = Path::new(env!("CARGO_MANIFEST_DIR"))
-            .join("tuning")
-            .join(wish.script);
-        let text = fs::read_to_string(&script).expect("the script is there");
-        let name = wish.path.rsplit('/').next().unwrap();
-        assert!(
-            text.contains(name),
-            "{} says nothing of {name}",
-            wish.script
-        );
-        assert!(
-            text.contains(wish.costs) || wish.script == "cpu.sh",
-            "{}: {}",
-            wish.script,
-            wish.costs
-        );
     }
 }

@@ -145,7 +145,7 @@ fn name_before_command(name: &str) -> CommandError {
 }
 
 /// The exit code of a command that only showed its plan.
-const NOT_CONFIRMED: u8 = 2;
+pub(super) const NOT_CONFIRMED: u8 = 2;
 
 /// Runs a command.
 pub fn run(command: &ClusterCommand) -> Result<ExitCode, CommandError> {
