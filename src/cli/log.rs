@@ -1,19 +1,58 @@
 //! `ringlog log dump` and `ringlog log verify`.
 
+mod internal;
+
 use std::fmt::Write as _;
+use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use clap::{Args, Subcommand};
+use serde_json::{Value, json};
 use thiserror::Error;
 
-use crate::base::TimestampMs;
+use super::cluster::values::date;
+use super::progress::Bar;
+use super::{ServeArgs, serve};
 use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
+use crate::base::{Offset, TimestampMs};
+use crate::boot::BootError;
 use crate::io::segment_file::SegmentFile;
-use crate::log::files::{FileKind, FileName};
+use crate::log::files::{FileKind, FileName, parse_partition_directory};
 use crate::log::recovery::{Recovered, recover};
 use crate::log::{ActiveSegment, LogConfig};
-use crate::protocol::records::BatchView;
+use crate::protocol::records::{BatchView, Record};
+
+#[derive(Clone, Debug, Subcommand)]
+pub enum LogCommand {
+    /// Print the batches of log segments.
+    Dump {
+        /// Also print the records. Committed offsets and the cluster's metadata are decoded.
+        #[arg(long)]
+        records: bool,
+        #[command(flatten)]
+        logs: Logs,
+    },
+    /// Check all batches of log segments. Fails if one is damaged.
+    Verify(Logs),
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct Logs {
+    /// Segments (*.log), folders of partitions, data directories, or partitions such as orders/3.
+    #[arg(required = true, value_name = "PATH|TOPIC/PARTITION")]
+    names: Vec<PathBuf>,
+    /// The data directories in which to find TOPIC/PARTITION, separated by commas [default: ./ringlog-data].
+    #[arg(long, value_name = "DIR")]
+    data_dir: Option<PathBuf>,
+    /// Find TOPIC/PARTITION in the data directories of this server.properties.
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// Print JSON: one object on each line.
+    #[arg(long)]
+    json: bool,
+}
 
 /// The reasons why a segment cannot be read.
 #[derive(Debug, Error)]
@@ -21,58 +60,163 @@ pub enum LogFileError {
     /// The file name does not belong to a segment.
     #[error("{} is not a segment: give files named like 00000000000000000000.log", .0.display())]
     NotASegment(PathBuf),
+    #[error("{}: no such file, and no such partition in {directories} (--data-dir, --config)", name.display())]
+    Missing { name: PathBuf, directories: String },
+    #[error("{} has no segments: give the folder of a partition, or a data directory", .0.display())]
+    Empty(PathBuf),
+    #[error(transparent)]
+    Settings(#[from] BootError),
     /// The disk's error.
     #[error("cannot read {}: {why}", path.display())]
     Io { path: PathBuf, why: io::Error },
     /// The output was closed.
     #[error("cannot write the output: {0}")]
-    Output(io::Error),
+    Output(#[from] io::Error),
 }
 
-/// Prints every batch, and every record if requested.
-pub fn dump(files: &[PathBuf], with_records: bool) -> Result<ExitCode, LogFileError> {
+/// Runs the command. Fails if other bytes than zeros follow the last intact batch of a segment.
+pub fn log(command: &LogCommand) -> Result<ExitCode, LogFileError> {
+    let mut is_damaged = false;
+    let ended = match command {
+        LogCommand::Dump { records, logs } => dump(logs, *records, &mut is_damaged),
+        LogCommand::Verify(logs) => verify(logs, &mut is_damaged),
+    };
+    match ended {
+        Err(LogFileError::Output(why)) if why.kind() == io::ErrorKind::BrokenPipe => {}
+        ended => ended?,
+    }
+    Ok(ExitCode::from(u8::from(is_damaged)))
+}
+
+fn dump(logs: &Logs, with_records: bool, is_damaged: &mut bool) -> Result<(), LogFileError> {
     let mut out = io::BufWriter::new(io::stdout().lock());
-    let mut code = ExitCode::SUCCESS;
-    for path in files {
-        let mut written = writeln!(out, "{}", path.display());
+    for path in &logs.segments()? {
+        if !logs.json {
+            writeln!(out, "{}", path.display())?;
+        }
+        let (topic, mut written) = (topic_of(path), Ok(()));
+        let records_of = with_records.then_some(&*topic);
         let recovered = read(path, |position, batch| {
             if written.is_ok() {
-                written = out.write_all(describe(position, batch, with_records).as_bytes());
+                written = match logs.json {
+                    true => writeln!(out, "{}", object(position, batch, records_of)),
+                    false => out.write_all(describe(position, batch, records_of).as_bytes()),
+                };
             }
         })?;
-        match written.and_then(|()| writeln!(out, "{}", conclude(&recovered))) {
-            Ok(()) => {}
-            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(code),
-            Err(error) => return Err(LogFileError::Output(error)),
-        }
-        if recovered.cut.is_some() {
-            code = ExitCode::FAILURE;
+        *is_damaged |= recovered.cut.is_some();
+        written?;
+        match logs.json {
+            true => writeln!(out, "{}", verdict(path, &recovered))?,
+            false => writeln!(out, "{}", conclude(&recovered))?,
         }
     }
-    out.flush().map_err(LogFileError::Output)?;
-    Ok(code)
+    Ok(out.flush()?)
 }
 
-/// Checks every batch. Fails if other bytes than zeros follow the last intact one.
-pub fn verify(files: &[PathBuf]) -> Result<ExitCode, LogFileError> {
-    let mut code = ExitCode::SUCCESS;
-    for path in files {
-        let recovered = read(path, |_, _| {})?;
-        println!("{}: {}", path.display(), conclude(&recovered));
-        if recovered.cut.is_some() {
-            code = ExitCode::FAILURE;
-        }
+fn verify(logs: &Logs, is_damaged: &mut bool) -> Result<(), LogFileError> {
+    let segments = logs.segments()?;
+    let size = |path: &PathBuf| fs::metadata(path).map_or(0, |it| it.len());
+    let (mut bar, mut done) = (Bar::new(segments.iter().map(size).sum()), 0);
+    // The exit code is about all segments, even if nobody reads the output.
+    let mut written = Ok(());
+    for path in &segments {
+        let recovered = read(path, |position, _| bar.show(done + u64::from(position)))?;
+        done += size(path);
+        *is_damaged |= recovered.cut.is_some();
+        bar.erase();
+        written = written.and_then(|()| match logs.json {
+            true => writeln!(io::stdout(), "{}", verdict(path, &recovered)),
+            false => writeln!(io::stdout(), "{}: {}", path.display(), conclude(&recovered)),
+        });
     }
-    Ok(code)
+    Ok(written?)
+}
+
+impl Logs {
+    fn segments(&self) -> Result<Vec<PathBuf>, LogFileError> {
+        let mut segments = Vec::new();
+        for name in &self.names {
+            let path = if name.exists() {
+                name.clone()
+            } else {
+                self.partition(name)?
+            };
+            if !path.is_dir() {
+                base_of(&path).ok_or_else(|| LogFileError::NotASegment(path.clone()))?;
+                segments.push(path);
+                continue;
+            }
+            let mut files = entries(&path)?;
+            for folder in files.clone().iter().filter(|it| is_partition(it)) {
+                files.extend(entries(folder)?);
+            }
+            // The broker is about to remove the files with the ending .deleted.
+            files
+                .retain(|it| it.extension().is_some_and(|it| it == "log") && base_of(it).is_some());
+            if files.is_empty() {
+                return Err(LogFileError::Empty(path));
+            }
+            segments.extend(files);
+        }
+        Ok(segments)
+    }
+
+    /// The folder of a partition such as `orders/3` or `orders-3`.
+    fn partition(&self, name: &Path) -> Result<PathBuf, LogFileError> {
+        let config = serve::settle(ServeArgs {
+            data_dir: self.data_dir.clone(),
+            config: self.config.clone(),
+            ..ServeArgs::default()
+        })?;
+        let mut directories = config.broker.log_dirs.clone();
+        directories.extend(config.broker.metadata_log_dir.clone());
+        let folder = name.to_string_lossy().replace('/', "-");
+        let mut folders = directories.iter().map(|it| Path::new(it).join(&folder));
+        folders
+            .find(|it| is_partition(it))
+            .ok_or_else(|| LogFileError::Missing {
+                name: name.to_owned(),
+                directories: directories.join(", "),
+            })
+    }
+}
+
+/// The contents of a folder, by name.
+fn entries(folder: &Path) -> Result<Vec<PathBuf>, LogFileError> {
+    let paths = fs::read_dir(folder).and_then(|all| all.map(|it| Ok(it?.path())).collect());
+    let mut paths: Vec<PathBuf> = paths.map_err(|why| LogFileError::Io {
+        path: folder.to_owned(),
+        why,
+    })?;
+    paths.sort();
+    Ok(paths)
+}
+
+fn is_partition(path: &Path) -> bool {
+    let name = path.file_name().and_then(|name| name.to_str());
+    name.and_then(parse_partition_directory).is_some() && path.is_dir()
+}
+
+/// The topic of a segment, by the name of its folder. It is empty if that is no partition's.
+fn topic_of(segment: &Path) -> String {
+    let path = segment.canonicalize().unwrap_or_default();
+    let folder = path.parent().and_then(|it| it.file_name()?.to_str());
+    folder
+        .and_then(parse_partition_directory)
+        .map_or("", |(topic, _)| topic)
+        .to_owned()
+}
+
+/// The first offset of a segment, by its name.
+fn base_of(path: &Path) -> Option<Offset> {
+    let name = path.file_name()?.to_str()?;
+    let name = FileName::parse(name.strip_suffix(".deleted").unwrap_or(name))?;
+    (name.kind == FileKind::Log).then_some(name.offset)
 }
 
 fn read(path: &Path, on_batch: impl FnMut(u32, &BatchView<'_>)) -> Result<Recovered, LogFileError> {
-    let name = path.file_name().and_then(|name| name.to_str());
-    let name = name.and_then(|name| FileName::parse(name.strip_suffix(".deleted").unwrap_or(name)));
-    let name = name.filter(|name| name.kind == FileKind::Log);
-    let base = name
-        .ok_or_else(|| LogFileError::NotASegment(path.to_owned()))?
-        .offset;
+    let base = base_of(path).ok_or_else(|| LogFileError::NotASegment(path.to_owned()))?;
     let io = |why| LogFileError::Io {
         path: path.to_owned(),
         why,
@@ -109,7 +253,22 @@ fn conclude(recovered: &Recovered) -> String {
     }
 }
 
-fn describe(position: u32, batch: &BatchView<'_>, with_records: bool) -> String {
+/// The conclusion as JSON.
+fn verdict(path: &Path, recovered: &Recovered) -> Value {
+    let damage = recovered.cut.map(|cut| {
+        json!({ "position": cut.position, "reason": cut.reason.to_string(), "intact_batches_follow": cut.valid_after })
+    });
+    json!({
+        "segment": path.to_string_lossy(),
+        "intact_batches": recovered.batches,
+        "bytes": recovered.segment.segment.size_bytes,
+        "next_offset": recovered.next_offset.0,
+        "damage": damage,
+    })
+}
+
+/// A batch as text. With the name of its topic, the records follow.
+fn describe(position: u32, batch: &BatchView<'_>, records_of: Option<&str>) -> String {
     let header = batch.header();
     let mut text = format!(
         "baseOffset: {} lastOffset: {} count: {} baseSequence: {} producerId: {} producerEpoch: {} \
@@ -124,44 +283,99 @@ fn describe(position: u32, batch: &BatchView<'_>, with_records: bool) -> String 
         header.leader_epoch,
         header.attributes.is_transactional(),
         header.attributes.is_control(),
-        header.max_timestamp.0,
+        time(header.max_timestamp),
         header.size_bytes(),
         header.magic,
-        header
-            .attributes
-            .codec()
-            .map_or("unknown".to_owned(), |codec| format!("{codec:?}")
-                .to_lowercase()),
+        codec(batch),
         header.crc,
     );
-    if with_records {
-        describe_records(batch, &mut text);
+    let Some(topic) = records_of else {
+        return text;
+    };
+    // Writing to a string cannot fail.
+    let read = each_record(batch, |record| {
+        let (offset, time) = (batch.offset_of(record).0, time(batch.timestamp_of(record)));
+        let content = internal::decode(topic, batch, record).unwrap_or_else(|| {
+            format!(
+                "key: {} value: {} headers: {}",
+                shown(record.key),
+                shown(record.value),
+                record.headers.len()
+            )
+        });
+        let _ = writeln!(text, "| offset: {offset} timestamp: {time} {content}");
+    });
+    if let Err(why) = read {
+        let _ = writeln!(text, "| cannot read the records: {why}");
     }
     text
 }
 
-fn describe_records(batch: &BatchView<'_>, text: &mut String) {
-    // Writing to a string cannot fail.
-    let inflated = match batch.inflate(INFLATED_BATCH_BYTES_MAX) {
-        Ok(inflated) => inflated,
-        Err(why) => {
-            let _ = writeln!(text, "| cannot read the records: {why}");
-            return;
-        }
+/// The same as JSON.
+fn object(position: u32, batch: &BatchView<'_>, records_of: Option<&str>) -> Value {
+    let header = batch.header();
+    let mut object = json!({
+        "base_offset": header.base_offset.0,
+        "last_offset": header.last_offset().0,
+        "count": header.record_count,
+        "base_sequence": header.base_sequence,
+        "producer_id": header.producer_id.0,
+        "producer_epoch": header.producer_epoch.0,
+        "leader_epoch": header.leader_epoch.0,
+        "is_transactional": header.attributes.is_transactional(),
+        "is_control": header.attributes.is_control(),
+        "position": position,
+        "time": time(header.max_timestamp),
+        "bytes": header.size_bytes(),
+        "compression": codec(batch),
+    });
+    let Some(topic) = records_of else {
+        return object;
     };
+    let mut records = Vec::new();
+    let read = each_record(batch, |record| {
+        let text = String::from_utf8_lossy;
+        let headers = record
+            .headers
+            .iter()
+            .map(|it| json!([text(it.key), it.value.map(text)]));
+        records.push(json!({
+            "offset": batch.offset_of(record).0,
+            "time": time(batch.timestamp_of(record)),
+            "key": record.key.map(text),
+            "value": record.value.map(text),
+            "headers": headers.collect::<Value>(),
+            "decoded": internal::decode(topic, batch, record),
+        }));
+    });
+    object["records"] = records.into();
+    object["error"] = read.err().into();
+    object
+}
+
+fn each_record(
+    batch: &BatchView<'_>,
+    mut on_record: impl FnMut(&Record<'_>),
+) -> Result<(), String> {
+    let inflated = batch
+        .inflate(INFLATED_BATCH_BYTES_MAX)
+        .map_err(|why| why.to_string())?;
     for record in batch.records(&inflated) {
-        let _ = match record {
-            Ok(record) => writeln!(
-                text,
-                "| offset: {} timestamp: {} key: {} value: {} headers: {}",
-                batch.offset_of(&record),
-                batch.timestamp_of(&record).0,
-                shown(record.key),
-                shown(record.value),
-                record.headers.len(),
-            ),
-            Err(why) => writeln!(text, "| cannot read a record: {why}"),
-        };
+        on_record(&record.map_err(|why| why.to_string())?);
+    }
+    Ok(())
+}
+
+fn codec(batch: &BatchView<'_>) -> String {
+    let codec = batch.header().attributes.codec();
+    codec.map_or("unknown".to_owned(), |it| format!("{it:?}").to_lowercase())
+}
+
+/// A time in UTC. Producers may set any number, so one outside the years 1970 to 9999 stays a number.
+fn time(time: TimestampMs) -> String {
+    match time.0 {
+        ms @ 0..253_402_300_800_000 => date(ms),
+        other => other.to_string(),
     }
 }
 
@@ -176,7 +390,6 @@ fn shown(bytes: Option<&[u8]>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::Offset;
     use crate::protocol::records::BatchBuilder;
 
     fn batch(base: i64) -> Vec<u8> {
@@ -190,12 +403,12 @@ mod tests {
     fn batches_and_records_are_shown() {
         let bytes = batch(7);
         let view = BatchView::first(&bytes).unwrap();
-        let text = describe(0, &view, true);
+        let text = describe(0, &view, Some("t"));
         for part in [
             "baseOffset: 7 lastOffset: 8 count: 2",
             "compresscodec: none",
-            "| offset: 7 timestamp: 1000 key: k value: v\\n headers: 0",
-            "| offset: 8 timestamp: 1001 key: null value: null headers: 0",
+            "| offset: 7 timestamp: 1970-01-01T00:00:01.000Z key: k value: v\\n headers: 0",
+            "| offset: 8 timestamp: 1970-01-01T00:00:01.001Z key: null value: null headers: 0",
         ] {
             assert!(text.contains(part), "{part} is not in\n{text}");
         }

@@ -7,6 +7,7 @@ mod cluster;
 mod debug;
 mod generate;
 mod log;
+mod progress;
 mod serve;
 #[cfg(feature = "sim")]
 mod sim;
@@ -50,7 +51,7 @@ enum Command {
     Tune(tune::TuneArgs),
     /// Read log segments.
     #[command(subcommand)]
-    Log(LogCommand),
+    Log(log::LogCommand),
     /// Add, list and remove users, with the rules for what they may do.
     User(user::UserArgs),
     /// Collect the facts for a bug report.
@@ -132,25 +133,6 @@ struct CheckArgs {
     json: bool,
 }
 
-#[derive(Clone, Debug, Subcommand)]
-enum LogCommand {
-    /// Print the batches of log segments.
-    Dump {
-        /// Also print the records.
-        #[arg(long)]
-        records: bool,
-        /// Segments (*.log).
-        #[arg(required = true)]
-        files: Vec<PathBuf>,
-    },
-    /// Check all batches of log segments. Fails if one is damaged.
-    Verify {
-        /// Segments (*.log).
-        #[arg(required = true)]
-        files: Vec<PathBuf>,
-    },
-}
-
 /// The reasons why a command fails.
 #[derive(Debug, Error)]
 pub enum CliError {
@@ -193,8 +175,7 @@ pub fn run(cli: Cli) -> Result<ExitCode, CliError> {
         Some(Command::Top(args)) => Ok(top::top(&args)?),
         Some(Command::Check(args)) => Ok(check::check(args)),
         Some(Command::Tune(args)) => tune::tune(&args),
-        Some(Command::Log(LogCommand::Dump { records, files })) => Ok(log::dump(&files, records)?),
-        Some(Command::Log(LogCommand::Verify { files })) => Ok(log::verify(&files)?),
+        Some(Command::Log(command)) => Ok(log::log(&command)?),
         Some(Command::User(args)) => user::user(&args),
         Some(Command::Debug(command)) => Ok(debug::debug(&command)?),
         Some(Command::Generate(command)) => Ok(generate::generate(command, Cli::command())?),

@@ -41,7 +41,7 @@ impl ControlRecord {
         Ok((key.into_bytes(), value.into_bytes()))
     }
 
-    pub(super) fn decode(key: &[u8], value: &[u8]) -> Result<ControlRecord, RecordError> {
+    pub fn decode(key: &[u8], value: &[u8]) -> Result<ControlRecord, RecordError> {
         let mut key = Reader::new(key);
         let (_, kind) = (key.i16()?, key.i16()?);
         let version = Reader::new(value).i16()?;
