@@ -1,6 +1,8 @@
 //! The commands for daily work, with Ringlog and with Apache Kafka.
 #![cfg(feature = "broker")]
 
+#[path = "command_line/administration.rs"]
+mod administration;
 mod common;
 
 use std::io::Write;
@@ -67,6 +69,18 @@ Nothing was changed. Add --yes to do this.
         "",
         "GROUP  STATE  KIND     PARTITIONS  LAG
 shop   empty  classic           2    3
+0",
+    ),
+    ("consume orders -p 0 --group shop -n 1", "", "one\n0"),
+    ("consume orders -p 0 --group shop", "", "three\n0"),
+    ("consume orders --group shop", "", "two\n0"),
+    (
+        "group shop",
+        "",
+        "shop: empty, 0 members, 0 records behind
+TOPIC   PARTITION  OFFSET  END  LAG  OLDEST UNREAD
+orders          0       2    2    0              -
+orders          1       1    1    0              -
 0",
     ),
     (

@@ -7,13 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use serde_json::json;
 use thiserror::Error;
 
 use super::cluster::{self, CommandError, ServerArgs};
 use super::{CliError, ServeArgs, serve};
-use crate::access::{
-    ALL_OPERATIONS, ALLOW, Acl, LITERAL, Operation, PREFIXED, Principal, ResourceType, WILDCARD,
-};
+use crate::access::{ALL_OPERATIONS, ALLOW, Acl, Operation, Principal, ResourceType, WILDCARD};
 use crate::boot::users::{self, NewUser};
 use crate::client::ClientError;
 use crate::io::random;
@@ -82,7 +81,7 @@ pub enum UserError {
     NoPassword(PathBuf),
     #[error("the name of a user must not be empty, or have a *")]
     NoName,
-    #[error("{0:?} selects nothing: write a name, the beginning of names and a *, or only a *")]
+    #[error("{0}")]
     Pattern(String),
     #[error("the controllers of the cluster keep its users: give --server instead, while it runs")]
     InCluster,
@@ -123,6 +122,15 @@ fn add(server: &ServerArgs, args: &AddArgs) -> Result<ExitCode, CliError> {
         })?,
     };
     let name = &user.name;
+    if server.json {
+        let rules: Vec<_> = user.acls.iter().map(cluster::users::rule).collect();
+        let password = (has_set && !user.replaces).then_some(&user.password.0);
+        println!(
+            "{}",
+            json!({ "user": name, "has_new_password": has_set, "password": password, "rules": rules })
+        );
+        return Ok(ExitCode::SUCCESS);
+    }
     match has_set {
         true => println!("{name} can log in with SCRAM-SHA-256 and SCRAM-SHA-512"),
         false => println!("{name} keeps the password"),
@@ -170,10 +178,11 @@ impl AddArgs {
             (ResourceType::TransactionalId, write, &self.transactional_id),
         ] {
             for pattern in patterns {
-                let (pattern_type, name) = parse(pattern)?;
+                let (pattern_type, name) =
+                    cluster::acl::pattern(pattern).map_err(UserError::Pattern)?;
                 acls.insert(Acl {
                     resource_type: resource as i8,
-                    resource_name: name.to_owned(),
+                    resource_name: name,
                     pattern_type,
                     principal: Principal::user(&self.name).to_string(),
                     host: WILDCARD.to_owned(),
@@ -183,19 +192,6 @@ impl AddArgs {
             }
         }
         Ok(acls.into_iter().collect())
-    }
-}
-
-/// The type of a pattern, and its name in an ACL.
-fn parse(pattern: &str) -> Result<(i8, &str), UserError> {
-    let (kind, name) = match pattern.strip_suffix(WILDCARD) {
-        Some("") => return Ok((LITERAL, WILDCARD)),
-        Some(prefix) => (PREFIXED, prefix),
-        None => (LITERAL, pattern),
-    };
-    match name.is_empty() || name.contains(WILDCARD) {
-        true => Err(UserError::Pattern(pattern.to_owned())),
-        false => Ok((kind, name)),
     }
 }
 
@@ -211,12 +207,4 @@ fn password(path: &Path) -> Result<String, UserError> {
         (Ok(()), None | Some("")) => Err(UserError::NoPassword(path)),
         (Ok(()), Some(password)) => Ok(password.to_owned()),
     }
-}
-
-#[test]
-fn a_star_ends_a_pattern() {
-    assert_eq!(parse("*").ok(), Some((LITERAL, "*")));
-    assert_eq!(parse("a*").ok(), Some((PREFIXED, "a")));
-    assert_eq!(parse("a").ok(), Some((LITERAL, "a")));
-    assert!(["", "*a", "a*b", "**"].iter().all(|it| parse(it).is_err()));
 }

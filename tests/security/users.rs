@@ -35,6 +35,45 @@ fn password(said: &str) -> String {
 }
 
 #[test]
+fn rules_are_added_found_and_removed() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let broker = start(protected("SASL_SSL"));
+    let run = |line: &str| run(home.path(), &broker.bootstrap(), ("admin", "secret"), line);
+    let rules = |line| {
+        Vec::from_iter(
+            run(line)
+                .lines()
+                .skip(1)
+                .map(|it| Vec::from_iter(it.split_whitespace()).join(" ")),
+        )
+    };
+    run("acl add --user ann --allow read --topic orders* --group shop");
+    run("acl add --user * --deny alter-configs --topic orders-eu --host 10.0.0.1");
+    let denial = "User:* Deny AlterConfigs Topic orders-eu Literal 10.0.0.1";
+    let [topic, group] = ["Topic orders Prefixed", "Group shop Literal"]
+        .map(|it| format!("User:ann Allow Read {it} *"));
+    assert_eq!(rules("acl"), [denial, &topic, &group]);
+    assert_eq!(
+        rules("acl list --user ann --topic orders-eu"),
+        [denial, &topic]
+    );
+    for (line, said) in [
+        (
+            "acl add --user ann --allow write --topic a --group b",
+            "a Group has no operation Write",
+        ),
+        ("acl add --user ann --allow write", "a rule needs"),
+        ("acl remove --yes", "name existing rules"),
+        ("acl remove --topic orders --yes", "name existing rules"),
+        ("acl remove --user ann", "Nothing was changed"),
+    ] {
+        assert!(run(line).contains(said), "{line}");
+    }
+    assert_eq!(rules("acl remove --topic orders-eu --yes"), [denial]);
+    assert_eq!(rules("acl"), [topic, group]);
+}
+
+#[test]
 fn a_user_comes_with_rules_and_goes_with_them() {
     let home = tempfile::tempdir().expect("a temporary directory");
     let home = home.path();

@@ -1,17 +1,20 @@
 //! `ringlog consume`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::io::{self, Write};
 use std::process::ExitCode;
 
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::nodes::{Cluster, LATEST, Topic};
-use super::table::print;
+use super::groups::Group;
+use super::nodes::{Cluster, EARLIEST, LATEST, Place, Topic};
 use super::topic::positions;
 use super::values::{self, Position};
 use super::{CommandError, ServerArgs};
 use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
+use crate::cli::progress::Bar;
 use crate::client::{Answer, ClientError, check};
 use crate::protocol::messages::fetch::{FetchPartition, FetchTopic};
 use crate::protocol::messages::{FetchRequest, FetchResponse};
@@ -35,6 +38,9 @@ pub struct ConsumeArgs {
     /// Begin at earliest, latest, an offset, or a time such as 1h-ago.
     #[arg(long, value_parser = Position::parse, default_value = "earliest")]
     from: Position,
+    /// Continue at the offsets of this group, and commit them after printing. It must have no members.
+    #[arg(short, long, value_name = "NAME")]
+    group: Option<String>,
     /// Read only this partition.
     #[arg(short, long)]
     partition: Option<i32>,
@@ -55,7 +61,10 @@ pub struct ConsumeArgs {
 /// The next offset and the end of each partition.
 type Progress = BTreeMap<i32, (i64, i64)>;
 
-pub fn run(args: &ConsumeArgs) -> Result<ExitCode, CommandError> {
+/// Commits the offsets of a group. It is an argument, because `ringlog group` has it and uses this file.
+type Commit = fn(&mut Cluster, &str, &BTreeMap<Place, i64>) -> Result<(), CommandError>;
+
+pub fn run(args: &ConsumeArgs, commit: Commit) -> Result<ExitCode, CommandError> {
     let filter = Filter::parse(args.filter.as_deref())?;
     let mut cluster = args.server.connect()?;
     let mut topic = cluster.topic(&args.topic)?;
@@ -63,7 +72,10 @@ pub fn run(args: &ConsumeArgs) -> Result<ExitCode, CommandError> {
         topic.partitions.retain(|partition| partition.index == only);
     }
     let ends = cluster.offsets([&topic], LATEST)?;
-    let from = positions(&mut cluster, &topic, args.from)?;
+    let mut from = positions(&mut cluster, &topic, args.from)?;
+    if let Some(group) = &args.group {
+        from.extend(resumed(&mut cluster, group, &topic, &ends)?);
+    }
     let mut progress: Progress = from
         .into_iter()
         .map(|(place, offset)| (place.1, (offset, ends[&place])))
@@ -83,7 +95,25 @@ pub fn run(args: &ConsumeArgs) -> Result<ExitCode, CommandError> {
         }
     }
     let mut left = args.count.unwrap_or(u64::MAX);
+    let unread = |all: &Progress| -> u64 {
+        all.values()
+            .map(|(next, end)| (end - next).max(0) as u64)
+            .sum()
+    };
+    // Records on a terminal, also through a pipe, would mix with the bar.
+    let is_to_file = fs::metadata("/dev/stdout").is_ok_and(|it| it.is_file());
+    let (all, mut committed) = (unread(&progress), Progress::new());
+    let mut bar = Bar::new(if is_to_file && !args.follow { all } else { 0 });
     loop {
+        // The first commit keeps the position of --from, even if there is nothing to read.
+        if let Some(group) = args.group.as_ref().filter(|_| progress != committed) {
+            let offsets = progress
+                .iter()
+                .map(|(index, (next, _))| ((topic.name.clone(), *index), *next));
+            commit(&mut cluster, group, &offsets.collect())?;
+            committed.clone_from(&progress);
+        }
+        bar.show(all - unread(&progress));
         let is_done = progress.values().all(|(next, end)| next >= end);
         if left == 0 || (is_done && !args.follow) {
             return Ok(ExitCode::SUCCESS);
@@ -93,9 +123,48 @@ pub fn run(args: &ConsumeArgs) -> Result<ExitCode, CommandError> {
         for leader in leaders.into_iter().filter(|leader| *leader >= 0) {
             let answer = fetch(&mut cluster, &topic, leader, &progress, wait_ms)?;
             let text = read(args, &filter, &answer, &mut progress, &mut left)?;
-            print(&text)?;
+            match io::stdout().write_all(text.as_bytes()) {
+                // A reader such as `head` has seen enough.
+                Err(why) if why.kind() == io::ErrorKind::BrokenPipe => {
+                    return Ok(ExitCode::SUCCESS);
+                }
+                written => written?,
+            }
         }
     }
+}
+
+/// The committed offsets of a group in a topic, within the records that exist.
+fn resumed(
+    cluster: &mut Cluster,
+    name: &str,
+    topic: &Topic,
+    ends: &BTreeMap<Place, i64>,
+) -> Result<Vec<(Place, i64)>, CommandError> {
+    let mut groups = cluster.patiently(Cluster::groups)?;
+    groups.retain(|group| group.name == name);
+    if groups
+        .iter()
+        .any(|it| it.is_share() || !["Empty", "Dead"].contains(&&*it.state))
+    {
+        let why = format!("--group {name}: give a consumer group without members");
+        return Err(CommandError::Usage(why));
+    }
+    let starts = cluster.offsets([topic], EARLIEST)?;
+    // The list lacks a group whose coordinator is down, so it must not decide that the group has no offsets.
+    let group = [Group {
+        name: name.to_owned(),
+        state: String::new(),
+        kind: String::new(),
+        node: cluster.coordinator(name)?,
+    }];
+    let committed = cluster.patiently(|it| it.committed(&group))?;
+    let committed = committed.into_values().flatten();
+    let within = |(place, offset): (Place, i64)| {
+        let offset = offset.max(*starts.get(&place)?).min(*ends.get(&place)?);
+        Some((place, offset))
+    };
+    Ok(committed.filter_map(within).collect())
 }
 
 pub fn fetch(
@@ -164,7 +233,7 @@ fn read(
 ) -> Result<String, CommandError> {
     let mut text = String::new();
     each_batch(answer, |partition, batch| {
-        let Some((next, _)) = progress.get_mut(&partition) else {
+        let Some((next, _)) = progress.get_mut(&partition).filter(|_| *left > 0) else {
             return Ok(());
         };
         if !batch.header().attributes.is_control() {
@@ -178,9 +247,13 @@ fn read(
             for record in batch.records(&inflated) {
                 let record = record.map_err(|why| unreadable(&why))?;
                 let offset = batch.offset_of(&record).0;
-                if offset >= *next && *left > 0 && filter.matches(&record) {
+                if offset >= *next && filter.matches(&record) {
                     text += &shown(args, partition, batch, &record);
                     *left -= 1;
+                    if *left == 0 {
+                        *next = offset + 1;
+                        return Ok(());
+                    }
                 }
             }
         }

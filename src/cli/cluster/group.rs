@@ -6,12 +6,13 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 
 use super::consume::time_of_record;
-use super::groups::{Group, lag};
+use super::groups::Group;
 use super::nodes::{Cluster, LATEST, Place, Topic};
 use super::table::{Cell, Table};
 use super::topic::positions;
 use super::values::{self, Position};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
+use crate::bench::figures::count;
 use crate::client::{check, check_with};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::offset_commit::{
@@ -90,17 +91,23 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
     let ends = cluster.offsets(read, LATEST)?;
     let row = |group: &Group| {
         let offsets = committed.get(&group.name);
-        vec![
+        let lags = offsets
+            .map(|it| cluster.lags(group, it, &ends))
+            .transpose()?;
+        Ok(vec![
             Cell::text(&group.name),
             Cell::text(group.state.to_lowercase()),
             Cell::text(group.kind.to_lowercase()),
             Cell::Count(offsets.map_or(0, |offsets| offsets.len() as i64)),
-            offsets.map_or(Cell::None, |offsets| Cell::Count(lag(offsets, &ends))),
-        ]
+            lags.map_or(Cell::None, |lags| Cell::Count(lags.values().sum())),
+        ])
     };
     Ok(Table {
         columns: &["group", "state", "kind", "partitions", "lag"],
-        rows: groups.iter().map(row).collect(),
+        rows: groups
+            .iter()
+            .map(row)
+            .collect::<Result<_, CommandError>>()?,
     })
 }
 
@@ -122,29 +129,35 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
     let topics = read_topics(cluster, &offsets)?;
     let ends = cluster.offsets(&topics, LATEST)?;
     let by_name: BTreeMap<&str, &Topic> = topics.iter().map(|it| (&*it.name, it)).collect();
-    let mut rows = Vec::new();
+    let lags = cluster.lags(&group, &offsets, &ends)?;
+    let (mut rows, mut oldest) = (Vec::new(), None);
     for ((topic, partition), offset) in &offsets {
         let end = ends.get(&(topic.clone(), *partition)).copied();
-        let behind = end.map(|end| (end - offset).max(0));
+        let behind = lags.get(&(topic.clone(), *partition)).copied();
         let since = match behind {
             Some(1..) => time_of_record(cluster, by_name[topic.as_str()], *partition, *offset)?,
             _ => None,
         };
+        let age = since.map(|ms| (values::now_ms() - ms).max(0));
+        oldest = oldest.max(age);
         rows.push(vec![
             Cell::text(topic),
             Cell::Count((*partition).into()),
             Cell::Count(*offset),
             end.map_or(Cell::None, Cell::Count),
             behind.map_or(Cell::None, Cell::Count),
-            since.map_or(Cell::None, |ms| {
-                Cell::Duration((values::now_ms() - ms).max(0))
-            }),
+            age.map_or(Cell::None, Cell::Duration),
         ]);
     }
     if !server.json {
-        let (state, behind) = (group.state.to_lowercase(), lag(&offsets, &ends));
-        let name = super::table::escaped(name);
-        super::table::print(&format!("{name}: {state}, {behind} records behind\n"))?;
+        let (name, state) = (super::table::escaped(name), group.state.to_lowercase());
+        let members = cluster.members(&group)?;
+        let plural = if members == 1 { "" } else { "s" };
+        let behind = count(lags.values().sum::<i64>().unsigned_abs());
+        let age = oldest.map_or_else(String::new, |ms| format!(" ({})", values::duration(ms)));
+        super::table::print(&format!(
+            "{name}: {state}, {members} member{plural}, {behind} records behind{age}\n"
+        ))?;
     }
     server.show(&Table {
         columns: &[
@@ -207,12 +220,18 @@ fn reset(
     if !server.is_confirmed(yes, &plan)? {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
-    if let Some(group) = group.filter(|group| !["Empty", "Dead"].contains(&&*group.state)) {
+    if let Some(group) = group
+        .as_ref()
+        .filter(|group| !["Empty", "Dead"].contains(&&*group.state))
+    {
         let state = group.state.to_lowercase();
         let why = format!("the group {name} is {state}: stop its members first");
         return Err(CommandError::Usage(why));
     }
-    commit(cluster, name, &after)?;
+    match group.filter(Group::is_share) {
+        Some(group) => cluster.move_shares(&group, &after)?,
+        None => commit(cluster, name, &after)?,
+    }
     Ok(ExitCode::SUCCESS)
 }
 

@@ -81,13 +81,19 @@ impl Cluster {
         })
     }
 
-    /// The committed offsets of groups.
+    /// The committed offsets of groups. For a share group, they are its start offsets.
     pub fn committed(&mut self, groups: &[Group]) -> Result<Committed, ClientError> {
         let mut by_node: BTreeMap<i32, Vec<&str>> = BTreeMap::new();
-        for group in groups {
-            by_node.entry(group.node).or_default().push(&group.name);
-        }
         let mut committed = Committed::new();
+        for group in groups {
+            if group.is_share() {
+                let starts = self.shares(group)?.into_iter();
+                let starts = starts.map(|(place, share)| (place, share.start));
+                committed.insert(group.name.clone(), starts.collect());
+            } else {
+                by_node.entry(group.node).or_default().push(&group.name);
+            }
+        }
         for (node, names) in by_node {
             for names in names.chunks(GROUPS_PER_REQUEST) {
                 self.fetch_committed(node, names, &mut committed)?;

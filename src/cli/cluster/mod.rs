@@ -7,10 +7,14 @@
 //! | tables and JSON | [`table`] |
 //! | the commands | one file each |
 
+pub(super) mod acl;
 mod config;
 mod consume;
+mod context;
 mod dlq;
+mod expiry;
 mod group;
+mod group_kinds;
 mod groups;
 mod letters;
 mod login;
@@ -31,6 +35,8 @@ use clap::{Args, Subcommand};
 use thiserror::Error;
 
 use crate::client::ClientError;
+use crate::metadata::config::PeerSecurity;
+use context::Context;
 use nodes::Cluster;
 use table::Table;
 
@@ -51,36 +57,36 @@ pub enum ClusterCommand {
     Config(config::ConfigArgs),
     /// Show the health of the cluster in a few lines. Fails if partitions are offline.
     Status(status::StatusArgs),
+    /// Show, add and remove the rules for what users may do.
+    Acl(Box<acl::AclArgs>),
+    /// Give clusters names, for --on NAME.
+    Context(context::ContextArgs),
 }
 
 /// The cluster, and the form of the output.
 #[derive(Clone, Debug, Args)]
 pub struct ServerArgs {
-    /// Addresses of brokers, separated by commas. One of them is enough.
+    /// Addresses of brokers, separated by commas. One of them is enough [env: RINGLOG_SERVER] [default: 127.0.0.1:9092].
     #[arg(
         short,
         long,
         alias = "bootstrap-server",
-        env = "RINGLOG_SERVER",
-        default_value = "127.0.0.1:9092",
         value_name = "HOST:PORT",
         global = true
     )]
-    server: String,
-    /// A file with the settings for TLS and a login, as for Kafka's tools.
-    #[arg(
-        long,
-        env = "RINGLOG_COMMAND_CONFIG",
-        value_name = "FILE",
-        global = true
-    )]
+    server: Option<String>,
+    /// The name of a cluster from `ringlog context`, instead of --server.
+    #[arg(long, value_name = "NAME", global = true)]
+    on: Option<String>,
+    /// A file with the settings for TLS and a login, as for Kafka's tools [env: RINGLOG_COMMAND_CONFIG].
+    #[arg(long, value_name = "FILE", global = true)]
     command_config: Option<PathBuf>,
     /// The time limit for each answer of a broker.
     #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..), global = true)]
     timeout: u64,
     /// Print JSON.
     #[arg(long, global = true)]
-    json: bool,
+    pub(super) json: bool,
 }
 
 /// The reasons why a command fails.
@@ -104,13 +110,22 @@ pub enum CommandError {
 }
 
 impl ServerArgs {
-    fn connect(&self) -> Result<Cluster, CommandError> {
-        let security = self.command_config.as_deref().map(login::read).transpose();
-        let security = security.map_err(CommandError::Usage)?.unwrap_or_default();
-        Cluster::connect(&self.server, self.timeout, security).map_err(|error| match error {
-            ClientError::Lost { .. } | ClientError::Protocol { .. }
-                if self.command_config.is_none() =>
-            {
+    /// The addresses of brokers, separated by commas.
+    pub(super) fn address(&self) -> Result<String, CommandError> {
+        Ok(Context::of(self)?.server)
+    }
+
+    pub(super) fn security(&self) -> Result<PeerSecurity, CommandError> {
+        let file = Context::of(self)?.command_config;
+        let security = file.as_deref().map(login::read).transpose();
+        Ok(security.map_err(CommandError::Usage)?.unwrap_or_default())
+    }
+
+    pub(super) fn connect(&self) -> Result<Cluster, CommandError> {
+        let (address, security) = (self.address()?, self.security()?);
+        let is_plain = Context::of(self)?.command_config.is_none();
+        Cluster::connect(&address, self.timeout, security).map_err(|error| match error {
+            ClientError::Lost { .. } | ClientError::Protocol { .. } if is_plain => {
                 CommandError::NotLetIn(error)
             }
             ClientError::Connect { .. } => CommandError::NoServer(error),
@@ -153,9 +168,11 @@ pub fn run(command: &ClusterCommand) -> Result<ExitCode, CommandError> {
         ClusterCommand::Topic(args) => topic::run(args),
         ClusterCommand::Group(args) => group::run(args),
         ClusterCommand::Produce(args) => produce::run(args),
-        ClusterCommand::Consume(args) => consume::run(args),
+        ClusterCommand::Consume(args) => consume::run(args, group::commit),
         ClusterCommand::Dlq(args) => dlq::run(args),
         ClusterCommand::Config(args) => config::run(args),
         ClusterCommand::Status(args) => status::run(args),
+        ClusterCommand::Acl(args) => acl::run(args),
+        ClusterCommand::Context(args) => context::run(args),
     }
 }

@@ -1,7 +1,7 @@
 //! `ringlog produce`.
 
 use std::collections::BTreeMap;
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -13,6 +13,7 @@ use super::nodes::{Cluster, Topic};
 use super::values::now_ms;
 use super::{CommandError, ServerArgs};
 use crate::base::TimestampMs;
+use crate::cli::progress::Bar;
 use crate::client::check_with;
 use crate::protocol::messages::produce::{PartitionProduceData, TopicProduceData};
 use crate::protocol::messages::{ProduceRequest, ProduceResponse};
@@ -112,7 +113,12 @@ pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
     let mut input = BufReader::new(open(args.file.as_deref())?);
     let (mut batches, mut written, mut number) = (Batches::new(), 0, 0);
     let mut text = Vec::new();
+    // Pipes and terminals have the length 0.
+    let source = fs::metadata(args.file.as_deref().unwrap_or(Path::new("/dev/stdin")));
+    let (mut bar, mut read) = (Bar::new(source.map_or(0, |it| it.len())), 0);
     while input.read_until(b'\n', &mut text)? > 0 {
+        read += text.len() as u64;
+        bar.show(read);
         number += 1;
         while text
             .last()

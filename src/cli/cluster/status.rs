@@ -3,8 +3,9 @@
 use std::process::ExitCode;
 
 use clap::Args;
+use serde_json::Value;
 
-use super::table::{Cell, Table};
+use super::table::{self, Cell, Table};
 use super::{CommandError, ServerArgs};
 
 /// A disk with less free space needs attention.
@@ -54,13 +55,19 @@ pub fn run(args: &StatusArgs) -> Result<ExitCode, CommandError> {
             free.map_or(Cell::None, Cell::Bytes),
         ),
     ];
-    let rows = fields
-        .into_iter()
-        .map(|(name, value)| vec![Cell::text(name), value]);
-    args.server.show(&Table {
-        columns: &["cluster", "value"],
-        rows: rows.collect(),
-    })?;
+    if args.server.json {
+        let field = |(name, value): &(&str, Cell)| (name.replace(' ', "_"), value.json());
+        table::print(&format!(
+            "{}\n",
+            fields.iter().map(field).collect::<Value>()
+        ))?;
+    } else {
+        let rows = fields.map(|(name, value)| vec![Cell::text(name), value]);
+        args.server.show(&Table {
+            columns: &["cluster", "value"],
+            rows: rows.into(),
+        })?;
+    }
     Ok(match offline {
         0 => ExitCode::SUCCESS,
         _ => ExitCode::FAILURE,

@@ -41,7 +41,7 @@ impl Cell {
         }
     }
 
-    fn json(&self) -> Value {
+    pub fn json(&self) -> Value {
         match self {
             Cell::Text(text) => Value::from(text.as_str()),
             Cell::Count(number) | Cell::Duration(number) => Value::from(*number),

@@ -101,8 +101,13 @@ fn change(
             name
         }
         TopicCommand::Set { name, settings } => {
-            let table = alter(cluster, Resource::Topic(name), settings)?;
-            return server.show(&table);
+            // A user who may change a topic may lack the rights for this estimate.
+            let expired = super::expiry::expired(cluster, name, settings);
+            server.show(&alter(cluster, Resource::Topic(name), settings)?)?;
+            if let Ok(Some(sentence)) = expired {
+                eprintln!("{sentence}");
+            }
+            return Ok(ExitCode::SUCCESS);
         }
         TopicCommand::Grow { name, partitions } => {
             grow(cluster, name, *partitions)?;

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use super::nodes::Cluster;
 use super::table::{Cell, Table};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs};
-use crate::access::{ALLOW, ANY, Acl, PREFIXED, Principal, names};
+use crate::access::{ALLOW, ANY, Acl, PREFIXED, names};
 use crate::base::limits::SCRAM_ITERATIONS_MIN;
 use crate::boot::users::{NewUser, salted};
 use crate::client::{ClientError, check_with};
@@ -81,7 +81,7 @@ pub fn remove(server: &ServerArgs, name: &str, yes: bool) -> Result<ExitCode, Co
     }
     // The rules come first, because they also stop connections that are open.
     if !plan[name].acls.is_empty() {
-        delete_permissions(&mut cluster, name)?;
+        delete_acls(&mut cluster, &plan[name].acls)?;
     }
     for hash in &plan[name].hashes {
         let mechanism = hash.code();
@@ -141,6 +141,16 @@ fn table(users: &BTreeMap<String, User>) -> Table {
 
 fn users(cluster: &mut Cluster) -> Result<BTreeMap<String, User>, ClientError> {
     let mut users = credentials(cluster)?;
+    for acl in describe_acls(cluster)?.unwrap_or_default() {
+        if let Some(name) = acl.principal.strip_prefix("User:") {
+            users.entry(name.to_owned()).or_default().acls.push(acl);
+        }
+    }
+    Ok(users)
+}
+
+/// All rules, or `None` if the cluster has no authorizer.
+pub(super) fn describe_acls(cluster: &mut Cluster) -> Result<Option<Vec<Acl>>, ClientError> {
     let request = DescribeAclsRequest {
         resource_type_filter: ANY,
         resource_name_filter: None,
@@ -152,16 +162,15 @@ fn users(cluster: &mut Cluster) -> Result<BTreeMap<String, User>, ClientError> {
     };
     let answer = cluster.any().call(ApiKey::DescribeAcls, &request)?;
     let response: DescribeAclsResponse<'_> = answer.read()?;
-    if response.error_code != ErrorCode::SecurityDisabled.code() {
-        let what = || "listing the rules".to_owned();
-        check_with(response.error_code, response.error_message, what)?;
+    if response.error_code == ErrorCode::SecurityDisabled.code() {
+        return Ok(None);
     }
+    let what = || "listing the rules".to_owned();
+    check_with(response.error_code, response.error_message, what)?;
+    let mut acls = Vec::new();
     for resource in &response.resources {
         for acl in &resource.acls {
-            let Some(name) = acl.principal.strip_prefix("User:") else {
-                continue;
-            };
-            users.entry(name.to_owned()).or_default().acls.push(Acl {
+            acls.push(Acl {
                 resource_type: resource.resource_type,
                 resource_name: resource.resource_name.to_owned(),
                 pattern_type: resource.pattern_type,
@@ -172,7 +181,7 @@ fn users(cluster: &mut Cluster) -> Result<BTreeMap<String, User>, ClientError> {
             });
         }
     }
-    Ok(users)
+    Ok(Some(acls))
 }
 
 /// The users with a password.
@@ -208,7 +217,7 @@ fn alter(
     })
 }
 
-fn create_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), ClientError> {
+pub(super) fn create_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), ClientError> {
     let creations = acls.iter().map(|acl| AclCreation {
         resource_type: acl.resource_type,
         resource_name: &acl.resource_name,
@@ -232,23 +241,24 @@ fn create_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), ClientError> {
     })
 }
 
-fn delete_permissions(cluster: &mut Cluster, name: &str) -> Result<(), ClientError> {
-    let principal = Principal::user(name).to_string();
+/// Removes exactly these rules, and none that was added since they were read.
+pub(super) fn delete_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), ClientError> {
+    let filters = acls.iter().map(|acl| DeleteAclsFilter {
+        resource_type_filter: acl.resource_type,
+        resource_name_filter: Some(&acl.resource_name),
+        pattern_type_filter: acl.pattern_type,
+        principal_filter: Some(&acl.principal),
+        host_filter: Some(&acl.host),
+        operation: acl.operation,
+        permission_type: acl.permission_type,
+    });
     let request = DeleteAclsRequest {
-        filters: vec![DeleteAclsFilter {
-            resource_type_filter: ANY,
-            resource_name_filter: None,
-            pattern_type_filter: ANY,
-            principal_filter: Some(&principal),
-            host_filter: None,
-            operation: ANY,
-            permission_type: ALLOW,
-        }],
+        filters: filters.collect(),
     };
     let answer = cluster.any().call(ApiKey::DeleteAcls, &request)?;
     let response: DeleteAclsResponse<'_> = answer.read()?;
-    let what = || format!("removing the rules of {name}");
-    for result in &response.filter_results {
+    for (result, acl) in response.filter_results.iter().zip(acls) {
+        let what = || format!("removing the rule {}", rule(acl));
         check_with(result.error_code, result.error_message, what)?;
         for acl in &result.matching_acls {
             check_with(acl.error_code, acl.error_message, what)?;

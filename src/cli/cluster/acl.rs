@@ -1,0 +1,289 @@
+//! `ringlog acl`.
+
+use std::collections::BTreeSet;
+use std::process::ExitCode;
+
+use clap::{Args, Subcommand};
+
+use super::table::{Cell, Table};
+use super::users::{create_acls, delete_acls, describe_acls};
+use super::{CommandError, NOT_CONFIRMED, ServerArgs};
+use crate::access::{
+    ALL_OPERATIONS, ALLOW, Acl, CLUSTER, DENY, LITERAL, Operation, PREFIXED, ResourceType,
+    WILDCARD, names,
+};
+
+#[derive(Clone, Debug, Args)]
+pub struct AclArgs {
+    #[command(flatten)]
+    server: ServerArgs,
+    #[command(subcommand)]
+    command: Option<AclCommand>,
+}
+
+#[derive(Clone, Debug, Subcommand)]
+enum AclCommand {
+    /// Show all rules (the default), or those that apply to some users and resources.
+    List(Rules),
+    /// Add a rule for each combination of user, operation, resource and host.
+    Add(Rules),
+    /// Remove the rules that have exactly these parts. A part that is not given matches all.
+    Remove {
+        #[command(flatten)]
+        rules: Rules,
+        /// Make the change. Without this, the command only shows its plan.
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+/// The parts of rules.
+#[derive(Clone, Debug, Default, PartialEq, Args)]
+struct Rules {
+    /// A user, * for everyone, or a principal such as User:alice. May be repeated.
+    #[arg(long, alias = "principal", value_name = "NAME", value_parser = principal)]
+    user: Vec<String>,
+    /// Allowed operations, such as read,write or all.
+    #[arg(long, value_name = "OPERATIONS", value_delimiter = ',', value_parser = operation)]
+    allow: Vec<i8>,
+    /// Denied operations. A denial beats every permission.
+    #[arg(long, value_name = "OPERATIONS", value_delimiter = ',', value_parser = operation)]
+    deny: Vec<i8>,
+    /// Topics. Their names, and those of the other resources, may end with *.
+    #[arg(long, value_name = "TOPICS", value_delimiter = ',', value_parser = pattern)]
+    topic: Vec<Pattern>,
+    /// Groups.
+    #[arg(long, value_name = "GROUPS", value_delimiter = ',', value_parser = pattern)]
+    group: Vec<Pattern>,
+    /// Transactional ids.
+    #[arg(long, value_name = "IDS", value_delimiter = ',', value_parser = pattern)]
+    transactional_id: Vec<Pattern>,
+    /// Ids of delegation tokens.
+    #[arg(long, value_name = "IDS", value_delimiter = ',', value_parser = pattern)]
+    delegation_token: Vec<Pattern>,
+    /// An owner of delegation tokens, such as User:alice.
+    #[arg(long, value_name = "PRINCIPAL", value_parser = pattern)]
+    token_owner: Vec<Pattern>,
+    /// The cluster itself.
+    #[arg(long)]
+    cluster: bool,
+    /// Addresses of clients [default: all].
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
+    host: Vec<String>,
+}
+
+/// The type of a pattern, and its name in an ACL.
+type Pattern = (i8, String);
+
+pub fn run(args: &AclArgs) -> Result<ExitCode, CommandError> {
+    let server = &args.server;
+    let mut cluster = server.connect()?;
+    let mut existing = |is_selected: &dyn Fn(&Acl) -> bool| {
+        let acls = describe_acls(&mut cluster)?.ok_or_else(|| {
+            CommandError::Usage(
+                "the cluster lets everyone do everything: set authorizer.class.name".to_owned(),
+            )
+        })?;
+        Ok::<Vec<Acl>, CommandError>(acls.into_iter().filter(is_selected).collect())
+    };
+    match &args.command {
+        None => server.show(&table(&existing(&|_| true)?)),
+        Some(AclCommand::List(rules)) => {
+            server.show(&table(&existing(&|acl| rules.select(acl, true))?))
+        }
+        Some(AclCommand::Add(rules)) => {
+            let acls = rules.acls().map_err(CommandError::Usage)?;
+            create_acls(&mut cluster, &acls)?;
+            server.show(&table(&acls))
+        }
+        Some(AclCommand::Remove { rules, yes }) => {
+            let acls = existing(&|acl| rules.select(acl, false))?;
+            if acls.is_empty() || *rules == Rules::default() {
+                let why = "name existing rules by their user, operation or resource: `ringlog acl` lists all rules";
+                return Err(CommandError::Usage(why.to_owned()));
+            }
+            if !server.is_confirmed(*yes, &table(&acls))? {
+                return Ok(ExitCode::from(NOT_CONFIRMED));
+            }
+            delete_acls(&mut cluster, &acls)?;
+            Ok(ExitCode::SUCCESS)
+        }
+    }
+}
+
+impl Rules {
+    fn resources(&self) -> Vec<(ResourceType, Pattern)> {
+        let cluster = Vec::from_iter(self.cluster.then(|| (LITERAL, CLUSTER.to_owned())));
+        let all = [
+            (ResourceType::Topic, &self.topic),
+            (ResourceType::Group, &self.group),
+            (ResourceType::TransactionalId, &self.transactional_id),
+            (ResourceType::DelegationToken, &self.delegation_token),
+            (ResourceType::User, &self.token_owner),
+            (ResourceType::Cluster, &cluster),
+        ];
+        let each = all
+            .iter()
+            .flat_map(|(kind, names)| names.iter().map(|it| (*kind, it.clone())));
+        each.collect()
+    }
+
+    /// The permissions with their operations.
+    fn grants(&self) -> Vec<(i8, i8)> {
+        let allowed = self.allow.iter().map(|it| (ALLOW, *it));
+        allowed
+            .chain(self.deny.iter().map(|it| (DENY, *it)))
+            .collect()
+    }
+
+    fn acls(&self) -> Result<Vec<Acl>, String> {
+        let (resources, grants) = (self.resources(), self.grants());
+        if self.user.is_empty() || grants.is_empty() || resources.is_empty() {
+            return Err(
+                "a rule needs --user, --allow or --deny, and a resource such as --topic".to_owned(),
+            );
+        }
+        let everywhere = [WILDCARD.to_owned()];
+        let hosts = if self.host.is_empty() {
+            &everywhere[..]
+        } else {
+            &self.host
+        };
+        let mut acls = BTreeSet::new();
+        for (kind, (pattern_type, name)) in &resources {
+            for &(permission_type, operation) in &grants {
+                if operation != ALL_OPERATIONS && kind.operations() & (1 << operation) == 0 {
+                    let (operation, kind) =
+                        (names::operation(operation), names::resource(*kind as i8));
+                    return Err(format!(
+                        "a {kind} has no operation {operation}: add the rules of each resource by themselves"
+                    ));
+                }
+                for principal in &self.user {
+                    acls.extend(hosts.iter().map(|host| Acl {
+                        resource_type: *kind as i8,
+                        resource_name: name.clone(),
+                        pattern_type: *pattern_type,
+                        principal: principal.clone(),
+                        host: host.clone(),
+                        operation,
+                        permission_type,
+                    }));
+                }
+            }
+        }
+        Ok(acls.into_iter().collect())
+    }
+
+    /// True if the rule has these parts. With `or_wider`, wildcards and prefixes in the rule also count.
+    fn select(&self, acl: &Acl, or_wider: bool) -> bool {
+        fn any<T>(parts: &[T], fits: impl Fn(&T) -> bool) -> bool {
+            parts.is_empty() || parts.iter().any(fits)
+        }
+        let is_resource = |(kind, (pattern_type, name)): &(ResourceType, Pattern)| {
+            let is_same = (*pattern_type, name) == (acl.pattern_type, &acl.resource_name);
+            let is_wider = match acl.pattern_type {
+                PREFIXED => name.starts_with(&acl.resource_name),
+                _ => acl.resource_name == WILDCARD,
+            };
+            *kind as i8 == acl.resource_type && (is_same || or_wider && is_wider)
+        };
+        let is_grant = |&(permission, operation): &(i8, i8)| {
+            permission == acl.permission_type
+                && (operation == acl.operation || or_wider && acl.operation == ALL_OPERATIONS)
+        };
+        any(&self.resources(), is_resource)
+            && any(&self.grants(), is_grant)
+            && any(&self.user, |it| {
+                *it == acl.principal || or_wider && acl.principal == "User:*"
+            })
+            && any(&self.host, |it| {
+                *it == acl.host || or_wider && acl.host == WILDCARD
+            })
+    }
+}
+
+fn table(acls: &[Acl]) -> Table {
+    let mut acls: Vec<&Acl> = acls.iter().collect();
+    acls.sort_by_key(|acl| (&acl.principal, *acl));
+    let row = |acl: &Acl| {
+        let texts = [
+            acl.principal.as_str(),
+            names::permission(acl.permission_type),
+            names::operation(acl.operation),
+            names::resource(acl.resource_type),
+            &acl.resource_name,
+            names::pattern(acl.pattern_type),
+            &acl.host,
+        ];
+        Vec::from(texts.map(Cell::text))
+    };
+    Table {
+        columns: &[
+            "principal",
+            "permission",
+            "operation",
+            "resource",
+            "name",
+            "pattern",
+            "host",
+        ],
+        rows: acls.into_iter().map(row).collect(),
+    }
+}
+
+fn principal(text: &str) -> Result<String, String> {
+    match text {
+        "" => Err("the name is empty".to_owned()),
+        _ if text.contains(':') => Ok(text.to_owned()),
+        _ => Ok(format!("User:{text}")),
+    }
+}
+
+/// Reads the name of an operation, in any case and with or without dashes.
+fn operation(text: &str) -> Result<i8, String> {
+    let (all, text) = (
+        ALL_OPERATIONS..=Operation::TwoPhaseCommit as i8,
+        text.replace(['-', '_'], ""),
+    );
+    let found = all
+        .clone()
+        .find(|it| names::operation(*it).eq_ignore_ascii_case(&text));
+    found.ok_or_else(|| {
+        format!(
+            "give one of {}",
+            Vec::from_iter(all.map(names::operation)).join(", ")
+        )
+    })
+}
+
+/// Reads a name, which may end with a star.
+pub fn pattern(text: &str) -> Result<Pattern, String> {
+    let (kind, name) = match text.strip_suffix(WILDCARD) {
+        Some("") => return Ok((LITERAL, WILDCARD.to_owned())),
+        Some(prefix) => (PREFIXED, prefix),
+        None => (LITERAL, text),
+    };
+    match name.is_empty() || name.contains(WILDCARD) {
+        true => Err(format!(
+            "{text:?} selects nothing: write a name, the beginning of names and a *, or only a *"
+        )),
+        false => Ok((kind, name.to_owned())),
+    }
+}
+
+#[test]
+fn a_star_ends_a_pattern() {
+    for (text, kind, name) in [
+        ("*", LITERAL, "*"),
+        ("a*", PREFIXED, "a"),
+        ("a", LITERAL, "a"),
+    ] {
+        assert_eq!(pattern(text), Ok((kind, name.to_owned())));
+    }
+    assert!(
+        ["", "*a", "a*b", "**"]
+            .iter()
+            .all(|it| pattern(it).is_err())
+    );
+}

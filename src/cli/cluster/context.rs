@@ -1,0 +1,144 @@
+//! `ringlog context`: names for clusters, for `--on NAME`.
+//!
+//! No name is ever the current one. So a command reaches a named cluster only if its own line says so.
+
+use std::collections::BTreeMap;
+use std::path::{PathBuf, absolute};
+use std::process::ExitCode;
+use std::{env, fs, io};
+
+use clap::{Args, Subcommand};
+use serde::{Deserialize, Serialize};
+
+use super::table::{self, Cell, Table};
+use super::{CommandError, ServerArgs, login};
+use crate::io::files;
+
+#[derive(Clone, Debug, Args)]
+pub struct ContextArgs {
+    #[command(subcommand)]
+    command: Option<ContextCommand>,
+    /// Print JSON.
+    #[arg(long, global = true)]
+    json: bool,
+}
+
+#[derive(Clone, Debug, Subcommand)]
+enum ContextCommand {
+    /// Show all names (the default).
+    List,
+    /// Give a cluster a name, or change what a name stands for.
+    Set {
+        name: String,
+        #[command(flatten)]
+        context: Context,
+    },
+    /// Forget a name.
+    Remove { name: String },
+}
+
+/// The way to a cluster.
+#[derive(Clone, PartialEq, Eq, Debug, Args, Serialize, Deserialize)]
+pub struct Context {
+    /// Addresses of brokers, separated by commas.
+    #[arg(short, long, alias = "bootstrap-server", value_name = "HOST:PORT")]
+    pub server: String,
+    /// A file with the settings for TLS and a login. Only its path is stored.
+    #[arg(long, value_name = "FILE")]
+    pub command_config: Option<PathBuf>,
+}
+
+type Contexts = BTreeMap<String, Context>;
+
+impl Context {
+    /// The cluster that a command is for. With `--on`, the environment does not count: its password is for another one.
+    pub fn of(args: &ServerArgs) -> Result<Context, CommandError> {
+        let variable = |name| env::var(name).ok().filter(|it| !it.is_empty());
+        let mut context = match (&args.on, args.server.clone()) {
+            (Some(_), Some(_)) => {
+                let why = "--on and --server both name a cluster: give one of them";
+                return Err(CommandError::Usage(why.to_owned()));
+            }
+            (Some(name), None) => read()?.remove(name).ok_or_else(|| unknown(name))?,
+            (None, server) => Context {
+                server: server
+                    .or_else(|| variable("RINGLOG_SERVER"))
+                    .unwrap_or_else(|| "127.0.0.1:9092".to_owned()),
+                command_config: variable("RINGLOG_COMMAND_CONFIG").map(PathBuf::from),
+            },
+        };
+        context.command_config = args.command_config.clone().or(context.command_config);
+        Ok(context)
+    }
+}
+
+pub fn run(args: &ContextArgs) -> Result<ExitCode, CommandError> {
+    let mut contexts = read()?;
+    match &args.command {
+        None | Some(ContextCommand::List) => {}
+        Some(ContextCommand::Set { name, context }) => {
+            let mut context = context.clone();
+            if let Some(file) = &mut context.command_config {
+                login::read(file).map_err(CommandError::Usage)?;
+                *file = absolute(&file)?;
+            }
+            contexts.insert(name.clone(), context);
+            write(&contexts)?;
+        }
+        Some(ContextCommand::Remove { name }) => {
+            contexts.remove(name).ok_or_else(|| unknown(name))?;
+            write(&contexts)?;
+        }
+    }
+    let row = |(name, context): (&String, &Context)| {
+        let file = context.command_config.as_ref();
+        let file = file.map_or(Cell::None, |it| Cell::text(it.display()));
+        vec![Cell::text(name), Cell::text(&context.server), file]
+    };
+    let table = Table {
+        columns: &["name", "server", "command_config"],
+        rows: contexts.iter().map(row).collect(),
+    };
+    table::print(&match args.json {
+        true => format!("{}\n", table.json()),
+        false => table.text(),
+    })?;
+    Ok(ExitCode::SUCCESS)
+}
+
+fn unknown(name: &str) -> CommandError {
+    CommandError::Usage(format!(
+        "no cluster has the name {name}: add it with `ringlog context set {name} --server HOST:PORT`"
+    ))
+}
+
+fn path() -> Result<PathBuf, CommandError> {
+    let variable = |name| {
+        env::var_os(name)
+            .map(PathBuf::from)
+            .filter(|it| it.is_absolute())
+    };
+    let folder = variable("XDG_CONFIG_HOME").or_else(|| Some(variable("HOME")?.join(".config")));
+    let why = "cannot find the names of clusters: set HOME or XDG_CONFIG_HOME";
+    Ok(folder
+        .ok_or_else(|| CommandError::Usage(why.to_owned()))?
+        .join("ringlog/contexts.json"))
+}
+
+fn read() -> Result<Contexts, CommandError> {
+    let path = path()?;
+    let read = match fs::read(&path) {
+        Err(why) if why.kind() == io::ErrorKind::NotFound => Ok(Contexts::new()),
+        read => read.and_then(|text| Ok(serde_json::from_slice(&text)?)),
+    };
+    read.map_err(|why| CommandError::Usage(format!("cannot read {}: {why}", path.display())))
+}
+
+fn write(contexts: &Contexts) -> Result<(), CommandError> {
+    let path = path()?;
+    let write = || {
+        path.parent().map_or(Ok(()), fs::create_dir_all)?;
+        files::replace(&path, &serde_json::to_vec_pretty(contexts)?)
+    };
+    write().map_err(|why| CommandError::Usage(format!("cannot write {}: {why}", path.display())))
+}

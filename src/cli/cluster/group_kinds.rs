@@ -1,0 +1,168 @@
+//! The requests that depend on the kind of a group: its members, and the offsets of share groups.
+
+use std::collections::BTreeMap;
+
+use super::groups::Group;
+use super::nodes::{Cluster, Place};
+use crate::client::{ClientError, check_with};
+use crate::protocol::ApiKey;
+use crate::protocol::messages::alter_share_group_offsets::{
+    AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
+};
+use crate::protocol::messages::describe_share_group_offsets::DescribeShareGroupOffsetsRequestGroup;
+use crate::protocol::messages::{
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, ConsumerGroupDescribeRequest,
+    ConsumerGroupDescribeResponse, DescribeGroupsRequest, DescribeGroupsResponse,
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, ShareGroupDescribeRequest,
+    ShareGroupDescribeResponse, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse,
+};
+
+/// The progress of a share group in a partition.
+#[derive(Clone, Copy, Debug)]
+pub struct Share {
+    /// The oldest record that is not done.
+    pub start: i64,
+    /// The records that are not done, if the broker counts them. Some after `start` may be done.
+    pub lag: Option<i64>,
+}
+
+impl Group {
+    pub fn is_share(&self) -> bool {
+        self.kind.eq_ignore_ascii_case("share")
+    }
+}
+
+impl Cluster {
+    /// The number of a group's members.
+    pub fn members(&mut self, group: &Group) -> Result<usize, ClientError> {
+        let (client, names) = (self.node(group.node)?, vec![group.name.as_str()]);
+        // The four APIs have different types with the same fields.
+        macro_rules! ask {
+            ($api:ident, $request:ident, $names:ident, $response:ident) => {{
+                let request = $request {
+                    $names: names,
+                    ..$request::default()
+                };
+                let answer = client.call(ApiKey::$api, &request)?;
+                let response: $response<'_> = answer.read()?;
+                for it in &response.groups {
+                    let what = || format!("describing the group {}", group.name);
+                    check_with(it.error_code, it.error_message, what)?;
+                }
+                Ok(response.groups.iter().map(|it| it.members.len()).sum())
+            }};
+        }
+        match &*group.kind.to_lowercase() {
+            "consumer" => ask!(
+                ConsumerGroupDescribe,
+                ConsumerGroupDescribeRequest,
+                group_ids,
+                ConsumerGroupDescribeResponse
+            ),
+            "share" => ask!(
+                ShareGroupDescribe,
+                ShareGroupDescribeRequest,
+                group_ids,
+                ShareGroupDescribeResponse
+            ),
+            "streams" => ask!(
+                StreamsGroupDescribe,
+                StreamsGroupDescribeRequest,
+                group_ids,
+                StreamsGroupDescribeResponse
+            ),
+            _ => ask!(
+                DescribeGroups,
+                DescribeGroupsRequest,
+                groups,
+                DescribeGroupsResponse
+            ),
+        }
+    }
+
+    /// The progress of a share group. Other groups have none, and partitions that cannot be read are missing.
+    pub fn shares(&mut self, group: &Group) -> Result<BTreeMap<Place, Share>, ClientError> {
+        let mut shares = BTreeMap::new();
+        if !group.is_share() {
+            return Ok(shares);
+        }
+        let request = DescribeShareGroupOffsetsRequest {
+            groups: vec![DescribeShareGroupOffsetsRequestGroup {
+                group_id: &group.name,
+                topics: None,
+            }],
+        };
+        let answer = self
+            .node(group.node)?
+            .call(ApiKey::DescribeShareGroupOffsets, &request)?;
+        let response: DescribeShareGroupOffsetsResponse<'_> = answer.read()?;
+        for described in &response.groups {
+            let what = || format!("reading the offsets of the group {}", group.name);
+            check_with(described.error_code, described.error_message, what)?;
+            for topic in &described.topics {
+                for it in topic
+                    .partitions
+                    .iter()
+                    .filter(|it| it.error_code == 0 && it.start_offset >= 0)
+                {
+                    let (start, lag) = (it.start_offset, Some(it.lag).filter(|lag| *lag >= 0));
+                    shares.insert(
+                        (topic.topic_name.to_owned(), it.partition_index),
+                        Share { start, lag },
+                    );
+                }
+            }
+        }
+        Ok(shares)
+    }
+
+    /// The records that a group has not finished, in each partition whose end is known.
+    pub fn lags(
+        &mut self,
+        group: &Group,
+        offsets: &BTreeMap<Place, i64>,
+        ends: &BTreeMap<Place, i64>,
+    ) -> Result<BTreeMap<Place, i64>, ClientError> {
+        let shares = self.shares(group)?;
+        let lag = |(place, offset): (&Place, &i64)| {
+            let distance = (ends.get(place)? - offset).max(0);
+            let counted = shares.get(place).and_then(|share| share.lag);
+            Some((place.clone(), counted.unwrap_or(distance)))
+        };
+        Ok(offsets.iter().filter_map(lag).collect())
+    }
+
+    /// Moves the start offsets of a share group.
+    pub fn move_shares(
+        &mut self,
+        group: &Group,
+        offsets: &BTreeMap<Place, i64>,
+    ) -> Result<(), ClientError> {
+        let mut topics: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+        for ((topic, partition), offset) in offsets {
+            topics
+                .entry(topic)
+                .or_default()
+                .push(AlterShareGroupOffsetsRequestPartition {
+                    partition_index: *partition,
+                    start_offset: *offset,
+                });
+        }
+        let topic = |(topic_name, partitions)| AlterShareGroupOffsetsRequestTopic {
+            topic_name,
+            partitions,
+        };
+        let request = AlterShareGroupOffsetsRequest {
+            group_id: &group.name,
+            topics: topics.into_iter().map(topic).collect(),
+        };
+        let answer = self
+            .node(group.node)?
+            .call(ApiKey::AlterShareGroupOffsets, &request)?;
+        let response: AlterShareGroupOffsetsResponse<'_> = answer.read()?;
+        let what = || format!("moving the offsets of the group {}", group.name);
+        check_with(response.error_code, response.error_message, what)?;
+        let mut partitions = response.responses.iter().flat_map(|it| &it.partitions);
+        partitions.try_for_each(|it| check_with(it.error_code, it.error_message, what))
+    }
+}
