@@ -15,6 +15,7 @@ pub(crate) mod join;
 pub(crate) mod preview;
 pub(crate) mod properties;
 pub mod recover;
+mod summary;
 pub(crate) mod topology;
 pub(crate) mod users;
 
@@ -188,6 +189,7 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
         recovered,
         data_dirs: _locked,
     } = loaded;
+    summary::print(&image, &log_dirs, &recovered);
     // Settings that were changed at run time may name other files.
     let certificates = certificates::reload(certificates, image.settings(), true);
     let (news, heard) = unbounded_channel();
