@@ -2,7 +2,8 @@
 """Causes faults in a broker, and checks that Prometheus fires the rules of `ringlog generate alerts`.
 
 No alert may fire before its fault. The rules are changed only so that they wait seconds instead of minutes. It needs root,
-to mount and freeze a small file system and to stop a thread.
+to mount and freeze a small file system and to stop a thread. The three rules about replicas and leaders need a cluster, and are
+not fired.
 """
 
 import argparse
@@ -13,8 +14,10 @@ import os
 import re
 import shutil
 import socket
+import struct
 import subprocess
 import tempfile
+import threading
 import time
 import urllib.parse
 import urllib.request
@@ -29,6 +32,13 @@ CONFIG = """\
 global: {{ scrape_interval: 5s, evaluation_interval: 1s }}
 rule_files: [rules.yml]
 scrape_configs: [{{ job_name: brokers, static_configs: [{{ targets: ["{admin}"] }}] }}]
+"""
+
+SETTINGS = """\
+ringlog.scrub.interval.ms=10000
+log.cleaner.backoff.ms=1000
+group.initial.rebalance.delay.ms=0
+offsets.topic.num.partitions=1
 """
 
 
@@ -55,7 +65,9 @@ class Trial:
         self.disk.mkdir()
         subprocess.run("truncate -s 256M image && mkfs.ext4 -q -m 0 image && mount -o loop image disk", shell=True, cwd=home, check=True)
         cleanup.callback(subprocess.run, ["umount", self.disk])
-        self.broker = self.start("ringlog", binary, "--data-dir", self.disk / "data", "--listen", self.kafka, "--admin", admin)
+        (home / "server.properties").write_text(SETTINGS)
+        self.serve = binary, "--config", "server.properties", "--data-dir", self.disk / "data", "--listen", self.kafka, "--admin", admin
+        self.broker = self.start("ringlog", *self.serve)
         rules = re.sub(r"for: \d+m", "for: 2s", self.ringlog("generate alerts")).replace("lag_seconds > 300", "lag_seconds > 10")
         (home / "rules.yml").write_text(rules)
         (home / "prometheus.yml").write_text(CONFIG.format(admin=admin))
@@ -69,8 +81,23 @@ class Trial:
         self.cleanup.callback(process.kill)
         return process
 
+    def restart(self):
+        """Returns when Prometheus has seen the new process."""
+        self.broker.terminate()
+        self.broker.wait()
+        started = f'process_start_time_seconds{{job="brokers"}} > {time.time()}'
+        self.broker = self.start("ringlog", *self.serve)
+        wait_for("the start", lambda: self.query(started))
+
+    def damage(self, partition):
+        """Changes a byte in the first batch of a partition."""
+        with open(min((self.disk / "data" / partition).glob("*.log")), "r+b") as segment:
+            byte = os.pread(segment.fileno(), 1, 70)
+            os.pwrite(segment.fileno(), bytes([byte[0] ^ 0xFF]), 70)
+            os.fsync(segment.fileno())
+
     def ringlog(self, line, records=0, check=True):
-        done = subprocess.run([self.binary, *line.split()], input=("x" * 999 + "\n") * records, capture_output=True, text=True,
+        done = subprocess.run([self.binary, *line.split()], input=("k:" + "x" * 997 + "\n") * records, capture_output=True, text=True,
                               env={**os.environ, "RINGLOG_SERVER": self.kafka})
         if check and done.returncode:
             raise SystemExit(f"ringlog {line}: {done.stderr}")
@@ -102,6 +129,12 @@ class Trial:
             print(f"ended  {alert}", flush=True)
 
 
+def filling_disk(trial):
+    with trial.fault("RinglogDiskFillsUp"):
+        (trial.disk / "ballast").write_bytes(bytes(50_000_000))
+    (trial.disk / "ballast").unlink()
+
+
 def lag(trial):
     trial.ringlog("topic create orders -p 2")
     trial.ringlog("group reset shop --topic orders --to latest --yes")
@@ -111,12 +144,48 @@ def lag(trial):
     trial.ends("RinglogGroupLags")
 
 
+def rebalances(trial):
+    def text(value):
+        return struct.pack(">h", len(value)) + value
+
+    # JoinGroup in version 2, of a new member that never returns.
+    join = struct.pack(">hhi", 11, 2, 0) + text(b"trial") + text(b"restless") + struct.pack(">ii", 6000, 1000)
+    join += text(b"") + text(b"trial") + struct.pack(">i", 1) + text(b"any") + struct.pack(">i", 0)
+    with trial.fault("RinglogGroupRebalancesOften"):
+        for _ in range(10):
+            with socket.create_connection(trial.kafka.split(":"), timeout=60) as member:
+                member.sendall(struct.pack(">i", len(join)) + join)
+                member.recv(1000)
+            time.sleep(5)
+
+
+def slow_disk(trial):
+    with trial.fault("RinglogProduceSlow"):
+        subprocess.run(["fsfreeze", "--freeze", trial.disk], check=True)
+        threading.Timer(4, subprocess.run, [["fsfreeze", "--unfreeze", trial.disk]]).start()
+        trial.ringlog("produce orders", records=1)
+
+
+def damaged_records(trial):
+    trial.ringlog("topic create damaged segment.bytes=1MiB")
+    trial.ringlog("produce damaged -K :", records=3000)
+    with trial.fault("RinglogRecordsDamaged"):
+        trial.damage("damaged-0")
+    with trial.fault("RinglogCannotCompact"):
+        trial.ringlog("topic set damaged cleanup=compact")
+    trial.ringlog("topic delete damaged --yes")
+    trial.ends("RinglogRecordsDamaged", "RinglogCannotCompact")
+
+
 def full_disk(trial):
     trial.ringlog("topic create large")
-    with trial.fault("RinglogDiskNearlyFull", "RinglogDiskFull"):
+    with trial.fault("RinglogDiskNearlyFull", "RinglogDiskFull", "RinglogRequestsFail"):
         with open(trial.disk / "ballast", "w") as ballast:
             os.posix_fallocate(ballast.fileno(), 0, shutil.disk_usage(trial.disk).free - 5_000_000)
-        trial.ringlog("produce large --timeout 2", records=20_000, check=False)
+        # A rate needs two scrapes with different counts.
+        for _ in range(3):
+            trial.ringlog("produce large --timeout 2", records=20_000, check=False)
+            time.sleep(5)
     (trial.disk / "ballast").unlink()
     trial.ends("RinglogDiskNearlyFull", "RinglogDiskFull")
 
@@ -153,6 +222,21 @@ def lost_directory(trial):
         trial.ringlog("produce lost --timeout 2", records=3000, check=False)
 
 
+def restarts(trial):
+    with trial.fault("RinglogRestartsOften"):
+        for _ in range(3):
+            trial.restart()
+
+
+def damaged_offsets(trial):
+    # The start would notice damage in the newest segment, so the first one is closed.
+    trial.ringlog("topic set __consumer_offsets segment.ms=1 min.compaction.lag.ms=1d")
+    trial.ringlog("group reset shop --topic orders --to earliest --yes")
+    with trial.fault("RinglogGroupsUnavailable"):
+        trial.damage("__consumer_offsets-0")
+        trial.restart()
+
+
 def kill(trial):
     with trial.fault("RinglogDown"):
         trial.broker.kill()
@@ -164,7 +248,8 @@ def main():
     binary = parser.parse_args().ringlog.resolve()
     with tempfile.TemporaryDirectory() as home, contextlib.ExitStack() as cleanup:
         trial = Trial(binary, Path(home), cleanup)
-        for fault in (lag, full_disk, hanging_disk, hanging_core, lost_directory, kill):
+        for fault in (filling_disk, lag, rebalances, slow_disk, damaged_records, full_disk, hanging_disk, hanging_core,
+                      lost_directory, restarts, damaged_offsets, kill):
             fault(trial)
 
 
