@@ -150,7 +150,10 @@ impl Channel {
             Channel::Plain(socket) => socket.end_sending(),
             Channel::Tls(tls) => {
                 tls.say_goodbye();
-                tls.socket.end_sending();
+                // The kernel may still hold an encrypted record, which a shutdown would cut off.
+                if !matches!(tls.sender, Sender::Kernel(_)) {
+                    tls.socket.end_sending();
+                }
                 // The socket takes nothing more.
                 tls.unsent = SendQueue::new();
             }
@@ -295,6 +298,9 @@ impl TlsSocket {
             if decrypted > 0 || has_ended {
                 return Poll::Ready(Ok(decrypted));
             }
+            // A peer could keep the core busy with records that have no data.
+            give_way(cx);
+            return Poll::Pending;
         }
     }
 
