@@ -25,17 +25,26 @@ const RECORD_BYTES_MIN: u64 = 4096;
 const KEY_UPDATE: (u8, &[u8]) = (22, &[24, 0, 0, 1, 0]);
 const CLOSE_NOTIFY: (u8, &[u8]) = (21, &[1, 0]);
 
+/// The suites that the kernel has. Asking it for another one would make it look for a module, on the core.
+static SUITES: LazyLock<Vec<CipherSuite>> = LazyLock::new(|| {
+    let mut suites = vec![
+        CipherSuite::TLS13_AES_128_GCM_SHA256,
+        CipherSuite::TLS13_AES_256_GCM_SHA384,
+        CipherSuite::TLS13_CHACHA20_POLY1305_SHA256,
+    ];
+    suites.retain(|suite| probe(*suite).is_ok());
+    suites
+});
+
 /// True if the kernel takes a key for a connection, and then another one. The first call tries that.
 pub fn is_usable() -> bool {
-    static IS_USABLE: LazyLock<bool> = LazyLock::new(|| probe().is_ok());
-    *IS_USABLE
+    !SUITES.is_empty()
 }
 
-fn probe() -> io::Result<()> {
+fn probe(suite: CipherSuite) -> io::Result<()> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let stream = TcpStream::connect(listener.local_addr()?)?;
-    let secret = Secret::new(CipherSuite::TLS13_AES_128_GCM_SHA256, vec![0; 32]);
-    let secret = secret.ok_or(io::ErrorKind::Unsupported)?;
+    let secret = Secret::new(suite, vec![0; 32]).ok_or(io::ErrorKind::Unsupported)?;
     begin(stream.as_raw_fd(), &secret)?;
     set_key(stream.as_raw_fd(), &secret.next())
 }
@@ -91,7 +100,8 @@ impl KernelSender {
         session: &Connection,
         handover: &Handover,
     ) -> Option<KernelSender> {
-        let secret = handover.take(session)?;
+        let suite = session.negotiated_cipher_suite()?.suite();
+        let secret = handover.take(session).filter(|_| SUITES.contains(&suite))?;
         let begun = socket.poll_call(cx, |fd| begin(fd, &secret));
         matches!(begun, Poll::Ready(Ok(()))).then_some(KernelSender {
             secret,
