@@ -323,6 +323,20 @@ fn old_clients_send_bare_messages() {
 }
 
 #[test]
+fn a_second_login_is_as_small_as_the_first() {
+    let broker = Broker::start(with_logins().set("connections.max.reauth.ms", 3_600_000));
+    let mut connection = Connection::open(broker.address());
+    assert_eq!(connection.call(1, &choose("PLAIN")).error_code, 0);
+    let first = connection.call(2, &plain("admin", "admin-secret"));
+    assert_eq!(first.error_code, 0);
+    // A client may log in once a second.
+    std::thread::sleep(Duration::from_millis(1100));
+    assert_eq!(connection.call(1, &choose("PLAIN")).error_code, 0);
+    connection.send_raw(&1_000_000_i32.to_be_bytes());
+    assert_eq!(connection.hear(END_LIMIT), Heard::Closed);
+}
+
+#[test]
 fn a_login_expires_unless_it_is_renewed() {
     let lifetime = Duration::from_millis(2500);
     let options = with_logins().set("connections.max.reauth.ms", lifetime.as_millis());

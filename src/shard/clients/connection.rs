@@ -516,10 +516,10 @@ impl Connection {
         true
     }
 
-    /// The most bytes of a request. A client may send little before it has logged in.
+    /// The most bytes of a request. A client may send little before and during a login.
     fn frame_bytes_max(&self) -> usize {
         let logins = self.peer.session.logins();
-        let logins = logins.filter(|_| self.peer.session.is_stranger());
+        let logins = logins.filter(|_| !self.peer.session.is_open());
         logins.map_or(self.frame_bytes_max, |it| {
             let login_bytes_max = it.receive_bytes_max.min(LOGIN_REQUEST_BYTES_MAX);
             login_bytes_max.min(self.frame_bytes_max)
