@@ -232,6 +232,7 @@ impl BrokerConfig {
             .collect();
         let listeners = config.listeners.iter().chain([&config.controller_listener]);
         let idle = security::of_missing_listeners(listeners, pairs).into_iter();
+        let idle = idle.chain(security::misleading(&config.security, pairs));
         given.warnings.extend(idle.map(|(pair, why)| ConfigWarning {
             pair,
             instead: Some(why),

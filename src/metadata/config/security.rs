@@ -383,9 +383,39 @@ pub(super) fn of_missing_listeners<'a>(
         let is_missing = known.iter().all(|known| known != listener);
         let known = known.join(", ");
         is_missing.then(|| {
-            let why = format!("{name} has no effect, because its listener does not exist: the listeners are {known}");
+            let why = format!("{name} has no effect, because its listener does not exist: the listeners are {known}, in lower case");
             (pair, why)
         })
+    };
+    pairs.iter().enumerate().filter_map(warning).collect()
+}
+
+/// Finds settings that protect less, or allow less, than they seem to. Kafka reads them in the same way.
+pub(super) fn misleading(
+    listeners: &BTreeMap<String, Arc<ListenerSecurity>>,
+    pairs: &[(&str, &str)],
+) -> Vec<(usize, String)> {
+    let ignores_certificates = |security: &ListenerSecurity| {
+        let tls = security.tls.as_ref().filter(|_| security.logins.is_some());
+        tls.is_some_and(|tls| tls.client_certificates == ClientCertificates::Ignored)
+    };
+    let warning = |(pair, (name, text)): (usize, &(&str, &str))| {
+        let why = match *name {
+            "ssl.client.auth" if text.trim() == "required" => {
+                let (listener, _) = listeners.iter().find(|it| ignores_certificates(it.1))?;
+                let listener = listener.to_ascii_lowercase();
+                format!(
+                    "{name} does not apply to SASL_SSL, so {listener} asks for no certificate: set {OF_LISTENER}{listener}.{name}"
+                )
+            }
+            "super.users" if text.replace(' ', "").contains(",User:") => {
+                format!(
+                    "{name} has a comma before User:, which makes it part of a name: separate users with a semicolon"
+                )
+            }
+            _ => return None,
+        };
+        Some((pair, why))
     };
     pairs.iter().enumerate().filter_map(warning).collect()
 }
@@ -421,6 +451,31 @@ mod tests {
             config
         });
         config.map_err(|problems| problems[0].message.clone())
+    }
+
+    #[test]
+    fn misleading_settings_have_a_warning() {
+        for (name, text, part) in [
+            (
+                "ssl.client.auth",
+                "required",
+                "set listener.name.sasl_ssl.ssl.client.auth",
+            ),
+            ("super.users", "User:a, User:b", "semicolon"),
+        ] {
+            let pairs = [
+                ("listeners", "SASL_SSL://:1"),
+                ("sasl.enabled.mechanisms", "SCRAM-SHA-512"),
+                ("ssl.keystore.location", "broker.pem"),
+                (
+                    "authorizer.class.name",
+                    "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                ),
+                (name, text),
+            ];
+            let (_, warnings) = BrokerConfig::parse(&pairs).unwrap();
+            assert!(format!("{warnings:?}").contains(part), "{warnings:?}");
+        }
     }
 
     #[test]
