@@ -20,6 +20,7 @@ use crate::group::{
     InternalTopic, Refusal, StreamsEndpoint, StreamsHeard, StreamsHeartbeat, Subtopology, Topology,
 };
 use crate::metadata::controller::Mutations;
+use crate::metadata::topic_name;
 use crate::protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
 };
@@ -83,7 +84,13 @@ fn allows(
         let named = it.source_topics.iter().chain(&it.repartition_sink_topics);
         named.copied().chain(internal)
     });
-    topics.try_for_each(|topic| access.topic(Operation::Describe, topic))
+    // As in Kafka, a name that no application may use comes before a refusal.
+    let is_wrong = |name| topic_name::is_internal(name) || topic_name::validate(name).is_err();
+    let has_wrong = topics.clone().any(is_wrong);
+    match topics.try_for_each(|topic| access.topic(Operation::Describe, topic)) {
+        Err(_) if has_wrong => Err(ErrorCode::StreamsInvalidTopology),
+        checked => checked,
+    }
 }
 
 fn refuse(request: &Request, error: ErrorCode, message: Option<&str>) -> Response {
