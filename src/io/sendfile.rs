@@ -80,7 +80,8 @@ fn send_memory(fd: RawFd, queue: &SendQueue) -> io::Result<u64> {
     // SAFETY: all zeros are a valid msghdr: a message without name, parts and control data.
     let mut message: libc::msghdr = unsafe { std::mem::zeroed() };
     message.msg_iov = parts.as_mut_ptr();
-    message.msg_iovlen = count;
+    // The type differs between glibc and musl.
+    message.msg_iovlen = count as _;
     let flags = libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL | more;
     // SAFETY: the message, its parts and the bytes they point to live across the call, which only
     // reads them.
