@@ -5,6 +5,8 @@ mod common;
 
 use std::fs;
 use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net;
 use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -39,6 +41,51 @@ fn port_zero_picks_free_ports_and_the_ready_line_tells_them() {
     child.wait().expect("a child of ours");
     assert_eq!((connected, shards), ([true, true], Some(2)), "{line}");
     announce(&format!("ready {elapsed:.0?} after an empty start"));
+}
+
+#[test]
+fn systemd_hears_of_the_start_and_the_stop() {
+    if !ringlog() {
+        return;
+    }
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let path = home.path().join("notify").display().to_string();
+    for name in [format!("@{path}"), path] {
+        let address = match name.strip_prefix('@') {
+            Some(name) => net::SocketAddr::from_abstract_name(name),
+            None => net::SocketAddr::from_pathname(&name),
+        };
+        let socket =
+            net::UnixDatagram::bind_addr(&address.expect("a short name")).expect("a free name");
+        socket
+            .set_read_timeout(Some(Duration::from_secs(60)))
+            .expect("a socket");
+        let variable = format!("NOTIFY_SOCKET={name}");
+        let mut broker = Broker::start(Options::default().started_by(&["env", &variable]));
+        let mut heard = std::iter::repeat_with(|| {
+            let mut message = [0; 512];
+            let length = socket.recv(&mut message).expect("a message");
+            String::from_utf8_lossy(&message[..length]).into_owned()
+        });
+        assert_eq!(
+            heard.next().as_deref(),
+            Some("EXTEND_TIMEOUT_USEC=60000000")
+        );
+        let mut states = heard.filter(|it| !it.starts_with("EXTEND"));
+        assert_eq!(
+            states.next().as_deref(),
+            Some("STATUS=recovering the partitions")
+        );
+        assert_eq!(
+            states.next(),
+            Some(format!("READY=1\nSTATUS={}", broker.ready_line()))
+        );
+        assert!(broker.terminate("TERM").success());
+        assert_eq!(
+            states.next().as_deref(),
+            Some("STOPPING=1\nSTATUS=shutting down")
+        );
+    }
 }
 
 #[test]

@@ -3,10 +3,12 @@
 mod logins;
 mod metrics;
 mod shares;
+mod supervisor;
 
 pub use logins::*;
 pub use metrics::*;
 pub use shares::*;
+pub use supervisor::*;
 
 /// The unit of direct I/O: every write begins and ends on a multiple of it. 4 KiB suits all current disks.
 pub const PAGE_BYTES: u64 = 4096;

@@ -15,12 +15,14 @@ use crate::control::draft::fresh_id;
 use crate::control::log_dirs::LogDirs;
 use crate::control::member::{Member, MemberError, Registration, ask_for_cluster, find_cluster};
 use crate::control::run::MetadataLeader;
+use crate::io::supervisor;
 use crate::kraft::is_supported;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, ClusterImage, Places, own_incarnation};
 
 /// Reads the cluster's state, registers the broker, and recovers its replicas. The broker leads nothing before it is ready.
 pub fn join(config: BrokerConfig, broker: Broker, shards: usize) -> Result<Loaded, BootError> {
+    supervisor::status("waiting for the controllers");
     let config = Arc::new(config);
     let joining = Joining::begin(&config, broker, shards, || find_cluster(&config))?;
     let mut member = Member::start(&config, joining.cluster_id())?;

@@ -39,7 +39,7 @@ use crate::control::run::{ControlError, ControlStart, MetadataLeader, ShardNews}
 use crate::control::{gate, provider};
 use crate::io::executor::spawn_shard;
 use crate::io::listener::ListenOptions;
-use crate::io::{clock, memory};
+use crate::io::{clock, memory, supervisor};
 use crate::mesh::{self, MeshBounds};
 use crate::metadata::config::{BrokerConfig, ClientCertificates, ListenerSecurity};
 use crate::metadata::controller::start;
@@ -144,6 +144,9 @@ fn listen_options(broker: &BrokerConfig) -> ListenOptions {
 pub fn run(config: BootConfig) -> Result<(), BootError> {
     for warning in &config.warnings {
         tracing::warn!("{warning}");
+    }
+    if let Err(why) = supervisor::starting() {
+        tracing::warn!(%why, "cannot notify systemd: check NOTIFY_SOCKET");
     }
     if config.broker.forbids_core_dumps()
         && let Err(why) = memory::hide()
@@ -307,6 +310,7 @@ fn load_partitions(
 ) -> Result<Loaded, BootError> {
     warn_of_misfits(&image);
     log_start(&image, &log_dirs, shards);
+    supervisor::status("recovering the partitions");
     let recovery = Recovery {
         log_dirs: &log_dirs,
         image: &image,

@@ -26,6 +26,7 @@ use super::web::{self, Pages};
 use crate::base::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::base::{Offset, ShardId};
 use crate::calls::Message;
+use crate::io::supervisor;
 use crate::mesh::{Address, Endpoint, Receiver, Sender};
 use crate::metadata::{ApplyError, Changes, ClusterImage};
 use crate::telemetry::Telemetry;
@@ -148,6 +149,7 @@ async fn serve(start: ControlStart) -> Result<(), ControlError> {
         }
     };
     ready.store(false, Ordering::Relaxed);
+    supervisor::stopping();
     if let Some(audit) = &start.audit {
         tokio::select! {
             () = audit.flush() => {}
@@ -295,6 +297,7 @@ impl Control {
         // An error here is no reason to stop: the parent process may have closed the output.
         let _ = writeln!(io::stdout(), "{ready_line}");
         ready.store(true, Ordering::Relaxed);
+        supervisor::ready(ready_line);
         self.serve_until_end().await
     }
 

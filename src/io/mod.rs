@@ -18,6 +18,7 @@
 //! | read what the disk really has | [`direct_read`] |
 //! | open, read, warm and remove files | [`segment_file`], [`residency`], [`files`], [`fs`] |
 //! | run what blocks | [`blocking`] |
+//! | tell systemd the state of the process | [`supervisor`] |
 //! | choose what is logged | [`loggers`] |
 //! | give freed memory back to the system | [`memory`] |
 //!
@@ -71,6 +72,7 @@ pub mod send_queue;
 mod sendfile;
 #[cfg_attr(feature = "sim", path = "sim/socket.rs")]
 pub mod socket;
+pub mod supervisor;
 pub mod tail_buffer;
 #[cfg(not(feature = "sim"))]
 mod timer_fd;
