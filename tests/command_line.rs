@@ -231,3 +231,30 @@ fn completion_and_manual_pages_know_the_commands() {
     let done = bash.current_dir(&home).output().expect("bash starts");
     assert_eq!(done.stdout, b"create\n1\n", "{done:?}");
 }
+
+#[test]
+fn health_succeeds_only_for_a_broker_that_serves() {
+    let health = |address: std::net::SocketAddr| {
+        let mut command = Command::new(ringlog_binary());
+        let done = command
+            .arg("health")
+            .env("RINGLOG_ADMIN", address.to_string())
+            .output()
+            .expect("ringlog starts");
+        let line = String::from_utf8_lossy(&done.stdout).into_owned();
+        (done.status.code(), line)
+    };
+    let fails = |address, part: &str| {
+        let (code, line) = health(address);
+        assert!(code == Some(1) && line.contains(part), "{code:?} {line}");
+    };
+    let broker = Broker::start_kind(common::broker::Kind::Ringlog, Options::default());
+    let admin = broker.admin().expect("an admin port");
+    wait_for("a healthy broker", Duration::from_secs(60), || {
+        (health(admin) == (Some(0), "ready\n".to_owned())).then_some(())
+    });
+    fails(common::broker::free_address(), "refuses connections");
+    // During its recovery, a broker has its port, but does not answer.
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+    fails(silent.local_addr().expect("an address"), "does not answer");
+}

@@ -1,4 +1,4 @@
-//! Reads the metrics page of a running Ringlog broker.
+//! Reads the admin pages of a running Ringlog broker.
 
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
@@ -27,8 +27,17 @@ pub struct AdminArgs {
 }
 
 impl AdminArgs {
+    pub fn address(&self) -> &str {
+        &self.admin
+    }
+
+    /// The body of a page. `limit` is for each attempt to connect, and for each read.
+    pub fn page(&self, path: &str, limit: Duration) -> io::Result<String> {
+        get(&self.admin, path, limit)
+    }
+
     pub fn metrics(&self) -> Result<String, CommandError> {
-        get_metrics(&self.admin).map_err(|why| {
+        self.page("/metrics", TIME_LIMIT).map_err(|why| {
             let remedy = match why.kind() {
                 io::ErrorKind::Unsupported => "read it with curl",
                 _ => "start the broker, or name its address with --admin HOST:PORT",
@@ -41,15 +50,15 @@ impl AdminArgs {
     }
 }
 
-fn get_metrics(address: &str) -> io::Result<String> {
+fn get(address: &str, path: &str, limit: Duration) -> io::Result<String> {
     let mut stream = Err(io::Error::other("the name has no address"));
     for address in address.to_socket_addrs()? {
-        stream = stream.or_else(|_| TcpStream::connect_timeout(&address, TIME_LIMIT));
+        stream = stream.or_else(|_| TcpStream::connect_timeout(&address, limit));
     }
     let mut stream = stream?;
-    stream.set_read_timeout(Some(TIME_LIMIT))?;
+    stream.set_read_timeout(Some(limit))?;
     // With HTTP/1.0, the body comes in one piece, and ends with the connection.
-    let request = format!("GET /metrics HTTP/1.0\r\nHost: {address}\r\n\r\n");
+    let request = format!("GET {path} HTTP/1.0\r\nHost: {address}\r\n\r\n");
     stream.write_all(request.as_bytes())?;
     let mut answer = String::new();
     stream.take(PAGE_BYTES_MAX).read_to_string(&mut answer)?;
@@ -59,6 +68,10 @@ fn get_metrics(address: &str) -> io::Result<String> {
         Some("401" | "403") => Err(io::Error::new(
             io::ErrorKind::Unsupported,
             "the port needs TLS or a login (ringlog.admin.listener.name), and this command has neither",
+        )),
+        Some("503") => Err(io::Error::new(
+            io::ErrorKind::ResourceBusy,
+            "HTTP status 503",
         )),
         Some(status) => Err(io::Error::other(format!("HTTP status {status:.3}"))),
         None => Err(io::Error::other("the answer is not plain HTTP")),

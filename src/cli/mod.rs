@@ -6,6 +6,7 @@ mod check;
 mod cluster;
 mod debug;
 mod generate;
+mod health;
 mod log;
 mod serve;
 #[cfg(feature = "sim")]
@@ -44,6 +45,8 @@ enum Command {
     Top(top::TopArgs),
     /// Check if this host can run the broker, and which settings reduce its performance.
     Check(CheckArgs),
+    /// Ask a Ringlog broker if it serves clients. Exits with 0 if it does, otherwise with 1.
+    Health(health::HealthArgs),
     /// Read log segments.
     #[command(subcommand)]
     Log(LogCommand),
@@ -184,6 +187,7 @@ pub fn run(cli: Cli) -> Result<ExitCode, CliError> {
         Some(Command::Check(args)) => Ok(check::check(args)),
         Some(Command::Log(LogCommand::Dump { records, files })) => Ok(log::dump(&files, records)?),
         Some(Command::Log(LogCommand::Verify { files })) => Ok(log::verify(&files)?),
+        Some(Command::Health(args)) => Ok(health::health(&args)),
         Some(Command::User(args)) => user::user(&args),
         Some(Command::Debug(command)) => Ok(debug::debug(&command)?),
         Some(Command::Generate(command)) => Ok(generate::generate(command, Cli::command())?),
