@@ -64,8 +64,9 @@ impl Environment {
 }
 
 /// The variables that stand for flags.
-const OF_FLAGS: [&str; 5] = [
+const OF_FLAGS: [&str; 6] = [
     "RINGLOG_ADMIN",
+    "RINGLOG_CONFIG",
     "RINGLOG_CORES",
     "RINGLOG_LOG_FORMAT",
     "RINGLOG_LOG_LEVEL",

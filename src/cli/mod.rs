@@ -90,7 +90,7 @@ pub struct ServeArgs {
     #[arg(long, value_name = "N|LIST", env = "RINGLOG_CORES")]
     cores: Option<String>,
     /// A file with settings in the format of Kafka's server.properties.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", env = "RINGLOG_CONFIG")]
     config: Option<PathBuf>,
     /// The log level: error, warn, info, debug or trace. Directives like ringlog::shard=debug set it for one module.
     #[arg(
