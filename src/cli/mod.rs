@@ -55,7 +55,7 @@ enum Command {
     /// Collect the facts for a bug report.
     #[command(subcommand)]
     Debug(debug::DebugCommand),
-    /// Print a dashboard, alert rules, shell completion or manual pages.
+    /// Print a dashboard, alert rules, files for deployment, shell completion or manual pages.
     #[command(subcommand)]
     Generate(generate::GenerateCommand),
     /// Measure any Kafka-compatible broker.

@@ -1,0 +1,25 @@
+# The bootstrap address of clients.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "ringlog.name" . }}
+  labels: {{- include "ringlog.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "ringlog.selector" . | nindent 4 }}
+  ports:
+    - { name: kafka, port: 9092, targetPort: kafka }
+---
+# Gives each broker the name that it advertises. Other brokers need that name while it starts and stops.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "ringlog.name" . }}-brokers
+  labels: {{- include "ringlog.labels" . | nindent 4 }}
+    app.kubernetes.io/component: brokers
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "ringlog.selector" . | nindent 4 }}
+  ports:
+    - { name: kafka, port: 9092, targetPort: kafka }
+    - { name: admin, port: 9644, targetPort: admin }
