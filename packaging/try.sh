@@ -1,0 +1,228 @@
+#!/bin/bash
+# Tries the results of build.sh as a user would. It needs root, but installs nothing on this host: deb and rpm go into a new
+# Debian root with its own systemd. docs/install.md lists the tools.
+#
+#   packaging/try.sh [DIR] [tar] [deb] [rpm] [image] [compose] [chart]      (default: target/packages, and all of them)
+#
+# With ROOT_TAR, it unpacks that result of an earlier mmdebstrap instead of making a new root.
+set -Eeuo pipefail
+
+main() {
+    local trials=(tar deb rpm image compose chart) trial
+    packages=$(dirname "$0")/../target/packages
+    if [[ ${1:-} == */* ]]; then
+        packages=$1
+        shift
+    fi
+    packages=$(realpath -e "$packages")
+    (($# == 0)) || trials=("$@")
+    arch=$(uname -m) broker='' machine=''
+    work=$(mktemp -d)
+    podman=(podman --root "$work/storage" --runroot "$work/run" --storage-driver vfs --cgroup-manager cgroupfs
+        --events-backend none --runtime runc)
+    trap clean_up EXIT
+    trap 'echo "FAILED in line $LINENO: $BASH_COMMAND" >&2' ERR
+    (cd "$packages" && sha256sum --quiet --check SHA256SUMS)
+    mkdir "$work/own"
+    tar -xf "$packages"/ringlog-*-"$arch"-linux-*.tar.gz -C "$work/own" --strip-components 1
+    ringlog=$work/own/ringlog
+    for trial in "${trials[@]}"; do
+        echo "== $trial"
+        "try_$trial"
+    done
+    echo "all trials have passed"
+}
+
+clean_up() {
+    stop_broker || true
+    power_off || true
+    [[ ! -d $work/storage ]] || "${podman[@]}" rm --all --force --time 0 > /dev/null || true
+    rm -rf --one-file-system "$work"
+}
+
+# says TEXT COMMAND...: the command prints the text, whatever its exit code.
+says() {
+    local said
+    said=$("${@:2}" 2>&1) || true
+    [[ $said == *"$1"* ]] && return
+    printf '%s\n  should print: %s\n  but printed: %s\n' "${*:2}" "$1" "$said" >&2
+    return 1
+}
+
+eventually() {
+    for _ in {1..120}; do
+        "$@" &> /dev/null && return
+        sleep 0.5
+    done
+    "$@"
+}
+
+# round_trip TOPIC COMMAND...: the command is ringlog.
+round_trip() {
+    "${@:2}" topic create "$1" > /dev/null
+    seq 1000 | "${@:2}" produce "$1" > /dev/null
+    has_records "$@"
+}
+
+has_records() {
+    diff <(seq 1000) <("${@:2}" consume "$1")
+}
+
+stop_broker() {
+    [[ -n $broker ]] || return 0
+    local pid=$broker
+    broker=''
+    kill "$pid" && wait "$pid"
+}
+
+try_tar() {
+    local archive kafka admin other
+    # The name needs the resolver of the C library.
+    "$ringlog" --data-dir "$work/data" --listen localhost:0 --admin 127.0.0.1:0 --cores 1 > "$work/ready" 2> "$work/log" &
+    broker=$!
+    eventually grep -q 'ringlog ready' "$work/ready"
+    read -r _ _ kafka admin _ < "$work/ready"
+    local -x RINGLOG_SERVER=localhost:${kafka##*:} RINGLOG_ADMIN=${admin#*=}
+    round_trip own "$ringlog"
+    for archive in "$packages"/ringlog-*-linux-musl.tar.gz; do
+        jq -e '[.components[].name] | index("glommio") and (index("proptest") | not)' "${archive%.tar.gz}.cdx.json" > /dev/null
+        other=$(basename "$archive" -linux-musl.tar.gz)
+        other=${other##*-}
+        [[ $other != "$arch" ]] || continue
+        mkdir "$work/$other"
+        tar -xf "$archive" -C "$work/$other" --strip-components 1
+        round_trip other "qemu-$other" "$work/$other/ringlog"
+        "qemu-$other" "$work/$other/ringlog" health > /dev/null
+        # qemu has no io_uring.
+        says io_uring timeout 30 "qemu-$other" "$work/$other/ringlog" --data-dir "$work/none" --listen 127.0.0.1:0
+    done
+    stop_broker
+    says 'not ready' "$ringlog" health
+}
+
+boot() {
+    local tar=${ROOT_TAR:-$work/root.tar}
+    [[ -f $tar ]] || mmdebstrap --quiet --variant=apt --include=systemd,systemd-sysv,dbus,adduser,rpm,man-db bookworm "$tar"
+    root=$(mktemp -d -p "$work")
+    chmod 755 "$root"
+    tar -xf "$tar" -C "$root"
+    systemd-nspawn --quiet --boot --directory "$root" --register no --keep-unit --private-network --console passive \
+        --bind-ro "$packages:/packages" &> "$work/console" &
+    machine=$!
+    eventually inside test -S /run/systemd/private
+    inside systemctl is-system-running --wait > /dev/null || true
+}
+
+inside() {
+    local init
+    init=$(pgrep --parent "$machine" --exact systemd) || return
+    nsenter --target "$init" --all env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin "$@"
+}
+
+power_off() {
+    [[ -n $machine ]] || return 0
+    local pid=$machine
+    machine=''
+    kill "$pid" && wait "$pid"
+}
+
+# try_service INSTALL UPGRADE REMOVE: three shell commands.
+try_service() {
+    local pid
+    boot
+    inside sh -c "$1"
+    says inactive inside systemctl is-active ringlog
+    diff /dev/null <(inside systemd-analyze verify ringlog.service ringlog-tuning.service 2>&1)
+    says 'root ringlog 750' inside stat -c '%U %G %a' /etc/ringlog
+    says ringlog-topic-create inside man ringlog-topic-create
+
+    # With Type=notify, nothing has to wait after the start.
+    inside systemctl --quiet enable --now ringlog
+    inside ringlog health > /dev/null
+    says 'ringlog ready kafka=127.0.0.1:9092' inside systemctl show --property StatusText ringlog
+    round_trip kept inside ringlog
+    inside systemd-analyze security ringlog | tail -n 1
+
+    echo num.partitions=3 >> "$root/etc/ringlog/server.properties"
+    pid=$(inside systemctl show --property MainPID --value ringlog)
+    inside sh -c "$2"
+    grep -qx num.partitions=3 "$root/etc/ringlog/server.properties"
+    [[ $(inside systemctl show --property MainPID --value ringlog) == "$pid" ]]
+
+    inside systemctl kill --signal KILL ringlog
+    eventually has_records kept inside ringlog
+
+    inside sh -c "$3"
+    [[ ! -e $root/usr/bin/ringlog && ! -L $root/etc/systemd/system/multi-user.target.wants/ringlog.service ]]
+    says inactive inside systemctl is-active ringlog
+    inside sh -c "$1"
+    inside systemctl start ringlog
+    has_records kept inside ringlog
+    inside systemctl stop ringlog
+    says Result=success inside systemctl show --property Result ringlog
+    power_off
+}
+
+try_deb() {
+    local install
+    install="dpkg --install /packages/ringlog_*_$(dpkg --print-architecture).deb > /dev/null"
+    try_service "$install" "$install" 'dpkg --purge ringlog > /dev/null'
+}
+
+# The root is Debian's, so rpm knows none of its packages.
+try_rpm() {
+    local file="--nodeps /packages/ringlog-*.$arch.rpm 2> /dev/null > /dev/null"
+    try_service "rpm --install $file" "rpm --upgrade --replacepkgs $file" 'rpm --erase ringlog 2> /dev/null'
+}
+
+try_image() {
+    local image
+    image=$("${podman[@]}" load --quiet --input "$packages"/ringlog-*-"$arch".image.tar.xz)
+    image=${image##* }
+    # A host may not allow the limits that podman asks for by default.
+    local run=("${podman[@]}" run --ulimit "nofile=$(ulimit -Hn)" --ulimit nproc=4096 --network slirp4netns)
+    "$ringlog" generate seccomp > "$work/seccomp.json"
+
+    # Like Docker's own profile.
+    jq '.syscalls |= map(select(.names | index("io_uring_setup") | not))' "$work/seccomp.json" > "$work/refusing.json"
+    says 'ringlog generate seccomp' "${run[@]}" --rm --security-opt "seccomp=$work/refusing.json" "$image"
+
+    "${run[@]}" --detach --name broker --security-opt "seccomp=$work/seccomp.json" --read-only --cap-drop ALL \
+        --publish 9092:9092 --publish 9644:9644 --env KAFKA_NUM_PARTITIONS=1 "$image" > /dev/null
+    eventually "${podman[@]}" healthcheck run broker
+    "$ringlog" health > /dev/null
+    round_trip kept "$ringlog"
+    says 10001 ps -o uid= -p "$("${podman[@]}" inspect --format '{{.State.Pid}}' broker)"
+    says 'may read, write and delete everything' "${podman[@]}" logs broker
+    says KAFKA_NUM_PARTITIONS "${podman[@]}" logs broker
+    "${podman[@]}" stop broker > /dev/null
+    [[ $("${podman[@]}" inspect --format '{{.State.ExitCode}}' broker) == 0 ]]
+    "${podman[@]}" start broker > /dev/null
+    eventually has_records kept "$ringlog"
+    "${podman[@]}" rm --force broker > /dev/null
+}
+
+# Checks the files, and starts nothing.
+try_compose() {
+    local variables
+    "$ringlog" generate compose --to "$work/compose" > /dev/null
+    mapfile -t variables < <(docker-compose --project-directory "$work/compose" config --format json |
+        jq -r '.services.ringlog.environment | to_entries[] | "\(.key)=\(.value)"')
+    ((${#variables[@]}))
+    env "${variables[@]}" "$ringlog" check --data-dir "$work/none" > /dev/null
+    promtool check config "$work/compose/prometheus.yml" > /dev/null
+}
+
+# Checks the files, and starts nothing.
+try_chart() {
+    local chart=("$packages"/ringlog-*.tgz) values
+    for values in brokers=1 'brokers=3,controllers={c1:9093,c2:9093},serviceMonitor.enabled=true,seccomp.type=Unconfined'; do
+        helm lint --quiet --strict "${chart[0]}" --set "$values"
+        helm template trial "${chart[0]}" --set "$values" > "$work/objects.yaml"
+        kubernetes-validate --strict --quiet "$work/objects.yaml"
+    done
+    says 'need KRaft controllers' helm template trial "${chart[0]}" --set brokers=2
+    says log.retention.ms=604800000 helm template trial "${chart[0]}" --values <(echo 'settings: {log.retention.ms: 604800000}')
+}
+
+main "$@"
