@@ -6,6 +6,7 @@ mod check;
 mod cluster;
 mod debug;
 mod generate;
+mod health;
 mod log;
 mod progress;
 mod serve;
@@ -49,6 +50,8 @@ enum Command {
     Check(CheckArgs),
     /// Change the settings of this host for the broker, or restore them.
     Tune(tune::TuneArgs),
+    /// Ask a Ringlog broker if it serves clients. Exits with 0 if it does, otherwise with 1.
+    Health(health::HealthArgs),
     /// Read log segments.
     #[command(subcommand)]
     Log(log::LogCommand),
@@ -57,7 +60,7 @@ enum Command {
     /// Collect the facts for a bug report.
     #[command(subcommand)]
     Debug(debug::DebugCommand),
-    /// Print a dashboard, alert rules, shell completion or manual pages.
+    /// Print a dashboard, alert rules, files for deployment, shell completion or manual pages.
     #[command(subcommand)]
     Generate(generate::GenerateCommand),
     /// Measure any Kafka-compatible broker.
@@ -92,7 +95,7 @@ pub struct ServeArgs {
     #[arg(long, value_name = "N|LIST", env = "RINGLOG_CORES")]
     cores: Option<String>,
     /// A file with settings in the format of Kafka's server.properties.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", env = "RINGLOG_CONFIG")]
     config: Option<PathBuf>,
     /// The log level: error, warn, info, debug or trace. Directives like ringlog::shard=debug set it for one module.
     #[arg(
@@ -176,6 +179,7 @@ pub fn run(cli: Cli) -> Result<ExitCode, CliError> {
         Some(Command::Check(args)) => Ok(check::check(args)),
         Some(Command::Tune(args)) => tune::tune(&args),
         Some(Command::Log(command)) => Ok(log::log(&command)?),
+        Some(Command::Health(args)) => Ok(health::health(&args)),
         Some(Command::User(args)) => user::user(&args),
         Some(Command::Debug(command)) => Ok(debug::debug(&command)?),
         Some(Command::Generate(command)) => Ok(generate::generate(command, Cli::command())?),
