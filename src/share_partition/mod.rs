@@ -16,6 +16,7 @@
 mod acknowledge;
 mod acquire;
 pub mod dead_letter;
+pub mod sender;
 pub mod session;
 #[cfg(test)]
 mod tests;
@@ -262,11 +263,22 @@ impl SharePartition {
         })
     }
 
-    /// The dead-letter topic has these [`undeliverable`](Self::undeliverable) records.
-    pub fn archive(&mut self, span: Span) {
-        for run in self.isolate(span) {
-            run.change = Change::to(State::Archived);
+    /// The dead-letter topic has the [`undeliverable`](Self::undeliverable) records of this span. Returns their number.
+    pub fn archive(&mut self, span: Span) -> i64 {
+        let waits = |run: &Run| matches!(run.state, State::Archiving(_)) && run.change.is_none();
+        let mut count = 0;
+        if self.overlapping(span).any(waits) {
+            for run in self.isolate(span).filter(|run| waits(run)) {
+                run.change = Change::to(State::Archived);
+                count += run.span.count();
+            }
+            self.is_write_due = true;
         }
+        count
+    }
+
+    /// Asks for a write, even without changes. It succeeds only if no later leader has read the state.
+    pub fn ask_for_write(&mut self) {
         self.is_write_due = true;
     }
 

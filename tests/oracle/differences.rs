@@ -45,6 +45,16 @@ pub const NAMED: &[Named] = &[
         },
     },
     Named {
+        name: "dead letters have a producer",
+        reason: "Ringlog writes them idempotently, so that a crash repeats none.",
+        covers: |d| {
+            let fields = ["producer_id", "producer_epoch", "base_sequence"];
+            d.is(ApiKey::Fetch)
+                && d.about("the next letter")
+                && fields.iter().any(|field| d.path.contains(field))
+        },
+    },
+    Named {
         name: "settings of Ringlog",
         reason: "They are no names of Kafka's.",
         covers: |d| {

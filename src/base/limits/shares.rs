@@ -23,8 +23,12 @@ pub const DEAD_LETTER_RETRY_MS_MAX: u64 = 5_000;
 /// How long a write of dead letters waits for replicas. It is less than the time that a broker waits for another one.
 pub const DEAD_LETTER_WRITE_MS_MAX: u64 = 20_000;
 
-/// One read of records that are copied into dead letters.
+/// One read of records that are copied into dead letters, or of the letters themselves.
 pub const DEAD_LETTER_READ_BYTES_MAX: usize = 1 << 20;
+
+/// The search for a writer's last batch of dead letters. It begins at the first record that is as young as that batch, so it
+/// is long only if the batch was deleted, or if another writer's clock is far ahead.
+pub const DEAD_LETTER_SEARCH_BYTES_MAX: usize = 256 << 20;
 
 /// The time between two searches for records that a share group has not acknowledged in time. Within these bounds, it is a
 /// tenth of the group's limit. A search loads the share-partitions that have no members.

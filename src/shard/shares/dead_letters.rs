@@ -1,7 +1,7 @@
 //! Writes the records that a share group has given up to its dead-letter topic (KIP-1191).
 //!
 //! The share coordinator has these records as `Archiving` before, and gets `Archived` afterwards. So the next leader
-//! finishes the work after a crash, and may repeat the last batch.
+//! finishes the work after a crash. Its [`Outbox`] finds the letters that exist already.
 
 use std::io;
 use std::rc::Rc;
@@ -27,6 +27,8 @@ use crate::protocol::messages::produce::{
 };
 use crate::protocol::{ApiKey, ErrorCode, Message, Reader, Records, decode_header_for};
 use crate::shard::Shard;
+use crate::shard::shares::destination::Destination;
+use crate::shard::shares::outbox::{Outbox, Sent};
 use crate::shard::shares::served::Served;
 use crate::shard::timer::sleep;
 use crate::share_partition::dead_letter::{Origin, dead_letters};
@@ -70,7 +72,7 @@ impl From<io::Error> for Failure {
 }
 
 /// Runs until no record waits for the dead-letter topic.
-pub async fn write_all(shard: Rc<Shard>, served: Rc<Served>) {
+pub async fn write_all(shard: Rc<Shard>, served: Rc<Served>, mut outbox: Outbox) {
     let (group, partition) = (&*served.key.group, served.hosted.name());
     let mut pause_ms = SHARE_RETRY_MS;
     loop {
@@ -79,14 +81,14 @@ pub async fn write_all(shard: Rc<Shard>, served: Rc<Served>) {
         if waiting.is_empty() {
             break;
         }
-        let (last, counter) = match write_some(&shard, &served, &waiting).await {
-            Ok(last) => (last, &shard.metrics.dead_letters),
+        let (done, counter) = match write_some(&shard, &served, &mut outbox, &waiting).await {
+            Ok(done) => (done, &shard.metrics.dead_letters),
             Err(Failure::Lasting(last, why)) => {
                 tracing::warn!(
                     group, %partition, first = %waiting[0].span.first, %last,
                     "records are archived without dead letters: {why}"
                 );
-                (last, &shard.metrics.dropped_dead_letters)
+                (up_to(&waiting, last), &shard.metrics.dropped_dead_letters)
             }
             Err(Failure::Passing(why)) => {
                 if pause_ms == DEAD_LETTER_RETRY_MS_MAX {
@@ -97,28 +99,48 @@ pub async fn write_all(shard: Rc<Shard>, served: Rc<Served>) {
                 continue;
             }
         };
-        for run in waiting.iter().take_while(|run| run.span.first <= last) {
-            let done = Span::new(run.span.first, run.span.last.min(last));
-            served.with(|state| state.archive(done));
-            counter.add(done.count().unsigned_abs());
+        let count = served.with(|state| done.iter().map(|span| state.archive(*span)).sum::<i64>());
+        if let Some(count @ 1..) = count {
+            counter.add(count.unsigned_abs());
+            pause_ms = SHARE_RETRY_MS;
         }
-        served.keeper.ring();
-        pause_ms = SHARE_RETRY_MS;
+        store(&served).await;
     }
+    served.outbox.set(Some(outbox));
     served.is_archiving.set(false);
     served.keeper.ring();
 }
 
-/// Writes one batch, from the first waiting record on. Returns the last offset that it stands for.
+/// Waits until the share coordinator has all changes, or the share-partition is closed.
+///
+/// The write is needed even without changes. A former leader may have caught up with the batches of its successor, and must
+/// be fenced before it adds its own.
+async fn store(served: &Served) {
+    while served.with(|state| state.ask_for_write()).is_some() {
+        if served.next_write().await == Some(Ok(())) {
+            return;
+        }
+    }
+}
+
+/// Catches up with the dead-letter partition, or writes one batch from the first waiting record on. Returns offsets that
+/// have their letters.
 async fn write_some(
     shard: &Rc<Shard>,
     served: &Served,
+    outbox: &mut Outbox,
     waiting: &[Undeliverable],
-) -> Result<Offset, Failure> {
+) -> Result<Vec<Span>, Failure> {
     let (first, last) = (waiting[0].span.first, waiting[waiting.len() - 1].span.last);
     let settings = shard.share_settings(&served.key.group);
     let name = settings.group.dead_letter_topic.as_deref();
     let topic = destination(shard, name.unwrap_or_default(), last).await?;
+    let to = Destination::of(shard, topic, served.key.partition.partition);
+    let to = to.ok_or_else(|| Failure::Passing("the topic has no partitions yet".into()))?;
+    if !outbox.is_ready(&to) {
+        let named = outbox.catch_up(shard, &to).await?;
+        return Ok(named.into_iter().map(|it| Span::new(it, it)).collect());
+    }
     let log = match settings.group.dead_letter_copies_record {
         true => originals(shard, served, first).await,
         false => Vec::new(),
@@ -128,21 +150,25 @@ async fn write_some(
         topic: served.hosted.topic.borrow().name.clone(),
         partition: served.key.partition.partition,
     };
-    let partition = PartitionIndex(origin.partition.get() % (topic.partitions.len() as i32).max(1));
-    let bytes_max = usize::try_from(topic.config.max_message_bytes).unwrap_or(0);
-    let (waiting, now) = (waiting.to_vec(), shard.now().wall);
-    let built = blocking::open(move || {
-        let (batch, last) = dead_letters(&origin, &waiting, &log, bytes_max, now);
-        Ok((batch.build().map_err(io::Error::other)?, last))
-    });
+    let (records, bytes_max, now) = (waiting.to_vec(), to.bytes_max(), shard.now().wall);
+    let built = blocking::open(move || Ok(dead_letters(&origin, &records, &log, bytes_max, now)));
     let (batch, last) = built.await?;
     if served.is_closed() {
         return Err(Failure::Passing("the partition has a new leader".into()));
     }
-    match produce(shard, &topic, partition, batch).await? {
-        ErrorCode::None => Ok(last),
-        error => Err(Failure::of(error, &topic.name, last)),
+    match outbox.send(shard, &to, batch).await? {
+        Sent::Written => Ok(up_to(waiting, last)),
+        Sent::InDoubt => Ok(Vec::new()),
+        Sent::Failed(error) => Err(Failure::of(error, &to.topic.name, last)),
     }
+}
+
+/// The waiting records up to an offset.
+fn up_to(waiting: &[Undeliverable], last: Offset) -> Vec<Span> {
+    let spans = waiting.iter().map(|run| run.span);
+    let spans = spans.take_while(|span| span.first <= last);
+    let cut = |span: Span| Span::new(span.first, span.last.min(last));
+    spans.map(cut).collect()
 }
 
 /// Fails with the reason if a group has no topic that takes its dead letters.
@@ -244,19 +270,19 @@ async fn create(shard: &Rc<Shard>, name: &str) -> io::Result<ErrorCode> {
     Ok(error(response.map_err(io::Error::other)?))
 }
 
-/// Appends a batch with `acks=all`, on any shard or broker.
-async fn produce(
+/// Appends a batch with `acks=all`, on any shard or broker. Returns the error and the log append time of the response.
+pub(super) async fn produce(
     shard: &Rc<Shard>,
     topic: &Topic,
     partition: PartitionIndex,
     batch: Vec<u8>,
-) -> io::Result<ErrorCode> {
+) -> io::Result<(ErrorCode, i64)> {
     let route = match shard.image().route(topic, partition) {
         Ok(route) => route,
         Err(Elsewhere::LedBy(node)) => {
             return ask_peer(shard, node, topic, partition, &batch).await;
         }
-        Err(Elsewhere::Unknown) => return Ok(ErrorCode::UnknownTopicOrPartition),
+        Err(Elsewhere::Unknown) => return Ok((ErrorCode::UnknownTopicOrPartition, -1)),
     };
     let job = ProduceJob {
         version: PRODUCE_VERSION,
@@ -270,9 +296,8 @@ async fn produce(
         }],
     };
     let results = shard.ask(route.owner, job).await.unwrap_or_default();
-    Ok(results
-        .first()
-        .map_or(ErrorCode::NotLeaderOrFollower, |it| it.error))
+    let result = results.first().map(|it| (it.error, it.log_append_time_ms));
+    Ok(result.unwrap_or((ErrorCode::NotLeaderOrFollower, -1)))
 }
 
 async fn ask_peer(
@@ -281,7 +306,7 @@ async fn ask_peer(
     topic: &Topic,
     partition: PartitionIndex,
     batch: &[u8],
-) -> io::Result<ErrorCode> {
+) -> io::Result<(ErrorCode, i64)> {
     let request = ProduceRequest {
         transactional_id: None,
         acks: -1,
@@ -305,10 +330,12 @@ async fn ask_peer(
         .responses
         .iter()
         .flat_map(|it| &it.partition_responses);
-    Ok(error_of(partitions.next().map(|it| it.error_code)))
+    let result = partitions.next();
+    let time = result.map_or(-1, |it| it.log_append_time_ms);
+    Ok((error_of(result.map(|it| it.error_code)), time))
 }
 
-fn error_of(code: Option<i16>) -> ErrorCode {
+pub(super) fn error_of(code: Option<i16>) -> ErrorCode {
     code.and_then(ErrorCode::from_code)
         .unwrap_or(ErrorCode::UnknownServerError)
 }

@@ -12,9 +12,11 @@ use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::shard::coordinators::share_state;
 use crate::shard::shares::dead_letters;
+use crate::shard::shares::outbox::Outbox;
 use crate::shard::shares::served::Served;
 use crate::shard::timer::sleep;
 use crate::share_partition::SharePartition;
+use crate::share_partition::sender::producer_id;
 use crate::share_state::{NO_START_OFFSET, ShareState, StateError};
 
 /// Runs until the share-partition is closed, or nobody uses it any more.
@@ -23,8 +25,15 @@ pub async fn keep(shard: Rc<Shard>, served: Rc<Served>) {
     served.begin_edition(shard.shares.number());
     while !served.is_closed() {
         let has_dead_letters = served.with(|state| state.undeliverable().next().is_some());
-        if has_dead_letters == Some(true) && !served.is_archiving.replace(true) {
-            shard.spawn(dead_letters::write_all(shard.clone(), served.clone()));
+        if has_dead_letters == Some(true)
+            && let Some(outbox) = served.outbox.take()
+        {
+            served.is_archiving.set(true);
+            shard.spawn(dead_letters::write_all(
+                shard.clone(),
+                served.clone(),
+                outbox,
+            ));
         }
         let (rules, now) = (shard.share_settings(&served.key.group).rules, shard.now());
         let due = served.with(|state| {
@@ -59,7 +68,12 @@ async fn load(shard: &Rc<Shard>, served: &Served) -> Result<SharePartition, Erro
         stored.start_offset = first_offset(shard, served, reset).await?;
     }
     let is_start_safe = !is_new || reset == ShareOffsetReset::Earliest;
-    Ok(SharePartition::new(&stored, is_start_safe, &settings.rules))
+    let state = SharePartition::new(&stored, is_start_safe, &settings.rules);
+    // An earlier leader may have written the letters of these records.
+    let is_in_doubt = state.undeliverable().next().is_some();
+    let producer = producer_id(&served.key, stored.state_epoch);
+    served.outbox.set(Some(Outbox::new(producer, is_in_doubt)));
+    Ok(state)
 }
 
 /// The offset at which a group begins, by `share.auto.offset.reset`.

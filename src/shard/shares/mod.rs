@@ -8,13 +8,16 @@
 //! | fetches | [`acquire`] |
 //! | acknowledgements, and members that leave | [`acknowledge`] |
 //! | the dead-letter topic | [`dead_letters`] |
+//! | how each letter is written once | [`outbox`] |
 //! | records that nobody acknowledges in time | [`expiry`] |
 
 pub(crate) mod acknowledge;
 pub(crate) mod acquire;
 pub(crate) mod dead_letters;
+mod destination;
 pub(crate) mod expiry;
 pub(crate) mod keeper;
+pub(crate) mod outbox;
 mod pieces;
 pub(crate) mod served;
 

@@ -39,6 +39,19 @@ pub fn cut(pieces: Vec<Piece>, extent: Extent) -> Vec<Piece> {
     parts.collect()
 }
 
+/// A copy of the pieces' bytes. It may wait for the disk.
+pub fn bytes(pieces: &[Piece]) -> io::Result<Vec<u8>> {
+    let mut bytes = vec![0; pieces.iter().map(Piece::len_bytes).sum::<u64>() as usize];
+    let mut filled = 0;
+    while filled < bytes.len() {
+        match Joined(pieces).read_at(&mut bytes[filled..], filled as u64)? {
+            0 => return Err(io::ErrorKind::UnexpectedEof.into()),
+            len => filled += len,
+        }
+    }
+    Ok(bytes)
+}
+
 fn scan(joined: &Joined<'_>, end: Offset) -> io::Result<Vec<BatchAt>> {
     let extent = Extent {
         from: 0,
@@ -102,7 +115,6 @@ mod tests {
             end: found[2].end(),
         };
         let parts = cut(pieces, extent);
-        let parts: Vec<_> = parts.iter().filter_map(Piece::memory).collect();
-        assert_eq!(parts.concat(), [batch(1), batch(2)].concat());
+        assert_eq!(bytes(&parts).unwrap(), [batch(1), batch(2)].concat());
     }
 }

@@ -9,6 +9,7 @@ use crate::calls::share::{Member, SessionId};
 use crate::protocol::ErrorCode;
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
 use crate::shard::partitions::hosted::Hosted;
+use crate::shard::shares::outbox::Outbox;
 use crate::shard::timer::TaskBell;
 use crate::share_partition::SharePartition;
 use crate::share_state::{ShareKey, StateError};
@@ -29,6 +30,8 @@ pub struct Served {
     pub keeper: TaskBell,
     /// True while a task writes to the dead-letter topic.
     pub is_archiving: Cell<bool>,
+    /// It exists from the load on. That task has it while it runs.
+    pub outbox: Cell<Option<Outbox>>,
 }
 
 enum Phase {
@@ -51,6 +54,7 @@ impl Served {
             writers: RefCell::default(),
             keeper: TaskBell::default(),
             is_archiving: Cell::new(false),
+            outbox: Cell::new(None),
         }
     }
 
