@@ -16,6 +16,7 @@
 mod acknowledge;
 mod acquire;
 pub mod dead_letter;
+pub mod digest;
 pub mod sender;
 pub mod session;
 #[cfg(test)]

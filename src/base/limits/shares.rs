@@ -17,6 +17,13 @@ pub const CACHED_SHARE_GROUPS_MAX: usize = 1000;
 /// The pause after a failed write of a share-partition or of dead letters.
 pub const SHARE_RETRY_MS: u64 = 100;
 
+/// A fetch has the stored state of a share-partition compared with the leader's if it was not written for this time. An idle
+/// share-partition then costs one read of its coordinator.
+pub const SHARE_CHECK_INTERVAL_MS: i64 = 10_000;
+
+/// How long a fetch waits for that comparison. If the coordinator is unavailable, the leader goes on with what it has.
+pub const SHARE_CHECK_WAIT_MS_MAX: i64 = 1_000;
+
 /// The pause after failed writes of dead letters doubles up to this.
 pub const DEAD_LETTER_RETRY_MS_MAX: u64 = 5_000;
 

@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::rc::Rc;
 
 use crate::base::Offset;
-use crate::base::limits::SHARE_READ_BYTES_MAX;
+use crate::base::limits::{SHARE_CHECK_WAIT_MS_MAX, SHARE_READ_BYTES_MAX};
 use crate::calls::shard::{FetchItem, FetchJob, FetchPart, Reply};
 use crate::calls::share::{AcquireJob, Budget, Seen, SharePart, ShareResult, ShareWatchJob};
 use crate::io::executor::yield_to_io;
@@ -30,6 +30,7 @@ pub fn acquire(shard: &Rc<Shard>, job: AcquireJob) -> Pin<Box<dyn Future<Output 
     let joined: Vec<_> = job.partitions.iter().map(join).collect();
     let shard = shard.clone();
     Box::pin(async move {
+        await_checks(&shard, joined.iter().flatten()).await;
         let settings = shard.share_settings(&job.member.group);
         let (mut results, mut budget) = (Vec::with_capacity(joined.len()), job.budget);
         for (index, served) in joined.into_iter().enumerate() {
@@ -45,6 +46,16 @@ pub fn acquire(shard: &Rc<Shard>, job: AcquireJob) -> Pin<Box<dyn Future<Output 
         }
         Reply::ShareAcquire(results)
     })
+}
+
+/// Waits until these share-partitions are compared with their stored states, if that is due.
+pub(super) async fn await_checks(shard: &Shard, all: impl Iterator<Item = &Rc<Served>>) {
+    let mut deadline = None;
+    for served in all.filter(|served| served.is_check_due()) {
+        let now = shard.now().mono;
+        let deadline = deadline.get_or_insert(now.plus_ms(SHARE_CHECK_WAIT_MS_MAX));
+        served.checked(deadline.0.saturating_sub(now.0)).await;
+    }
 }
 
 async fn acquire_one(

@@ -21,7 +21,7 @@ use crate::protocol::messages::describe_share_group_offsets::{
 };
 use crate::shard::Shard;
 use crate::shard::coordinators::route::{ask, find_coordinator};
-use crate::shard::shares::acquire::{log_batches, look, read};
+use crate::shard::shares::acquire::{await_checks, log_batches, look, read};
 use crate::shard::shares::served::Served;
 use crate::shard::shares::{dead_letters, keeper, pieces};
 use crate::shard::timer::sleep;
@@ -114,6 +114,7 @@ fn visit(shard: &Rc<Shard>, member: &Arc<Member>, partition: TopicPartition, aft
     };
     let (shard, member) = (shard.clone(), member.clone());
     shard.clone().spawn(async move {
+        await_checks(&shard, [&served].into_iter()).await;
         let young = ShareOffsetReset::ByDurationMs(after_ms);
         if let Ok(young) = keeper::first_offset(&shard, &served, young).await {
             while give_up_some(&shard, &served, &member, young)

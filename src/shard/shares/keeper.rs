@@ -16,14 +16,19 @@ use crate::shard::shares::outbox::Outbox;
 use crate::shard::shares::served::Served;
 use crate::shard::timer::sleep;
 use crate::share_partition::SharePartition;
+use crate::share_partition::digest::Digest;
 use crate::share_partition::sender::producer_id;
 use crate::share_state::{NO_START_OFFSET, ShareState, StateError};
 
 /// Runs until the share-partition is closed, or nobody uses it any more.
 pub async fn keep(shard: Rc<Shard>, served: Rc<Served>) {
-    served.loaded(load(&shard, &served).await);
+    let mut digest = Digest::of(&ShareState::NONE);
+    served.loaded(load(&shard, &served, &mut digest).await);
     served.begin_edition(shard.shares.number());
     while !served.is_closed() {
+        if served.is_check_due() {
+            check(&shard, &served, &mut digest).await;
+        }
         let has_dead_letters = served.with(|state| state.undeliverable().next().is_some());
         if has_dead_letters == Some(true)
             && let Some(outbox) = served.outbox.take()
@@ -45,7 +50,7 @@ pub async fn keep(shard: Rc<Shard>, served: Rc<Served>) {
             state.next_write()
         });
         if let Some(changes) = due.flatten() {
-            write(&shard, &served, changes).await;
+            write(&shard, &served, changes, &mut digest).await;
         } else if served.is_unused() {
             shard.shares.remove(&served);
         } else {
@@ -56,11 +61,16 @@ pub async fn keep(shard: Rc<Shard>, served: Rc<Served>) {
     }
 }
 
-async fn load(shard: &Rc<Shard>, served: &Served) -> Result<SharePartition, ErrorCode> {
+async fn load(
+    shard: &Rc<Shard>,
+    served: &Served,
+    digest: &mut Digest,
+) -> Result<SharePartition, ErrorCode> {
     let leader_epoch = served.hosted.state.borrow().leader_epoch();
     let stored = share_state::read(shard, &served.key, leader_epoch).await;
     let mut stored = stored.map_err(|error| for_member(error).code)?;
     stored.leader_epoch = leader_epoch;
+    *digest = Digest::of(&stored);
     let settings = shard.share_settings(&served.key.group);
     let reset = settings.group.offset_reset;
     let is_new = stored.start_offset == NO_START_OFFSET;
@@ -74,6 +84,22 @@ async fn load(shard: &Rc<Shard>, served: &Served) -> Result<SharePartition, Erro
     let producer = producer_id(&served.key, stored.state_epoch);
     served.outbox.set(Some(Outbox::new(producer, is_in_doubt)));
     Ok(state)
+}
+
+/// Closes the share-partition if an administrator has reset or deleted its state. The next fetch loads it again.
+async fn check(shard: &Rc<Shard>, served: &Served, digest: &mut Digest) {
+    if served.failure().is_none() {
+        let leader_epoch = served.hosted.state.borrow().leader_epoch();
+        let is_current = match share_state::read(shard, &served.key, leader_epoch).await {
+            Ok(stored) => digest.agrees_with(&stored),
+            Err(error) => for_member(error).code == ErrorCode::CoordinatorNotAvailable,
+        };
+        if !is_current {
+            shard.shares.remove(served);
+        }
+    }
+    served.checked_at.set(shard.now().mono);
+    served.checkers.take();
 }
 
 /// The offset at which a group begins, by `share.auto.offset.reset`.
@@ -105,10 +131,11 @@ pub(super) async fn first_offset(
 }
 
 /// Has the share coordinator store changes, and answers the requests that have made them.
-async fn write(shard: &Rc<Shard>, served: &Served, changes: ShareState) {
-    let writers = served.writers.take();
+async fn write(shard: &Rc<Shard>, served: &Served, changes: ShareState, digest: &mut Digest) {
+    let (writers, written) = (served.writers.take(), Digest::of(&changes));
     let result = share_state::write(shard, &served.key, changes).await;
     let result = result.map_err(for_member);
+    digest.add(written, result.is_ok());
     let rules = shard.share_settings(&served.key.group).rules;
     let has_news = served.with(|state| {
         let before = state.next_offset(&rules).filter(|_| state.is_start_safe());
@@ -122,7 +149,7 @@ async fn write(shard: &Rc<Shard>, served: &Served, changes: ShareState) {
         writer.send(result.clone());
     }
     match result.map_err(|error| error.code) {
-        Ok(()) => {}
+        Ok(()) => served.checked_at.set(shard.now().mono),
         Err(ErrorCode::CoordinatorNotAvailable) => {
             sleep(Duration::from_millis(SHARE_RETRY_MS)).await;
         }

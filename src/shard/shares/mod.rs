@@ -27,7 +27,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::TopicPartition;
-use crate::base::limits::CACHED_SHARE_GROUPS_MAX;
+use crate::base::limits::{CACHED_SHARE_GROUPS_MAX, SHARE_CHECK_INTERVAL_MS};
 use crate::calls::share::Member;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::ShareGroupSettings;
@@ -119,15 +119,20 @@ impl Shard {
         if let Some(error) = hosted.state.borrow().refusal() {
             return Err(error);
         }
+        let now = self.now().mono;
         if let Some(served) = self.shares.get(group, partition) {
-            served.join(member);
+            // The group may have been empty, and its offsets reset, while an old session has kept the share-partition.
+            let is_stale = served.checked_at.get().plus_ms(SHARE_CHECK_INTERVAL_MS) <= now;
+            if served.join(member) || is_stale {
+                served.ask_for_check();
+            }
             return Ok(served);
         }
         let key = ShareKey {
             group: group.clone(),
             partition,
         };
-        let served = Rc::new(Served::new(key, hosted, self.shares.number()));
+        let served = Rc::new(Served::new(key, hosted, self.shares.number(), now));
         let mut all = self.shares.served.borrow_mut();
         let groups = all.entry(partition).or_default();
         groups.insert(group.clone(), served.clone());

@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use crate::base::MonoMs;
 use crate::calls::share::{Member, SessionId};
 use crate::protocol::ErrorCode;
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::shares::outbox::Outbox;
-use crate::shard::timer::TaskBell;
+use crate::shard::timer::{TaskBell, in_time};
 use crate::share_partition::SharePartition;
 use crate::share_state::{ShareKey, StateError};
 
@@ -26,6 +27,10 @@ pub struct Served {
     pub watchers: RefCell<BTreeMap<u64, Rc<TaskBell>>>,
     /// The requests that wait for the next write.
     pub writers: RefCell<Vec<Sender<Result<(), StateError>>>>,
+    /// The requests that wait until the state is compared with the stored one. `None` if no comparison is due.
+    pub checkers: RefCell<Option<Vec<Sender<()>>>>,
+    /// The time of the last comparison or write.
+    pub checked_at: Cell<MonoMs>,
     /// Wakes the task that keeps the share-partition.
     pub keeper: TaskBell,
     /// True while a task writes to the dead-letter topic.
@@ -43,7 +48,7 @@ enum Phase {
 }
 
 impl Served {
-    pub fn new(key: ShareKey, hosted: Rc<Hosted>, edition: u64) -> Served {
+    pub fn new(key: ShareKey, hosted: Rc<Hosted>, edition: u64, now: MonoMs) -> Served {
         Served {
             key,
             hosted,
@@ -52,6 +57,8 @@ impl Served {
             edition: Cell::new(edition),
             watchers: RefCell::default(),
             writers: RefCell::default(),
+            checkers: RefCell::default(),
+            checked_at: Cell::new(now),
             keeper: TaskBell::default(),
             is_archiving: Cell::new(false),
             outbox: Cell::new(None),
@@ -85,6 +92,7 @@ impl Served {
     pub fn close(&self) {
         self.phase.replace(Phase::Closed);
         self.writers.take();
+        self.checkers.take();
         self.wake_watchers();
         self.keeper.ring();
     }
@@ -111,10 +119,31 @@ impl Served {
         receiver
     }
 
-    /// A member fetches. Its locks belong to this session from now on.
-    pub fn join(&self, member: &Member) {
+    /// Has the state compared with the stored one. The share-partition is closed if they differ.
+    pub fn ask_for_check(&self) {
+        self.checkers.borrow_mut().get_or_insert_default();
+        self.keeper.ring();
+    }
+
+    /// True until that comparison has ended.
+    pub fn is_check_due(&self) -> bool {
+        self.checkers.borrow().is_some()
+    }
+
+    /// Waits for the end of that comparison, at most for this time.
+    pub async fn checked(&self, ms: u64) {
+        let (sender, receiver) = oneshot();
+        match self.checkers.borrow_mut().as_mut() {
+            Some(checkers) => checkers.push(sender),
+            None => return,
+        }
+        in_time(ms, receiver).await;
+    }
+
+    /// A member fetches. Its locks belong to this session from now on. Returns true if the session is new here.
+    pub fn join(&self, member: &Member) -> bool {
         let mut members = self.members.borrow_mut();
-        members.insert(member.id.clone(), member.session);
+        members.insert(member.id.clone(), member.session) != Some(member.session)
     }
 
     /// True if this is the member's latest session, and it has not ended.
