@@ -343,7 +343,11 @@ impl ClusterImage {
     }
 
     pub fn share_group(&self, group_id: &str) -> ShareGroupSettings {
-        let own = self.resource_configs(GROUP_RESOURCE, group_id);
+        let mut own = self.resource_configs(GROUP_RESOURCE, group_id);
+        let given = self.settings.group_overrides();
+        for (_, name, value) in given.filter(|(group, ..)| *group == group_id) {
+            own.entry(name.into()).or_insert_with(|| value.into());
+        }
         self.settings.share_group(&own)
     }
 
@@ -353,11 +357,13 @@ impl ClusterImage {
         records.map(|it| &*it.resource_name).collect()
     }
 
-    /// The groups that have a value of their own for a setting.
+    /// The groups that have a value for a setting: their own, or from `ringlog.group.overrides`. A group may come twice.
     pub fn groups_with_setting<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
         let records = self.carried.configs(GROUP_RESOURCE, None);
         let records = records.filter(move |it| it.name == name && it.value.is_some());
-        records.map(|it| &*it.resource_name)
+        let given = self.settings.group_overrides();
+        let given = given.filter_map(move |(group, it, _)| (it == name).then_some(group));
+        records.map(|it| &*it.resource_name).chain(given)
     }
 
     /// The SCRAM credential of a user.

@@ -452,6 +452,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The listener whose certificate and users protect the admin port. Default: the port is open.");
     string "ringlog.advertise" = "broker", one_of(&["broker", "per-core"]),
         in_effect("Clients see the broker as one node, or each core as a node with its own port.");
+    list "ringlog.group.overrides" = "", distinct, dynamic,
+        in_effect("Ringlog's own settings of groups, as GROUP:NAME:VALUE. Kafka's controllers refuse them in a group itself.");
     string "ringlog.oauthbearer.groups.claim.name",
         in_effect("The claim with the groups of a token. ACLs and super.users name them as Group:NAME.");
     string "ringlog.oauthbearer.roles.claim.name",

@@ -2,10 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::BrokerConfig;
 use super::def::Value;
+use super::{BrokerConfig, GROUP_CONFIGS};
 
 pub const DEAD_LETTER_AFTER_MS: &str = "ringlog.deadletterqueue.after.ms";
+
+/// Gives Ringlog's settings to groups. Kafka's controllers store unknown settings only for brokers.
+const GROUP_OVERRIDES: &str = "ringlog.group.overrides";
 
 /// The settings of a share group. Its own settings override the broker's.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -97,6 +100,18 @@ impl BrokerConfig {
         }
     }
 
+    /// The settings that the broker gives to single groups: the group, the name and the value.
+    pub fn group_overrides(&self) -> impl Iterator<Item = (&str, &str, &str)> {
+        self.override_texts().iter().filter_map(|it| split(it))
+    }
+
+    fn override_texts(&self) -> &[String] {
+        match self.values.get(GROUP_OVERRIDES) {
+            Some(Some(Value::List(texts))) => texts,
+            _ => &[],
+        }
+    }
+
     pub fn share_state(&self) -> ShareStateSettings {
         let int = |name: &str| self.int(&format!("share.coordinator.{name}"));
         ShareStateSettings {
@@ -127,7 +142,7 @@ impl BrokerConfig {
         value == Some(&Some(Value::Boolean(true)))
     }
 
-    /// Checks that the defaults for share groups are within their bounds.
+    /// Checks that the defaults for share groups are within their bounds, and the settings for single groups.
     pub(super) fn check_share_groups(&self) -> Result<(), String> {
         for name in BOUNDED {
             let (least, most) = self.share_bounds(name);
@@ -139,7 +154,8 @@ impl BrokerConfig {
                 ));
             }
         }
-        Ok(())
+        let mut overrides = self.override_texts().iter();
+        overrides.try_for_each(|text| check_override(text))
     }
 
     fn share_bounds(&self, name: &str) -> (i32, i32) {
@@ -151,6 +167,31 @@ impl BrokerConfig {
         let number = self.number(name).and_then(|it| it.try_into().ok());
         number.expect("an INT with a default")
     }
+}
+
+/// Splits `GROUP:NAME:VALUE`. The group may have colons.
+fn split(text: &str) -> Option<(&str, &str, &str)> {
+    let (rest, value) = text.rsplit_once(':')?;
+    let (group, name) = rest.rsplit_once(':')?;
+    Some((group, name, value))
+}
+
+fn check_override(text: &str) -> Result<(), String> {
+    let Some((_, name, value)) = split(text).filter(|(group, ..)| !group.is_empty()) else {
+        return Err(format!(
+            "{GROUP_OVERRIDES} has {text:?}: write GROUP:NAME:VALUE"
+        ));
+    };
+    let mut own = GROUP_CONFIGS
+        .iter()
+        .filter(|it| it.name.starts_with("ringlog."));
+    let Some(def) = own.find(|def| def.name == name) else {
+        return Err(format!(
+            "{GROUP_OVERRIDES} has {text:?}: {name} is not one of Ringlog's own settings of groups"
+        ));
+    };
+    let parsed = def.parse(value).map(drop);
+    parsed.map_err(|why| format!("{GROUP_OVERRIDES} has {text:?}: {why}"))
 }
 
 impl ShareOffsetReset {
@@ -220,6 +261,24 @@ mod tests {
         assert_eq!(settings.record_locks_max, 300);
         assert_eq!(settings.dead_letter_topic.as_deref(), Some("dlq.jobs"));
         assert!(BrokerConfig::parse(&[("group.share.record.lock.duration.ms", "1000")]).is_err());
+    }
+
+    #[test]
+    fn the_broker_gives_groups_only_valid_settings_of_its_own() {
+        let parse = |text: &str| BrokerConfig::parse(&[(GROUP_OVERRIDES, text)]);
+        let (broker, _) = parse("a:b:ringlog.deadletterqueue.after.ms:2000").unwrap();
+        assert!(
+            broker
+                .group_overrides()
+                .eq([("a:b", DEAD_LETTER_AFTER_MS, "2000")])
+        );
+        for wrong in [
+            "ringlog.deadletterqueue.after.ms:2000",
+            "a:ringlog.deadletterqueue.after.ms:1",
+            "a:share.delivery.count.limit:3",
+        ] {
+            assert!(parse(wrong).is_err(), "{wrong}");
+        }
     }
 
     #[test]

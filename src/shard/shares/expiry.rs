@@ -29,7 +29,8 @@ use crate::shard::timer::sleep;
 /// Starts a task for each group that has got the setting since the last call.
 pub fn follow_settings(shard: &Rc<Shard>) {
     let image = shard.image();
-    if shard.shares.expiring_as_of.replace(image.version()) == image.version() {
+    let version = Some(image.version());
+    if shard.shares.expiring_as_of.replace(version) == version {
         return;
     }
     for group in image.groups_with_setting(DEAD_LETTER_AFTER_MS) {

@@ -48,7 +48,7 @@ pub struct Shares {
     /// The groups whose old records are looked for.
     expiring: RefCell<BTreeSet<Arc<str>>>,
     /// The version of the last image that was searched for such groups.
-    expiring_as_of: Cell<i64>,
+    expiring_as_of: Cell<Option<i64>>,
     last_number: Cell<u64>,
 }
 
