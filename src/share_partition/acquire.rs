@@ -96,12 +96,22 @@ impl SharePartition {
     }
 
     /// Sends the available records before the offset `young` to the dead-letter topic, as far as they may be in flight.
-    pub fn give_up(&mut self, (from, log): (Offset, &[LogBatch]), young: Offset, rules: &Rules) {
+    /// Returns the offset that it has reached.
+    pub fn give_up(
+        &mut self,
+        (from, log): (Offset, &[LogBatch]),
+        young: Offset,
+        rules: &Rules,
+    ) -> Offset {
+        let Some(head) = log.first() else {
+            return from;
+        };
+        self.skip(Span::new(from, head.span.first.plus(-1)));
+        self.advance();
+        let end = young.min(self.end().plus(self.room(rules).max(0)));
         let mut next = from;
         for batch in log {
             self.skip(Span::new(next, batch.span.first.plus(-1)));
-            self.advance();
-            let end = young.min(self.end().plus(self.room(rules).max(0)));
             let span = batch.span.within(Span::new(from, end.plus(-1)));
             if batch.is_skipped {
                 self.skip(span);
@@ -117,6 +127,7 @@ impl SharePartition {
             }
         }
         self.advance();
+        next.min(end)
     }
 
     /// Puts offsets in flight that were never delivered, from the first of `rest` on. It ends with a batch of the log,

@@ -11,11 +11,12 @@
 //!
 //! Locks exist only in memory. Every other step is first a [`Change`], which takes effect when the share coordinator has
 //! stored it. One write is in flight at a time, with all changes since the last one. A record is `Archiving` only if its
-//! group has a dead-letter topic, until that topic has it.
+//! group has a dead-letter topic, until that topic has it. A record with a [`delay`] is `Waiting` before it is available.
 
 mod acknowledge;
 mod acquire;
 pub mod dead_letter;
+pub mod delay;
 pub mod digest;
 pub mod sender;
 pub mod session;
@@ -28,7 +29,7 @@ use std::sync::Arc;
 pub use acknowledge::{Acknowledgement, check_acknowledgements};
 pub use acquire::{AcquireMode, Acquired, LogBatch, Wish};
 
-use crate::base::{LeaderEpoch, MonoMs, Offset};
+use crate::base::{LeaderEpoch, MonoMs, Offset, TimestampMs};
 use crate::share_state::{ShareState, StateBatch};
 
 /// Neighbouring offsets, including both ends.
@@ -66,6 +67,14 @@ pub struct Rules {
     pub in_flight_max: i64,
     pub may_renew: bool,
     pub has_dead_letters: bool,
+    /// The longest time for which a record waits after its timestamp. With 0, no header is read.
+    pub delay_ms_max: i64,
+}
+
+impl Rules {
+    pub fn has_delays(&self) -> bool {
+        self.delay_ms_max > 0
+    }
 }
 
 /// The reasons why a record goes to the dead-letter topic.
@@ -87,8 +96,13 @@ pub struct Undeliverable {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum State {
+    /// It becomes available at this time.
+    Waiting(TimestampMs),
     Available,
-    Acquired { member: Arc<str>, until: MonoMs },
+    Acquired {
+        member: Arc<str>,
+        until: MonoMs,
+    },
     Acknowledged,
     Archiving(Cause),
     Archived,
@@ -98,7 +112,7 @@ impl State {
     /// Kafka's number for the state.
     fn code(&self) -> i8 {
         match self {
-            State::Available => 0,
+            State::Waiting(_) | State::Available => 0,
             State::Acquired { .. } => 1,
             State::Acknowledged => 2,
             State::Archiving(_) => 3,
@@ -184,6 +198,8 @@ pub struct SharePartition {
     /// False while the next leader could choose a later start offset.
     is_start_safe: bool,
     is_write_due: bool,
+    /// No run waits for an earlier time.
+    next_due: Option<TimestampMs>,
 }
 
 impl SharePartition {
@@ -198,6 +214,7 @@ impl SharePartition {
             runs: BTreeMap::new(),
             is_start_safe,
             is_write_due: false,
+            next_due: None,
         };
         for batch in &stored.batches {
             let first = batch.first_offset.max(partition.end());
@@ -220,8 +237,13 @@ impl SharePartition {
 
     /// The first offset that a member could acquire, if the log has it. `None` if too many records are in flight.
     pub fn next_offset(&self, rules: &Rules) -> Option<Offset> {
-        let mut next = self.start;
-        for run in self.runs.values() {
+        self.next_offset_from(self.start, rules)
+    }
+
+    /// The same from an offset on, which must not be after the [`end`](Self::end).
+    pub fn next_offset_from(&self, from: Offset, rules: &Rules) -> Option<Offset> {
+        let mut next = from.max(self.start);
+        for run in self.overlapping(Span::new(next, Offset(i64::MAX))) {
             if next < run.span.first || run.is_available() {
                 return Some(next);
             }
@@ -332,8 +354,10 @@ impl SharePartition {
         for run in self.runs.values_mut() {
             match run.change.take_if(|change| change.is_sent) {
                 Some(change) if is_durable => run.state = change.to,
-                // The dead-letter topic must not get these records again.
-                Some(change) if matches!(run.state, State::Archiving(_)) => {
+                // The dead-letter topic must not get these records again, and merged runs must not stay apart there.
+                Some(change)
+                    if matches!(run.state, State::Archiving(_)) || run.state.is_finished() =>
+                {
                     run.change = Change::to(change.to);
                     self.is_write_due = true;
                 }
@@ -346,6 +370,10 @@ impl SharePartition {
 
     /// The number of further offsets that may be in flight.
     fn room(&self, rules: &Rules) -> i64 {
+        if rules.has_delays() {
+            let (for_locks, for_all) = self.rooms(rules);
+            return for_locks.min(for_all);
+        }
         rules.in_flight_max - (self.end().get() - self.start.get())
     }
 

@@ -1,5 +1,6 @@
 //! Single rules, and random histories beside a model that has one entry for each offset.
 
+mod delays;
 mod model;
 
 use super::dead_letter::{OFFSET, Origin, dead_letters};
@@ -15,6 +16,7 @@ const RULES: Rules = Rules {
     in_flight_max: 100,
     may_renew: true,
     has_dead_letters: false,
+    delay_ms_max: 0,
 };
 
 fn span(first: i64, last: i64) -> Span {

@@ -10,7 +10,7 @@ type Rank = (i16, i8);
 
 /// The batches from `start` on, sorted, disjoint and as few as possible. Each record gets its highest state, so neither the
 /// order of changes nor their repetition matters.
-pub(super) fn merge<'a>(
+pub(crate) fn merge<'a>(
     batches: impl IntoIterator<Item = &'a StateBatch>,
     start: Offset,
 ) -> Vec<StateBatch> {

@@ -13,6 +13,8 @@ mod state;
 #[cfg(test)]
 mod tests;
 
+#[cfg(test)]
+pub(crate) use batches::merge;
 pub use coordinator::{Coordinator, Request, Response};
 pub use operation::{Operation, Outcome};
 pub use state::{NO_START_OFFSET, ShareKey, ShareState, StateBatch, StateError, general_message};

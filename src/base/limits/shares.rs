@@ -8,6 +8,20 @@ pub const SHARE_READ_BYTES_MAX: usize = 4 << 20;
 /// and a member can give each its own state. With those in flight, they must fit in [`SHARE_STATE_BATCHES_MAX`].
 pub const SHARE_BATCH_EXCESS_MAX: i64 = 20_000;
 
+/// The unfinished records of a share-partition with delayed delivery, including those that wait. Each may need a batch of the
+/// state, and another one for the finished records after it.
+pub const SHARE_UNFINISHED_MAX: i64 = 10_000;
+const _: () =
+    assert!(2 * SHARE_UNFINISHED_MAX + SHARE_BATCH_EXCESS_MAX <= SHARE_STATE_BATCHES_MAX as i64);
+
+/// The decompressed bytes after which one search for delayed records begins no further batch.
+pub const DELAY_SCAN_BYTES_MAX: usize = 16 << 20;
+
+/// The sleep of a share-partition with waiting records. Each look visits all of them, so records that are due at almost the
+/// same time wake together. The clock and the settings can change during a long sleep.
+pub const DELAY_SLEEP_MS_MIN: i64 = 20;
+pub const DELAY_SLEEP_MS_MAX: i64 = 1_000;
+
 /// The partitions of a share session beyond those that exist. A client may know a topic before this broker does.
 pub const SHARE_SESSION_UNKNOWN_PARTITIONS_MAX: usize = 1000;
 

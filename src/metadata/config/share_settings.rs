@@ -33,6 +33,8 @@ pub struct ShareGroupSettings {
     pub dead_letter_copies_record: bool,
     /// The age at which a record that nobody has acknowledged goes to the dead-letter topic.
     pub dead_letter_after_ms: Option<i64>,
+    /// The longest time for which a header delays a record. With 0, it has no effect.
+    pub delay_ms_max: i64,
 }
 
 /// The start of a new share-partition (`share.auto.offset.reset`).
@@ -95,6 +97,7 @@ impl BrokerConfig {
             may_renew: !text("share.renew.acknowledge.enable").eq_ignore_ascii_case("false"),
             dead_letter_topic: (!dead_letter_topic.is_empty()).then(|| dead_letter_topic.into()),
             dead_letter_after_ms: text(DEAD_LETTER_AFTER_MS).parse().ok(),
+            delay_ms_max: text("ringlog.delivery.delay.max.ms").parse().unwrap_or(0),
             dead_letter_copies_record: text("errors.deadletterqueue.copy.record.enable")
                 .eq_ignore_ascii_case("true"),
         }

@@ -16,7 +16,7 @@ use crate::shard::Shard;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::watch::Watch;
 use crate::shard::shares::served::Served;
-use crate::shard::shares::{Settings, pieces};
+use crate::shard::shares::{Settings, delays, pieces};
 use crate::shard::timer::TaskBell;
 use crate::share_partition::{Acquired, LogBatch, Span};
 
@@ -69,7 +69,7 @@ async fn acquire_one(
         shard.shares.remove(served);
         return Err(error);
     }
-    let (seen, wanted) = look(served, settings);
+    let (seen, wanted) = look(served, Offset::ZERO, settings);
     let mut part = SharePart {
         seen,
         ..SharePart::default()
@@ -90,17 +90,28 @@ async fn acquire_one(
     }
     let batches = pieces::batches(&read.pieces, end.plus(budget.wish.records_max)).await;
     let batches = batches.map_err(|error| hosted.read_failed(&error))?;
+    let (rules, mut delays) = (&settings.rules, None);
+    if rules.has_delays() {
+        let unseen = served.with(|state| state.first_unseen(from));
+        let (unseen, now) = (unseen.unwrap_or(from), shard.now().wall);
+        let found = delays::find((&read.pieces, &batches), unseen, now, rules).await;
+        delays = found.map_err(|error| hosted.read_failed(&error))?;
+    }
     // A compaction may have removed aborted transactions of these batches from the log's list.
     if hosted.changes() != changes || !served.has(&job.member) {
         return Ok(SharePart::default());
     }
-    let log = log_batches(hosted, &batches, settings);
+    let mut log = log_batches(hosted, &batches, settings);
+    if let Some(delays) = delays {
+        served.with(|state| state.postpone((from, &mut log), &delays, rules));
+        served.keeper.ring();
+    }
     let (member, now) = (&job.member.id, shard.now().mono);
     let acquired =
-        served.with(|state| state.acquire(member, budget.wish, (from, &log), &settings.rules, now));
+        served.with(|state| state.acquire(member, budget.wish, (from, &log), rules, now));
     part.acquired = acquired.unwrap_or_default();
     let Some(extent) = extent_of(&batches, &part.acquired) else {
-        // Another member was faster, or the records were aborted. Later ones may be available.
+        // Another member was faster, or the records are aborted or wait. Later ones may be available.
         return Ok(if batches.is_empty() {
             part
         } else {
@@ -113,8 +124,13 @@ async fn acquire_one(
     Ok(part)
 }
 
-/// The state of a share-partition. If records can be acquired, also their first offset and the end of those in flight.
-pub(super) fn look(served: &Served, settings: &Settings) -> (Seen, Option<(Offset, Offset)>) {
+/// The state of a share-partition. If records from an offset on can be acquired, also their first offset and the end of those
+/// in flight.
+pub(super) fn look(
+    served: &Served,
+    from: Offset,
+    settings: &Settings,
+) -> (Seen, Option<(Offset, Offset)>) {
     let offsets = served.hosted.state.borrow().offsets();
     let readable_end = match settings.group.read_committed {
         true => offsets.last_stable,
@@ -125,10 +141,11 @@ pub(super) fn look(served: &Served, settings: &Settings) -> (Seen, Option<(Offse
         high_watermark: None,
     };
     let wanted = served.with(|state| {
+        state.drop_waiting_before(offsets.log_start);
         if state.next_offset(&settings.rules)? < offsets.log_start {
             state.skip_to(offsets.log_start);
         }
-        let from = state.next_offset(&settings.rules)?;
+        let from = state.next_offset_from(from, &settings.rules)?;
         if from < readable_end && !state.is_start_safe() {
             state.secure_start();
             served.keeper.ring();

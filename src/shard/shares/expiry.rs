@@ -3,12 +3,13 @@
 //! This also works while the group has no members. Each shard regularly asks the group's coordinator for its partitions,
 //! and visits those that it leads, like a member.
 
+use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::limits::{EXPIRY_INTERVAL_MS_MAX, EXPIRY_INTERVAL_MS_MIN, SHARE_READ_BYTES_MAX};
-use crate::base::{Offset, PartitionIndex, TopicPartition};
+use crate::base::{Offset, PartitionIndex, TimestampMs, TopicPartition};
 use crate::calls::share::{Member, ShareWatchJob};
 use crate::group::ListShares;
 use crate::io::executor::yield_to_io;
@@ -23,7 +24,7 @@ use crate::shard::Shard;
 use crate::shard::coordinators::route::{ask, find_coordinator};
 use crate::shard::shares::acquire::{await_checks, log_batches, look, read};
 use crate::shard::shares::served::Served;
-use crate::shard::shares::{dead_letters, keeper, pieces};
+use crate::shard::shares::{dead_letters, delays, keeper, pieces};
 use crate::shard::timer::sleep;
 
 /// Starts a task for each group that has got the setting since the last call.
@@ -118,10 +119,9 @@ fn visit(shard: &Rc<Shard>, member: &Arc<Member>, partition: TopicPartition, aft
         await_checks(&shard, [&served].into_iter()).await;
         let young = ShareOffsetReset::ByDurationMs(after_ms);
         if let Ok(young) = keeper::first_offset(&shard, &served, young).await {
-            while give_up_some(&shard, &served, &member, young)
-                .await
-                .is_some()
-            {
+            let mut next = Offset::ZERO;
+            while let Some(reached) = give_up_some(&shard, &served, &member, next..young).await {
+                next = reached;
                 yield_to_io().await;
             }
         }
@@ -129,21 +129,21 @@ fn visit(shard: &Rc<Shard>, member: &Arc<Member>, partition: TopicPartition, aft
     });
 }
 
-/// Gives up records before an offset, or waits until that may be possible. `None` if the visit is over.
+/// Gives up records with old timestamps, or waits until that may be possible. Returns the offset at which the visit goes on.
 async fn give_up_some(
     shard: &Rc<Shard>,
     served: &Served,
     member: &Arc<Member>,
-    young: Offset,
-) -> Option<()> {
-    let settings = shard.share_settings(&member.group);
+    old: Range<Offset>,
+) -> Option<Offset> {
+    let (settings, young) = (shard.share_settings(&member.group), old.end);
     if served.is_closed() || served.failure().is_some() || !settings.rules.has_dead_letters {
         return None;
     }
     // Otherwise the next visit would begin at the end of the log again.
     served.with(|state| state.secure_start());
     served.keeper.ring();
-    let (seen, wanted) = look(served, &settings);
+    let (seen, wanted) = look(served, old.start, &settings);
     let Some((from, end)) = wanted else {
         // The state is loading, or too many records are in flight.
         let has_old = served.with(|state| state.end() < young) != Some(false);
@@ -156,7 +156,7 @@ async fn give_up_some(
             return None;
         }
         shard.ask(shard.id, job).await;
-        return (served.edition() != seen.edition).then_some(());
+        return (served.edition() != seen.edition).then_some(old.start);
     };
     if from >= young {
         return None;
@@ -167,6 +167,12 @@ async fn give_up_some(
         .ok()?;
     let end = end.plus(settings.rules.in_flight_max).min(young);
     let batches = pieces::batches(&read.pieces, end).await.ok()?;
+    let (rules, now, mut delays) = (&settings.rules, shard.now().wall, None);
+    if rules.has_delays() {
+        let since = TimestampMs(now.0.saturating_sub(settings.group.dead_letter_after_ms?));
+        let found = delays::find((&read.pieces, &batches), from, since, rules).await;
+        delays = found.ok()?;
+    }
     if batches.is_empty() || hosted.changes() != changes {
         return None;
     }
@@ -174,7 +180,17 @@ async fn give_up_some(
     for (batch, found) in log.iter_mut().zip(&batches) {
         batch.is_skipped |= found.header.attributes.is_control();
     }
-    served.with(|state| state.give_up((from, &log), young, &settings.rules))?;
+    let (reached, has_woken) = served.with(|state| {
+        // Records that have not been available for long enough step aside for this moment.
+        if let Some(delays) = &delays {
+            state.postpone((from, &mut log), delays, rules);
+        }
+        let reached = state.give_up((from, &log), young, rules);
+        (reached, state.wake(rules, now))
+    })?;
+    if has_woken {
+        served.begin_edition(shard.shares.number());
+    }
     served.keeper.ring();
-    Some(())
+    Some(reached)
 }

@@ -1,10 +1,10 @@
-//! The task of a share-partition. It loads the state, writes its changes, and ends the locks whose time is over.
+//! The task of a share-partition. It loads the state, writes its changes, and ends the locks and delays whose time is over.
 
 use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::Offset;
-use crate::base::limits::SHARE_RETRY_MS;
+use crate::base::limits::{DELAY_SLEEP_MS_MAX, DELAY_SLEEP_MS_MIN, SHARE_RETRY_MS};
 use crate::calls::shard::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, OffsetQuery};
 use crate::metadata::config::ShareOffsetReset;
 use crate::partition::Isolation;
@@ -40,23 +40,42 @@ pub async fn keep(shard: Rc<Shard>, served: Rc<Served>) {
                 outbox,
             ));
         }
-        let (rules, now) = (shard.share_settings(&served.key.group).rules, shard.now());
+        let (settings, now) = (shard.share_settings(&served.key.group), shard.now());
+        let rules = &settings.rules;
+        if served.with(|state| state.wake(rules, now.wall)) == Some(true) {
+            served.begin_edition(shard.shares.number());
+        }
         let due = served.with(|state| {
             if served.is_unused() {
                 // The next member must not begin at a later end of the log.
                 state.secure_start();
             }
-            state.expire(&rules, now.mono);
+            if rules.has_delays() {
+                state.merge_finished();
+            }
+            state.expire(rules, now.mono);
             state.next_write()
         });
+        let next_due = served.with(|state| state.next_due()).flatten();
+        // Otherwise each search for old records would read the waiting ones again.
+        let is_kept = next_due.is_some() && settings.group.dead_letter_after_ms.is_some();
         if let Some(changes) = due.flatten() {
             write(&shard, &served, changes, &mut digest).await;
-        } else if served.is_unused() {
+        } else if served.is_unused() && !is_kept {
             shard.shares.remove(&served);
         } else {
             let expiry = served.with(|state| state.next_expiry()).flatten();
-            let left = expiry.map(|it| Duration::from_millis(it.0.saturating_sub(now.mono.0)));
-            served.keeper.rung_within(left).await;
+            let of_locks = expiry.map(|it| it.0.saturating_sub(now.mono.0));
+            let of_delays = next_due.map(|it| it.0.saturating_sub(now.wall.0));
+            let of_delays = of_delays.map(|ms| {
+                ms.clamp(DELAY_SLEEP_MS_MIN, DELAY_SLEEP_MS_MAX)
+                    .unsigned_abs()
+            });
+            let left = of_locks.into_iter().chain(of_delays).min();
+            served
+                .keeper
+                .rung_within(left.map(Duration::from_millis))
+                .await;
         }
     }
 }
@@ -138,9 +157,13 @@ async fn write(shard: &Rc<Shard>, served: &Served, changes: ShareState, digest: 
     digest.add(written, result.is_ok());
     let rules = shard.share_settings(&served.key.group).rules;
     let has_news = served.with(|state| {
+        // The search for old records may have passed available ones, and wait for room at the end.
+        let is_full =
+            |state: &SharePartition| state.next_offset_from(state.end(), &rules).is_none();
         let before = state.next_offset(&rules).filter(|_| state.is_start_safe());
+        let was_full = is_full(state);
         state.written(result.is_ok());
-        state.next_offset(&rules) != before
+        state.next_offset(&rules) != before || was_full != is_full(state)
     });
     if has_news == Some(true) {
         served.begin_edition(shard.shares.number());

@@ -14,6 +14,7 @@
 pub(crate) mod acknowledge;
 pub(crate) mod acquire;
 pub(crate) mod dead_letters;
+mod delays;
 mod destination;
 pub(crate) mod expiry;
 pub(crate) mod keeper;
@@ -153,6 +154,7 @@ impl Settings {
             in_flight_max: group.record_locks_max as i64,
             may_renew: group.may_renew,
             has_dead_letters: group.dead_letter_topic.is_some() && image.share_version() >= 2,
+            delay_ms_max: group.delay_ms_max,
         };
         Settings { group, rules }
     }
