@@ -18,6 +18,7 @@ mod acquire;
 pub mod dead_letter;
 pub mod delay;
 pub mod digest;
+pub mod overdue;
 pub mod sender;
 pub mod session;
 #[cfg(test)]

@@ -278,16 +278,21 @@ fn dead_letters_show_no_topic_that_a_client_may_not_read() {
     root.call(3, &CreateAclsRequest::default().with_creations(acls.into()));
     let mut ann = open(json!({}));
     ann.configure(32, "a", "share.auto.offset.reset", Some("earliest"));
-    let config = AlterableConfig::default()
-        .with_name(text(AFTER_MS))
-        .with_value(Some(text("1000")));
-    let group = AlterConfigsResource::default()
-        .with_resource_type(32)
-        .with_resource_name(text("a"))
-        .with_configs(vec![config]);
-    let asked = IncrementalAlterConfigsRequest::default().with_resources(vec![group]);
-    let refusal = ann.call(1, &asked).responses[0].error_code;
-    assert_eq!(refusal, CLUSTER_AUTHORIZATION_FAILED);
+    for (name, value) in [
+        (AFTER_MS, "1000"),
+        ("ringlog.deadletterqueue.skip.enable", "true"),
+    ] {
+        let config = AlterableConfig::default()
+            .with_name(text(name))
+            .with_value(Some(text(value)));
+        let group = AlterConfigsResource::default()
+            .with_resource_type(32)
+            .with_resource_name(text("a"))
+            .with_configs(vec![config]);
+        let asked = IncrementalAlterConfigsRequest::default().with_resources(vec![group]);
+        let refusal = ann.call(1, &asked).responses[0].error_code;
+        assert_eq!(refusal, CLUSTER_AUTHORIZATION_FAILED);
+    }
     let join = ShareGroupHeartbeatRequest::default()
         .with_group_id(text("a").into())
         .with_member_id(text("m"))

@@ -56,6 +56,13 @@ pub const DEAD_LETTER_SEARCH_BYTES_MAX: usize = 256 << 20;
 pub const EXPIRY_INTERVAL_MS_MIN: i64 = 1_000;
 pub const EXPIRY_INTERVAL_MS_MAX: i64 = 10_000;
 
+/// The ranges of a consumer group's overdue records after which one search begins no further batch. Their letters fill more
+/// than one batch of the usual size.
+pub const OVERDUE_RUNS_MAX: usize = 10_000;
+
+/// The partitions in one commit of the broker itself. Each is a record with the names of the group and the topic.
+pub const OVERDUE_COMMIT_PARTITIONS_MAX: usize = 500;
+
 /// The batches in the state of a share-partition. Its snapshot has 20 bytes for each, and must fit in one batch of the log
 /// (1 MiB by default). A leader has at most 10,000 records in flight, and [`SHARE_BATCH_EXCESS_MAX`] more.
 pub const SHARE_STATE_BATCHES_MAX: usize = 40_000;

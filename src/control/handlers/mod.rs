@@ -17,7 +17,7 @@ use super::draft::Draft;
 use crate::access::{Operation, ResourceType};
 use crate::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
 use crate::metadata::ApplyError;
-use crate::metadata::config::DEAD_LETTER_AFTER_MS;
+use crate::metadata::config::{DEAD_LETTER_AFTER_MS, DEAD_LETTER_SKIP};
 use crate::metadata::controller::ApiError;
 use crate::metadata::controller::operation::DELETE;
 use crate::metadata::controller::{AlterResource, Outcome, alter_configs};
@@ -111,9 +111,9 @@ fn alter_allowed(
         let access = &request.access;
         let allowed = access.check(Operation::AlterConfigs, resource, name);
         allowed.map_err(|_| refusal(resource))?;
-        // With this setting, the broker copies records that no member of the group has read, or may read.
+        // With these settings, the broker copies or skips records that no member of the group has read, or may read.
         let mut given = it.configs.iter().filter(|it| it.operation != DELETE);
-        if given.any(|it| it.name == DEAD_LETTER_AFTER_MS) {
+        if given.any(|it| it.name == DEAD_LETTER_AFTER_MS || it.name == DEAD_LETTER_SKIP) {
             let allowed = access.cluster(Operation::AlterConfigs);
             allowed.map_err(|_| refusal(ResourceType::Cluster))?;
         }

@@ -33,6 +33,7 @@ pub(in crate::metadata) const GROUP_CONFIGS: &[ConfigDef] = defs! {
     string "errors.deadletterqueue.topic.name" = "";
     boolean "errors.deadletterqueue.copy.record.enable" = "false";
     long "ringlog.deadletterqueue.after.ms", at_least(1000), internal;
+    boolean "ringlog.deadletterqueue.skip.enable", internal;
     long "ringlog.delivery.delay.max.ms", at_least(0), internal;
 };
 

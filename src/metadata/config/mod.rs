@@ -58,7 +58,8 @@ pub use listener::{Listener, security_protocol};
 pub use peers::{PeerSecurity, Peers};
 pub use security::{ListenerSecurity, Logins, SecurityProtocol};
 pub use share_settings::{
-    DEAD_LETTER_AFTER_MS, ShareGroupSettings, ShareOffsetReset, ShareStateSettings,
+    DEAD_LETTER_AFTER_MS, DEAD_LETTER_SKIP, ShareGroupSettings, ShareOffsetReset,
+    ShareStateSettings,
 };
 pub use tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
 pub use tokens::TokenSettings;

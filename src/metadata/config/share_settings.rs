@@ -6,6 +6,7 @@ use super::def::Value;
 use super::{BrokerConfig, GROUP_CONFIGS};
 
 pub const DEAD_LETTER_AFTER_MS: &str = "ringlog.deadletterqueue.after.ms";
+pub const DEAD_LETTER_SKIP: &str = "ringlog.deadletterqueue.skip.enable";
 
 /// Gives Ringlog's settings to groups. Kafka's controllers store unknown settings only for brokers.
 const GROUP_OVERRIDES: &str = "ringlog.group.overrides";
@@ -33,6 +34,8 @@ pub struct ShareGroupSettings {
     pub dead_letter_copies_record: bool,
     /// The age at which a record that nobody has acknowledged goes to the dead-letter topic.
     pub dead_letter_after_ms: Option<i64>,
+    /// True if the offsets of a consumer group are moved past such records.
+    pub skips_overdue: bool,
     /// The longest time for which a header delays a record. With 0, it has no effect.
     pub delay_ms_max: i64,
 }
@@ -97,6 +100,7 @@ impl BrokerConfig {
             may_renew: !text("share.renew.acknowledge.enable").eq_ignore_ascii_case("false"),
             dead_letter_topic: (!dead_letter_topic.is_empty()).then(|| dead_letter_topic.into()),
             dead_letter_after_ms: text(DEAD_LETTER_AFTER_MS).parse().ok(),
+            skips_overdue: text(DEAD_LETTER_SKIP).eq_ignore_ascii_case("true"),
             delay_ms_max: text("ringlog.delivery.delay.max.ms").parse().unwrap_or(0),
             dead_letter_copies_record: text("errors.deadletterqueue.copy.record.enable")
                 .eq_ignore_ascii_case("true"),

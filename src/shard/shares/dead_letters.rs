@@ -48,10 +48,7 @@ enum Failure {
 
 impl Failure {
     fn of(error: ErrorCode, topic: &str, last: Offset) -> Failure {
-        let why = format!(
-            "the request for topic {topic} has failed with {}",
-            error.name()
-        );
+        let why = refusal(error, topic);
         match error {
             ErrorCode::MessageTooLarge
             | ErrorCode::RecordListTooLarge
@@ -63,6 +60,11 @@ impl Failure {
             _ => Failure::Passing(why),
         }
     }
+}
+
+pub(super) fn refusal(error: ErrorCode, topic: &str) -> String {
+    let error = error.name();
+    format!("the request for topic {topic} has failed with {error}")
 }
 
 impl From<io::Error> for Failure {
@@ -171,14 +173,14 @@ fn up_to(waiting: &[Undeliverable], last: Offset) -> Vec<Span> {
     spans.map(cut).collect()
 }
 
-/// Fails with the reason if a group has no topic that takes its dead letters.
-pub async fn check_destination(shard: &Rc<Shard>, group: &Arc<str>) -> Result<(), String> {
+/// The topic that takes the dead letters of a group, or the reason why it has none.
+pub async fn check_destination(shard: &Rc<Shard>, group: &Arc<str>) -> Result<Arc<Topic>, String> {
     if shard.image().share_version() < 2 {
         return Err("dead-letter queues need the feature share.version=2".to_owned());
     }
     let name = shard.share_settings(group).group.dead_letter_topic.clone();
     match destination(shard, &name.unwrap_or_default(), Offset(-1)).await {
-        Ok(_) => Ok(()),
+        Ok(topic) => Ok(topic),
         Err(Failure::Passing(why) | Failure::Lasting(_, why)) => Err(why),
     }
 }

@@ -1,7 +1,7 @@
 //! Moves records that are older than `ringlog.deadletterqueue.after.ms` to the dead-letter topic of their share group.
 //!
 //! This also works while the group has no members. Each shard regularly asks the group's coordinator for its partitions,
-//! and visits those that it leads, like a member.
+//! and visits those that it leads, like a member. For a consumer group, [`Overdue`] does the work.
 
 use std::ops::Range;
 use std::rc::Rc;
@@ -23,6 +23,7 @@ use crate::protocol::messages::describe_share_group_offsets::{
 use crate::shard::Shard;
 use crate::shard::coordinators::route::{ask, find_coordinator};
 use crate::shard::shares::acquire::{await_checks, log_batches, look, read};
+use crate::shard::shares::overdue::Overdue;
 use crate::shard::shares::served::Served;
 use crate::shard::shares::{dead_letters, delays, keeper, pieces};
 use crate::shard::timer::sleep;
@@ -50,24 +51,23 @@ async fn watch_group(shard: Rc<Shard>, group: Arc<str>) {
         id: "".into(),
         session: (shard.id, 0),
     });
-    let mut has_warned = false;
+    let (mut overdue, mut has_warned) = (Overdue::new(&group), false);
     while let Some(after_ms) = shard.share_settings(&group).group.dead_letter_after_ms {
         let partitions = led_here(&shard, &group).await.unwrap_or_default();
-        if !partitions.is_empty() {
+        let result = if partitions.is_empty() {
+            overdue.visit(&shard).await
+        } else {
             // Without a topic for the letters, the records would be skipped.
-            match dead_letters::check_destination(&shard, &group).await {
-                Ok(()) => {
-                    has_warned = false;
-                    partitions
-                        .iter()
-                        .for_each(|it| visit(&shard, &member, *it, after_ms));
-                }
-                Err(why) if !std::mem::replace(&mut has_warned, true) => {
-                    tracing::warn!(%group, "{DEAD_LETTER_AFTER_MS} has no effect: {why}");
-                }
-                Err(_) => {}
+            let topic = dead_letters::check_destination(&shard, &group).await;
+            for partition in partitions.into_iter().filter(|_| topic.is_ok()) {
+                visit(&shard, &member, partition, after_ms);
             }
+            topic.map(drop)
+        };
+        if let Some(why) = result.as_ref().err().filter(|_| !has_warned) {
+            tracing::warn!(%group, "{DEAD_LETTER_AFTER_MS} cannot move records: {why}");
         }
+        has_warned = result.is_err();
         let pause_ms = (after_ms / 10).clamp(EXPIRY_INTERVAL_MS_MIN, EXPIRY_INTERVAL_MS_MAX);
         sleep(Duration::from_millis(pause_ms.unsigned_abs())).await;
     }
@@ -99,10 +99,27 @@ async fn led_here(shard: &Rc<Shard>, group: &Arc<str>) -> Option<Vec<TopicPartit
             all.extend(indexes.iter().map(|index| (topic, *index)));
         }
     }
-    let routes = all.into_iter();
-    let routes = routes.filter_map(|(id, index)| image.route(image.topic_by_id(id)?, index).ok());
-    let own = routes.filter(|route| route.owner == shard.id);
-    Some(own.map(|route| route.partition).collect())
+    let all = all.into_iter();
+    let all = all.map(|(topic, partition)| TopicPartition { topic, partition });
+    Some(own(shard, group, all))
+}
+
+/// Those partitions that this shard leads. The group's dead-letter topic is left out, or its letters would get letters for ever.
+pub(super) fn own(
+    shard: &Shard,
+    group: &Arc<str>,
+    all: impl Iterator<Item = TopicPartition>,
+) -> Vec<TopicPartition> {
+    let (image, settings) = (shard.image(), shard.share_settings(group));
+    let is_own = |id: &TopicPartition| {
+        let letters = settings.group.dead_letter_topic.as_deref();
+        let topic = image
+            .topic_by_id(id.topic)
+            .filter(|it| Some(&*it.name) != letters);
+        let route = topic.and_then(|topic| image.route(topic, id.partition).ok());
+        route.is_some_and(|route| route.owner == shard.id)
+    };
+    all.filter(is_own).collect()
 }
 
 /// Begins to look for old records in a partition, unless the last visit still lasts.
@@ -118,7 +135,7 @@ fn visit(shard: &Rc<Shard>, member: &Arc<Member>, partition: TopicPartition, aft
     shard.clone().spawn(async move {
         await_checks(&shard, [&served].into_iter()).await;
         let young = ShareOffsetReset::ByDurationMs(after_ms);
-        if let Ok(young) = keeper::first_offset(&shard, &served, young).await {
+        if let Ok(young) = keeper::first_offset(&shard, partition, young).await {
             let mut next = Offset::ZERO;
             while let Some(reached) = give_up_some(&shard, &served, &member, next..young).await {
                 next = reached;

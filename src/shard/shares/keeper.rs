@@ -3,8 +3,8 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::Offset;
 use crate::base::limits::{DELAY_SLEEP_MS_MAX, DELAY_SLEEP_MS_MIN, SHARE_RETRY_MS};
+use crate::base::{Offset, TopicPartition};
 use crate::calls::shard::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, OffsetQuery};
 use crate::metadata::config::ShareOffsetReset;
 use crate::partition::Isolation;
@@ -94,7 +94,7 @@ async fn load(
     let reset = settings.group.offset_reset;
     let is_new = stored.start_offset == NO_START_OFFSET;
     if is_new {
-        stored.start_offset = first_offset(shard, served, reset).await?;
+        stored.start_offset = first_offset(shard, served.key.partition, reset).await?;
     }
     let is_start_safe = !is_new || reset == ShareOffsetReset::Earliest;
     let state = SharePartition::new(&stored, is_start_safe, &settings.rules);
@@ -124,7 +124,7 @@ async fn check(shard: &Rc<Shard>, served: &Served, digest: &mut Digest) {
 /// The offset at which a group begins, by `share.auto.offset.reset`.
 pub(super) async fn first_offset(
     shard: &Rc<Shard>,
-    served: &Served,
+    partition: TopicPartition,
     reset: ShareOffsetReset,
 ) -> Result<Offset, ErrorCode> {
     let wanted = match reset {
@@ -133,7 +133,7 @@ pub(super) async fn first_offset(
         ShareOffsetReset::ByDurationMs(ms) => shard.now().wall.0.saturating_sub(ms).max(0),
     };
     let query = |timestamp| OffsetQuery {
-        partition: served.key.partition,
+        partition,
         timestamp,
         current_leader_epoch: -1,
         isolation: Isolation::ReadUncommitted,

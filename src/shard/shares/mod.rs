@@ -10,6 +10,7 @@
 //! | the dead-letter topic | [`dead_letters`] |
 //! | how each letter is written once | [`outbox`] |
 //! | records that nobody acknowledges in time | [`expiry`] |
+//! | the same for consumer groups | [`overdue`] |
 
 pub(crate) mod acknowledge;
 pub(crate) mod acquire;
@@ -18,7 +19,9 @@ mod delays;
 mod destination;
 pub(crate) mod expiry;
 pub(crate) mod keeper;
+mod offsets;
 pub(crate) mod outbox;
+pub(crate) mod overdue;
 mod pieces;
 pub(crate) mod served;
 

@@ -1,0 +1,272 @@
+//! `ringlog.deadletterqueue.after.ms` for consumer groups. The leader of a partition copies the records that the committed
+//! offset has not passed in time, and may then move that offset.
+//!
+//! The progress is stored as the offsets of another group. The [`Outbox`] finds a batch that was written after the last
+//! commit. No leader needs to be fenced: that batch names the highest offset with a letter, whoever asks.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use crate::base::limits::DEAD_LETTER_READ_BYTES_MAX;
+use crate::base::{MonoMs, Offset, TopicPartition};
+use crate::io::blocking;
+use crate::io::executor::yield_to_io;
+use crate::log::transactions::Fate;
+use crate::metadata::Topic;
+use crate::metadata::config::ShareOffsetReset;
+use crate::protocol::ErrorCode;
+use crate::protocol::records::{BatchBuilder, Batches};
+use crate::shard::Shard;
+use crate::shard::partitions::hosted::Hosted;
+use crate::shard::shares::destination::Destination;
+use crate::shard::shares::offsets::{self, Offsets};
+use crate::shard::shares::outbox::{Outbox, Sent};
+use crate::shard::shares::{dead_letters, expiry, keeper};
+use crate::share_partition::Span;
+use crate::share_partition::dead_letter::{Origin, dead_letters};
+use crate::share_partition::overdue::{Progress, overdue_records};
+use crate::share_partition::sender::producer_id;
+use crate::share_state::ShareKey;
+
+/// The partitions of a consumer group that this shard leads.
+pub struct Overdue {
+    group: Arc<str>,
+    /// The group whose offsets are the progress.
+    ledger: String,
+    partitions: BTreeMap<TopicPartition, Watched>,
+    /// The time at which the progress is committed again, so that it does not expire.
+    renew_at: MonoMs,
+}
+
+struct Watched {
+    committed: Offset,
+    /// `None` until a record was overdue.
+    progress: Option<Progress>,
+    outbox: Outbox,
+}
+
+impl Overdue {
+    pub fn new(group: &Arc<str>) -> Overdue {
+        Overdue {
+            group: group.clone(),
+            ledger: format!("ringlog-dead-letters {group}"),
+            partitions: BTreeMap::new(),
+            renew_at: MonoMs(0),
+        }
+    }
+
+    /// Writes the letters for all overdue records. Each round has one batch for each partition.
+    pub async fn visit(&mut self, shard: &Rc<Shard>) -> Result<(), String> {
+        let began = shard.now().mono;
+        loop {
+            let settings = shard.share_settings(&self.group);
+            let Some(after_ms) = settings.group.dead_letter_after_ms else {
+                return Ok(());
+            };
+            // A share group has no offsets, and a coordinator that moves is no reason for a warning.
+            let committed = offsets::fetch(shard, &self.group, false).await;
+            let Ok(committed) = committed else {
+                return Ok(());
+            };
+            self.follow(shard, &committed);
+            if self.partitions.is_empty() {
+                return Ok(());
+            }
+            let topic = dead_letters::check_destination(shard, &self.group).await?;
+            self.store(shard).await.map_err(|error| {
+                let (ledger, error) = (&self.ledger, error.name());
+                format!("the offsets of the group {ledger:?} are unavailable with {error}")
+            })?;
+            let mut result = match settings.group.skips_overdue {
+                true => self.skip(shard).await,
+                false => Ok(()),
+            };
+            let mut has_advanced = false;
+            for (id, watched) in &mut self.partitions {
+                let (before, key) = (watched.progress, key(&self.group, *id));
+                // Records that become old meanwhile are left to the next visit, or this one would never end.
+                let age_ms = after_ms.saturating_add_unsigned(shard.now().mono.0 - began.0);
+                let advanced = watched.advance(shard, &key, &topic, age_ms).await;
+                result = result.and(advanced.map_err(|error| error.to_string()));
+                has_advanced |= watched.progress != before;
+                yield_to_io().await;
+            }
+            if !has_advanced {
+                return result;
+            }
+        }
+    }
+
+    /// Watches the partitions with a committed offset that this shard leads.
+    fn follow(&mut self, shard: &Shard, committed: &Offsets) {
+        let mut known = std::mem::take(&mut self.partitions);
+        for id in expiry::own(shard, &self.group, committed.keys().copied()) {
+            let mut watched = known.remove(&id).unwrap_or_else(|| Watched {
+                committed: Offset::ZERO,
+                progress: None,
+                // No share group has this state epoch.
+                outbox: Outbox::new(producer_id(&key(&self.group, id), -1), true),
+            });
+            watched.committed = committed[&id].0;
+            self.partitions.insert(id, watched);
+        }
+    }
+
+    /// Takes the stored progress where it is further, and commits the own one where it is not.
+    async fn store(&mut self, shard: &Rc<Shard>) -> Result<(), ErrorCode> {
+        let stored = offsets::fetch(shard, &self.ledger, false).await?;
+        let (now, mut changes) = (shard.now().mono, Offsets::new());
+        for (id, watched) in &mut self.partitions {
+            let stored = stored.get(id).map(|it| Progress::stored(it.0, &it.1));
+            let both = watched.progress.into_iter().chain(stored);
+            watched.progress = both.max_by_key(|it| it.end);
+            let is_due = watched.progress != stored || self.renew_at <= now;
+            if let Some(progress) = watched.progress.filter(|_| is_due) {
+                changes.insert(*id, (progress.end, progress.metadata().into()));
+            }
+        }
+        offsets::commit(shard, &self.ledger, &changes).await?;
+        if self.renew_at <= now {
+            self.renew_at = now.plus_ms(shard.config().offsets_retention_ms / 4);
+        }
+        Ok(())
+    }
+
+    /// Moves the committed offsets past the records with letters, unless the group has members.
+    async fn skip(&self, shard: &Rc<Shard>) -> Result<(), String> {
+        let target = |it: &Watched, committed| it.progress?.skip_from(committed);
+        let mut all = self.partitions.values();
+        if !all.any(|it| target(it, it.committed).is_some()) {
+            return Ok(());
+        }
+        let skipped = async {
+            // A commit overwrites any offset, so it is decided on the latest ones.
+            let latest = offsets::fetch(shard, &self.group, true).await?;
+            let changes = self.partitions.iter().filter_map(|(id, watched)| {
+                Some((*id, (target(watched, latest.get(id)?.0)?, Arc::default())))
+            });
+            offsets::commit(shard, &self.group, &changes.collect()).await
+        };
+        match skipped.await {
+            Ok(()) | Err(ErrorCode::UnknownMemberId) => Ok(()),
+            Err(error) => Err(format!(
+                "the commit that skips records has failed with {}",
+                error.name()
+            )),
+        }
+    }
+}
+
+impl Watched {
+    /// Writes one batch of letters, if records are overdue.
+    async fn advance(
+        &mut self,
+        shard: &Rc<Shard>,
+        key: &ShareKey,
+        topic: &Arc<Topic>,
+        after_ms: i64,
+    ) -> io::Result<()> {
+        let hosted = shard.partitions.get(key.partition);
+        let to = Destination::of(shard, topic.clone(), key.partition.partition);
+        let (Some(hosted), Some(to)) = (hosted, to) else {
+            return Ok(());
+        };
+        let progress = Progress::resume(self.progress, self.committed);
+        let Some(old) = old_span(shard, &hosted, progress.end, after_ms).await else {
+            return Ok(());
+        };
+        let mut end = self.catch_up(shard, &hosted, &to).await?;
+        if end <= progress.end {
+            let (batch, next) = letters(shard, &hosted, &key.group, old, &to).await?;
+            let count = batch.record_count() as u64;
+            let sent = match batch.is_empty() {
+                true => Sent::Written,
+                false => self.outbox.send(shard, &to, batch).await?,
+            };
+            end = match sent {
+                Sent::Written => next,
+                Sent::InDoubt => self.catch_up(shard, &hosted, &to).await?,
+                Sent::Failed(error) => {
+                    return Err(io::Error::other(dead_letters::refusal(error, &topic.name)));
+                }
+            };
+            shard.metrics.dead_letters.add(count);
+        }
+        if end > progress.end {
+            self.progress = Some(Progress { end, ..progress });
+        }
+        Ok(())
+    }
+
+    /// Makes the outbox ready. Returns the offset after the letters that it has found, or 0.
+    async fn catch_up(
+        &mut self,
+        shard: &Rc<Shard>,
+        hosted: &Hosted,
+        to: &Destination,
+    ) -> io::Result<Offset> {
+        if self.outbox.is_ready(to) {
+            return Ok(Offset::ZERO);
+        }
+        let last = self.outbox.catch_up(shard, to).await?.into_iter().max();
+        let log_end = hosted.state.borrow().offsets().log_end;
+        Ok(last.map_or(Offset::ZERO, |last| last.next().min(log_end)))
+    }
+}
+
+fn key(group: &Arc<str>, partition: TopicPartition) -> ShareKey {
+    let group = group.clone();
+    ShareKey { group, partition }
+}
+
+/// The offsets from this one on that are old, and not part of open transactions. `None` if that is empty or unknown.
+async fn old_span(shard: &Rc<Shard>, hosted: &Hosted, from: Offset, after_ms: i64) -> Option<Span> {
+    let offsets = hosted.state.borrow().offsets();
+    let from = from.max(offsets.log_start);
+    if from >= offsets.last_stable {
+        return None;
+    }
+    let young = keeper::first_offset(shard, hosted.id, ShareOffsetReset::ByDurationMs(after_ms));
+    let end = young.await.ok()?.min(offsets.last_stable);
+    (from < end).then(|| Span::new(from, end.plus(-1)))
+}
+
+/// The letters for the first records of a span, and the offset after them. The batch is empty if these offsets have no records.
+async fn letters(
+    shard: &Shard,
+    hosted: &Rc<Hosted>,
+    group: &Arc<str>,
+    old: Span,
+    to: &Destination,
+) -> io::Result<(BatchBuilder, Offset)> {
+    let changes = hosted.changes();
+    let log = hosted.read_bytes(&shard.partitions, old.first, DEAD_LETTER_READ_BYTES_MAX);
+    let log = log.await?;
+    // The log may have forgotten the aborted transactions of these batches.
+    if hosted.changes() != changes || old.first.get() < hosted.log_start() {
+        return Ok((BatchBuilder::new(), Offset::ZERO));
+    }
+    let headers = Batches::new(&log).flatten().map(|batch| *batch.header());
+    let aborted =
+        headers.filter(|it| !it.attributes.is_control() && hosted.fate(it) == Fate::Aborted);
+    let aborted: Vec<_> = aborted.map(|it| it.base_offset).collect();
+    let origin = Origin {
+        group: group.clone(),
+        topic: hosted.topic.borrow().name.clone(),
+        partition: hosted.id.partition,
+    };
+    let has_copies = shard.share_settings(group).group.dead_letter_copies_record;
+    let (bytes_max, now) = (to.bytes_max(), shard.now().wall);
+    blocking::open(move || {
+        let (records, next) = overdue_records(&log, &aborted, old);
+        let Some(end) = records.last().map(|it| it.span.last) else {
+            return Ok((BatchBuilder::new(), next));
+        };
+        let copied: &[u8] = if has_copies { &log } else { &[] };
+        let (batch, last) = dead_letters(&origin, &records, copied, bytes_max, now);
+        Ok((batch, if last == end { next } else { last.next() }))
+    })
+    .await
+}
