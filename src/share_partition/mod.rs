@@ -11,11 +11,15 @@
 //!
 //! Locks exist only in memory. Every other step is first a [`Change`], which takes effect when the share coordinator has
 //! stored it. One write is in flight at a time, with all changes since the last one. A record is `Archiving` only if its
-//! group has a dead-letter topic, until that topic has it.
+//! group has a dead-letter topic, until that topic has it. A record with a [`delay`] is `Waiting` before it is available.
 
 mod acknowledge;
 mod acquire;
 pub mod dead_letter;
+pub mod delay;
+pub mod digest;
+pub mod overdue;
+pub mod sender;
 pub mod session;
 #[cfg(test)]
 mod tests;
@@ -26,7 +30,7 @@ use std::sync::Arc;
 pub use acknowledge::{Acknowledgement, check_acknowledgements};
 pub use acquire::{AcquireMode, Acquired, LogBatch, Wish};
 
-use crate::base::{LeaderEpoch, MonoMs, Offset};
+use crate::base::{LeaderEpoch, MonoMs, Offset, TimestampMs};
 use crate::share_state::{ShareState, StateBatch};
 
 /// Neighbouring offsets, including both ends.
@@ -64,6 +68,14 @@ pub struct Rules {
     pub in_flight_max: i64,
     pub may_renew: bool,
     pub has_dead_letters: bool,
+    /// The longest time for which a record waits after its timestamp. With 0, no header is read.
+    pub delay_ms_max: i64,
+}
+
+impl Rules {
+    pub fn has_delays(&self) -> bool {
+        self.delay_ms_max > 0
+    }
 }
 
 /// The reasons why a record goes to the dead-letter topic.
@@ -85,8 +97,13 @@ pub struct Undeliverable {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum State {
+    /// It becomes available at this time.
+    Waiting(TimestampMs),
     Available,
-    Acquired { member: Arc<str>, until: MonoMs },
+    Acquired {
+        member: Arc<str>,
+        until: MonoMs,
+    },
     Acknowledged,
     Archiving(Cause),
     Archived,
@@ -96,7 +113,7 @@ impl State {
     /// Kafka's number for the state.
     fn code(&self) -> i8 {
         match self {
-            State::Available => 0,
+            State::Waiting(_) | State::Available => 0,
             State::Acquired { .. } => 1,
             State::Acknowledged => 2,
             State::Archiving(_) => 3,
@@ -182,6 +199,8 @@ pub struct SharePartition {
     /// False while the next leader could choose a later start offset.
     is_start_safe: bool,
     is_write_due: bool,
+    /// No run waits for an earlier time.
+    next_due: Option<TimestampMs>,
 }
 
 impl SharePartition {
@@ -196,6 +215,7 @@ impl SharePartition {
             runs: BTreeMap::new(),
             is_start_safe,
             is_write_due: false,
+            next_due: None,
         };
         for batch in &stored.batches {
             let first = batch.first_offset.max(partition.end());
@@ -218,8 +238,13 @@ impl SharePartition {
 
     /// The first offset that a member could acquire, if the log has it. `None` if too many records are in flight.
     pub fn next_offset(&self, rules: &Rules) -> Option<Offset> {
-        let mut next = self.start;
-        for run in self.runs.values() {
+        self.next_offset_from(self.start, rules)
+    }
+
+    /// The same from an offset on, which must not be after the [`end`](Self::end).
+    pub fn next_offset_from(&self, from: Offset, rules: &Rules) -> Option<Offset> {
+        let mut next = from.max(self.start);
+        for run in self.overlapping(Span::new(next, Offset(i64::MAX))) {
             if next < run.span.first || run.is_available() {
                 return Some(next);
             }
@@ -262,11 +287,22 @@ impl SharePartition {
         })
     }
 
-    /// The dead-letter topic has these [`undeliverable`](Self::undeliverable) records.
-    pub fn archive(&mut self, span: Span) {
-        for run in self.isolate(span) {
-            run.change = Change::to(State::Archived);
+    /// The dead-letter topic has the [`undeliverable`](Self::undeliverable) records of this span. Returns their number.
+    pub fn archive(&mut self, span: Span) -> i64 {
+        let waits = |run: &Run| matches!(run.state, State::Archiving(_)) && run.change.is_none();
+        let mut count = 0;
+        if self.overlapping(span).any(waits) {
+            for run in self.isolate(span).filter(|run| waits(run)) {
+                run.change = Change::to(State::Archived);
+                count += run.span.count();
+            }
+            self.is_write_due = true;
         }
+        count
+    }
+
+    /// Asks for a write, even without changes. It succeeds only if no later leader has read the state.
+    pub fn ask_for_write(&mut self) {
         self.is_write_due = true;
     }
 
@@ -319,8 +355,10 @@ impl SharePartition {
         for run in self.runs.values_mut() {
             match run.change.take_if(|change| change.is_sent) {
                 Some(change) if is_durable => run.state = change.to,
-                // The dead-letter topic must not get these records again.
-                Some(change) if matches!(run.state, State::Archiving(_)) => {
+                // The dead-letter topic must not get these records again, and merged runs must not stay apart there.
+                Some(change)
+                    if matches!(run.state, State::Archiving(_)) || run.state.is_finished() =>
+                {
                     run.change = Change::to(change.to);
                     self.is_write_due = true;
                 }
@@ -333,6 +371,10 @@ impl SharePartition {
 
     /// The number of further offsets that may be in flight.
     fn room(&self, rules: &Rules) -> i64 {
+        if rules.has_delays() {
+            let (for_locks, for_all) = self.rooms(rules);
+            return for_locks.min(for_all);
+        }
         rules.in_flight_max - (self.end().get() - self.start.get())
     }
 

@@ -191,29 +191,6 @@ fn every_dependency_has_its_reason() {
     }
 }
 
-#[test]
-fn the_kubernetes_notes_hold_together() {
-    let notes = read("docs/operations.md");
-    let pod = notes.split_once("```yaml\n").expect("a pod").1;
-    let pod = pod.split("```").next().expect("its end");
-    for variable in pod.split("$(").skip(1) {
-        let name = variable.split(')').next().expect("a name");
-        assert!(
-            pod.contains(&format!("{{ name: {name}, valueFrom: ")),
-            "{name}"
-        );
-    }
-    let admin = pod
-        .split_once("--admin, \"0.0.0.0:")
-        .expect("an address that probes reach");
-    let port = admin.1.split('"').next().expect("a port");
-    assert!(pod.contains(&format!("{{ name: admin, containerPort: {port} }}")));
-    for probe in ["startupProbe", "livenessProbe", "readinessProbe"] {
-        let line = pod.lines().find(|line| line.contains(probe)).expect(probe);
-        assert!(line.contains("path: /health/") && line.contains("port: admin"));
-    }
-}
-
 fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }

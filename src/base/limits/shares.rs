@@ -8,6 +8,20 @@ pub const SHARE_READ_BYTES_MAX: usize = 4 << 20;
 /// and a member can give each its own state. With those in flight, they must fit in [`SHARE_STATE_BATCHES_MAX`].
 pub const SHARE_BATCH_EXCESS_MAX: i64 = 20_000;
 
+/// The unfinished records of a share-partition with delayed delivery, including those that wait. Each may need a batch of the
+/// state, and another one for the finished records after it.
+pub const SHARE_UNFINISHED_MAX: i64 = 10_000;
+const _: () =
+    assert!(2 * SHARE_UNFINISHED_MAX + SHARE_BATCH_EXCESS_MAX <= SHARE_STATE_BATCHES_MAX as i64);
+
+/// The decompressed bytes after which one search for delayed records begins no further batch.
+pub const DELAY_SCAN_BYTES_MAX: usize = 16 << 20;
+
+/// The sleep of a share-partition with waiting records. Each look visits all of them, so records that are due at almost the
+/// same time wake together. The clock and the settings can change during a long sleep.
+pub const DELAY_SLEEP_MS_MIN: i64 = 20;
+pub const DELAY_SLEEP_MS_MAX: i64 = 1_000;
+
 /// The partitions of a share session beyond those that exist. A client may know a topic before this broker does.
 pub const SHARE_SESSION_UNKNOWN_PARTITIONS_MAX: usize = 1000;
 
@@ -17,19 +31,37 @@ pub const CACHED_SHARE_GROUPS_MAX: usize = 1000;
 /// The pause after a failed write of a share-partition or of dead letters.
 pub const SHARE_RETRY_MS: u64 = 100;
 
+/// A fetch has the stored state of a share-partition compared with the leader's if it was not written for this time. An idle
+/// share-partition then costs one read of its coordinator.
+pub const SHARE_CHECK_INTERVAL_MS: i64 = 10_000;
+
+/// How long a fetch waits for that comparison. If the coordinator is unavailable, the leader goes on with what it has.
+pub const SHARE_CHECK_WAIT_MS_MAX: i64 = 1_000;
+
 /// The pause after failed writes of dead letters doubles up to this.
 pub const DEAD_LETTER_RETRY_MS_MAX: u64 = 5_000;
 
 /// How long a write of dead letters waits for replicas. It is less than the time that a broker waits for another one.
 pub const DEAD_LETTER_WRITE_MS_MAX: u64 = 20_000;
 
-/// One read of records that are copied into dead letters.
+/// One read of records that are copied into dead letters, or of the letters themselves.
 pub const DEAD_LETTER_READ_BYTES_MAX: usize = 1 << 20;
+
+/// The search for a writer's last batch of dead letters. It begins at the first record that is as young as that batch, so it
+/// is long only if the batch was deleted, or if another writer's clock is far ahead.
+pub const DEAD_LETTER_SEARCH_BYTES_MAX: usize = 256 << 20;
 
 /// The time between two searches for records that a share group has not acknowledged in time. Within these bounds, it is a
 /// tenth of the group's limit. A search loads the share-partitions that have no members.
 pub const EXPIRY_INTERVAL_MS_MIN: i64 = 1_000;
 pub const EXPIRY_INTERVAL_MS_MAX: i64 = 10_000;
+
+/// The ranges of a consumer group's overdue records after which one search begins no further batch. Their letters fill more
+/// than one batch of the usual size.
+pub const OVERDUE_RUNS_MAX: usize = 10_000;
+
+/// The partitions in one commit of the broker itself. Each is a record with the names of the group and the topic.
+pub const OVERDUE_COMMIT_PARTITIONS_MAX: usize = 500;
 
 /// The batches in the state of a share-partition. Its snapshot has 20 bytes for each, and must fit in one batch of the log
 /// (1 MiB by default). A leader has at most 10,000 records in flight, and [`SHARE_BATCH_EXCESS_MAX`] more.

@@ -2,10 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::BrokerConfig;
 use super::def::Value;
+use super::{BrokerConfig, GROUP_CONFIGS};
 
 pub const DEAD_LETTER_AFTER_MS: &str = "ringlog.deadletterqueue.after.ms";
+pub const DEAD_LETTER_SKIP: &str = "ringlog.deadletterqueue.skip.enable";
+
+/// Gives Ringlog's settings to groups. Kafka's controllers store unknown settings only for brokers.
+const GROUP_OVERRIDES: &str = "ringlog.group.overrides";
 
 /// The settings of a share group. Its own settings override the broker's.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -30,6 +34,10 @@ pub struct ShareGroupSettings {
     pub dead_letter_copies_record: bool,
     /// The age at which a record that nobody has acknowledged goes to the dead-letter topic.
     pub dead_letter_after_ms: Option<i64>,
+    /// True if the offsets of a consumer group are moved past such records.
+    pub skips_overdue: bool,
+    /// The longest time for which a header delays a record. With 0, it has no effect.
+    pub delay_ms_max: i64,
 }
 
 /// The start of a new share-partition (`share.auto.offset.reset`).
@@ -92,8 +100,22 @@ impl BrokerConfig {
             may_renew: !text("share.renew.acknowledge.enable").eq_ignore_ascii_case("false"),
             dead_letter_topic: (!dead_letter_topic.is_empty()).then(|| dead_letter_topic.into()),
             dead_letter_after_ms: text(DEAD_LETTER_AFTER_MS).parse().ok(),
+            skips_overdue: text(DEAD_LETTER_SKIP).eq_ignore_ascii_case("true"),
+            delay_ms_max: text("ringlog.delivery.delay.max.ms").parse().unwrap_or(0),
             dead_letter_copies_record: text("errors.deadletterqueue.copy.record.enable")
                 .eq_ignore_ascii_case("true"),
+        }
+    }
+
+    /// The settings that the broker gives to single groups: the group, the name and the value.
+    pub fn group_overrides(&self) -> impl Iterator<Item = (&str, &str, &str)> {
+        self.override_texts().iter().filter_map(|it| split(it))
+    }
+
+    fn override_texts(&self) -> &[String] {
+        match self.values.get(GROUP_OVERRIDES) {
+            Some(Some(Value::List(texts))) => texts,
+            _ => &[],
         }
     }
 
@@ -127,7 +149,7 @@ impl BrokerConfig {
         value == Some(&Some(Value::Boolean(true)))
     }
 
-    /// Checks that the defaults for share groups are within their bounds.
+    /// Checks that the defaults for share groups are within their bounds, and the settings for single groups.
     pub(super) fn check_share_groups(&self) -> Result<(), String> {
         for name in BOUNDED {
             let (least, most) = self.share_bounds(name);
@@ -139,7 +161,8 @@ impl BrokerConfig {
                 ));
             }
         }
-        Ok(())
+        let mut overrides = self.override_texts().iter();
+        overrides.try_for_each(|text| check_override(text))
     }
 
     fn share_bounds(&self, name: &str) -> (i32, i32) {
@@ -151,6 +174,31 @@ impl BrokerConfig {
         let number = self.number(name).and_then(|it| it.try_into().ok());
         number.expect("an INT with a default")
     }
+}
+
+/// Splits `GROUP:NAME:VALUE`. The group may have colons.
+fn split(text: &str) -> Option<(&str, &str, &str)> {
+    let (rest, value) = text.rsplit_once(':')?;
+    let (group, name) = rest.rsplit_once(':')?;
+    Some((group, name, value))
+}
+
+fn check_override(text: &str) -> Result<(), String> {
+    let Some((_, name, value)) = split(text).filter(|(group, ..)| !group.is_empty()) else {
+        return Err(format!(
+            "{GROUP_OVERRIDES} has {text:?}: write GROUP:NAME:VALUE"
+        ));
+    };
+    let mut own = GROUP_CONFIGS
+        .iter()
+        .filter(|it| it.name.starts_with("ringlog."));
+    let Some(def) = own.find(|def| def.name == name) else {
+        return Err(format!(
+            "{GROUP_OVERRIDES} has {text:?}: {name} is not one of Ringlog's own settings of groups"
+        ));
+    };
+    let parsed = def.parse(value).map(drop);
+    parsed.map_err(|why| format!("{GROUP_OVERRIDES} has {text:?}: {why}"))
 }
 
 impl ShareOffsetReset {
@@ -220,6 +268,24 @@ mod tests {
         assert_eq!(settings.record_locks_max, 300);
         assert_eq!(settings.dead_letter_topic.as_deref(), Some("dlq.jobs"));
         assert!(BrokerConfig::parse(&[("group.share.record.lock.duration.ms", "1000")]).is_err());
+    }
+
+    #[test]
+    fn the_broker_gives_groups_only_valid_settings_of_its_own() {
+        let parse = |text: &str| BrokerConfig::parse(&[(GROUP_OVERRIDES, text)]);
+        let (broker, _) = parse("a:b:ringlog.deadletterqueue.after.ms:2000").unwrap();
+        assert!(
+            broker
+                .group_overrides()
+                .eq([("a:b", DEAD_LETTER_AFTER_MS, "2000")])
+        );
+        for wrong in [
+            "ringlog.deadletterqueue.after.ms:2000",
+            "a:ringlog.deadletterqueue.after.ms:1",
+            "a:share.delivery.count.limit:3",
+        ] {
+            assert!(parse(wrong).is_err(), "{wrong}");
+        }
     }
 
     #[test]

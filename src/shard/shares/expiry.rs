@@ -1,14 +1,15 @@
 //! Moves records that are older than `ringlog.deadletterqueue.after.ms` to the dead-letter topic of their share group.
 //!
 //! This also works while the group has no members. Each shard regularly asks the group's coordinator for its partitions,
-//! and visits those that it leads, like a member.
+//! and visits those that it leads, like a member. For a consumer group, [`Overdue`] does the work.
 
+use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::limits::{EXPIRY_INTERVAL_MS_MAX, EXPIRY_INTERVAL_MS_MIN, SHARE_READ_BYTES_MAX};
-use crate::base::{Offset, PartitionIndex, TopicPartition};
+use crate::base::{Offset, PartitionIndex, TimestampMs, TopicPartition};
 use crate::calls::share::{Member, ShareWatchJob};
 use crate::group::ListShares;
 use crate::io::executor::yield_to_io;
@@ -21,15 +22,17 @@ use crate::protocol::messages::describe_share_group_offsets::{
 };
 use crate::shard::Shard;
 use crate::shard::coordinators::route::{ask, find_coordinator};
-use crate::shard::shares::acquire::{log_batches, look, read};
+use crate::shard::shares::acquire::{await_checks, log_batches, look, read};
+use crate::shard::shares::overdue::Overdue;
 use crate::shard::shares::served::Served;
-use crate::shard::shares::{dead_letters, keeper, pieces};
+use crate::shard::shares::{dead_letters, delays, keeper, pieces};
 use crate::shard::timer::sleep;
 
 /// Starts a task for each group that has got the setting since the last call.
 pub fn follow_settings(shard: &Rc<Shard>) {
     let image = shard.image();
-    if shard.shares.expiring_as_of.replace(image.version()) == image.version() {
+    let version = Some(image.version());
+    if shard.shares.expiring_as_of.replace(version) == version {
         return;
     }
     for group in image.groups_with_setting(DEAD_LETTER_AFTER_MS) {
@@ -48,24 +51,23 @@ async fn watch_group(shard: Rc<Shard>, group: Arc<str>) {
         id: "".into(),
         session: (shard.id, 0),
     });
-    let mut has_warned = false;
+    let (mut overdue, mut has_warned) = (Overdue::new(&group), false);
     while let Some(after_ms) = shard.share_settings(&group).group.dead_letter_after_ms {
         let partitions = led_here(&shard, &group).await.unwrap_or_default();
-        if !partitions.is_empty() {
+        let result = if partitions.is_empty() {
+            overdue.visit(&shard).await
+        } else {
             // Without a topic for the letters, the records would be skipped.
-            match dead_letters::check_destination(&shard, &group).await {
-                Ok(()) => {
-                    has_warned = false;
-                    partitions
-                        .iter()
-                        .for_each(|it| visit(&shard, &member, *it, after_ms));
-                }
-                Err(why) if !std::mem::replace(&mut has_warned, true) => {
-                    tracing::warn!(%group, "{DEAD_LETTER_AFTER_MS} has no effect: {why}");
-                }
-                Err(_) => {}
+            let topic = dead_letters::check_destination(&shard, &group).await;
+            for partition in partitions.into_iter().filter(|_| topic.is_ok()) {
+                visit(&shard, &member, partition, after_ms);
             }
+            topic.map(drop)
+        };
+        if let Some(why) = result.as_ref().err().filter(|_| !has_warned) {
+            tracing::warn!(%group, "{DEAD_LETTER_AFTER_MS} cannot move records: {why}");
         }
+        has_warned = result.is_err();
         let pause_ms = (after_ms / 10).clamp(EXPIRY_INTERVAL_MS_MIN, EXPIRY_INTERVAL_MS_MAX);
         sleep(Duration::from_millis(pause_ms.unsigned_abs())).await;
     }
@@ -97,10 +99,27 @@ async fn led_here(shard: &Rc<Shard>, group: &Arc<str>) -> Option<Vec<TopicPartit
             all.extend(indexes.iter().map(|index| (topic, *index)));
         }
     }
-    let routes = all.into_iter();
-    let routes = routes.filter_map(|(id, index)| image.route(image.topic_by_id(id)?, index).ok());
-    let own = routes.filter(|route| route.owner == shard.id);
-    Some(own.map(|route| route.partition).collect())
+    let all = all.into_iter();
+    let all = all.map(|(topic, partition)| TopicPartition { topic, partition });
+    Some(own(shard, group, all))
+}
+
+/// Those partitions that this shard leads. The group's dead-letter topic is left out, or its letters would get letters for ever.
+pub(super) fn own(
+    shard: &Shard,
+    group: &Arc<str>,
+    all: impl Iterator<Item = TopicPartition>,
+) -> Vec<TopicPartition> {
+    let (image, settings) = (shard.image(), shard.share_settings(group));
+    let is_own = |id: &TopicPartition| {
+        let letters = settings.group.dead_letter_topic.as_deref();
+        let topic = image
+            .topic_by_id(id.topic)
+            .filter(|it| Some(&*it.name) != letters);
+        let route = topic.and_then(|topic| image.route(topic, id.partition).ok());
+        route.is_some_and(|route| route.owner == shard.id)
+    };
+    all.filter(is_own).collect()
 }
 
 /// Begins to look for old records in a partition, unless the last visit still lasts.
@@ -114,12 +133,12 @@ fn visit(shard: &Rc<Shard>, member: &Arc<Member>, partition: TopicPartition, aft
     };
     let (shard, member) = (shard.clone(), member.clone());
     shard.clone().spawn(async move {
+        await_checks(&shard, [&served].into_iter()).await;
         let young = ShareOffsetReset::ByDurationMs(after_ms);
-        if let Ok(young) = keeper::first_offset(&shard, &served, young).await {
-            while give_up_some(&shard, &served, &member, young)
-                .await
-                .is_some()
-            {
+        if let Ok(young) = keeper::first_offset(&shard, partition, young).await {
+            let mut next = Offset::ZERO;
+            while let Some(reached) = give_up_some(&shard, &served, &member, next..young).await {
+                next = reached;
                 yield_to_io().await;
             }
         }
@@ -127,21 +146,21 @@ fn visit(shard: &Rc<Shard>, member: &Arc<Member>, partition: TopicPartition, aft
     });
 }
 
-/// Gives up records before an offset, or waits until that may be possible. `None` if the visit is over.
+/// Gives up records with old timestamps, or waits until that may be possible. Returns the offset at which the visit goes on.
 async fn give_up_some(
     shard: &Rc<Shard>,
     served: &Served,
     member: &Arc<Member>,
-    young: Offset,
-) -> Option<()> {
-    let settings = shard.share_settings(&member.group);
+    old: Range<Offset>,
+) -> Option<Offset> {
+    let (settings, young) = (shard.share_settings(&member.group), old.end);
     if served.is_closed() || served.failure().is_some() || !settings.rules.has_dead_letters {
         return None;
     }
     // Otherwise the next visit would begin at the end of the log again.
     served.with(|state| state.secure_start());
     served.keeper.ring();
-    let (seen, wanted) = look(served, &settings);
+    let (seen, wanted) = look(served, old.start, &settings);
     let Some((from, end)) = wanted else {
         // The state is loading, or too many records are in flight.
         let has_old = served.with(|state| state.end() < young) != Some(false);
@@ -154,7 +173,7 @@ async fn give_up_some(
             return None;
         }
         shard.ask(shard.id, job).await;
-        return (served.edition() != seen.edition).then_some(());
+        return (served.edition() != seen.edition).then_some(old.start);
     };
     if from >= young {
         return None;
@@ -165,6 +184,12 @@ async fn give_up_some(
         .ok()?;
     let end = end.plus(settings.rules.in_flight_max).min(young);
     let batches = pieces::batches(&read.pieces, end).await.ok()?;
+    let (rules, now, mut delays) = (&settings.rules, shard.now().wall, None);
+    if rules.has_delays() {
+        let since = TimestampMs(now.0.saturating_sub(settings.group.dead_letter_after_ms?));
+        let found = delays::find((&read.pieces, &batches), from, since, rules).await;
+        delays = found.ok()?;
+    }
     if batches.is_empty() || hosted.changes() != changes {
         return None;
     }
@@ -172,7 +197,17 @@ async fn give_up_some(
     for (batch, found) in log.iter_mut().zip(&batches) {
         batch.is_skipped |= found.header.attributes.is_control();
     }
-    served.with(|state| state.give_up((from, &log), young, &settings.rules))?;
+    let (reached, has_woken) = served.with(|state| {
+        // Records that have not been available for long enough step aside for this moment.
+        if let Some(delays) = &delays {
+            state.postpone((from, &mut log), delays, rules);
+        }
+        let reached = state.give_up((from, &log), young, rules);
+        (reached, state.wake(rules, now))
+    })?;
+    if has_woken {
+        served.begin_edition(shard.shares.number());
+    }
     served.keeper.ring();
-    Some(())
+    Some(reached)
 }

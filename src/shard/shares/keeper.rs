@@ -1,10 +1,10 @@
-//! The task of a share-partition. It loads the state, writes its changes, and ends the locks whose time is over.
+//! The task of a share-partition. It loads the state, writes its changes, and ends the locks and delays whose time is over.
 
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::Offset;
-use crate::base::limits::SHARE_RETRY_MS;
+use crate::base::limits::{DELAY_SLEEP_MS_MAX, DELAY_SLEEP_MS_MIN, SHARE_RETRY_MS};
+use crate::base::{Offset, TopicPartition};
 use crate::calls::shard::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, OffsetQuery};
 use crate::metadata::config::ShareOffsetReset;
 use crate::partition::Isolation;
@@ -12,60 +12,119 @@ use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::shard::coordinators::share_state;
 use crate::shard::shares::dead_letters;
+use crate::shard::shares::outbox::Outbox;
 use crate::shard::shares::served::Served;
 use crate::shard::timer::sleep;
 use crate::share_partition::SharePartition;
+use crate::share_partition::digest::Digest;
+use crate::share_partition::sender::producer_id;
 use crate::share_state::{NO_START_OFFSET, ShareState, StateError};
 
 /// Runs until the share-partition is closed, or nobody uses it any more.
 pub async fn keep(shard: Rc<Shard>, served: Rc<Served>) {
-    served.loaded(load(&shard, &served).await);
+    let mut digest = Digest::of(&ShareState::NONE);
+    served.loaded(load(&shard, &served, &mut digest).await);
     served.begin_edition(shard.shares.number());
     while !served.is_closed() {
-        let has_dead_letters = served.with(|state| state.undeliverable().next().is_some());
-        if has_dead_letters == Some(true) && !served.is_archiving.replace(true) {
-            shard.spawn(dead_letters::write_all(shard.clone(), served.clone()));
+        if served.is_check_due() {
+            check(&shard, &served, &mut digest).await;
         }
-        let (rules, now) = (shard.share_settings(&served.key.group).rules, shard.now());
+        let has_dead_letters = served.with(|state| state.undeliverable().next().is_some());
+        if has_dead_letters == Some(true)
+            && let Some(outbox) = served.outbox.take()
+        {
+            served.is_archiving.set(true);
+            shard.spawn(dead_letters::write_all(
+                shard.clone(),
+                served.clone(),
+                outbox,
+            ));
+        }
+        let (settings, now) = (shard.share_settings(&served.key.group), shard.now());
+        let rules = &settings.rules;
+        if served.with(|state| state.wake(rules, now.wall)) == Some(true) {
+            served.begin_edition(shard.shares.number());
+        }
         let due = served.with(|state| {
             if served.is_unused() {
                 // The next member must not begin at a later end of the log.
                 state.secure_start();
             }
-            state.expire(&rules, now.mono);
+            if rules.has_delays() {
+                state.merge_finished();
+            }
+            state.expire(rules, now.mono);
             state.next_write()
         });
+        let next_due = served.with(|state| state.next_due()).flatten();
+        // Otherwise each search for old records would read the waiting ones again.
+        let is_kept = next_due.is_some() && settings.group.dead_letter_after_ms.is_some();
         if let Some(changes) = due.flatten() {
-            write(&shard, &served, changes).await;
-        } else if served.is_unused() {
+            write(&shard, &served, changes, &mut digest).await;
+        } else if served.is_unused() && !is_kept {
             shard.shares.remove(&served);
         } else {
             let expiry = served.with(|state| state.next_expiry()).flatten();
-            let left = expiry.map(|it| Duration::from_millis(it.0.saturating_sub(now.mono.0)));
-            served.keeper.rung_within(left).await;
+            let of_locks = expiry.map(|it| it.0.saturating_sub(now.mono.0));
+            let of_delays = next_due.map(|it| it.0.saturating_sub(now.wall.0));
+            let of_delays = of_delays.map(|ms| {
+                ms.clamp(DELAY_SLEEP_MS_MIN, DELAY_SLEEP_MS_MAX)
+                    .unsigned_abs()
+            });
+            let left = of_locks.into_iter().chain(of_delays).min();
+            served
+                .keeper
+                .rung_within(left.map(Duration::from_millis))
+                .await;
         }
     }
 }
 
-async fn load(shard: &Rc<Shard>, served: &Served) -> Result<SharePartition, ErrorCode> {
+async fn load(
+    shard: &Rc<Shard>,
+    served: &Served,
+    digest: &mut Digest,
+) -> Result<SharePartition, ErrorCode> {
     let leader_epoch = served.hosted.state.borrow().leader_epoch();
     let stored = share_state::read(shard, &served.key, leader_epoch).await;
     let mut stored = stored.map_err(|error| for_member(error).code)?;
     stored.leader_epoch = leader_epoch;
+    *digest = Digest::of(&stored);
     let settings = shard.share_settings(&served.key.group);
     let reset = settings.group.offset_reset;
     let is_new = stored.start_offset == NO_START_OFFSET;
     if is_new {
-        stored.start_offset = first_offset(shard, served, reset).await?;
+        stored.start_offset = first_offset(shard, served.key.partition, reset).await?;
     }
     let is_start_safe = !is_new || reset == ShareOffsetReset::Earliest;
-    Ok(SharePartition::new(&stored, is_start_safe, &settings.rules))
+    let state = SharePartition::new(&stored, is_start_safe, &settings.rules);
+    // An earlier leader may have written the letters of these records.
+    let is_in_doubt = state.undeliverable().next().is_some();
+    let producer = producer_id(&served.key, stored.state_epoch);
+    served.outbox.set(Some(Outbox::new(producer, is_in_doubt)));
+    Ok(state)
+}
+
+/// Closes the share-partition if an administrator has reset or deleted its state. The next fetch loads it again.
+async fn check(shard: &Rc<Shard>, served: &Served, digest: &mut Digest) {
+    if served.failure().is_none() {
+        let leader_epoch = served.hosted.state.borrow().leader_epoch();
+        let is_current = match share_state::read(shard, &served.key, leader_epoch).await {
+            Ok(stored) => digest.agrees_with(&stored),
+            Err(error) => for_member(error).code == ErrorCode::CoordinatorNotAvailable,
+        };
+        if !is_current {
+            shard.shares.remove(served);
+        }
+    }
+    served.checked_at.set(shard.now().mono);
+    served.checkers.take();
 }
 
 /// The offset at which a group begins, by `share.auto.offset.reset`.
 pub(super) async fn first_offset(
     shard: &Rc<Shard>,
-    served: &Served,
+    partition: TopicPartition,
     reset: ShareOffsetReset,
 ) -> Result<Offset, ErrorCode> {
     let wanted = match reset {
@@ -74,7 +133,7 @@ pub(super) async fn first_offset(
         ShareOffsetReset::ByDurationMs(ms) => shard.now().wall.0.saturating_sub(ms).max(0),
     };
     let query = |timestamp| OffsetQuery {
-        partition: served.key.partition,
+        partition,
         timestamp,
         current_leader_epoch: -1,
         isolation: Isolation::ReadUncommitted,
@@ -91,15 +150,20 @@ pub(super) async fn first_offset(
 }
 
 /// Has the share coordinator store changes, and answers the requests that have made them.
-async fn write(shard: &Rc<Shard>, served: &Served, changes: ShareState) {
-    let writers = served.writers.take();
+async fn write(shard: &Rc<Shard>, served: &Served, changes: ShareState, digest: &mut Digest) {
+    let (writers, written) = (served.writers.take(), Digest::of(&changes));
     let result = share_state::write(shard, &served.key, changes).await;
     let result = result.map_err(for_member);
+    digest.add(written, result.is_ok());
     let rules = shard.share_settings(&served.key.group).rules;
     let has_news = served.with(|state| {
+        // The search for old records may have passed available ones, and wait for room at the end.
+        let is_full =
+            |state: &SharePartition| state.next_offset_from(state.end(), &rules).is_none();
         let before = state.next_offset(&rules).filter(|_| state.is_start_safe());
+        let was_full = is_full(state);
         state.written(result.is_ok());
-        state.next_offset(&rules) != before
+        state.next_offset(&rules) != before || was_full != is_full(state)
     });
     if has_news == Some(true) {
         served.begin_edition(shard.shares.number());
@@ -108,7 +172,7 @@ async fn write(shard: &Rc<Shard>, served: &Served, changes: ShareState) {
         writer.send(result.clone());
     }
     match result.map_err(|error| error.code) {
-        Ok(()) => {}
+        Ok(()) => served.checked_at.set(shard.now().mono),
         Err(ErrorCode::CoordinatorNotAvailable) => {
             sleep(Duration::from_millis(SHARE_RETRY_MS)).await;
         }

@@ -8,13 +8,20 @@
 //! | fetches | [`acquire`] |
 //! | acknowledgements, and members that leave | [`acknowledge`] |
 //! | the dead-letter topic | [`dead_letters`] |
+//! | how each letter is written once | [`outbox`] |
 //! | records that nobody acknowledges in time | [`expiry`] |
+//! | the same for consumer groups | [`overdue`] |
 
 pub(crate) mod acknowledge;
 pub(crate) mod acquire;
 pub(crate) mod dead_letters;
+mod delays;
+mod destination;
 pub(crate) mod expiry;
 pub(crate) mod keeper;
+mod offsets;
+pub(crate) mod outbox;
+pub(crate) mod overdue;
 mod pieces;
 pub(crate) mod served;
 
@@ -24,7 +31,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::TopicPartition;
-use crate::base::limits::CACHED_SHARE_GROUPS_MAX;
+use crate::base::limits::{CACHED_SHARE_GROUPS_MAX, SHARE_CHECK_INTERVAL_MS};
 use crate::calls::share::Member;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::ShareGroupSettings;
@@ -45,7 +52,7 @@ pub struct Shares {
     /// The groups whose old records are looked for.
     expiring: RefCell<BTreeSet<Arc<str>>>,
     /// The version of the last image that was searched for such groups.
-    expiring_as_of: Cell<i64>,
+    expiring_as_of: Cell<Option<i64>>,
     last_number: Cell<u64>,
 }
 
@@ -116,15 +123,20 @@ impl Shard {
         if let Some(error) = hosted.state.borrow().refusal() {
             return Err(error);
         }
+        let now = self.now().mono;
         if let Some(served) = self.shares.get(group, partition) {
-            served.join(member);
+            // The group may have been empty, and its offsets reset, while an old session has kept the share-partition.
+            let is_stale = served.checked_at.get().plus_ms(SHARE_CHECK_INTERVAL_MS) <= now;
+            if served.join(member) || is_stale {
+                served.ask_for_check();
+            }
             return Ok(served);
         }
         let key = ShareKey {
             group: group.clone(),
             partition,
         };
-        let served = Rc::new(Served::new(key, hosted, self.shares.number()));
+        let served = Rc::new(Served::new(key, hosted, self.shares.number(), now));
         let mut all = self.shares.served.borrow_mut();
         let groups = all.entry(partition).or_default();
         groups.insert(group.clone(), served.clone());
@@ -145,6 +157,7 @@ impl Settings {
             in_flight_max: group.record_locks_max as i64,
             may_renew: group.may_renew,
             has_dead_letters: group.dead_letter_topic.is_some() && image.share_version() >= 2,
+            delay_ms_max: group.delay_ms_max,
         };
         Settings { group, rules }
     }
