@@ -2,6 +2,8 @@
 #![cfg(feature = "broker")]
 
 mod common;
+#[path = "command_line/dead_letters.rs"]
+mod dead_letters;
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -124,77 +126,6 @@ fn commands_work_with_kafka() {
         None => deps::skip("commands_work_with_kafka", "Apache Kafka"),
         Some(_) => check(Kind::Kafka),
     }
-}
-
-/// A dead letter for a record of `jobs`, as a line for `ringlog produce --json`.
-fn letter(offset: i64, copy: &str) -> String {
-    let header = |name, value| format!(r#"["__dlq.errors.{name}","{value}"]"#);
-    let offset = offset.to_string();
-    let headers = [
-        ("topic", "jobs"),
-        ("partition", "0"),
-        ("offset", &offset),
-        ("group", "g"),
-    ];
-    let headers = headers.map(|(name, value)| header(name, value)).join(",");
-    format!("{{\"value\":{copy},\"headers\":[{headers}]}}\n")
-}
-
-#[test]
-fn dead_letters_are_redriven_once_and_not_for_ever() {
-    let broker = Broker::start_kind(Kind::Ringlog, Options::quick_groups());
-    let run = |line: &str, input: &str| run(&broker, line, input);
-    run("topic create jobs", "");
-    run(
-        "topic create dlq.jobs errors.deadletterqueue.group.enable=true",
-        "",
-    );
-    run("produce jobs", "zero\none\n");
-    run(
-        "produce jobs --json",
-        r#"{"value":"two","headers":[["trace","7"]]}"#,
-    );
-    run("topic trim jobs --before 2 --yes", "");
-    let letters = [letter(0, "null"), letter(1, r#""one""#), letter(2, "null")];
-    run("produce dlq.jobs --json", &letters.concat());
-    assert_eq!(run("dlq", ""), "TOPIC     LETTERS\ndlq.jobs        3\n0");
-    assert_eq!(
-        run("dlq show dlq.jobs --group g -n 2", "")
-            .matches(" jobs ")
-            .count(),
-        2
-    );
-    let redrive = |options: &str, counts: [i32; 3]| {
-        let said = run(&format!("dlq redrive dlq.jobs {options}"), "");
-        let row = said.lines().nth(1).unwrap_or_default().split_whitespace();
-        assert!(
-            row.flat_map(str::parse::<i32>).eq(counts),
-            "{options}: {said}"
-        );
-    };
-    redrive("--origin other --yes", [0, 0, 0]);
-    redrive("--rate 1", [2, 0, 1]);
-    redrive("--yes", [2, 0, 1]);
-    redrive("--yes", [0, 0, 0]);
-    assert_eq!(run("consume jobs", ""), "two\none\ntwo\n0");
-    let last = run("consume jobs --from 4 --json", "");
-    assert!(
-        last.contains(r#"[["trace","7"],["__dlq.redrive.count","1"]]"#),
-        "{last}"
-    );
-    run("produce dlq.jobs --json", &letter(4, "null"));
-    redrive("--max-redrives 1 --yes", [0, 1, 0]);
-    run(
-        "produce dlq.jobs --json",
-        &letter(99, r#""beyond the end""#),
-    );
-    redrive("--yes", [1, 0, 0]);
-    assert!(run("dlq purge jobs --yes", "").contains("no dead-letter topic"));
-    run("dlq purge dlq.jobs --yes", "");
-    assert_eq!(
-        run("dlq list", ""),
-        "TOPIC     LETTERS\ndlq.jobs        0\n0"
-    );
 }
 
 #[test]

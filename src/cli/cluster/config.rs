@@ -100,6 +100,7 @@ fn check_name(text: &str) -> Result<(), CommandError> {
 #[derive(Clone, Copy, Debug)]
 pub enum Resource<'a> {
     Topic(&'a str),
+    Group(&'a str),
     Node(i32),
     AllNodes,
 }
@@ -109,6 +110,7 @@ impl Resource<'_> {
     fn address(self) -> (i8, String) {
         match self {
             Resource::Topic(name) => (2, name.to_owned()),
+            Resource::Group(name) => (32, name.to_owned()),
             Resource::Node(id) => (4, id.to_string()),
             Resource::AllNodes => (4, String::new()),
         }

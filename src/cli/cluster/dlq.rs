@@ -1,20 +1,18 @@
-//! `ringlog dlq`.
+//! `ringlog dlq`. It prints the results of [`letters`] and [`redrive()`].
 
 use std::process::ExitCode;
+use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 
-use super::config::{Resource, describe};
-use super::letters::{Letter, Selection, read};
-use super::nodes::{Cluster, EARLIEST, LATEST};
-use super::redrive::{RedriveArgs, redrive};
+use super::letters::{self, Letter, Queue, Selection};
+use super::nodes::Cluster;
+use super::redrive::{Order, Progress, redrive};
 use super::table::{Cell, Table};
-use super::topic::trim;
-use super::values::{self, Position};
-use super::{CommandError, ServerArgs};
+use super::{CommandError, NOT_CONFIRMED, ServerArgs, values};
 
-/// The setting that makes a topic a dead-letter topic.
-const ENABLE: &str = "errors.deadletterqueue.group.enable";
+/// The time between two lines about the progress of a redrive.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Debug, Args)]
 pub struct DlqArgs {
@@ -26,7 +24,7 @@ pub struct DlqArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 enum DlqCommand {
-    /// Show all dead-letter topics (the default).
+    /// Show all dead-letter topics, with their groups (the default).
     List,
     /// Show the dead letters of a topic.
     Show {
@@ -38,7 +36,7 @@ enum DlqCommand {
         count: usize,
     },
     /// Write the records of dead letters to their topics again. Continues where the last run has ended.
-    Redrive(RedriveArgs),
+    Redrive(Order),
     /// Delete all dead letters of a topic.
     Purge {
         topic: String,
@@ -51,69 +49,56 @@ enum DlqCommand {
 pub fn run(args: &DlqArgs) -> Result<ExitCode, CommandError> {
     let (server, cluster) = (&args.server, &mut args.server.connect()?);
     match &args.command {
-        None | Some(DlqCommand::List) => server.show(&list(cluster)?),
+        None | Some(DlqCommand::List) => list(server, cluster),
         Some(DlqCommand::Show {
             topic,
             selection,
             count,
-        }) => server.show(&show(cluster, topic, selection, *count)?),
-        Some(DlqCommand::Redrive(args)) => redrive(server, cluster, args),
-        Some(DlqCommand::Purge { topic, yes }) => {
-            cluster.topic(topic)?;
-            if take_letters(cluster, &[topic])? != [true] {
-                return Err(CommandError::Usage(format!(
-                    "{topic} is no dead-letter topic: `ringlog topic trim` deletes the records of any topic"
-                )));
-            }
-            trim(server, cluster, topic, Position::Latest, *yes)
+        }) => show(server, cluster, topic, selection, *count),
+        Some(DlqCommand::Redrive(order)) => put_back(server, cluster, order),
+        Some(DlqCommand::Purge { topic, yes }) => purge(server, cluster, topic, *yes),
+    }
+}
+
+fn list(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandError> {
+    let queues = letters::list(cluster)?;
+    let row = |queue: &Queue| {
+        let count = queue.letters.as_ref().map(|it| Cell::Count(it.count()));
+        let groups = (!queue.groups.is_empty()).then(|| Cell::Text(queue.groups.join(",")));
+        let cells = [Some(Cell::text(&queue.topic)), count, groups];
+        cells.map(|it| it.unwrap_or(Cell::None)).to_vec()
+    };
+    server.show(&Table {
+        columns: &["topic", "letters", "groups"],
+        rows: queues.iter().map(row).collect(),
+    })?;
+    let mut offline = Vec::new();
+    for Queue { topic, letters, .. } in &queues {
+        match letters {
+            Some(letters) => offline.extend(leaderless(topic, &letters.offline)),
+            None => eprintln!(
+                "{topic} takes no letters: it must exist, with errors.deadletterqueue.group.enable=true"
+            ),
         }
     }
-}
-
-/// For each topic, true if it is a dead-letter topic.
-fn take_letters(cluster: &mut Cluster, topics: &[&str]) -> Result<Vec<bool>, CommandError> {
-    let resources: Vec<_> = topics.iter().map(|name| Resource::Topic(name)).collect();
-    let described = describe(cluster, &resources, Some(&[ENABLE]))?;
-    let values = described.iter().map(|it| it.first()?.value.as_deref());
-    Ok(values.map(|value| value == Some("true")).collect())
-}
-
-fn list(cluster: &mut Cluster) -> Result<Table, CommandError> {
-    let topics = cluster.topics()?;
-    let names: Vec<&str> = topics.iter().map(|topic| &*topic.name).collect();
-    let mut rows = Vec::new();
-    for (topic, _) in topics
-        .iter()
-        .zip(take_letters(cluster, &names)?)
-        .filter(|it| it.1)
-    {
-        let start: i64 = cluster.offsets([topic], EARLIEST)?.values().sum();
-        let end: i64 = cluster.offsets([topic], LATEST)?.values().sum();
-        rows.push(vec![Cell::text(&topic.name), Cell::Count(end - start)]);
-    }
-    let columns = &["topic", "letters"];
-    Ok(Table { columns, rows })
+    complete_but_for(&offline)
 }
 
 fn show(
+    server: &ServerArgs,
     cluster: &mut Cluster,
-    name: &str,
+    topic: &str,
     selection: &Selection,
     count: usize,
-) -> Result<Table, CommandError> {
-    let topic = cluster.topic(name)?;
-    let mut rows = Vec::new();
-    for ((_, partition), mut next) in cluster.offsets([&topic], EARLIEST)? {
-        while rows.len() < count
-            && let Some((records, end)) = read(cluster, &topic, partition, next)?
-        {
-            let letters = records.iter().filter_map(Letter::of);
-            let letters = letters.filter(|letter| selection.has(letter));
-            rows.extend(letters.take(count - rows.len()).map(|it| row(&it)));
-            next = end;
-        }
+) -> Result<ExitCode, CommandError> {
+    let (mut rows, mut offline, mut next) = (Vec::new(), Vec::new(), Some((0, 0)));
+    while let Some(from) = next.filter(|_| rows.len() < count) {
+        let page = letters::show(cluster, topic, selection, from, count - rows.len())?;
+        rows.extend(page.letters.iter().map(row));
+        (offline, next) = (page.offline, page.next);
     }
     let columns = &[
+        "letter",
         "time",
         "group",
         "topic",
@@ -124,23 +109,101 @@ fn show(
         "key",
         "value",
     ];
-    Ok(Table { columns, rows })
+    server.show(&Table { columns, rows })?;
+    complete_but_for(&leaderless(topic, &offline))
 }
 
-fn row(letter: &Letter<'_>) -> Vec<Cell> {
+fn row(letter: &Letter) -> Vec<Cell> {
     let text = |bytes: &Option<Vec<u8>>| {
         let text = bytes.as_deref().map(String::from_utf8_lossy);
         text.map_or(Cell::None, Cell::text)
     };
+    let record = &letter.record;
     vec![
-        Cell::text(values::date(letter.record.time)),
-        Cell::text(letter.group),
-        Cell::text(letter.topic),
+        Cell::Text(format!("{}:{}", record.partition, record.offset)),
+        Cell::text(values::date(record.time)),
+        Cell::text(&letter.group),
+        Cell::text(&letter.topic),
         Cell::Count(letter.partition.into()),
         Cell::Count(letter.offset),
         letter.deliveries.map_or(Cell::None, Cell::Count),
-        letter.cause.map_or(Cell::None, Cell::text),
-        text(&letter.record.key),
-        text(&letter.record.value),
+        letter.cause.as_ref().map_or(Cell::None, Cell::text),
+        text(&record.key),
+        text(&record.value),
     ]
+}
+
+fn put_back(
+    server: &ServerArgs,
+    cluster: &mut Cluster,
+    order: &Order,
+) -> Result<ExitCode, CommandError> {
+    let mut last_line = Instant::now();
+    let report = redrive(cluster, order, &mut |progress| match progress {
+        Progress::Skipped((partition, offset), why) => {
+            eprintln!("skipping the letter {partition}:{offset}: {why}");
+        }
+        Progress::Step(report) if order.yes && last_line.elapsed() >= PROGRESS_INTERVAL => {
+            eprintln!("{} redriven, {} letters left", report.redriven, report.left);
+            last_line = Instant::now();
+        }
+        Progress::Step(_) => {}
+    })?;
+    let counts = [
+        report.redriven,
+        report.too_often,
+        report.gone,
+        report.refused,
+        report.left,
+    ];
+    let table = Table {
+        columns: &["redriven", "too_often", "record_is_gone", "refused", "left"],
+        rows: vec![counts.map(|count| Cell::Count(count as i64)).to_vec()],
+    };
+    let is_confirmed = server.is_confirmed(order.yes, &table)?;
+    let stuck = report.stuck.iter();
+    let stuck = stuck.map(|(partition, why)| format!("{}-{partition}: {why}", order.topic));
+    let success = complete_but_for(&stuck.collect::<Vec<_>>())?;
+    Ok(match is_confirmed {
+        true => success,
+        false => ExitCode::from(NOT_CONFIRMED),
+    })
+}
+
+fn purge(
+    server: &ServerArgs,
+    cluster: &mut Cluster,
+    topic: &str,
+    yes: bool,
+) -> Result<ExitCode, CommandError> {
+    let plan = letters::plan_purge(cluster, topic)?;
+    let rows = plan.offsets.iter().map(|(partition, offsets)| {
+        let counts = [(*partition).into(), offsets.end - offsets.start];
+        counts.map(Cell::Count).to_vec()
+    });
+    let table = Table {
+        columns: &["partition", "deleted_letters"],
+        rows: rows.collect(),
+    };
+    if !server.is_confirmed(yes, &table)? {
+        return Ok(ExitCode::from(NOT_CONFIRMED));
+    }
+    letters::purge(cluster, topic, &plan)?;
+    complete_but_for(&leaderless(topic, &plan.offline))
+}
+
+fn leaderless(topic: &str, partitions: &[i32]) -> Vec<String> {
+    let named = |partition| format!("{topic}-{partition}: it has no leader");
+    partitions.iter().map(named).collect()
+}
+
+/// Fails if a command has left partitions out. Each text names one, with the reason.
+fn complete_but_for(partitions: &[String]) -> Result<ExitCode, CommandError> {
+    match partitions {
+        [] => Ok(ExitCode::SUCCESS),
+        _ => Err(CommandError::Usage(format!(
+            "letters were left out, so run the command again later. {}",
+            partitions.join("; ")
+        ))),
+    }
 }

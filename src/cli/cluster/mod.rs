@@ -15,8 +15,10 @@ mod groups;
 mod letters;
 mod login;
 mod nodes;
+mod originals;
 mod produce;
 mod redrive;
+mod redriven;
 mod status;
 pub(super) mod table;
 mod topic;
@@ -45,7 +47,7 @@ pub enum ClusterCommand {
     Produce(produce::ProduceArgs),
     /// Read records.
     Consume(consume::ConsumeArgs),
-    /// Show the dead letters of share groups, write their records again, or delete them.
+    /// Show the dead letters of groups, write their records again, or delete them.
     Dlq(dlq::DlqArgs),
     /// Show and change the settings of the brokers.
     Config(config::ConfigArgs),

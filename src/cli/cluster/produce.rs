@@ -219,7 +219,7 @@ pub fn send(cluster: &mut Cluster, topic: &Topic, batches: Batches) -> Result<u6
 }
 
 /// The partition of a key, as Kafka's clients choose it: Murmur2 without the sign.
-fn partition_of(key: &[u8], partitions: u32) -> i32 {
+pub fn partition_of(key: &[u8], partitions: u32) -> i32 {
     const M: u32 = 0x5bd1_e995;
     let mix = |part: u32| {
         let part = part.wrapping_mul(M);

@@ -1,260 +1,373 @@
-//! `ringlog dlq redrive`.
+//! Writes the records of dead letters again. Nothing here prints.
 //!
-//! A dead letter lacks the headers of its record, and may lack the key and the value. So the record is read from its topic.
-//! If it is no longer there, the letter's copy is used. The progress is kept as the offsets of a consumer group.
+//! The work has steps: each one writes some records, and then stores the progress.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU32;
 use std::ops::Range;
-use std::process::ExitCode;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Args;
 
-use super::group::commit;
-use super::groups::Group;
-use super::letters::{Letter, Selection, Stored, read};
-use super::nodes::{Cluster, EARLIEST, LATEST, Place, Topic};
-use super::produce::{BATCH_BYTES, send};
-use super::table::{Cell, Table};
+use super::CommandError;
+use super::letters::{
+    Extent, Letter, Position, Selection, Stored, is_refused_with, leader_of, read,
+};
+use super::nodes::{Cluster, Place, Topic};
+use super::originals::Originals;
+use super::produce::{BATCH_BYTES, partition_of, send};
+use super::redriven::{Redriven, Scope};
 use super::values::now_ms;
-use super::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::base::TimestampMs;
 use crate::client::ClientError;
-use crate::protocol::records::{BatchBuilder, Header};
+use crate::protocol::ErrorCode;
+use crate::protocol::records::{BatchBuilder, Codec, Header};
 
 /// The header that counts how often a record was written again.
 const COUNT: &str = "__dlq.redrive.count";
-/// The most letters between two commits of the progress. A run that is interrupted may repeat as many.
+/// The most letters of a step. A run that is interrupted may repeat as many.
 const LETTERS_PER_STEP: u32 = 500;
+/// The default of [`Order::max_redrives`].
+pub const REDRIVES_MAX: u32 = 3;
 
+/// The letters to redrive, and how.
 #[derive(Clone, Debug, Args)]
-pub struct RedriveArgs {
-    topic: String,
+pub struct Order {
+    /// The dead-letter topic.
+    pub topic: String,
     #[command(flatten)]
-    selection: Selection,
+    pub selection: Selection,
+    /// Only the letter at this position, even if an earlier run has dealt with it.
+    #[arg(long, value_name = "PARTITION:OFFSET", value_parser = position)]
+    pub letter: Option<Position>,
     /// Write to this topic instead of the one that each record has come from.
     #[arg(long, value_name = "TOPIC")]
-    to: Option<String>,
+    pub to: Option<String>,
     /// Write at most this number of records per second.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
-    rate: Option<u32>,
+    #[arg(long, value_name = "N")]
+    pub rate: Option<NonZeroU32>,
     /// Skip the records that were written again this often already.
-    #[arg(long, value_name = "N", default_value_t = 3)]
-    max_redrives: u32,
+    #[arg(long, value_name = "N", default_value_t = REDRIVES_MAX)]
+    pub max_redrives: u32,
+    /// Stop after this number of letters, selected or not. The next run continues there.
+    #[arg(short = 'n', long, value_name = "N")]
+    pub count: Option<u64>,
     /// Make the change. Without this, the command only shows its plan.
     #[arg(long)]
-    yes: bool,
+    pub yes: bool,
 }
 
+fn position(text: &str) -> Result<Position, &'static str> {
+    let parts = text.split_once(':');
+    let position = parts.and_then(|it| it.0.parse().ok().zip(it.1.parse().ok()));
+    position.ok_or("write a position as `ringlog dlq show` does, such as 0:17")
+}
+
+/// The work of a run.
+#[derive(Clone, Debug, Default)]
+pub struct Report {
+    pub redriven: u64,
+    /// The letters at the limit of redrives. A run with a higher limit takes them.
+    pub too_often: u64,
+    /// The letters without a copy whose records are gone.
+    pub gone: u64,
+    /// The records that their destination does not take, because of their size or their form.
+    pub refused: u64,
+    /// The letters that the run has not reached, selected or not. Those of offline partitions are unknown.
+    pub left: u64,
+    /// The partitions of the dead-letter topic that cannot go on now, each with the reason.
+    pub stuck: Vec<(i32, String)>,
+}
+
+/// The news of a run while it lasts.
+#[derive(Clone, Copy, Debug)]
+pub enum Progress<'a> {
+    /// A step has ended.
+    Step(&'a Report),
+    /// The letter at this position is skipped for this reason.
+    Skipped(Position, &'a str),
+}
+
+/// Without [`Order::yes`], it only counts. Two runs at the same time may both write a record.
 pub fn redrive(
-    server: &ServerArgs,
     cluster: &mut Cluster,
-    args: &RedriveArgs,
-) -> Result<ExitCode, CommandError> {
-    let topic = cluster.topic(&args.topic)?;
-    let group = progress_group(args);
-    let committed = committed(cluster, &group)?;
-    let ends = cluster.offsets([&topic], LATEST)?;
-    let starts = cluster.offsets([&topic], EARLIEST)?;
-    let mut run = Run {
-        to: args.to.as_deref().map(|it| cluster.topic(it)).transpose()?,
-        cluster,
-        args,
-        origin: None,
-        began: Instant::now(),
-        counts: Counts::default(),
-    };
-    let step = args.rate.unwrap_or(u32::MAX).min(LETTERS_PER_STEP) as usize;
+    order: &Order,
+    on_progress: &mut dyn FnMut(Progress<'_>),
+) -> Result<Report, CommandError> {
+    let topic = cluster.topic(&order.topic)?;
+    if let Some(name) = &order.to {
+        cluster.topic(name)?;
+    }
     // Letters that arrive meanwhile may be those of this run, so it ends where the topic has ended at its start.
-    for (place, end) in ends {
-        let known = committed.get(&place).max(starts.get(&place));
-        let mut next = known.copied().unwrap_or(end);
-        while next < end
-            && let Some((mut records, after)) = read(run.cluster, &topic, place.1, next)?
-        {
-            records.retain(|record| record.offset < end);
-            for records in records.chunks(step) {
-                run.step(records)?;
-                let done = records[records.len() - 1].offset + 1;
-                if args.yes {
-                    commit(run.cluster, &group, &[(place.clone(), done)].into())?;
-                }
-            }
-            next = after;
-        }
-    }
-    let counts = [run.counts.redriven, run.counts.too_often, run.counts.gone];
-    let table = Table {
-        columns: &["redriven", "too_often", "record_is_gone"],
-        rows: vec![counts.map(|count| Cell::Count(count.into())).to_vec()],
+    let mut extent = Extent::of(cluster, &topic)?;
+    let redriven = narrow(cluster, order, &mut extent)?;
+    let offline = |partition: &i32| (*partition, "it has no leader".to_owned());
+    let mut run = Run {
+        report: Report {
+            left: extent.count().unsigned_abs(),
+            stuck: extent.offline.iter().map(offline).collect(),
+            ..Report::default()
+        },
+        cluster,
+        order,
+        on_progress,
+        redriven,
+        originals: Originals::default(),
+        step: Step::default(),
+        allowed: order.count.unwrap_or(u64::MAX),
+        due: Instant::now(),
     };
-    Ok(match server.is_confirmed(args.yes, &table)? {
-        true => ExitCode::SUCCESS,
-        false => ExitCode::from(NOT_CONFIRMED),
-    })
-}
-
-/// The consumer group with the progress. Each selection has its own, because it passes over the letters of others.
-fn progress_group(args: &RedriveArgs) -> String {
-    let mut name = format!("ringlog-redrive {}", args.topic);
-    let Selection { group, origin } = &args.selection;
-    for (option, value) in [("origin", origin), ("group", group)] {
-        if let Some(value) = value {
-            name += &format!(" {option}={value}");
+    for (partition, offsets) in extent.offsets {
+        match run.partition(&topic, partition, offsets) {
+            Err(CommandError::Client(
+                why @ (ClientError::NotYet { .. } | ClientError::Unknown { .. }),
+            )) => run.report.stuck.push((partition, why.to_string())),
+            done => done?,
         }
     }
-    name
+    if run.report.left > 0 {
+        // The next run may follow at once.
+        run.pause();
+    }
+    Ok(run.report)
 }
 
-fn committed(cluster: &mut Cluster, name: &str) -> Result<BTreeMap<Place, i64>, ClientError> {
-    let mut committed = cluster.patiently(|cluster| {
-        let group = Group {
-            name: name.to_owned(),
-            state: String::new(),
-            kind: String::new(),
-            node: cluster.coordinator(name)?,
-        };
-        cluster.committed(&[group])
-    })?;
-    Ok(committed.remove(name).unwrap_or_default())
+/// Leaves only the offsets that a run must read. A run for one letter has no progress.
+fn narrow(
+    cluster: &mut Cluster,
+    order: &Order,
+    extent: &mut Extent,
+) -> Result<Option<Redriven>, CommandError> {
+    if let Some((partition, offset)) = order.letter {
+        extent.offline.retain(|it| *it == partition);
+        let offsets = &mut extent.offsets;
+        offsets.retain(|index, all| *index == partition && all.contains(&offset));
+        offsets.values_mut().for_each(|it| *it = offset..offset + 1);
+        if offsets.is_empty() && extent.offline.is_empty() {
+            let why = format!("{} has no letter {partition}:{offset}", order.topic);
+            return Err(CommandError::Usage(why));
+        }
+        return Ok(None);
+    }
+    let scope = Scope {
+        selection: order.selection.clone(),
+        redrives_max: order.max_redrives,
+    };
+    let redriven = Redriven::load(cluster, &order.topic, scope)?;
+    for (partition, offsets) in &mut extent.offsets {
+        let next = redriven.next(*partition).unwrap_or(0);
+        offsets.start = next.max(offsets.start).min(offsets.end);
+    }
+    Ok(Some(redriven))
 }
 
 struct Run<'a> {
     cluster: &'a mut Cluster,
-    args: &'a RedriveArgs,
-    to: Option<Topic>,
-    /// The partition of the last letter, unless its topic is gone.
-    origin: Option<Origin>,
-    began: Instant,
-    counts: Counts,
+    order: &'a Order,
+    on_progress: &'a mut dyn FnMut(Progress<'_>),
+    redriven: Option<Redriven>,
+    originals: Originals,
+    step: Step,
+    report: Report,
+    /// The number of letters that the run may still read.
+    allowed: u64,
+    /// The time from which the rate allows the next step.
+    due: Instant,
 }
 
+/// The records of a step by their destination, each with the position of its letter.
 #[derive(Default)]
-struct Counts {
-    redriven: u32,
-    too_often: u32,
-    gone: u32,
-}
-
-/// A partition that records have come from, and those that were read last.
-struct Origin {
-    topic: Topic,
-    partition: i32,
-    /// The offsets of its log. A letter is beyond them if the topic was created again.
-    offsets: Range<i64>,
-    records: Vec<Stored>,
+struct Step {
+    records: BTreeMap<Place, Vec<(Position, Stored)>>,
+    count: u32,
+    bytes: usize,
 }
 
 impl Run<'_> {
-    /// Writes the records of some letters.
-    fn step(&mut self, records: &[Stored]) -> Result<(), CommandError> {
-        let letters = records.iter().filter_map(Letter::of);
-        let mut letters: Vec<_> = letters.filter(|it| self.args.selection.has(it)).collect();
-        if let Some(rate) = self.args.rate.filter(|_| self.args.yes) {
-            let due = Duration::from_secs(self.counts.redriven.into()) / rate;
-            thread::sleep(due.saturating_sub(self.began.elapsed()));
-        }
-        letters.sort_by_key(|it| (it.topic, it.partition, it.offset));
-        for letters in letters.chunk_by(|a, b| (a.topic, a.partition) == (b.topic, b.partition)) {
-            self.visit(&letters[0])?;
-            let mut batch = BatchBuilder::new();
-            for letter in letters {
-                let Some(record) = self.record_of(letter)? else {
-                    self.counts.gone += 1;
-                    continue;
-                };
-                let count = record.header(COUNT).and_then(|it| it.parse().ok());
-                let count = count.unwrap_or(0);
-                if count >= self.args.max_redrives {
-                    self.counts.too_often += 1;
-                    continue;
+    fn partition(
+        &mut self,
+        topic: &Topic,
+        partition: i32,
+        mut offsets: Range<i64>,
+    ) -> Result<(), CommandError> {
+        let rate = self.order.rate.map_or(u32::MAX, NonZeroU32::get);
+        while self.allowed > 0
+            && !offsets.is_empty()
+            && let Some((records, after)) = read(self.cluster, topic, partition, offsets.start)?
+        {
+            let end = after
+                .min(offsets.end)
+                .min(offsets.start.saturating_add_unsigned(self.allowed));
+            let records = records.into_iter().take_while(|it| it.offset < end);
+            for letter in records.filter_map(Letter::of) {
+                let offset = letter.record.offset;
+                if let Err(error) = self.take(&letter) {
+                    self.end_step(partition, &mut offsets, offset)?;
+                    return Err(error);
                 }
-                if batch.len_bytes() + record.value.as_ref().map_or(0, Vec::len) > BATCH_BYTES {
-                    self.write(letter, std::mem::take(&mut batch))?;
+                if self.step.count >= rate.min(LETTERS_PER_STEP) || self.step.bytes >= BATCH_BYTES {
+                    self.end_step(partition, &mut offsets, offset + 1)?;
                 }
-                add(&mut batch, &record, count + 1);
-                self.counts.redriven += 1;
             }
-            self.write(&letters[0], batch)?;
+            self.end_step(partition, &mut offsets, end)?;
         }
         Ok(())
     }
 
-    /// Turns to the partition of a letter's record.
-    fn visit(&mut self, letter: &Letter<'_>) -> Result<(), CommandError> {
-        let is_it = |it: &Origin| it.topic.name == letter.topic && it.partition == letter.partition;
-        if self.origin.as_ref().is_some_and(is_it) {
+    /// Adds the record of a letter to the step, unless there is a reason against it.
+    fn take(&mut self, letter: &Letter) -> Result<(), CommandError> {
+        let passed = self.redriven.as_ref().map(|it| it.limit_passed(letter));
+        let limit = self.order.max_redrives;
+        if !self.order.selection.has(letter) || passed >= Some(limit.max(1)) {
             return Ok(());
         }
-        self.origin = None;
-        let topic = match self.cluster.topic(letter.topic) {
-            Err(ClientError::Unknown { .. }) if self.to.is_some() => return Ok(()),
-            found => found?,
+        let position = (letter.record.partition, letter.record.offset);
+        let Some(mut record) = self.originals.record_of(self.cluster, letter)? else {
+            self.report.gone += 1;
+            let why = "its record is gone, and it has no copy";
+            (self.on_progress)(Progress::Skipped(position, why));
+            return Ok(());
         };
-        let place = (topic.name.clone(), letter.partition);
-        let start = self.cluster.offsets([&topic], EARLIEST)?.remove(&place);
-        let end = self.cluster.offsets([&topic], LATEST)?.remove(&place);
-        self.origin = Some(Origin {
-            // Without a leader, the read must fail. The record is not gone.
-            offsets: start.unwrap_or(0)..end.unwrap_or(i64::MAX),
-            topic,
-            partition: letter.partition,
-            records: Vec::new(),
-        });
+        let count = record.header(COUNT).and_then(|it| it.parse().ok());
+        let count: u32 = count.unwrap_or(0);
+        if Some(count) < passed {
+            return Ok(());
+        }
+        if count >= limit {
+            self.report.too_often += 1;
+            let why = format!("its record was redriven {count} times");
+            (self.on_progress)(Progress::Skipped(position, &why));
+            return Ok(());
+        }
+        let count = (count + 1).to_string().into_bytes();
+        record.headers.retain(|it| it.0 != COUNT.as_bytes());
+        record.headers.push((COUNT.into(), Some(count)));
+        let place = self.destination(letter, &record)?;
+        let headers = record.headers.iter();
+        let parts = headers.flat_map(|(key, value)| value.iter().chain([key]));
+        let parts = parts.chain(&record.key).chain(&record.value);
+        self.step.bytes += parts.map(Vec::len).sum::<usize>();
+        self.step.count += 1;
+        let records = self.step.records.entry(place).or_default();
+        records.push((position, record));
         Ok(())
     }
 
-    fn record_of(&mut self, letter: &Letter<'_>) -> Result<Option<Stored>, CommandError> {
-        let copy = Stored {
-            key: letter.record.key.clone(),
-            value: letter.record.value.clone(),
-            ..Stored::default()
+    /// The partition that a record has come from. In another topic, its key decides. Fails if it has no leader.
+    fn destination(&mut self, letter: &Letter, record: &Stored) -> Result<Place, ClientError> {
+        let name = self.order.to.as_ref().unwrap_or(&letter.topic);
+        let topic = self.originals.topic(self.cluster, name)?;
+        let topic = topic.ok_or_else(|| missing(name))?;
+        let count = (topic.partitions.len() as i32).max(1);
+        let is_origin = *name == letter.topic && letter.partition < count;
+        let partition = match &record.key {
+            Some(key) if !is_origin => partition_of(key, count.unsigned_abs()),
+            _ => letter.partition.rem_euclid(count),
         };
-        let copy = Some(copy).filter(|it| it.key.is_some() || it.value.is_some());
-        let Some(origin) = self
-            .origin
-            .as_mut()
-            .filter(|it| it.offsets.contains(&letter.offset))
-        else {
-            return Ok(copy);
-        };
-        let find = |all: &[Stored]| {
-            all.binary_search_by_key(&letter.offset, |it| it.offset)
-                .ok()
-        };
-        if find(&origin.records).is_none() {
-            let found = read(self.cluster, &origin.topic, origin.partition, letter.offset)?;
-            origin.records = found.unwrap_or_default().0;
-        }
-        // A topic with the same name may have replaced the original one.
-        let is_same = |it: &&Stored| {
-            let mut copy = copy.iter();
-            copy.all(|copy| (&copy.key, &copy.value) == (&it.key, &it.value))
-        };
-        let original = find(&origin.records).map(|at| &origin.records[at]);
-        Ok(original.filter(is_same).cloned().or(copy))
+        leader_of(topic, partition)?;
+        Ok((name.clone(), partition))
     }
 
-    fn write(&mut self, letter: &Letter<'_>, batch: BatchBuilder) -> Result<(), CommandError> {
-        let origin = self.origin.as_ref().map(|origin| &origin.topic);
-        if let Some(topic) = self.to.as_ref().or(origin)
-            && self.args.yes
-            && !batch.is_empty()
-        {
-            let partition = letter.partition % (topic.partitions.len() as i32).max(1);
-            send(self.cluster, topic, [(partition, batch)].into())?;
+    /// Writes the records of the step, and moves the start of the offsets to `next`.
+    fn end_step(
+        &mut self,
+        partition: i32,
+        offsets: &mut Range<i64>,
+        next: i64,
+    ) -> Result<(), CommandError> {
+        if next == offsets.start {
+            return Ok(());
+        }
+        let step = std::mem::take(&mut self.step);
+        if !self.order.yes {
+            self.report.redriven += u64::from(step.count);
+        } else {
+            if let Some(rate) = self.order.rate.filter(|_| step.count > 0) {
+                self.pause();
+                self.due = Instant::now() + Duration::from_secs(step.count.into()) / rate.get();
+            }
+            for ((name, partition), records) in &step.records {
+                let topic = self.originals.topic(self.cluster, name)?.cloned();
+                self.write(&topic.ok_or_else(|| missing(name))?, *partition, records)?;
+            }
+            if let Some(redriven) = &self.redriven {
+                redriven.store(self.cluster, (partition, next))?;
+            }
+        }
+        let count = next.abs_diff(offsets.start);
+        self.allowed -= count;
+        self.report.left -= count;
+        offsets.start = next;
+        (self.on_progress)(Progress::Step(&self.report));
+        Ok(())
+    }
+
+    fn pause(&self) {
+        thread::sleep(self.due.saturating_duration_since(Instant::now()));
+    }
+
+    /// Writes records as one batch. If the topic refuses it, its halves are tried, down to the record that is the cause.
+    fn write(
+        &mut self,
+        topic: &Topic,
+        partition: i32,
+        records: &[(Position, Stored)],
+    ) -> Result<(), CommandError> {
+        let mut attempt = |codec| {
+            let batches = [(partition, batch_of(records, codec))].into();
+            match send(self.cluster, topic, batches) {
+                Err(error) if is_caused_by_records(&error) => Ok(Some(error)),
+                sent => sent.map(|_| None),
+            }
+        };
+        let mut refusal = attempt(Codec::None)?;
+        if refusal.is_some() && records.len() == 1 {
+            // The record has grown by a header, and its producer may have compressed it.
+            refusal = attempt(Codec::Gzip)?;
+        }
+        match (refusal, records) {
+            (None, _) => self.report.redriven += records.len() as u64,
+            (Some(why), [(position, _)]) => {
+                self.report.refused += 1;
+                (self.on_progress)(Progress::Skipped(*position, &why.to_string()));
+            }
+            (Some(_), _) => {
+                let (first, second) = records.split_at(records.len() / 2);
+                self.write(topic, partition, first)?;
+                self.write(topic, partition, second)?;
+            }
         }
         Ok(())
     }
 }
 
-fn add(batch: &mut BatchBuilder, record: &Stored, count: u32) {
-    let count = count.to_string();
-    let own = record.headers.iter().filter(|it| it.0 != COUNT.as_bytes());
-    let own = own.map(|(key, value)| (&key[..], value.as_deref()));
-    let headers = own.chain([(COUNT.as_bytes(), Some(count.as_bytes()))]);
-    let headers: Vec<_> = headers.map(|(key, value)| Header { key, value }).collect();
-    let (key, value) = (record.key.as_deref(), record.value.as_deref());
-    batch.push(TimestampMs(now_ms()), key, value, &headers);
+fn missing(topic: &str) -> ClientError {
+    ClientError::Unknown {
+        kind: "topic",
+        name: topic.to_owned(),
+        hint: ": create it, or name another one with --to",
+    }
+}
+
+fn is_caused_by_records(error: &CommandError) -> bool {
+    let codes = [
+        ErrorCode::MessageTooLarge,
+        ErrorCode::RecordListTooLarge,
+        ErrorCode::InvalidRecord,
+    ];
+    codes.into_iter().any(|code| is_refused_with(error, code))
+}
+
+fn batch_of(records: &[(Position, Stored)], codec: Codec) -> BatchBuilder {
+    let (mut batch, now) = (BatchBuilder::new().codec(codec, None), now_ms());
+    for (_, record) in records {
+        let headers = record.headers.iter().map(|(key, value)| Header {
+            key,
+            value: value.as_deref(),
+        });
+        let (key, value) = (record.key.as_deref(), record.value.as_deref());
+        batch.push(TimestampMs(now), key, value, &headers.collect::<Vec<_>>());
+    }
+    batch
 }

@@ -310,7 +310,7 @@ fn grow(cluster: &mut Cluster, name: &str, partitions: i32) -> Result<(), Comman
     Ok(())
 }
 
-pub fn trim(
+fn trim(
     server: &ServerArgs,
     cluster: &mut Cluster,
     name: &str,
@@ -342,26 +342,37 @@ pub fn trim(
     for partition in topic.partitions.iter().filter(|it| it.leader >= 0) {
         let place = (name.to_owned(), partition.index);
         let offset = wanted[&place].max(starts[&place]);
-        let request = DeleteRecordsRequest {
-            topics: vec![DeleteRecordsTopic {
-                name,
-                partitions: vec![DeleteRecordsPartition {
-                    partition_index: partition.index,
-                    offset,
-                }],
-            }],
-            timeout_ms: cluster.timeout_ms(),
-        };
-        let leader = cluster.node(partition.leader)?;
-        let answer = leader.call(ApiKey::DeleteRecords, &request)?;
-        let response: DeleteRecordsResponse<'_> = answer.read()?;
-        let parts = response.topics.iter().flat_map(|topic| &topic.partitions);
-        for part in parts {
-            let what = || format!("deleting records of {name}-{}", partition.index);
-            check_with(part.error_code, None, what)?;
-        }
+        delete_before(cluster, partition.leader, name, partition.index, offset)?;
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Deletes the records of a partition before an offset.
+pub fn delete_before(
+    cluster: &mut Cluster,
+    leader: i32,
+    name: &str,
+    partition_index: i32,
+    offset: i64,
+) -> Result<(), CommandError> {
+    let request = DeleteRecordsRequest {
+        topics: vec![DeleteRecordsTopic {
+            name,
+            partitions: vec![DeleteRecordsPartition {
+                partition_index,
+                offset,
+            }],
+        }],
+        timeout_ms: cluster.timeout_ms(),
+    };
+    let leader = cluster.node(leader)?;
+    let answer = leader.call(ApiKey::DeleteRecords, &request)?;
+    let response: DeleteRecordsResponse<'_> = answer.read()?;
+    for part in response.topics.iter().flat_map(|topic| &topic.partitions) {
+        let what = || format!("deleting records of {name}-{partition_index}");
+        check_with(part.error_code, None, what)?;
+    }
+    Ok(())
 }
 
 /// The offset of a position in each partition of a topic. It is the end if the position is after the last record.
