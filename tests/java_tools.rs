@@ -180,6 +180,7 @@ fn quick_share_groups() -> Options {
         .set("group.share.max.record.lock.duration.ms", 3_600_000)
         .set("group.share.record.lock.duration.ms", 3_600_000)
         .set("share.coordinator.state.topic.num.partitions", 2)
+        .set("log.cleaner.backoff.ms", 200)
 }
 
 #[test]

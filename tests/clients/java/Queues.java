@@ -27,6 +27,7 @@ public class Queues {
         kill();
         List<Callable<Void>> all = new ArrayList<>();
         all.addAll(List.of(Queues::implicit, Queues::deadLetters, Queues::locks, Queues::transactions));
+        all.addAll(List.of(Queues::byDuration, Queues::compacted));
         if (List.of(arguments).contains("expiry")) all.add(Queues::expiry);
         for (Future<Void> done : Executors.newCachedThreadPool(Queues::daemon).invokeAll(all)) done.get();
         System.out.println("{\"ok\": true}");
@@ -148,6 +149,44 @@ public class Queues {
             while (!seen.contains(5)) next(consumer).forEach(record -> seen.add(number(record)));
         }
         check(seen.equals(List.of(3, 5)), seen);
+        return null;
+    }
+
+    /** A new group begins with the first record that is young enough, or at the end if none is. */
+    static Void byDuration() throws Exception {
+        prepare("age", 2, "share.auto.offset.reset=by_duration:PT1H");
+        long old = System.currentTimeMillis() - 7_200_000;
+        try (var producer = producer(); var consumer = consumer("age")) {
+            for (int n = 0; n < 4; n++) producer.send(new ProducerRecord<>("age", n % 2, n == 2 ? null : (Long) old, "k", "" + n));
+            producer.flush();
+            check(next(consumer).stream().map(Queues::number).toList().equals(List.of(2)), "an old record is delivered");
+            producer.send(new ProducerRecord<>("age", 1, "k", "4"));
+            check(number(next(consumer).get(0)) == 4, "an old record is delivered");
+        }
+        return null;
+    }
+
+    /** Compaction leaves holes within batches and between them, wider than the records in flight. Members pass over them. */
+    static Void compacted() throws Exception {
+        var settings = Map.of("cleanup.policy", "compact", "segment.ms", "1", "min.cleanable.dirty.ratio", "0");
+        admin.createTopics(List.of(new NewTopic("holes", 1, (short) 1).configs(settings))).all().get();
+        configure("holes", EARLIEST, "share.partition.max.record.locks=100");
+        Set<Integer> kept = IntStream.range(0, 1000).filter(n -> n % 333 == 0 || n % 333 == 7).boxed().collect(Collectors.toSet());
+        try (var producer = producer("batch.size=1000")) {
+            for (int n = 0; n < 1000; n++) producer.send(new ProducerRecord<>("holes", kept.contains(n) ? "k" + n : "k999", "" + n));
+            producer.send(new ProducerRecord<>("holes", 0, System.currentTimeMillis() + 60_000, "last", "1000"));
+            producer.flush();
+            producer.send(new ProducerRecord<>("holes", 0, System.currentTimeMillis() + 120_000, "active", "1001"));
+        }
+        kept.addAll(List.of(1000, 1001));
+        while (!letters("holes", kept.size()).get(kept.size() - 1).startsWith("active")) Thread.sleep(200);
+        List<Integer> seen = new ArrayList<>();
+        try (var consumer = consumer("holes", "share.acquire.mode=record_limit", "max.poll.records=40")) {
+            while (!seen.contains(1001)) next(consumer).forEach(record -> seen.add(number(record)));
+            commit(consumer);
+        }
+        check(seen.equals(kept.stream().sorted().toList()), seen);
+        awaitNoLag("holes", 1);
         return null;
     }
 
