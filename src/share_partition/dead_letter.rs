@@ -33,6 +33,7 @@ impl Cause {
             Cause::Rejected => "Offset rejected by client.",
             Cause::DeliveryLimit => "Offset delivery count exceeded the threshold.",
             Cause::Expired => "Offset not acknowledged in time.",
+            Cause::RejectedOrExpired => "Offset rejected by client, or not acknowledged in time.",
         }
     }
 }

@@ -60,6 +60,8 @@ impl Span {
 pub struct Rules {
     pub lock_ms: i64,
     pub deliveries_max: i16,
+    /// True if records are also given up because of their age.
+    pub has_age_limit: bool,
     /// The distance from the start offset at which no further records are acquired.
     pub in_flight_max: i64,
     pub may_renew: bool,
@@ -73,6 +75,8 @@ pub enum Cause {
     DeliveryLimit,
     /// Nobody has acknowledged it in time.
     Expired,
+    /// An earlier leader has given it up, and the stored state does not say why.
+    RejectedOrExpired,
 }
 
 /// Records that wait for the dead-letter topic.
@@ -109,8 +113,11 @@ impl State {
         match batch.delivery_state {
             2 => State::Acknowledged,
             3 if batch.delivery_count == 0 => State::Archiving(Cause::Expired),
-            3 if batch.delivery_count < rules.deliveries_max => State::Archiving(Cause::Rejected),
-            3 => State::Archiving(Cause::DeliveryLimit),
+            3 if batch.delivery_count >= rules.deliveries_max => {
+                State::Archiving(Cause::DeliveryLimit)
+            }
+            3 if rules.has_age_limit => State::Archiving(Cause::RejectedOrExpired),
+            3 => State::Archiving(Cause::Rejected),
             4 => State::Archived,
             _ => State::Available,
         }

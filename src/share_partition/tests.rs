@@ -12,6 +12,7 @@ use crate::protocol::records::{BatchBuilder, BatchView, Codec};
 const RULES: Rules = Rules {
     lock_ms: 10,
     deliveries_max: 5,
+    has_age_limit: false,
     in_flight_max: 100,
     may_renew: true,
     has_dead_letters: false,
@@ -113,6 +114,29 @@ fn a_stored_state_before_offset_zero_is_cut() {
         fetch(&mut partition, &[(0, 9)], all),
         [(0, 3, 2), (4, 9, 1)]
     );
+}
+
+#[test]
+fn a_new_leader_claims_only_the_cause_that_it_knows() {
+    for (delivery_count, has_age_limit, cause) in [
+        (0, true, Cause::Expired),
+        (2, false, Cause::Rejected),
+        (2, true, Cause::RejectedOrExpired),
+        (5, true, Cause::DeliveryLimit),
+    ] {
+        let archiving = StateBatch {
+            first_offset: Offset(0),
+            last_offset: Offset(0),
+            delivery_state: 3,
+            delivery_count,
+        };
+        let rules = Rules {
+            has_age_limit,
+            ..RULES
+        };
+        let partition = SharePartition::new(&stored(0, vec![archiving]), true, &rules);
+        assert!(partition.undeliverable().map(|it| it.cause).eq([cause]));
+    }
 }
 
 #[test]

@@ -142,6 +142,7 @@ impl Settings {
         let rules = Rules {
             lock_ms: group.record_lock_duration_ms.into(),
             deliveries_max: group.delivery_count_limit,
+            has_age_limit: group.dead_letter_after_ms.is_some(),
             in_flight_max: group.record_locks_max as i64,
             may_renew: group.may_renew,
             has_dead_letters: group.dead_letter_topic.is_some() && image.share_version() >= 2,
