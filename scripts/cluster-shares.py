@@ -12,19 +12,22 @@ Run it with .test-deps/python/bin/python.
 
 import argparse
 import os
+import struct
 import sys
 import tempfile
 
-from confluent_kafka import KafkaException, Producer, ShareConsumer
+from confluent_kafka import KafkaException, Producer, ShareConsumer, TopicCollection
 from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
 
-from clusters import HEAL_LIMIT, Cluster
+from brokers import call
+from clusters import HEAL_LIMIT, PORT, Cluster
 from namespaces import run
 from trials import CLIENT_LIMIT, PARTITIONS, ROOT, quick, wait_for
 
 TOPIC, GROUP = "jobs", "workers"
 OFFSETS, STATE = "__consumer_offsets", "__share_group_state"
 RECORDS_PER_ROUND = 300
+SHARE_FETCH, NOT_LEADER_OR_FOLLOWER = 78, 6
 
 SETTINGS = f"""\
 broker.session.timeout.ms=6000
@@ -78,6 +81,22 @@ class Workers:
             member.close()
 
 
+def check_hints(cluster):
+    """A broker that does not lead a partition must name its leader in the answer to a ShareFetch (KIP-951)."""
+    topic = cluster.admin.describe_topics(TopicCollection([TOPIC]))[TOPIC].result()
+    leader, id = topic.partitions[0].leader, topic.topic_id
+    compact = lambda value: bytes([len(value) + 1]) + value.encode()
+    # The header's tags, a new session, and the first partition of the topic.
+    request = b"\0" + compact(GROUP) + compact("stranger") + struct.pack(">6i", 0, 500, 1, 1000, 1, 1)
+    request += struct.pack(">bqqbi", 2, id.get_most_significant_bits(), id.get_least_significant_bits(), 2, 0) + b"\1\0\0\1\0"
+    for broker in cluster.brokers:
+        if broker.number != leader.id:
+            answer = call(f"{broker.host}:{PORT}", SHARE_FETCH, 1, request)
+            endpoint = struct.pack(">i", leader.id) + compact(leader.host) + struct.pack(">i", leader.port)
+            if struct.pack(">hbhbi", NOT_LEADER_OR_FOLLOWER, 0, 0, 0, leader.id) not in answer or endpoint not in answer:
+                raise SystemExit(f"{broker} does not name the leader {leader.id}: {answer}")
+
+
 def administer(cluster):
     def tool(*words):
         command = cluster.java("org.apache.kafka.tools.consumer.group.ShareGroupCommand", "--bootstrap-server", cluster.address)
@@ -102,6 +121,7 @@ def check(cluster):
         for topic in (STATE, OFFSETS, TOPIC):
             cluster.lead([topic], turn % cluster.replicas)
             workers.work(f"move {turn} of {topic}")
+        check_hints(cluster)
     victim = cluster.brokers[0]
     victim.end()
     workers.work(f"the kill of {victim}")
