@@ -6,6 +6,7 @@ mod common;
 
 use std::process::Command;
 
+use common::broker::ringlog_binary;
 use common::{Broker, Options, client, deps, kafka};
 
 #[test]
@@ -17,6 +18,27 @@ fn kafka_python() {
     let mut command = Command::new(interpreter);
     command.arg(example("kafka_python.py"));
     greets(command);
+}
+
+/// The example of docs/queues.md.
+#[test]
+fn dead_letters() {
+    let interpreter = deps::dir().join("python/bin/python");
+    if !interpreter.exists() {
+        return deps::skip("quickstart::dead_letters", "Python with kafka-python");
+    }
+    let broker = Broker::start(Options::quick_groups());
+    let mut command = Command::new(interpreter);
+    command.arg(example("dead_letters.py"));
+    command.env("BOOTSTRAP", broker.bootstrap());
+    command.env("RINGLOG", ringlog_binary());
+    let expected = "\
+produced: invoice 17 at offset 0
+dead letter: invoice 17 from offset 0: Offset not acknowledged in time.
+redriven: 1
+arrived: invoice 17 at offset 1, redrive 1
+";
+    assert_eq!(client::tool(command, ""), expected);
 }
 
 #[test]
