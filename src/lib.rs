@@ -52,6 +52,7 @@
 //! | settings, recovery, start and stop | [`boot`] |
 //! | the load generator | [`bench`](mod@bench) |
 //! | subcommands | [`cli`] |
+//! | the web console | [`console`] |
 //! | requests of tools to any broker | `client` |
 //! | a simulation of the whole broker, with the feature `sim` | `sim` |
 //!
@@ -90,6 +91,8 @@ pub mod calls;
 pub mod cli;
 #[cfg(feature = "broker")]
 mod client;
+#[cfg(feature = "broker")]
+pub mod console;
 #[cfg(feature = "broker")]
 pub mod control;
 #[cfg(feature = "broker")]

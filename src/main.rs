@@ -9,7 +9,7 @@ use ringlog::cli::{self, Cli};
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    match cli::run(Cli::parse()) {
+    match cli::run(Cli::parse(), ringlog::console::routes) {
         Ok(code) => code,
         Err(error) => {
             eprintln!("ringlog: {error}");

@@ -34,7 +34,7 @@ const PURE: &[&str] = &[
 ];
 
 /// Modules and crates that pure code may not use, because they access the operating system.
-const IMPURE: [&str; 23] = [
+const IMPURE: [&str; 24] = [
     "crate::io",
     "crate::mesh",
     "crate::shard",
@@ -44,6 +44,7 @@ const IMPURE: [&str; 23] = [
     "crate::cli",
     "crate::calls",
     "crate::client",
+    "crate::console",
     "crate::sim",
     "glommio",
     "tokio",

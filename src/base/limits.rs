@@ -1,9 +1,11 @@
 //! Every bound of the broker, with its reason. Relations between them are checked at compile time.
 
+mod console;
 mod logins;
 mod metrics;
 mod shares;
 
+pub use console::*;
 pub use logins::*;
 pub use metrics::*;
 pub use shares::*;

@@ -36,6 +36,7 @@ use crate::control::member::MemberError;
 use crate::control::metadata_log::{MetadataLog, MetadataLogError};
 use crate::control::metrics::ShardMetrics;
 use crate::control::run::{ControlError, ControlStart, MetadataLeader, ShardNews};
+use crate::control::web::ConsoleRoutes;
 use crate::control::{gate, provider};
 use crate::io::executor::spawn_shard;
 use crate::io::listener::ListenOptions;
@@ -141,7 +142,7 @@ fn listen_options(broker: &BrokerConfig) -> ListenOptions {
 }
 
 /// Runs the broker until it shuts down. The current thread becomes the control thread.
-pub fn run(config: BootConfig) -> Result<(), BootError> {
+pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> {
     for warning in &config.warnings {
         tracing::warn!("{warning}");
     }
@@ -224,6 +225,7 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
         news: heard,
         shards,
         admin,
+        console,
         metrics,
         telemetry,
         log_dirs,

@@ -3,7 +3,7 @@
 mod admin;
 mod bench;
 mod check;
-mod cluster;
+pub(crate) mod cluster;
 mod debug;
 mod generate;
 mod log;
@@ -22,6 +22,7 @@ use thiserror::Error;
 use crate::bench::error::BenchError;
 use crate::bench::output::OutputError;
 use crate::boot::BootError;
+use crate::control::web::ConsoleRoutes;
 use cluster::{ClusterCommand, CommandError};
 
 /// A Kafka-compatible broker for Linux.
@@ -174,11 +175,11 @@ pub enum CliError {
     Output(#[from] OutputError),
 }
 
-/// Runs the command.
-pub fn run(cli: Cli) -> Result<ExitCode, CliError> {
+/// Runs the command. The console builds on this module, so the broker gets it as an argument.
+pub fn run(cli: Cli, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
     match cli.command {
-        None => serve::serve(cli.serve),
-        Some(Command::Serve(args)) => serve::serve(args),
+        None => serve::serve(cli.serve, console),
+        Some(Command::Serve(args)) => serve::serve(args, console),
         Some(Command::Cluster(command)) => Ok(cluster::run(&command)?),
         Some(Command::Top(args)) => Ok(top::top(&args)?),
         Some(Command::Check(args)) => Ok(check::check(args)),

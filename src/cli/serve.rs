@@ -11,13 +11,14 @@ use super::{CliError, LogFormat, ServeArgs};
 use crate::boot::environment::Environment;
 use crate::boot::topology::{self, CoreChoice};
 use crate::boot::{self, BootConfig, BootError, config};
+use crate::control::web::ConsoleRoutes;
 use crate::io::loggers;
 
 /// Runs the broker until it shuts down.
-pub fn serve(args: ServeArgs) -> Result<ExitCode, CliError> {
+pub fn serve(args: ServeArgs, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
     let _flushed_at_the_end = start_logging(&args.log_level, args.log_format)?;
     end_at_panic();
-    boot::run(settle(args)?)?;
+    boot::run(settle(args)?, console)?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -61,6 +61,7 @@ pub struct Origin {
 }
 
 /// The client of a request, which has logged in if the port asks for that.
+#[derive(Clone)]
 pub struct Caller {
     pub principal: Arc<Principal>,
     origin: Origin,
@@ -292,6 +293,25 @@ impl<S: Sync> FromRequestParts<S> for Caller {
 }
 
 impl Caller {
+    /// True if a password, a token or a certificate has shown who this is.
+    pub fn has_login(&self) -> bool {
+        *self.principal != Principal::anonymous()
+    }
+
+    pub fn host(&self) -> IpAddr {
+        self.origin.address.ip().to_canonical()
+    }
+
+    /// Checks the permission for pages about the whole broker. They are open unless the port has the protection of a
+    /// listener.
+    pub fn describes_cluster(&self) -> Result<(), Denied> {
+        if self.image.settings().admin_security().is_none() {
+            return Ok(());
+        }
+        let api = ApiKey::DescribeCluster;
+        self.authorize(api, Operation::Describe, ResourceType::Cluster, CLUSTER)
+    }
+
     /// The caller's permissions. `api` is the request of Kafka's protocol that does the same, for the audit log.
     pub fn access(&self, api: ApiKey) -> Access {
         let (image, principal) = (&self.image, self.principal.clone());
@@ -327,16 +347,13 @@ impl Caller {
     }
 }
 
-/// A layer for pages about the whole broker. They are open unless the port has the protection of a listener.
+/// A layer for pages about the whole broker.
 pub async fn describes_cluster(
     caller: Caller,
     request: Request,
     next: Next,
 ) -> Result<Response, Denied> {
-    if caller.image.settings().admin_security().is_some() {
-        let api = ApiKey::DescribeCluster;
-        caller.authorize(api, Operation::Describe, ResourceType::Cluster, CLUSTER)?;
-    }
+    caller.describes_cluster()?;
     Ok(next.run(request).await)
 }
 
@@ -348,18 +365,7 @@ impl IntoResponse for Denied {
             }
             Denied::Forbidden(why) => (StatusCode::FORBIDDEN, why + "\n").into_response(),
             Denied::Unknown { passwords, tokens } => {
-                let mut headers = HeaderMap::new();
-                for (is_offered, challenge) in [
-                    (passwords, r#"Basic realm="ringlog", charset="UTF-8""#),
-                    (tokens, r#"Bearer realm="ringlog""#),
-                ] {
-                    if is_offered {
-                        headers.append(
-                            header::WWW_AUTHENTICATE,
-                            HeaderValue::from_static(challenge),
-                        );
-                    }
-                }
+                let headers = challenges(passwords, tokens);
                 (
                     StatusCode::UNAUTHORIZED,
                     headers,
@@ -369,6 +375,23 @@ impl IntoResponse for Denied {
             }
         }
     }
+}
+
+/// The headers that ask for a login.
+pub fn challenges(passwords: bool, tokens: bool) -> HeaderMap {
+    let mut headers = HeaderMap::new();
+    for (is_offered, challenge) in [
+        (passwords, r#"Basic realm="ringlog", charset="UTF-8""#),
+        (tokens, r#"Bearer realm="ringlog""#),
+    ] {
+        if is_offered {
+            headers.append(
+                header::WWW_AUTHENTICATE,
+                HeaderValue::from_static(challenge),
+            );
+        }
+    }
+    headers
 }
 
 #[cfg(test)]

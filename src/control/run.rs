@@ -22,7 +22,7 @@ use super::member::{Member, MemberError, News};
 use super::metadata_log::MetadataLog;
 use super::metrics::ShardMetrics;
 use super::surveyor::Surveyor;
-use super::web::{self, Pages};
+use super::web::{self, ConsoleRoutes, Pages};
 use crate::base::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::base::{Offset, ShardId};
 use crate::calls::Message;
@@ -62,6 +62,7 @@ pub struct ControlStart {
     pub shards: usize,
     /// The socket of the admin server.
     pub admin: TcpListener,
+    pub console: ConsoleRoutes,
     /// The metrics of all shards.
     pub metrics: Arc<[ShardMetrics]>,
     /// The metrics that clients push.
@@ -131,7 +132,13 @@ async fn serve(start: ControlStart) -> Result<(), ControlError> {
         start.log_dirs,
     );
     let image = control.published.subscribe();
-    web::spawn(start.admin, pages, image, start.audit.clone())?;
+    web::spawn(
+        start.admin,
+        pages,
+        start.console,
+        image,
+        start.audit.clone(),
+    )?;
     control.wait_for_starts().await?;
     let failure = tokio::select! {
         ended = control.serve_clients(&ready, &start.ready_line) => match ended {

@@ -1,6 +1,6 @@
-//! The admin server: /metrics, /health/live and /health/ready. The number of connections and their duration are
-//! bounded. Beyond the limit, a new connection replaces the oldest one. So idle or slow clients never block a health
-//! probe.
+//! The admin server: /metrics, /health/live, /health/ready and the console. The number of connections and their
+//! duration are bounded. Beyond the limit, a new connection replaces the oldest one. So idle or slow clients never block
+//! a health probe.
 //!
 //! The health pages are for everyone, with and without TLS. The [`gate`] protects all others.
 
@@ -55,22 +55,27 @@ pub struct Pages {
     pub ready: Arc<AtomicBool>,
 }
 
+/// Makes the routes of the console, on the server's thread.
+pub type ConsoleRoutes = fn(Pages, watch::Receiver<Arc<ClusterImage>>) -> Router;
+
 /// Serves the pages on its own thread until the process ends. The control thread may wait for the disk, but a broker
 /// with a hanging disk must still answer health probes.
 pub fn spawn(
     listener: std::net::TcpListener,
     pages: Pages,
+    console: ConsoleRoutes,
     image: watch::Receiver<Arc<ClusterImage>>,
     audit: Option<Arc<Audit>>,
 ) -> io::Result<()> {
-    let gate = Arc::new(Gate::new(image, audit).map_err(io::Error::other)?);
+    let gate = Arc::new(Gate::new(image.clone(), audit).map_err(io::Error::other)?);
     listener.set_nonblocking(true)?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
-    let serve = async {
+    let serve = async move {
+        let console = console(pages.clone(), image);
         let served = match TcpListener::from_std(listener) {
-            Ok(listener) => serve(listener, pages, gate).await,
+            Ok(listener) => serve(listener, pages, console, gate).await,
             Err(error) => Err(error),
         };
         if let Err(error) = served {
@@ -85,13 +90,19 @@ pub fn spawn(
     Ok(())
 }
 
-async fn serve(listener: TcpListener, pages: Pages, gate: Arc<Gate>) -> io::Result<()> {
+async fn serve(
+    listener: TcpListener,
+    pages: Pages,
+    console: Router,
+    gate: Arc<Gate>,
+) -> io::Result<()> {
     let router = Router::new()
         .route("/metrics", get(metrics))
         .route_layer(from_fn(gate::describes_cluster))
         .route("/health/live", get(|| async { "live\n" }))
         .route("/health/ready", get(ready))
-        .with_state(pages);
+        .with_state(pages)
+        .merge(console);
     let mut listener = BoundedListener {
         listener,
         places: Arc::new(Semaphore::new(ADMIN_CONNECTIONS_MAX)),
@@ -233,7 +244,14 @@ mod tests {
             ready: Arc::new(AtomicBool::new(true)),
         };
         let image = Arc::new(ClusterImage::empty(Arc::default()));
-        spawn(listener, pages, watch::channel(image).1, None).unwrap();
+        spawn(
+            listener,
+            pages,
+            |_, _| Router::new(),
+            watch::channel(image).1,
+            None,
+        )
+        .unwrap();
         let open = || TcpStream::connect(address).unwrap();
         let mut idle: Vec<TcpStream> = (0..ADMIN_CONNECTIONS_MAX).map(|_| open()).collect();
         for begun in idle.iter_mut().step_by(2) {

@@ -1,0 +1,1 @@
+document.getElementById("session").textContent = await (await fetch("api/session")).text();

@@ -1,0 +1,138 @@
+//! The checks that every request of the JSON interface passes: the login, its origin, and the right to write.
+
+use std::net::IpAddr;
+
+use axum::extract::{FromRequestParts, Request};
+use axum::http::request::Parts;
+use axum::http::uri::Authority;
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use serde_json::json;
+
+use super::http::{Failure, Json};
+use crate::control::gate::{Caller, Denied, challenges};
+
+/// Writes need this header. A browser lets another site send it only if the server agrees, and this one never does.
+const OF_THE_CONSOLE: &str = "x-ringlog-console";
+
+/// The headers by which a proxy shows that the peer's address is its own.
+const OF_PROXIES: [&str; 3] = ["forwarded", "x-forwarded-for", "x-real-ip"];
+
+/// The client of a request that has passed [`admit`].
+#[derive(Clone)]
+pub struct Visitor {
+    pub caller: Caller,
+    /// True if the visitor has logged in, or is on the broker's host. Others neither write nor see records.
+    pub is_trusted: bool,
+}
+
+impl Visitor {
+    /// Refuses a visitor who is not trusted. `what` continues the sentence "you cannot".
+    pub fn may(&self, what: &str) -> Result<(), Failure> {
+        match self.is_trusted {
+            true => Ok(()),
+            false => Err(Failure::forbidden(format!(
+                "Without a login, you can {what} only from the broker's own host. \
+                 Set ringlog.admin.listener.name to a listener with logins."
+            ))),
+        }
+    }
+
+    pub fn may_write(&self) -> Result<(), Failure> {
+        self.may("make changes")
+    }
+
+    pub fn may_read_records(&self) -> Result<(), Failure> {
+        self.may("read records")
+    }
+
+    /// The permission for figures of this process, which no broker checks. It is that of the metrics.
+    pub fn may_describe_cluster(&self) -> Result<(), Failure> {
+        Ok(self.caller.describes_cluster()?)
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for Visitor {
+    type Rejection = StatusCode;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Visitor, StatusCode> {
+        let visitor = parts.extensions.get::<Visitor>().cloned();
+        visitor.ok_or(StatusCode::INTERNAL_SERVER_ERROR)
+    }
+}
+
+/// The layer around all handlers. Every method but GET and HEAD counts as a write.
+pub async fn admit(caller: Result<Caller, Denied>, mut request: Request, next: Next) -> Response {
+    let caller = match caller {
+        Ok(caller) => caller,
+        Err(Denied::Unknown { passwords, tokens }) => {
+            let body = json!({"error": "Log in first.", "passwords": passwords, "tokens": tokens});
+            let challenges = challenges(passwords, tokens);
+            return (StatusCode::UNAUTHORIZED, challenges, Json(body)).into_response();
+        }
+        Err(denied) => return Failure::from(denied).into_response(),
+    };
+    match check(caller, request.headers(), !request.method().is_safe()) {
+        Ok(visitor) => {
+            request.extensions_mut().insert(visitor);
+            next.run(request).await
+        }
+        Err(failure) => failure.into_response(),
+    }
+}
+
+fn check(caller: Caller, headers: &HeaderMap, is_write: bool) -> Result<Visitor, Failure> {
+    let site = headers.get("sec-fetch-site");
+    let is_foreign = site.is_some_and(|site| site != "same-origin" && site != "none");
+    if is_foreign || (is_write && !headers.contains_key(OF_THE_CONSOLE)) {
+        return Err(Failure::forbidden(
+            "Other sites may not use the console. Changes need the header X-Ringlog-Console.",
+        ));
+    }
+    let host = headers.get(header::HOST).and_then(|it| it.to_str().ok());
+    let this = caller.image.broker(caller.image.settings().node_id);
+    let names = this.iter().flat_map(|it| &it.endpoints).map(|it| &*it.host);
+    if !caller.has_login() && !is_own_host(host.unwrap_or_default(), names) {
+        return Err(Failure::forbidden(
+            "Without a login, open the console by an IP address, by localhost, or by a host of advertised.listeners.",
+        ));
+    }
+    let is_forwarded = OF_PROXIES.iter().any(|name| headers.contains_key(*name));
+    let is_local = caller.host().is_loopback() && !is_forwarded;
+    let visitor = Visitor {
+        is_trusted: is_local || caller.has_login(),
+        caller,
+    };
+    if is_write {
+        visitor.may_write()?;
+    }
+    Ok(visitor)
+}
+
+/// False for a name that a stranger's DNS server may have pointed at this port. A browser would let that stranger's
+/// page use the console (DNS rebinding).
+fn is_own_host<'a>(header: &str, names: impl Iterator<Item = &'a str>) -> bool {
+    header.parse::<Authority>().is_ok_and(|authority| {
+        let host = authority.host();
+        let mut names = names.chain(["localhost"]);
+        host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
+            || names.any(|name| name.eq_ignore_ascii_case(host))
+    })
+}
+
+#[test]
+fn only_names_that_no_stranger_controls_are_own_hosts() {
+    for (header, expected) in [
+        ("127.0.0.1:9644", true),
+        ("[::1]:9644", true),
+        ("LocalHost", true),
+        ("broker.example.org:9644", true),
+        ("localhost.evil.example", false),
+        ("127.0.0.1.evil.example:9644", false),
+        ("", false),
+    ] {
+        let names = ["broker.example.org"].into_iter();
+        assert_eq!(is_own_host(header, names), expected, "{header}");
+    }
+}
