@@ -7,10 +7,12 @@ pub(crate) mod cluster;
 mod debug;
 mod generate;
 mod log;
+mod progress;
 mod serve;
 #[cfg(feature = "sim")]
 mod sim;
 mod top;
+mod tune;
 mod user;
 
 use std::path::PathBuf;
@@ -22,6 +24,7 @@ use thiserror::Error;
 use crate::bench::error::BenchError;
 use crate::bench::output::OutputError;
 use crate::boot::BootError;
+use crate::boot::advice::journal::JournalError;
 use crate::control::web::ConsoleRoutes;
 use cluster::{ClusterCommand, CommandError};
 
@@ -45,9 +48,11 @@ enum Command {
     Top(top::TopArgs),
     /// Check if this host can run the broker, and which settings reduce its performance.
     Check(CheckArgs),
+    /// Change the settings of this host for the broker, or restore them.
+    Tune(tune::TuneArgs),
     /// Read log segments.
     #[command(subcommand)]
-    Log(LogCommand),
+    Log(log::LogCommand),
     /// Add, list and remove users, with the rules for what they may do.
     User(user::UserArgs),
     /// Collect the facts for a bug report.
@@ -124,25 +129,9 @@ struct CheckArgs {
     /// The directory with /proc and /sys to check, for example those of a container's host.
     #[arg(long, value_name = "DIR", default_value = "/")]
     root: PathBuf,
-}
-
-#[derive(Clone, Debug, Subcommand)]
-enum LogCommand {
-    /// Print the batches of log segments.
-    Dump {
-        /// Also print the records.
-        #[arg(long)]
-        records: bool,
-        /// Segments (*.log).
-        #[arg(required = true)]
-        files: Vec<PathBuf>,
-    },
-    /// Check all batches of log segments. Fails if one is damaged.
-    Verify {
-        /// Segments (*.log).
-        #[arg(required = true)]
-        files: Vec<PathBuf>,
-    },
+    /// Print JSON.
+    #[arg(long)]
+    json: bool,
 }
 
 /// The reasons why a command fails.
@@ -162,6 +151,9 @@ pub enum CliError {
     /// A segment cannot be read.
     #[error(transparent)]
     Log(#[from] log::LogFileError),
+    /// The host cannot be tuned.
+    #[error(transparent)]
+    Journal(#[from] JournalError),
     /// A user cannot be added.
     #[error(transparent)]
     User(#[from] user::UserError),
@@ -183,8 +175,8 @@ pub fn run(cli: Cli, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
         Some(Command::Cluster(command)) => Ok(cluster::run(&command)?),
         Some(Command::Top(args)) => Ok(top::top(&args)?),
         Some(Command::Check(args)) => Ok(check::check(args)),
-        Some(Command::Log(LogCommand::Dump { records, files })) => Ok(log::dump(&files, records)?),
-        Some(Command::Log(LogCommand::Verify { files })) => Ok(log::verify(&files)?),
+        Some(Command::Tune(args)) => tune::tune(&args),
+        Some(Command::Log(command)) => Ok(log::log(&command)?),
         Some(Command::User(args)) => user::user(&args),
         Some(Command::Debug(command)) => Ok(debug::debug(&command)?),
         Some(Command::Generate(command)) => Ok(generate::generate(command, Cli::command())?),
