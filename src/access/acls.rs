@@ -257,6 +257,11 @@ impl Hosts {
         self.all == Rights::default() && self.addresses.is_empty() && self.ranges.is_empty()
     }
 
+    /// True if the rights are not the same for all hosts.
+    pub fn differ(&self) -> bool {
+        !self.addresses.is_empty() || !self.ranges.is_empty()
+    }
+
     fn denies(&self) -> bool {
         let of_ranges = self.ranges.values().map(|(_, rights)| rights);
         let mut limited = self.addresses.values().chain(of_ranges);

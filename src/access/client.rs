@@ -155,6 +155,16 @@ impl Access {
         self.client.is_some()
     }
 
+    /// True if the client could have other rights at another address.
+    pub fn depends_on_host(&self) -> bool {
+        let clients = self.client.iter().filter(|client| !client.is_super_user);
+        let rules = clients.flat_map(|client| &client.rules);
+        rules.flat_map(|rules| rules.values()).any(|patterns| {
+            let mut named = patterns.literal().chain(patterns.prefixed());
+            patterns.everything().is_some_and(Hosts::differ) || named.any(|(_, it)| it.differ())
+        })
+    }
+
     /// True if a Deny rule names a group or a role of the client. A login without them would escape it.
     pub fn is_restricted_by_group(&self) -> bool {
         self.client.as_ref().is_some_and(|client| {

@@ -171,9 +171,7 @@ pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> 
     warn_of_open(&config.broker, &listeners);
     let admin = addresses.bind_admin()?;
     let exposed = admin.local_addr().map_err(AddressError::Bind)?;
-    if let Some(warning) = gate::warning(&config.broker, exposed) {
-        tracing::warn!("{warning}");
-    }
+    gate::announce(&config.broker, exposed);
     let ready_line = ready_line(&listeners, &admin, shards).map_err(AddressError::Bind)?;
     let broker = address::advertised(&config.broker, &listeners)?;
 
@@ -197,6 +195,10 @@ pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> 
     let connection_counts = Arc::new(ConnectionCounts::default());
     let telemetry = Arc::new(Telemetry::default());
     let ends = mesh::connect(shards, MeshBounds::for_shards(shards)).map_err(BootError::Shards)?;
+    let sockets = listeners
+        .iter()
+        .map(|it| (it.name().to_owned(), it.address));
+    let sockets = sockets.collect();
     let listeners = of_each_shard(listeners, shards);
     let starts = ends.shards.into_iter().zip(listeners).zip(recovered);
     for (index, ((mesh, listeners), recovered)) in starts.enumerate() {
@@ -224,6 +226,7 @@ pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> 
         mesh: ends.control,
         news: heard,
         shards,
+        listeners: sockets,
         admin,
         console,
         metrics,

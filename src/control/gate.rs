@@ -3,8 +3,8 @@
 //!
 //! A handler takes a [`Caller`] as an argument, and calls [`Caller::authorize`].
 
-use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use axum::extract::{FromRequestParts, Request};
@@ -27,8 +27,9 @@ use crate::certificates::{Rules, subject};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, ClientCertificates, Logins, Tls};
 use crate::protocol::ApiKey;
-use crate::sasl::Mechanism;
-use crate::sasl::http::{Authorization, Basic};
+use crate::sasl::client::Account;
+use crate::sasl::http::{Authorization, Basic, token_account};
+use crate::sasl::{Mechanism, is_equal_secret};
 
 /// The name of the port in the audit log. The names of listeners are in upper case.
 const LISTENER: &str = "admin";
@@ -58,12 +59,25 @@ pub struct Origin {
     pub is_encrypted: bool,
     /// The client's certificate, if it has shown a trusted one.
     pub certificate: Option<Arc<[u8]>>,
+    pub last_login: Arc<Mutex<Option<KnownPassword>>>,
+}
+
+/// A user, and the account with which it could log in at the listener.
+type Login = (Principal, Option<Account>);
+
+/// A password that was right on a connection. It is checked again after each change of the cluster's state.
+pub struct KnownPassword {
+    header: HeaderValue,
+    version: i64,
+    login: Login,
 }
 
 /// The client of a request, which has logged in if the port asks for that.
 #[derive(Clone)]
 pub struct Caller {
     pub principal: Arc<Principal>,
+    /// The password or the token, as the listener takes it.
+    pub account: Option<Account>,
     origin: Origin,
     /// The cluster's state at the time of the request.
     pub image: Arc<ClusterImage>,
@@ -79,8 +93,21 @@ pub enum Denied {
     Forbidden(String),
 }
 
+/// Logs the address of the console, and a warning if the port is not safe there.
+pub fn announce(config: &BrokerConfig, mut address: SocketAddr) {
+    if let Some(warning) = warning(config, address) {
+        tracing::warn!("{warning}");
+    }
+    if address.ip().is_unspecified() {
+        address.set_ip(Ipv4Addr::LOCALHOST.into());
+    }
+    let has_tls = config.admin_security().is_some_and(|it| it.tls.is_some());
+    let scheme = if has_tls { "https" } else { "http" };
+    tracing::info!("the console is at {scheme}://{address}");
+}
+
 /// The reason why the port is not safe at this address, in one line.
-pub fn warning(config: &BrokerConfig, address: SocketAddr) -> Option<String> {
+fn warning(config: &BrokerConfig, address: SocketAddr) -> Option<String> {
     let security = config.admin_security();
     let tls = security.and_then(|it| it.tls.as_ref());
     let has_login = security.is_some_and(|it| it.logins.is_some())
@@ -89,7 +116,9 @@ pub fn warning(config: &BrokerConfig, address: SocketAddr) -> Option<String> {
         _ if address.ip().to_canonical().is_loopback() => return None,
         (true, true) => return None,
         (false, true) => "has no TLS, so others in the network can read its passwords and tokens",
-        (_, false) => "has no login, so everyone who reaches it can read the metrics",
+        (_, false) => {
+            "has no login, so everyone who reaches it can read the metrics, and the console's topics, groups and settings"
+        }
     };
     Some(format!(
         "the admin port {address} {danger}: set ringlog.admin.listener.name to a listener with SASL_SSL"
@@ -148,12 +177,14 @@ impl Gate {
         header: &HeaderValue,
         logins: &Logins,
         image: &Arc<ClusterImage>,
-    ) -> Result<Principal, String> {
+    ) -> Result<Login, String> {
         let parsed = Authorization::parse(header.as_bytes());
         match parsed.ok_or("the header Authorization is malformed")? {
             Authorization::Basic(basic) => match self.knows(&basic, logins, image).await {
-                true => Ok(Principal::user(&basic.user)),
-                false => Err(format!(
+                Some(mechanism) => {
+                    Ok((Principal::user(&basic.user), Some(basic.account(mechanism))))
+                }
+                None => Err(format!(
                     "the user {:?} or its password is wrong",
                     basic.user
                 )),
@@ -164,23 +195,28 @@ impl Gate {
                 provider::await_key(tokens, &token.0, sleep).await;
                 let identity = provider::verify(tokens, &token.0);
                 let identity = identity.map_err(|why| format!("the token is not valid: {why}"))?;
-                Ok(Principal::user(&identity.user).in_groups(identity.groups))
+                let account = token_account(&identity.user, &token);
+                let principal = Principal::user(&identity.user).in_groups(identity.groups);
+                Ok((principal, Some(account)))
             }
         }
     }
 
-    /// True if the password is right for one of the listener's mechanisms.
-    async fn knows(&self, basic: &Basic, logins: &Logins, image: &Arc<ClusterImage>) -> bool {
+    /// The first of the listener's mechanisms for which the password is right.
+    async fn knows(
+        &self,
+        basic: &Basic,
+        logins: &Logins,
+        image: &Arc<ClusterImage>,
+    ) -> Option<Mechanism> {
         if basic.is_among(&logins.passwords) {
-            return true;
+            return Some(Mechanism::Plain);
         }
-        let Ok(turn) = self.derivations.clone().acquire_owned().await else {
-            return false;
-        };
+        let turn = self.derivations.clone().acquire_owned().await.ok()?;
         let (basic, image, offered) = (basic.clone(), image.clone(), logins.mechanisms.clone());
         let fits = spawn_blocking(move || {
             let _turn = turn;
-            offered.iter().any(|(mechanism, _)| {
+            offered.iter().map(|it| it.0).find(|mechanism| {
                 let Mechanism::Scram(hash) = *mechanism else {
                     return false;
                 };
@@ -188,7 +224,7 @@ impl Gate {
                 basic.fits(hash, image.credential(hash.code(), &basic.user), model)
             })
         });
-        fits.await.unwrap_or(false)
+        fits.await.ok()?
     }
 
     /// Logs a failed login, but not so often that strangers can fill the log.
@@ -208,19 +244,15 @@ fn tls_of(image: &ClusterImage) -> Option<Tls> {
 }
 
 impl Origin {
-    async fn principal(
-        &self,
-        headers: &HeaderMap,
-        image: &Arc<ClusterImage>,
-    ) -> Result<Principal, Denied> {
+    async fn login(&self, headers: &HeaderMap, image: &Arc<ClusterImage>) -> Result<Login, Denied> {
         let Some(security) = image.settings().admin_security() else {
-            return Ok(Principal::anonymous());
+            return Ok((Principal::anonymous(), None));
         };
         if security.tls.is_some() && !self.is_encrypted {
             return Err(Denied::Unencrypted);
         }
         let Some(logins) = &security.logins else {
-            return self.certified(security.tls.as_ref());
+            return Ok((self.certified(security.tls.as_ref())?, None));
         };
         let has_password =
             |it: &(Mechanism, i64)| matches!(it.0, Mechanism::Plain | Mechanism::Scram(_));
@@ -229,16 +261,38 @@ impl Origin {
             tokens: logins.tokens.is_some(),
         };
         let header = headers.get(header::AUTHORIZATION).ok_or_else(unknown)?;
+        if let Some(known) = &*self.last_login()
+            && known.version == image.version()
+            && is_equal_secret(known.header.as_bytes(), header.as_bytes())
+        {
+            return Ok(known.login.clone());
+        }
         let login = self.gate.log_in(header, logins, image).await;
-        self.audit_login("HTTP", login.as_ref());
+        self.audit_login("HTTP", login.as_ref().map(|it| &it.0));
         let why = match login {
-            Ok(principal) => return Ok(principal),
+            Ok(login) => {
+                // A token may expire at any time.
+                let is_token = |it: &Account| it.mechanism == Mechanism::OAuthBearer;
+                *self.last_login() =
+                    (!login.1.as_ref().is_some_and(is_token)).then(|| KnownPassword {
+                        header: header.clone(),
+                        version: image.version(),
+                        login: login.clone(),
+                    });
+                return Ok(login);
+            }
             Err(why) => why,
         };
         self.gate.log_refusal(self.address.ip(), &why);
         let delay_ms = image.settings().connection_failed_authentication_delay_ms;
         sleep(Duration::from_millis(delay_ms.max(0).unsigned_abs())).await;
         Err(unknown())
+    }
+
+    fn last_login(&self) -> MutexGuard<'_, Option<KnownPassword>> {
+        self.last_login
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The user of the client's certificate, as on a listener with SSL.
@@ -284,8 +338,10 @@ impl<S: Sync> FromRequestParts<S> for Caller {
         let origin = parts.extensions.get::<Origin>();
         let origin = origin.expect("the server adds it to each request");
         let image = origin.gate.image();
+        let (principal, account) = origin.login(&parts.headers, &image).await?;
         Ok(Caller {
-            principal: Arc::new(origin.principal(&parts.headers, &image).await?),
+            principal: Arc::new(principal),
+            account,
             origin: origin.clone(),
             image,
         })

@@ -30,7 +30,7 @@ pub mod metadata_log;
 pub mod metrics;
 pub mod provider;
 pub mod run;
-mod story;
+pub(crate) mod story;
 pub mod surveyor;
 pub mod tls;
 pub mod turns;

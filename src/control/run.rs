@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{self, Write};
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -60,6 +60,8 @@ pub struct ControlStart {
     pub news: UnboundedReceiver<ShardNews>,
     /// The number of shards.
     pub shards: usize,
+    /// The name and the socket of each listener.
+    pub listeners: Arc<[(String, SocketAddr)]>,
     /// The socket of the admin server.
     pub admin: TcpListener,
     pub console: ConsoleRoutes,
@@ -113,6 +115,7 @@ async fn serve(start: ControlStart) -> Result<(), ControlError> {
     let (sender, receiver) = start.mesh.open_on_tokio()?;
     let ready = Arc::new(AtomicBool::new(false));
     let pages = Pages {
+        listeners: start.listeners,
         metrics: start.metrics,
         surveyor: Surveyor::new(start.controller.image(), &start.log_dirs),
         telemetry: start.telemetry,

@@ -133,7 +133,7 @@ impl Roles {
 }
 
 /// The settings that differ, with their new values.
-fn differences<'a>(
+pub fn differences<'a>(
     old: &'a Settings,
     new: &'a Settings,
 ) -> impl Iterator<Item = (&'a str, &'a str)> {

@@ -84,6 +84,13 @@ impl Surveyor {
         })))
     }
 
+    /// The disks that answer in time. This does not disturb the shards.
+    pub async fn volumes(&self) -> Vec<(String, Volume)> {
+        let mut state = self.0.lock().await;
+        state.disks.iter_mut().for_each(Disk::begin);
+        state.volumes(Instant::now() + WAIT).await
+    }
+
     /// The current figures.
     pub async fn findings(&self, shards: Arc<[ShardMetrics]>) -> Arc<Findings> {
         let mut state = self.0.clone().lock_owned().await;
@@ -119,17 +126,22 @@ impl State {
             }
         }
         let lags = lags(&self.surveys, shards, &responsive).await;
-        let mut volumes = Vec::new();
-        for disk in &mut self.disks {
-            let volume = disk.end(deadline).await;
-            volumes.extend(volume.map(|it| (disk.directory.display().to_string(), it)));
-        }
+        let volumes = self.volumes(deadline).await;
         Findings {
             node: self.node.clone(),
             summary: Summary::of(&mut self.surveys, lags),
             responsive,
             volumes,
         }
+    }
+
+    async fn volumes(&mut self, deadline: Instant) -> Vec<(String, Volume)> {
+        let mut volumes = Vec::new();
+        for disk in &mut self.disks {
+            let volume = disk.end(deadline).await;
+            volumes.extend(volume.map(|it| (disk.directory.display().to_string(), it)));
+        }
+        volumes
     }
 }
 

@@ -65,11 +65,18 @@ pub fn client_config(settings: &PeerTls) -> Result<ClientConfig, String> {
     let builder = ClientConfig::builder_with_provider(provider);
     let builder = builder.with_protocol_versions(&versions(&settings.versions)?);
     let builder = builder.map_err(nothing_left)?;
-    let roots = authorities(&settings.authorities)?;
+    let mut roots = authorities(&settings.authorities)?;
+    let own = settings.own.as_ref().map(read).transpose()?;
+    let own = own.map_or_else(Vec::new, |store| store.certificates);
+    roots.add_parsable_certificates(own.iter().map(|it| CertificateDer::from(&it[..])));
     let builder = match settings.checks_host {
         true => builder.with_root_certificates(roots),
         false => {
-            let verifier = Arc::new(AnyHost { roots, algorithms });
+            let verifier = Arc::new(AnyHost {
+                roots,
+                own: own.into_iter().next(),
+                algorithms,
+            });
             builder
                 .dangerous()
                 .with_custom_certificate_verifier(verifier)
@@ -111,6 +118,8 @@ pub fn own_certificate(store: &Keystore) -> Result<Vec<u8>, String> {
 #[derive(Debug)]
 struct AnyHost {
     roots: RootCertStore,
+    /// This node's certificate, which needs no authority. The handshake proves that the peer has its key.
+    own: Option<Vec<u8>>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -123,6 +132,9 @@ impl ServerCertVerifier for AnyHost {
         _revocation: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
+        if self.own.as_deref() == Some(&certificate[..]) {
+            return Ok(ServerCertVerified::assertion());
+        }
         let (parsed, all) = (
             ParsedCertificate::try_from(certificate)?,
             self.algorithms.all,
@@ -259,6 +271,7 @@ mod tests {
             let settings = PeerTls {
                 identity: None,
                 authorities: store(trusted),
+                own: None,
                 checks_host,
                 versions: versions.clone(),
                 suites: Vec::new(),

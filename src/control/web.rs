@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -25,7 +26,7 @@ use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 
 use super::audit::Audit;
@@ -49,6 +50,8 @@ pub struct Pages {
     /// The metrics of all shards.
     pub metrics: Arc<[ShardMetrics]>,
     pub surveyor: Surveyor,
+    /// The name and the socket of each listener.
+    pub listeners: Arc<[(String, SocketAddr)]>,
     /// The metrics that clients push.
     pub telemetry: Arc<Telemetry>,
     /// True while the broker serves clients.
@@ -115,6 +118,7 @@ async fn serve(
             address: peer,
             is_encrypted: false,
             certificate: None,
+            last_login: Arc::default(),
         };
         tokio::spawn(place.hold(serve_connection(stream, origin, router.clone())));
     }
@@ -149,6 +153,13 @@ async fn serve_requests(
     let served = http1::Builder::new()
         .max_buf_size(ADMIN_HEAD_BYTES_MAX)
         .serve_connection(TokioIo::new(stream), service);
+    let mut served = pin!(served);
+    // A browser repeats a request whose connection breaks, even a write. So the last request must end in time.
+    let half_time = Duration::from_millis(ADMIN_CONNECTION_MS_MAX / 2);
+    if let Ok(ended) = timeout(half_time, served.as_mut()).await {
+        return ended.map_err(io::Error::other);
+    }
+    served.as_mut().graceful_shutdown();
     served.await.map_err(io::Error::other)
 }
 
@@ -240,6 +251,7 @@ mod tests {
         let pages = Pages {
             metrics: Arc::from([ShardMetrics::default()]),
             surveyor: Surveyor::default(),
+            listeners: Arc::default(),
             telemetry: Arc::default(),
             ready: Arc::new(AtomicBool::new(true)),
         };

@@ -1,13 +1,15 @@
 //! The logins of the admin port: the header `Authorization`, with a password (RFC 7617) or a token (RFC 6750).
 
+use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 
-use super::oauth::exchange::bearer;
+use super::client::Account;
+use super::oauth::exchange::{bearer, opening};
 use super::scram::Hash;
-use super::{Passwords, Secret, is_equal_secret, plain};
+use super::{Mechanism, Passwords, Secret, is_equal_secret, plain};
 use crate::base::limits::SCRAM_ITERATIONS_MIN;
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 
@@ -42,7 +44,27 @@ impl Authorization {
     }
 }
 
+/// The account with which the owner of a token logs in at a listener.
+pub fn token_account(user: &str, token: &Secret) -> Account {
+    Account {
+        mechanism: Mechanism::OAuthBearer,
+        user: user.to_owned(),
+        password: opening(&token.0, &BTreeMap::new()),
+        kerberos: None,
+    }
+}
+
 impl Basic {
+    /// The account with which this user logs in at a listener.
+    pub fn account(&self, mechanism: Mechanism) -> Account {
+        Account {
+            mechanism,
+            user: self.user.clone(),
+            password: self.password.clone(),
+            kerberos: None,
+        }
+    }
+
     /// True if this is a user of PLAIN with the right password.
     pub fn is_among(&self, users: &Passwords) -> bool {
         let message = format!("\0{}\0{}", self.user, self.password.0);

@@ -224,7 +224,7 @@ impl Login {
 }
 
 /// True if both texts are equal. The time that this takes does not depend on where they differ.
-fn is_equal_secret(one: &[u8], other: &[u8]) -> bool {
+pub fn is_equal_secret(one: &[u8], other: &[u8]) -> bool {
     // The digests have the same length, even if the texts do not.
     let key = ring::hmac::Key::new(ring::hmac::HMAC_SHA256, b"ringlog");
     let tag = ring::hmac::sign(&key, one);

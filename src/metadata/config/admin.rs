@@ -6,9 +6,14 @@ use super::security::ListenerSecurity;
 const LISTENER: &str = "ringlog.admin.listener.name";
 
 impl BrokerConfig {
+    /// The name of the listener, in capitals. It is empty if the port is open.
+    pub fn admin_listener(&self) -> String {
+        self.text(LISTENER).to_ascii_uppercase()
+    }
+
     /// The certificate and the logins of the admin port. `None` if it is open.
     pub fn admin_security(&self) -> Option<&ListenerSecurity> {
-        let security = self.security(&self.text(LISTENER).to_ascii_uppercase())?;
+        let security = self.security(&self.admin_listener())?;
         Some(security)
     }
 

@@ -439,7 +439,7 @@ impl BrokerConfig {
     }
 
     /// The value of `name` for a topic without an override.
-    pub(super) fn topic_default(&self, name: &str) -> Option<&Value> {
+    pub fn topic_default(&self, name: &str) -> Option<&Value> {
         let at = TOPIC_CONFIGS.iter().position(|def| def.name == name)?;
         self.topic_defaults[at].as_ref()
     }

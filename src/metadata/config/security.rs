@@ -301,6 +301,7 @@ impl Settings<'_> {
         Ok(PeerTls {
             identity: self.identity(),
             authorities,
+            own: None,
             checks_host: algorithm != Value::Text(String::new()),
             versions: self.items("ssl.enabled.protocols")?,
             suites: self.items("ssl.cipher.suites")?,

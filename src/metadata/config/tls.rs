@@ -25,6 +25,8 @@ pub struct PeerTls {
     pub identity: Option<Keystore>,
     /// The CA certificates that verify other nodes.
     pub authorities: Keystore,
+    /// A keystore of this node. Its certificate and the authorities in its chain are trusted, too.
+    pub own: Option<Keystore>,
     /// True if a certificate must name its host (`ssl.endpoint.identification.algorithm`).
     pub checks_host: bool,
     pub versions: Vec<String>,
