@@ -1,5 +1,6 @@
 //! `ringlog config`, and the settings of topics.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -13,10 +14,12 @@ use super::table::{Cell, Table};
 use super::values::{self, setting};
 use super::{CommandError, ServerArgs};
 use crate::boot::properties;
-use crate::client::check_with;
+use crate::client::{ClientError, check_with};
 use crate::metadata::config::{BrokerConfig, unknown_setting};
 use crate::protocol::ApiKey;
-use crate::protocol::messages::describe_configs::DescribeConfigsResource;
+use crate::protocol::messages::describe_configs::{
+    DescribeConfigsResource, DescribeConfigsResourceResult,
+};
 use crate::protocol::messages::incremental_alter_configs::{AlterConfigsResource, AlterableConfig};
 use crate::protocol::messages::{
     DescribeConfigsRequest, DescribeConfigsResponse, IncrementalAlterConfigsRequest,
@@ -88,7 +91,7 @@ pub fn run(args: &ConfigArgs) -> Result<ExitCode, CommandError> {
 }
 
 /// Refuses an unknown name, which brokers would store without an effect. It can still be removed.
-fn check_name(text: &str) -> Result<(), CommandError> {
+pub fn check_name(text: &str) -> Result<(), CommandError> {
     let (name, value) = setting(text)?;
     match unknown_setting(&name) {
         Some(why) if !value.is_empty() => Err(CommandError::Usage(why)),
@@ -123,10 +126,34 @@ pub struct Setting {
     pub name: String,
     /// `None` if it is unset, or a secret.
     pub value: Option<String>,
-    source: i8,
+    /// The value of a broker's setting if its source is removed.
+    pub default: Option<String>,
+    /// The numbers of DescribeConfigs.
+    pub source: i8,
+    pub kind: i8,
+    pub is_read_only: bool,
+    pub is_secret: bool,
 }
 
 impl Setting {
+    fn of(told: &DescribeConfigsResourceResult<'_>) -> Setting {
+        let mut weaker = told.synonyms.iter();
+        let weaker = weaker.find(|it| it.name == told.name && it.source > told.config_source);
+        let value = told.value.map(str::to_owned);
+        Setting {
+            name: told.name.to_owned(),
+            default: match told.config_source {
+                DEFAULT_SOURCE => value.clone(),
+                _ => weaker.and_then(|it| it.value).map(str::to_owned),
+            },
+            value,
+            source: told.config_source,
+            kind: told.config_type,
+            is_read_only: told.read_only,
+            is_secret: told.is_sensitive,
+        }
+    }
+
     pub fn line(&self) -> String {
         format!(
             "{}={}",
@@ -165,6 +192,16 @@ pub fn describe(
     resources: &[Resource<'_>],
     names: Option<&[&str]>,
 ) -> Result<Vec<Vec<Setting>>, CommandError> {
+    let described = describe_each(cluster, resources, names)?.into_iter();
+    Ok(described.collect::<Result<_, _>>()?)
+}
+
+/// The same, but a refusal concerns only its resource.
+pub fn describe_each(
+    cluster: &mut Cluster,
+    resources: &[Resource<'_>],
+    names: Option<&[&str]>,
+) -> Result<Vec<Result<Vec<Setting>, ClientError>>, CommandError> {
     let addresses: Vec<_> = resources.iter().map(|it| it.address()).collect();
     let request = DescribeConfigsRequest {
         resources: addresses
@@ -175,6 +212,7 @@ pub fn describe(
                 configuration_keys: names.map(<[&str]>::to_vec),
             })
             .collect(),
+        include_synonyms: names.is_none(),
         ..DescribeConfigsRequest::default()
     };
     let node = match resources {
@@ -183,23 +221,18 @@ pub fn describe(
     };
     let answer = node.call(ApiKey::DescribeConfigs, &request)?;
     let response: DescribeConfigsResponse<'_> = answer.read()?;
-    let mut described = Vec::new();
-    for result in &response.results {
-        let what = || format!("reading the settings of {}", result.resource_name);
-        check_with(result.error_code, result.error_message, what)?;
-        let settings = result.configs.iter().map(|setting| Setting {
-            name: setting.name.to_owned(),
-            value: setting.value.map(str::to_owned),
-            source: setting.config_source,
-        });
-        described.push(settings.collect());
-    }
-    match described.len() == resources.len() {
-        true => Ok(described),
-        false => Err(CommandError::Usage(
-            "the broker has not described all resources".to_owned(),
-        )),
-    }
+    // Kafka puts the refused resources last.
+    let results = response.results.iter();
+    let results = results.map(|it| ((it.resource_type, it.resource_name), it));
+    let results: BTreeMap<_, _> = results.collect();
+    let described = addresses.iter().map(|(code, name)| {
+        let result = results.get(&(*code, name.as_str()))?;
+        let what = || format!("reading the settings of {name}");
+        let checked = check_with(result.error_code, result.error_message, what);
+        Some(checked.map(|()| result.configs.iter().map(Setting::of).collect()))
+    });
+    let missing = || CommandError::Usage("the broker has not described all resources".to_owned());
+    described.collect::<Option<_>>().ok_or_else(missing)
 }
 
 /// The settings of a topic that are its own.

@@ -50,8 +50,9 @@ pub struct ConsumeArgs {
     /// Wait for new records at the end.
     #[arg(short, long)]
     follow: bool,
-    /// Show only records whose key or value has a text, as in key=4711 or value=error.
-    #[arg(long = "where", value_name = "key=TEXT|value=TEXT")]
+    /// Show only records whose key or value has a text, as in key=4711 or value=error. text=4711 also searches
+    /// the headers.
+    #[arg(long = "where", value_name = "key=TEXT|value=TEXT|text=TEXT")]
     filter: Option<String>,
     /// Print the keys, followed by this text.
     #[arg(short = 'K', long, value_name = "TEXT")]
@@ -143,10 +144,7 @@ fn resumed(
 ) -> Result<Vec<(Place, i64)>, CommandError> {
     let mut groups = cluster.patiently(Cluster::groups)?;
     groups.retain(|group| group.name == name);
-    if groups
-        .iter()
-        .any(|it| it.is_share() || !["Empty", "Dead"].contains(&&*it.state))
-    {
+    if groups.iter().any(|it| it.is_share() || it.has_members()) {
         let why = format!("--group {name}: give a consumer group without members");
         return Err(CommandError::Usage(why));
     }
@@ -174,13 +172,25 @@ pub fn fetch(
     progress: &Progress,
     wait_ms: i32,
 ) -> Result<Answer, ClientError> {
+    fetch_up_to(cluster, topic, leader, progress, wait_ms, ANSWER_BYTES)
+}
+
+/// The same with a limit for each partition. The first batch of the answer may be larger.
+pub fn fetch_up_to(
+    cluster: &mut Cluster,
+    topic: &Topic,
+    leader: i32,
+    progress: &Progress,
+    wait_ms: i32,
+    partition_max_bytes: i32,
+) -> Result<Answer, ClientError> {
     let led = topic.partitions.iter().filter(|it| it.leader == leader);
     let partitions = led.filter_map(|partition| {
         let (next, _) = progress.get(&partition.index)?;
         Some(FetchPartition {
             partition: partition.index,
             fetch_offset: *next,
-            partition_max_bytes: ANSWER_BYTES,
+            partition_max_bytes,
             ..FetchPartition::default()
         })
     });
@@ -289,9 +299,11 @@ fn shown(args: &ConsumeArgs, partition: i32, batch: &BatchView<'_>, record: &Rec
 
 /// The records to show.
 #[derive(Debug, Default)]
-struct Filter {
-    key: Option<String>,
-    value: Option<String>,
+pub struct Filter {
+    pub key: Option<String>,
+    pub value: Option<String>,
+    /// A part of the key, the value, or the name or the value of a header.
+    pub text: Option<String>,
 }
 
 impl Filter {
@@ -301,21 +313,29 @@ impl Filter {
             None => {}
             Some(Some(("key", part))) => filter.key = Some(part.to_owned()),
             Some(Some(("value", part))) => filter.value = Some(part.to_owned()),
+            Some(Some(("text", part))) => filter.text = Some(part.to_owned()),
             Some(_) => {
-                let why = "--where: give key=TEXT or value=TEXT".to_owned();
+                let why = "--where: give key=TEXT, value=TEXT or text=TEXT".to_owned();
                 return Err(CommandError::Usage(why));
             }
         }
         Ok(filter)
     }
 
-    fn matches(&self, record: &Record<'_>) -> bool {
+    pub fn matches(&self, record: &Record<'_>) -> bool {
         let has = |part: &Option<String>, bytes: Option<&[u8]>| {
             part.as_ref().is_none_or(|part| {
                 bytes.is_some_and(|bytes| String::from_utf8_lossy(bytes).contains(part.as_str()))
             })
         };
-        has(&self.key, record.key) && has(&self.value, record.value)
+        let headers = record
+            .headers
+            .iter()
+            .flat_map(|it| [Some(it.key), it.value]);
+        let mut all = [record.key, record.value].into_iter().chain(headers);
+        has(&self.key, record.key)
+            && has(&self.value, record.value)
+            && all.any(|it| has(&self.text, it))
     }
 }
 
@@ -331,12 +351,22 @@ pub fn time_of_record(
         return Ok(None);
     };
     let progress = BTreeMap::from([(partition.index, (offset, offset))]);
-    let answer = fetch(cluster, topic, partition.leader, &progress, 0)?;
+    let answer = fetch_up_to(cluster, topic, partition.leader, &progress, 0, 1)?;
     let mut time = None;
     // The oldest records may be deleted, so an error is no reason to fail.
     let _ = each_batch(&answer, |_, batch| {
-        time.get_or_insert(batch.header().max_timestamp.0);
+        time.get_or_insert_with(|| {
+            time_in(batch, offset).unwrap_or(batch.header().max_timestamp.0)
+        });
         Ok(())
     });
     Ok(time)
+}
+
+/// The timestamp of the first record of a batch at an offset or after it, unless the batch is very large.
+fn time_in(batch: &BatchView<'_>, offset: i64) -> Option<i64> {
+    let inflated = batch.inflate(ANSWER_BYTES as usize).ok()?;
+    let mut records = batch.records(&inflated).map_while(Result::ok);
+    let record = records.find(|record| batch.offset_of(record).0 >= offset)?;
+    Some(batch.timestamp_of(&record).0)
 }

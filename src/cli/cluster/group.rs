@@ -7,20 +7,19 @@ use clap::{Args, Subcommand};
 
 use super::consume::time_of_record;
 use super::groups::Group;
+use super::members::members;
 use super::nodes::{Cluster, LATEST, Place, Topic};
 use super::table::{Cell, Table};
 use super::topic::positions;
 use super::values::{self, Position};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
 use crate::bench::figures::count;
-use crate::client::{check, check_with};
+use crate::client::check;
 use crate::protocol::ApiKey;
 use crate::protocol::messages::offset_commit::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use crate::protocol::messages::{
-    DeleteGroupsRequest, DeleteGroupsResponse, OffsetCommitRequest, OffsetCommitResponse,
-};
+use crate::protocol::messages::{OffsetCommitRequest, OffsetCommitResponse};
 
 /// The newest version that names topics, and does not need their ids.
 const OFFSET_COMMIT_BY_NAME: i16 = 9;
@@ -112,7 +111,7 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
 }
 
 /// The topics with these partitions that still exist.
-fn read_topics(
+pub fn read_topics(
     cluster: &mut Cluster,
     offsets: &BTreeMap<Place, i64>,
 ) -> Result<Vec<Topic>, CommandError> {
@@ -151,7 +150,7 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
     }
     if !server.json {
         let (name, state) = (super::table::escaped(name), group.state.to_lowercase());
-        let members = cluster.members(&group)?;
+        let members = members(cluster, &group)?.len();
         let plural = if members == 1 { "" } else { "s" };
         let behind = count(lags.values().sum::<i64>().unsigned_abs());
         let age = oldest.map_or_else(String::new, |ms| format!(" ({})", values::duration(ms)));
@@ -220,10 +219,7 @@ fn reset(
     if !server.is_confirmed(yes, &plan)? {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
-    if let Some(group) = group
-        .as_ref()
-        .filter(|group| !["Empty", "Dead"].contains(&&*group.state))
-    {
+    if let Some(group) = group.as_ref().filter(|group| group.has_members()) {
         let state = group.state.to_lowercase();
         let why = format!("the group {name} is {state}: stop its members first");
         return Err(CommandError::Usage(why));
@@ -300,16 +296,6 @@ fn delete(
     if !server.is_confirmed(yes, &plan)? {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
-    let request = DeleteGroupsRequest {
-        groups_names: vec![name],
-    };
-    let answer = cluster
-        .node(group.node)?
-        .call(ApiKey::DeleteGroups, &request)?;
-    let response: DeleteGroupsResponse<'_> = answer.read()?;
-    for result in &response.results {
-        let what = || format!("deleting the group {name}");
-        check_with(result.error_code, result.error_message, what)?;
-    }
+    cluster.delete_group(&group)?;
     Ok(ExitCode::SUCCESS)
 }

@@ -1,4 +1,4 @@
-//! The requests that depend on the kind of a group: its members, and the offsets of share groups.
+//! The requests that depend on the kind of a group: the offsets of share groups, and the lag.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +11,8 @@ use crate::protocol::messages::alter_share_group_offsets::{
 };
 use crate::protocol::messages::describe_share_group_offsets::DescribeShareGroupOffsetsRequestGroup;
 use crate::protocol::messages::{
-    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, ConsumerGroupDescribeRequest,
-    ConsumerGroupDescribeResponse, DescribeGroupsRequest, DescribeGroupsResponse,
-    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, ShareGroupDescribeRequest,
-    ShareGroupDescribeResponse, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse,
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse,
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse,
 };
 
 /// The progress of a share group in a partition.
@@ -33,53 +31,6 @@ impl Group {
 }
 
 impl Cluster {
-    /// The number of a group's members.
-    pub fn members(&mut self, group: &Group) -> Result<usize, ClientError> {
-        let (client, names) = (self.node(group.node)?, vec![group.name.as_str()]);
-        // The four APIs have different types with the same fields.
-        macro_rules! ask {
-            ($api:ident, $request:ident, $names:ident, $response:ident) => {{
-                let request = $request {
-                    $names: names,
-                    ..$request::default()
-                };
-                let answer = client.call(ApiKey::$api, &request)?;
-                let response: $response<'_> = answer.read()?;
-                for it in &response.groups {
-                    let what = || format!("describing the group {}", group.name);
-                    check_with(it.error_code, it.error_message, what)?;
-                }
-                Ok(response.groups.iter().map(|it| it.members.len()).sum())
-            }};
-        }
-        match &*group.kind.to_lowercase() {
-            "consumer" => ask!(
-                ConsumerGroupDescribe,
-                ConsumerGroupDescribeRequest,
-                group_ids,
-                ConsumerGroupDescribeResponse
-            ),
-            "share" => ask!(
-                ShareGroupDescribe,
-                ShareGroupDescribeRequest,
-                group_ids,
-                ShareGroupDescribeResponse
-            ),
-            "streams" => ask!(
-                StreamsGroupDescribe,
-                StreamsGroupDescribeRequest,
-                group_ids,
-                StreamsGroupDescribeResponse
-            ),
-            _ => ask!(
-                DescribeGroups,
-                DescribeGroupsRequest,
-                groups,
-                DescribeGroupsResponse
-            ),
-        }
-    }
-
     /// The progress of a share group. Other groups have none, and partitions that cannot be read are missing.
     pub fn shares(&mut self, group: &Group) -> Result<BTreeMap<Place, Share>, ClientError> {
         let mut shares = BTreeMap::new();

@@ -7,8 +7,8 @@ use crate::client::{ClientError, check, check_with};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::offset_fetch::OffsetFetchRequestGroup;
 use crate::protocol::messages::{
-    FindCoordinatorRequest, FindCoordinatorResponse, ListGroupsRequest, ListGroupsResponse,
-    OffsetFetchRequest, OffsetFetchResponse,
+    DeleteGroupsRequest, DeleteGroupsResponse, FindCoordinatorRequest, FindCoordinatorResponse,
+    ListGroupsRequest, ListGroupsResponse, OffsetFetchRequest, OffsetFetchResponse,
 };
 
 /// The newest version that asks for one group.
@@ -28,6 +28,12 @@ pub struct Group {
     pub kind: String,
     /// The node that coordinates the group.
     pub node: i32,
+}
+
+impl Group {
+    pub fn has_members(&self) -> bool {
+        !["Empty", "Dead"].contains(&&*self.state)
+    }
 }
 
 /// Committed offsets by group and partition.
@@ -102,6 +108,34 @@ impl Cluster {
         Ok(committed)
     }
 
+    /// The same without the groups that the user may list, but not describe.
+    pub fn visible_committed(&mut self, groups: &[Group]) -> Result<Committed, ClientError> {
+        match self.committed(groups) {
+            Err(ClientError::Refused { .. }) if groups.len() == 1 => Ok(Committed::new()),
+            Err(ClientError::Refused { .. }) => {
+                let mut committed = Committed::new();
+                for group in groups.chunks(1) {
+                    committed.extend(self.visible_committed(group)?);
+                }
+                Ok(committed)
+            }
+            result => result,
+        }
+    }
+
+    /// Deletes a group with its offsets.
+    pub fn delete_group(&mut self, group: &Group) -> Result<(), ClientError> {
+        let request = DeleteGroupsRequest {
+            groups_names: vec![&group.name],
+        };
+        let client = self.node(group.node)?;
+        let answer = client.call(ApiKey::DeleteGroups, &request)?;
+        let response: DeleteGroupsResponse<'_> = answer.read()?;
+        let what = || format!("deleting the group {}", group.name);
+        let mut results = response.results.iter();
+        results.try_for_each(|it| check_with(it.error_code, it.error_message, what))
+    }
+
     fn fetch_committed(
         &mut self,
         node: i32,
@@ -147,4 +181,28 @@ pub fn lag(committed: &BTreeMap<Place, i64>, ends: &BTreeMap<Place, i64>) -> i64
         Some((end - offset).max(0))
     });
     behind.sum()
+}
+
+/// The groups that read each topic, with their lag. Those that are furthest behind come first.
+pub fn lags_by_topic(
+    committed: &Committed,
+    ends: &BTreeMap<Place, i64>,
+) -> BTreeMap<String, Vec<(i64, String)>> {
+    let mut by_topic: BTreeMap<String, Vec<(i64, String)>> = BTreeMap::new();
+    for (group, offsets) in committed {
+        let mut behind: BTreeMap<&str, i64> = BTreeMap::new();
+        for (place, offset) in offsets {
+            if let Some(end) = ends.get(place) {
+                *behind.entry(&place.0).or_default() += (end - offset).max(0);
+            }
+        }
+        for (topic, lag) in behind {
+            let lags = by_topic.entry(topic.to_owned()).or_default();
+            lags.push((lag, group.clone()));
+        }
+    }
+    for lags in by_topic.values_mut() {
+        lags.sort_unstable_by(|a, b| b.cmp(a));
+    }
+    by_topic
 }

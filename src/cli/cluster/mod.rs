@@ -8,26 +8,27 @@
 //! | the commands | one file each |
 
 pub(super) mod acl;
-mod config;
-mod consume;
+pub(crate) mod config;
+pub(crate) mod consume;
 mod context;
 mod dlq;
 mod expiry;
-mod group;
+pub(crate) mod group;
 mod group_kinds;
-mod groups;
-mod letters;
+pub(crate) mod groups;
+pub(crate) mod letters;
 mod login;
-mod nodes;
+pub(crate) mod members;
+pub(crate) mod nodes;
 mod originals;
-mod produce;
-mod redrive;
+pub(crate) mod produce;
+pub(crate) mod redrive;
 mod redriven;
-mod status;
+pub(crate) mod status;
 pub(super) mod table;
-mod topic;
+pub(crate) mod topic;
 pub(super) mod users;
-pub(super) mod values;
+pub(crate) mod values;
 
 use std::io;
 use std::path::PathBuf;

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::client::{Answer, Client, ClientError, check, check_with};
 use crate::metadata::config::PeerSecurity;
+use crate::protocol::messages::describe_log_dirs::DescribableLogDirTopic;
 use crate::protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
 use crate::protocol::messages::metadata::MetadataRequestTopic;
 use crate::protocol::messages::{
@@ -63,7 +64,12 @@ pub struct Disk {
 pub struct Cluster {
     timeout: Duration,
     security: PeerSecurity,
+    client_id: &'static str,
+    /// No request begins after this time.
+    deadline: Option<Instant>,
     first: Client,
+    /// The nodes that `first` stands for, if they are known: a broker and its cores.
+    first_nodes: Vec<i32>,
     nodes: BTreeMap<i32, String>,
     connections: BTreeMap<i32, Client>,
 }
@@ -83,16 +89,34 @@ impl Cluster {
         while let (Err(_), Some(next)) = (&first, servers.next()) {
             first = connect(next);
         }
-        let first = first?;
+        Cluster::around(first?, Vec::new(), CLIENT_ID, timeout, security)
+    }
+
+    /// The cluster of a broker that is connected already. The other arguments are for further connections.
+    pub fn around(
+        first: Client,
+        first_nodes: Vec<i32>,
+        client_id: &'static str,
+        timeout: Duration,
+        security: PeerSecurity,
+    ) -> Result<Cluster, ClientError> {
         let mut cluster = Cluster {
             timeout,
             security,
+            client_id,
+            deadline: None,
             first,
+            first_nodes,
             nodes: BTreeMap::new(),
             connections: BTreeMap::new(),
         };
         cluster.ask_metadata(Some(&[]))?;
         Ok(cluster)
+    }
+
+    /// Ends long work: after this time, [`Cluster::node`] fails.
+    pub fn end_at(&mut self, deadline: Instant) {
+        self.deadline = Some(deadline);
     }
 
     /// Repeats a request while the cluster chooses leaders and coordinators, as it does for new topics.
@@ -101,6 +125,7 @@ impl Cluster {
         mut request: impl FnMut(&mut Cluster) -> Result<T, ClientError>,
     ) -> Result<T, ClientError> {
         let deadline = Instant::now() + self.timeout;
+        let deadline = self.deadline.map_or(deadline, |end| end.min(deadline));
         loop {
             match request(self) {
                 Err(ClientError::NotYet { .. }) if Instant::now() < deadline => {
@@ -115,9 +140,11 @@ impl Cluster {
         self.timeout.as_millis() as i32
     }
 
-    /// The node ids.
+    /// The node ids. Of those that share the first connection, only one counts.
     pub fn nodes(&self) -> Vec<i32> {
-        self.nodes.keys().copied().collect()
+        let same = self.first_nodes.get(1..).unwrap_or_default();
+        let ids = self.nodes.keys().copied();
+        ids.filter(|id| !same.contains(id)).collect()
     }
 
     /// The connection for requests that every node answers.
@@ -126,13 +153,24 @@ impl Cluster {
     }
 
     pub fn node(&mut self, id: i32) -> Result<&mut Client, ClientError> {
+        if self.deadline.is_some_and(|end| Instant::now() > end) {
+            return Err(ClientError::Slow {
+                address: format!("node {id}"),
+                what: "all requests",
+                seconds: self.timeout.as_secs(),
+            });
+        }
+        if self.first_nodes.contains(&id) {
+            return Ok(&mut self.first);
+        }
         if !self.connections.contains_key(&id) {
             let address = self.nodes.get(&id).ok_or_else(|| ClientError::Unknown {
                 kind: "node",
                 name: id.to_string(),
                 hint: ", or it is offline",
             })?;
-            let client = Client::connect_with(address, CLIENT_ID, self.timeout, &self.security)?;
+            let client =
+                Client::connect_with(address, self.client_id, self.timeout, &self.security)?;
             self.connections.insert(id, client);
         }
         Ok(self.connections.get_mut(&id).expect("just connected"))
@@ -241,9 +279,23 @@ impl Cluster {
 
     /// The size of each partition's largest replica, and the data directories.
     pub fn sizes(&mut self) -> Result<(BTreeMap<Place, u64>, Vec<Disk>), ClientError> {
+        self.sizes_of(None)
+    }
+
+    /// The same for some topics, or for all.
+    pub fn sizes_of<'t>(
+        &mut self,
+        topics: Option<&'t [Topic]>,
+    ) -> Result<(BTreeMap<Place, u64>, Vec<Disk>), ClientError> {
+        let named = |topic: &'t Topic| DescribableLogDirTopic {
+            topic: &topic.name,
+            partitions: topic.partitions.iter().map(|it| it.index).collect(),
+        };
+        let request = DescribeLogDirsRequest {
+            topics: topics.map(|topics| topics.iter().map(named).collect()),
+        };
         let (mut sizes, mut disks) = (BTreeMap::new(), Vec::new());
         for node in self.nodes() {
-            let request = DescribeLogDirsRequest { topics: None };
             let answer = self.node(node)?.call(ApiKey::DescribeLogDirs, &request)?;
             let response: DescribeLogDirsResponse<'_> = answer.read()?;
             check_with(response.error_code, None, || {

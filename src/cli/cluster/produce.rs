@@ -44,10 +44,10 @@ pub struct ProduceArgs {
 
 /// A line as a record. With `--json`, lines look like those of `ringlog consume --json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Line {
-    key: Option<String>,
-    value: Option<String>,
-    headers: Vec<(String, Option<String>)>,
+pub struct Line {
+    pub key: Option<String>,
+    pub value: Option<String>,
+    pub headers: Vec<(String, Option<String>)>,
 }
 
 impl Line {
@@ -190,38 +190,69 @@ fn add(batches: &mut Batches, partition: i32, line: &Line) {
 pub fn send(cluster: &mut Cluster, topic: &Topic, batches: Batches) -> Result<u64, CommandError> {
     let mut written = 0;
     for (index, batch) in batches {
-        let records = batch
-            .build()
-            .map_err(|why| CommandError::Usage(why.to_string()))?;
-        let partition = topic.partition(index);
-        let leader = partition.map_or(-1, |partition| partition.leader);
-        let request = ProduceRequest {
-            transactional_id: None,
-            acks: -1,
-            timeout_ms: cluster.timeout_ms(),
-            topic_data: vec![TopicProduceData {
-                name: &topic.name,
-                partition_data: vec![PartitionProduceData {
-                    index,
-                    records: Some(Records::Inline(&records)),
-                }],
-                ..TopicProduceData::default()
-            }],
-        };
-        cluster.patiently(|cluster| {
-            let client = cluster.node(leader)?;
-            let answer = client.call_up_to(ApiKey::Produce, PRODUCE_BY_NAME, &request)?;
-            let response: ProduceResponse<'_> = answer.read()?;
-            let topics = response.responses.iter();
-            for part in topics.flat_map(|topic| &topic.partition_responses) {
-                let what = || format!("writing to {}-{index}", topic.name);
-                check_with(part.error_code, part.error_message, what)?;
-            }
-            Ok(())
-        })?;
+        send_batch(cluster, topic, index, &batch)?;
         written += batch.record_count() as u64;
     }
     Ok(written)
+}
+
+/// Writes one record, by default to the partition of its key. Returns its partition and its offset.
+pub fn write_one(
+    cluster: &mut Cluster,
+    name: &str,
+    partition: Option<i32>,
+    line: &Line,
+) -> Result<(i32, i64), CommandError> {
+    let topic = cluster.topic(name)?;
+    let key = line.key.clone().unwrap_or_else(|| now_ms().to_string());
+    let partitions = topic.partitions.len().max(1) as u32;
+    let index = partition.unwrap_or_else(|| partition_of(key.as_bytes(), partitions));
+    if topic.partition(index).is_none_or(|it| it.leader < 0) {
+        let why = format!("{name}-{index} does not exist, or is offline");
+        return Err(CommandError::Usage(why));
+    }
+    let mut batches = Batches::new();
+    add(&mut batches, index, line);
+    Ok((index, send_batch(cluster, &topic, index, &batches[&index])?))
+}
+
+/// Returns the offset of the first record.
+fn send_batch(
+    cluster: &mut Cluster,
+    topic: &Topic,
+    index: i32,
+    batch: &BatchBuilder,
+) -> Result<i64, CommandError> {
+    let records = batch
+        .build()
+        .map_err(|why| CommandError::Usage(why.to_string()))?;
+    let partition = topic.partition(index);
+    let leader = partition.map_or(-1, |partition| partition.leader);
+    let request = ProduceRequest {
+        transactional_id: None,
+        acks: -1,
+        timeout_ms: cluster.timeout_ms(),
+        topic_data: vec![TopicProduceData {
+            name: &topic.name,
+            partition_data: vec![PartitionProduceData {
+                index,
+                records: Some(Records::Inline(&records)),
+            }],
+            ..TopicProduceData::default()
+        }],
+    };
+    Ok(cluster.patiently(|cluster| {
+        let client = cluster.node(leader)?;
+        let answer = client.call_up_to(ApiKey::Produce, PRODUCE_BY_NAME, &request)?;
+        let response: ProduceResponse<'_> = answer.read()?;
+        let (topics, mut offset) = (response.responses.iter(), -1);
+        for part in topics.flat_map(|topic| &topic.partition_responses) {
+            let what = || format!("writing to {}-{index}", topic.name);
+            check_with(part.error_code, part.error_message, what)?;
+            offset = part.base_offset;
+        }
+        Ok(offset)
+    })?)
 }
 
 /// The partition of a key, as Kafka's clients choose it: Murmur2 without the sign.

@@ -58,7 +58,7 @@ pub struct Order {
     pub yes: bool,
 }
 
-fn position(text: &str) -> Result<Position, &'static str> {
+pub fn position(text: &str) -> Result<Position, &'static str> {
     let parts = text.split_once(':');
     let position = parts.and_then(|it| it.0.parse().ok().zip(it.1.parse().ok()));
     position.ok_or("write a position as `ringlog dlq show` does, such as 0:17")

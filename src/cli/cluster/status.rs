@@ -17,6 +17,10 @@ pub struct StatusArgs {
     server: ServerArgs,
 }
 
+pub fn is_nearly_full(free: u64, total: u64) -> bool {
+    free < total / 100 * FREE_PERCENT_MIN
+}
+
 pub fn run(args: &StatusArgs) -> Result<ExitCode, CommandError> {
     let mut cluster = args.server.connect()?;
     let topics = cluster.topics()?;
@@ -30,7 +34,7 @@ pub fn run(args: &StatusArgs) -> Result<ExitCode, CommandError> {
     let (sizes, disks) = cluster.sizes()?;
     let full = disks.iter().filter(|disk| {
         let free = disk.usable_bytes.zip(disk.total_bytes);
-        free.is_some_and(|(free, total)| free * 100 < total * FREE_PERCENT_MIN)
+        free.is_some_and(|(free, total)| is_nearly_full(free, total))
     });
     let full: Vec<_> = full
         .map(|disk| format!("{} of node {}", disk.directory, disk.node))

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 
 use super::config::{Resource, alter, describe, overrides};
-use super::groups::{Group, lag};
+use super::groups::{Group, lag, lags_by_topic};
 use super::nodes::{Cluster, EARLIEST, LATEST, Place, Topic};
 use super::table::{Cell, Table};
 use super::values::{self, Position};
@@ -164,7 +164,7 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
     })
 }
 
-fn places(topic: &Topic) -> impl Iterator<Item = Place> {
+pub fn places(topic: &Topic) -> impl Iterator<Item = Place> {
     let partitions = topic.partitions.iter();
     partitions.map(|partition| (topic.name.clone(), partition.index))
 }
@@ -175,21 +175,8 @@ fn worst_lags(
     ends: &BTreeMap<Place, i64>,
 ) -> Result<BTreeMap<String, String>, CommandError> {
     let groups = cluster.groups()?;
-    let mut by_topic: BTreeMap<String, Vec<(i64, String)>> = BTreeMap::new();
-    for (group, offsets) in cluster.committed(&groups)? {
-        let mut behind: BTreeMap<&str, i64> = BTreeMap::new();
-        for (place, offset) in &offsets {
-            if let Some(end) = ends.get(place) {
-                *behind.entry(&place.0).or_default() += (end - offset).max(0);
-            }
-        }
-        for (topic, lag) in behind {
-            let lags = by_topic.entry(topic.to_owned()).or_default();
-            lags.push((lag, group.clone()));
-        }
-    }
-    let shown = by_topic.into_iter().map(|(topic, mut lags)| {
-        lags.sort_unstable_by(|a, b| b.cmp(a));
+    let by_topic = lags_by_topic(&cluster.visible_committed(&groups)?, ends);
+    let shown = by_topic.into_iter().map(|(topic, lags)| {
         let worst = lags
             .iter()
             .take(3)
@@ -261,7 +248,7 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
     server.show(&table)
 }
 
-fn create(
+pub fn create(
     cluster: &mut Cluster,
     name: &str,
     partitions: i32,
@@ -296,7 +283,7 @@ fn create(
     Ok(())
 }
 
-fn grow(cluster: &mut Cluster, name: &str, partitions: i32) -> Result<(), CommandError> {
+pub fn grow(cluster: &mut Cluster, name: &str, partitions: i32) -> Result<(), CommandError> {
     let request = CreatePartitionsRequest {
         topics: vec![CreatePartitionsTopic {
             name,
@@ -436,6 +423,11 @@ fn delete(
     if !server.is_confirmed(yes, &plan)? {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
+    remove(cluster, name)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+pub fn remove(cluster: &mut Cluster, name: &str) -> Result<(), CommandError> {
     // Version 6 has the names in another field.
     let by_state = cluster.any().version_of(ApiKey::DeleteTopics)? >= 6;
     let state = DeleteTopicState {
@@ -453,5 +445,5 @@ fn delete(
         let what = || format!("deleting the topic {name}");
         check_with(topic.error_code, topic.error_message, what)?;
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }

@@ -120,8 +120,8 @@ fn date_ms(text: &str) -> Option<i64> {
         && (0..24).contains(&hour)
         && (0..60).contains(&minute)
         && (0..60).contains(&second);
-    let days = days_of_date(year, month, day);
-    is_valid.then_some(((days * 24 + hour) * 60 + minute) * 60_000 + second * 1000)
+    let days = is_valid.then(|| days_of_date(year, month, day))?;
+    Some(((days * 24 + hour) * 60 + minute) * 60_000 + second * 1000)
 }
 
 fn numbers(text: &str, separator: char) -> Option<Vec<i64>> {
@@ -215,7 +215,13 @@ mod tests {
         assert!(
             matches!(Position::parse("1h-ago"), Ok(Position::Time(at)) if (hour..hour + 60_000).contains(&at))
         );
-        for wrong in ["-1", "2h", "2024-13-01", "tomorrow"] {
+        for wrong in [
+            "-1",
+            "2h",
+            "2024-13-01",
+            "tomorrow",
+            "9223372036854775807-03-01",
+        ] {
             assert!(Position::parse(wrong).is_err(), "{wrong}");
         }
     }

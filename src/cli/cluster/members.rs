@@ -1,0 +1,165 @@
+//! The members of groups of all protocols, with their partitions.
+
+use std::collections::BTreeMap;
+
+use super::groups::Group;
+use super::nodes::{Cluster, Place};
+use crate::base::limits::TOPIC_NAME_CHARS_MAX;
+use crate::client::{Answer, ClientError, check_with};
+use crate::protocol::messages::{
+    ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerProtocolAssignment,
+    DescribeGroupsRequest, DescribeGroupsResponse, ShareGroupDescribeRequest,
+    ShareGroupDescribeResponse, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse,
+};
+use crate::protocol::{ApiKey, Message, Reader};
+
+pub struct Member {
+    pub id: String,
+    pub client_id: String,
+    pub host: String,
+    pub partitions: Vec<Place>,
+}
+
+impl Member {
+    fn new<'a>(
+        [id, client_id, host]: [&str; 3],
+        assigned: impl Iterator<Item = (&'a str, &'a Vec<i32>)>,
+    ) -> Member {
+        let mut partitions = Vec::new();
+        // The leader of a classic group chooses these names, and each is copied for each partition.
+        for (topic, indexes) in assigned.filter(|(topic, _)| topic.len() <= TOPIC_NAME_CHARS_MAX) {
+            partitions.extend(indexes.iter().map(|index| (topic.to_owned(), *index)));
+        }
+        Member {
+            id: id.to_owned(),
+            client_id: client_id.to_owned(),
+            host: host.trim_start_matches('/').to_owned(),
+            partitions,
+        }
+    }
+}
+
+/// The members of a group. Each protocol has an API of its own.
+pub fn members(cluster: &mut Cluster, group: &Group) -> Result<Vec<Member>, ClientError> {
+    let (client, group_ids) = (cluster.node(group.node)?, vec![group.name.as_str()]);
+    match group.kind.to_lowercase().as_str() {
+        "consumer" => {
+            let request = ConsumerGroupDescribeRequest {
+                group_ids,
+                ..Default::default()
+            };
+            of_consumer_group(&client.call(ApiKey::ConsumerGroupDescribe, &request)?)
+        }
+        "share" => {
+            let request = ShareGroupDescribeRequest {
+                group_ids,
+                ..Default::default()
+            };
+            of_share_group(&client.call(ApiKey::ShareGroupDescribe, &request)?)
+        }
+        "streams" => {
+            let request = StreamsGroupDescribeRequest {
+                group_ids,
+                ..Default::default()
+            };
+            of_streams_group(&client.call(ApiKey::StreamsGroupDescribe, &request)?)
+        }
+        _ => {
+            let request = DescribeGroupsRequest {
+                groups: group_ids,
+                ..Default::default()
+            };
+            of_classic_group(&client.call(ApiKey::DescribeGroups, &request)?)
+        }
+    }
+}
+
+fn check(code: i16, message: Option<&str>, group: &str) -> Result<(), ClientError> {
+    check_with(code, message, || format!("describing the group {group}"))
+}
+
+fn of_classic_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
+    let mut members = Vec::new();
+    for group in answer.read::<DescribeGroupsResponse<'_>>()?.groups {
+        check(group.error_code, group.error_message, group.group_id)?;
+        for it in &group.members {
+            let assignment = assignment(it.member_assignment);
+            let assignment = assignment.filter(|_| group.protocol_type == "consumer");
+            let topics = assignment.iter().flat_map(|it| &it.assigned_partitions);
+            let assigned = topics.map(|it| (it.topic, &it.partitions));
+            members.push(Member::new(
+                [it.member_id, it.client_id, it.client_host],
+                assigned,
+            ));
+        }
+    }
+    Ok(members)
+}
+
+fn assignment(bytes: &[u8]) -> Option<ConsumerProtocolAssignment<'_>> {
+    let mut reader = Reader::new(bytes);
+    let version = reader.i16().ok()?;
+    let version = version.min(ConsumerProtocolAssignment::MAX_VERSION);
+    ConsumerProtocolAssignment::decode(&mut reader, version).ok()
+}
+
+fn of_consumer_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
+    let mut members = Vec::new();
+    for group in answer.read::<ConsumerGroupDescribeResponse<'_>>()?.groups {
+        check(group.error_code, group.error_message, group.group_id)?;
+        for it in &group.members {
+            let topics = it.assignment.topic_partitions.iter();
+            let assigned = topics.map(|it| (it.topic_name, &it.partitions));
+            members.push(Member::new(
+                [it.member_id, it.client_id, it.client_host],
+                assigned,
+            ));
+        }
+    }
+    Ok(members)
+}
+
+fn of_share_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
+    let mut members = Vec::new();
+    for group in answer.read::<ShareGroupDescribeResponse<'_>>()?.groups {
+        check(group.error_code, group.error_message, group.group_id)?;
+        for it in &group.members {
+            let topics = it.assignment.topic_partitions.iter();
+            let assigned = topics.map(|it| (it.topic_name, &it.partitions));
+            members.push(Member::new(
+                [it.member_id, it.client_id, it.client_host],
+                assigned,
+            ));
+        }
+    }
+    Ok(members)
+}
+
+/// A task reads the partition with its number in each source topic of its subtopology.
+fn of_streams_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
+    let mut members = Vec::new();
+    for group in answer.read::<StreamsGroupDescribeResponse<'_>>()?.groups {
+        check(group.error_code, group.error_message, group.group_id)?;
+        let mut sources: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for part in group
+            .topology
+            .iter()
+            .flat_map(|it| it.subtopologies.iter().flatten())
+        {
+            let repartitioned = part.repartition_source_topics.iter().map(|it| it.name);
+            let topics = part.source_topics.iter().copied().chain(repartitioned);
+            sources.insert(part.subtopology_id, topics.collect());
+        }
+        for it in &group.members {
+            let assigned = it.assignment.active_tasks.iter().flat_map(|tasks| {
+                let topics = sources.get(tasks.subtopology_id).into_iter().flatten();
+                topics.map(|topic| (*topic, &tasks.partitions))
+            });
+            members.push(Member::new(
+                [it.member_id, it.client_id, it.client_host],
+                assigned,
+            ));
+        }
+    }
+    Ok(members)
+}
