@@ -4,6 +4,8 @@
 #[path = "logins/admin_port.rs"]
 mod admin_port;
 mod common;
+#[path = "logins/console.rs"]
+mod console;
 #[path = "logins/kerberos.rs"]
 mod kerberos;
 #[path = "logins/oauth.rs"]

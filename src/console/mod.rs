@@ -5,26 +5,41 @@
 //! | the files of the page | [`files`], [`assets`] |
 //! | who may ask, and who may write | [`visitor`] |
 //! | parameters, answers and errors | [`http`] |
+//! | how the console asks the brokers as its visitor | [`login`], [`workers`] |
+//! | the last hour | [`history`] |
+//! | how records are found and shown | [`scan`], [`data`], [`schemas`] |
 
 mod assets;
+mod data;
 mod files;
+mod groups;
+mod history;
 mod http;
+mod letters;
+mod login;
+mod overview;
+mod records;
+mod scan;
+mod schemas;
+mod settings;
+mod topics;
 mod visitor;
+mod workers;
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use axum::Router;
 use axum::http::{HeaderValue, StatusCode};
 use axum::middleware::{from_fn, map_response};
 use axum::response::Response;
-use axum::routing::get;
-use serde_json::json;
+use axum::routing::{get, post};
 use tokio::sync::watch;
 
 use crate::control::web::Pages;
 use crate::metadata::ClusterImage;
-use http::{Answer, Failure, Json};
-use visitor::Visitor;
+use history::History;
+use http::Failure;
+use workers::Workers;
 
 /// The headers of every answer. The page loads nothing from other sites, and no other site can embed it.
 const PROTECTION: [(&str, &str); 5] = [
@@ -41,13 +56,47 @@ const PROTECTION: [(&str, &str); 5] = [
 /// The state that all handlers share.
 struct Console {
     pages: Pages,
+    workers: Workers,
+    history: Mutex<History>,
+    /// Two redrives at the same time could both write a record.
+    redriving: Mutex<()>,
+}
+
+impl Console {
+    fn history(&self) -> MutexGuard<'_, History> {
+        self.history.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 /// The routes of the console. Call this on the runtime of the admin server.
-pub fn routes(pages: Pages, _image: watch::Receiver<Arc<ClusterImage>>) -> Router {
-    let console = Arc::new(Console { pages });
+pub fn routes(pages: Pages, image: watch::Receiver<Arc<ClusterImage>>) -> Router {
+    let console = Arc::new(Console {
+        pages,
+        workers: Workers::new(),
+        history: Mutex::default(),
+        redriving: Mutex::default(),
+    });
+    tokio::spawn(overview::sample(console.clone()));
+    tokio::spawn(overview::follow(console.clone(), image));
     let api = Router::new()
-        .route("/session", get(session))
+        .route("/session", get(overview::session))
+        .route("/overview", get(overview::overview))
+        .route("/topics", get(topics::list))
+        .route("/topic", get(topics::one))
+        .route("/topic/create", post(topics::create))
+        .route("/topic/grow", post(topics::grow))
+        .route("/topic/delete", post(topics::delete))
+        .route("/records", get(records::search))
+        .route("/produce", post(records::produce))
+        .route("/settings", get(settings::show).post(settings::change))
+        .route("/groups", get(groups::list))
+        .route("/group", get(groups::one))
+        .route("/group/reset", get(groups::preview).post(groups::reset))
+        .route("/group/delete", post(groups::delete))
+        .route("/letters", get(letters::list))
+        .route("/letters/show", get(letters::show))
+        .route("/letters/redrive", post(letters::redrive))
+        .route("/letters/purge", post(letters::purge))
         .fallback(|| async { Failure::new(StatusCode::NOT_FOUND, "This address does not exist.") })
         .layer(from_fn(visitor::admit))
         .with_state(console);
@@ -62,8 +111,4 @@ async fn protect(mut response: Response) -> Response {
         response.headers_mut().insert(name, value);
     }
     response
-}
-
-async fn session(visitor: Visitor) -> Answer {
-    Ok(Json(json!({"may_write": visitor.is_trusted})))
 }

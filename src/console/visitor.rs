@@ -25,6 +25,8 @@ pub struct Visitor {
     pub caller: Caller,
     /// True if the visitor has logged in, or is on the broker's host. Others neither write nor see records.
     pub is_trusted: bool,
+    /// True if the visitor is on the broker's host, and no proxy is in between.
+    pub is_local: bool,
 }
 
 impl Visitor {
@@ -102,6 +104,7 @@ fn check(caller: Caller, headers: &HeaderMap, is_write: bool) -> Result<Visitor,
     let is_local = caller.host().is_loopback() && !is_forwarded;
     let visitor = Visitor {
         is_trusted: is_local || caller.has_login(),
+        is_local,
         caller,
     };
     if is_write {

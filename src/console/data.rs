@@ -1,0 +1,118 @@
+//! Keys, values and headers as text, JSON or hex.
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde_json::{Value, json};
+
+use super::schemas::{Schemas, hex};
+use crate::base::limits::CONSOLE_SHOWN_BYTES_MAX;
+use crate::cli::cluster::CommandError;
+use crate::cli::cluster::letters::Stored;
+use crate::cli::cluster::nodes::Cluster;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Format {
+    /// The first that fits of a schema, JSON, text and hex.
+    #[default]
+    Auto,
+    Text,
+    Hex,
+}
+
+/// Shows the records of one answer.
+pub struct View {
+    format: Format,
+    /// The most bytes of one key or value.
+    room: usize,
+    schemas: Schemas,
+}
+
+impl View {
+    /// For an answer with up to `limit` records.
+    pub fn new<'a>(
+        cluster: &mut Cluster,
+        format: Format,
+        limit: usize,
+        records: impl Iterator<Item = &'a Stored>,
+    ) -> Result<View, CommandError> {
+        let all = records.flat_map(|it| it.key.as_deref().into_iter().chain(it.value.as_deref()));
+        Ok(View {
+            format,
+            room: CONSOLE_SHOWN_BYTES_MAX / limit,
+            schemas: Schemas::read(cluster, all.filter(|_| format == Format::Auto))?,
+        })
+    }
+
+    pub fn data(&self, bytes: Option<&[u8]>) -> Option<Value> {
+        let bytes = bytes?;
+        Some(match self.schemas.decode(bytes, self.room) {
+            Some((format, id, text)) => {
+                json!({"format": format, "text": text, "size": bytes.len(), "cut": false, "schema": id})
+            }
+            None => plain(bytes, self.format, self.room),
+        })
+    }
+
+    /// All headers of a record share the room of one value.
+    pub fn headers(&self, record: &Stored) -> Value {
+        let room = self.room / record.headers.len().max(1);
+        let headers = record.headers.iter().map(|(name, value)| {
+            let name = String::from_utf8_lossy(&name[..name.len().min(room)]);
+            let value = value.as_deref().map(|it| plain(it, self.format, room));
+            json!({"name": name, "value": value})
+        });
+        headers.collect()
+    }
+}
+
+/// JSON stays text, because a browser would round its large numbers.
+fn plain(bytes: &[u8], format: Format, room: usize) -> Value {
+    let shown = &bytes[..bytes.len().min(room)];
+    let is_cut = shown.len() < bytes.len();
+    let is_binary = |c: char| c.is_control() && !['\n', '\r', '\t', '\u{1b}'].contains(&c);
+    let text = str::from_utf8(bytes).ok();
+    let text = text.map(|text| &text[..text.floor_char_boundary(room)]);
+    let (name, text) = match (format, text.filter(|text| !text.contains(is_binary))) {
+        (Format::Auto, Some(text)) if !is_cut && is_json(text) => ("json", text.to_owned()),
+        (Format::Auto, Some(text)) => ("text", text.to_owned()),
+        (Format::Text, _) => ("text", String::from_utf8_lossy(shown).into_owned()),
+        (Format::Auto | Format::Hex, _) => ("hex", hex(shown)),
+    };
+    json!({"format": name, "text": text, "size": bytes.len(), "cut": is_cut})
+}
+
+/// Only objects and arrays count. A key such as `4711` reads better as text.
+fn is_json(text: &str) -> bool {
+    text.trim_start().starts_with(['{', '[']) && serde_json::from_str::<IgnoredAny>(text).is_ok()
+}
+
+#[test]
+fn bytes_get_the_first_format_that_fits() {
+    for (bytes, format, expected) in [
+        (
+            &br#"{"a": 1}"#[..],
+            Format::Auto,
+            ("json", r#"{"a": 1}"#, false),
+        ),
+        (
+            br#"{"a": 123}"#,
+            Format::Auto,
+            ("text", r#"{"a": 12"#, true),
+        ),
+        (b"4711", Format::Auto, ("text", "4711", false)),
+        (
+            "1234567é".as_bytes(),
+            Format::Auto,
+            ("text", "1234567", true),
+        ),
+        (b"\0\0\0\x2a", Format::Auto, ("hex", "0000002a", false)),
+        (b"a\xff", Format::Auto, ("hex", "61ff", false)),
+        (b"a\xff", Format::Text, ("text", "a\u{fffd}", false)),
+        (b"[]", Format::Hex, ("hex", "5b5d", false)),
+    ] {
+        let (name, text, cut) = expected;
+        let expected = json!({"format": name, "text": text, "size": bytes.len(), "cut": cut});
+        assert_eq!(plain(bytes, format, 8), expected);
+    }
+}

@@ -1,0 +1,146 @@
+//! `/api/letters`: dead letters.
+
+use axum::http::StatusCode;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::data::{Format, View};
+use super::http::{Body, Failure, Paging, Query};
+use super::workers::{Brokers, Reply};
+use crate::base::limits::{CONSOLE_REDRIVES_MAX, CONSOLE_ROWS_MAX};
+use crate::cli::cluster::letters::{self, Extent, Letter, Position, Selection};
+use crate::cli::cluster::nodes::Cluster;
+use crate::cli::cluster::redrive::{self, Order, REDRIVES_MAX};
+
+pub async fn list(brokers: Brokers) -> Reply {
+    let work = |cluster: &mut Cluster| {
+        let queues = letters::list(cluster)?;
+        let rows = queues.iter().take(CONSOLE_ROWS_MAX).map(|queue| {
+            let letters = queue.letters.as_ref().map(Extent::count);
+            json!({"name": queue.topic, "letters": letters, "groups": queue.groups})
+        });
+        Ok(json!({"topics": rows.collect::<Value>()}))
+    };
+    brokers.ask(work).await
+}
+
+/// Reads a position such as `0:17`.
+fn position(text: Option<&str>) -> Result<Option<Position>, Failure> {
+    let position = text.map(redrive::position).transpose();
+    position.map_err(|_| Failure::wrong("Take the position of a letter from an earlier answer."))
+}
+
+fn position_text((partition, offset): Position) -> String {
+    format!("{partition}:{offset}")
+}
+
+#[derive(Deserialize)]
+pub struct Shown {
+    topic: String,
+    group: Option<String>,
+    origin: Option<String>,
+    from: Option<String>,
+}
+
+pub async fn show(
+    brokers: Brokers,
+    Query(paging): Query<Paging>,
+    Query(asked): Query<Shown>,
+) -> Reply {
+    brokers.visitor.may_read_records()?;
+    let from = position(asked.from.as_deref())?.unwrap_or_default();
+    let selection = Selection {
+        group: asked.group,
+        origin: asked.origin,
+    };
+    let work = move |cluster: &mut Cluster| {
+        let page = letters::show(cluster, &asked.topic, &selection, from, paging.limit())?;
+        let records = page.letters.iter().map(|letter| &letter.record);
+        let view = View::new(cluster, Format::Auto, paging.limit(), records)?;
+        Ok(json!({
+            "letters": page.letters.iter().map(|it| row(&view, it)).collect::<Value>(),
+            "next": page.next.map(position_text),
+            "unread_partitions": page.offline.len(),
+        }))
+    };
+    brokers.ask(work).await
+}
+
+fn row(view: &View, letter: &Letter) -> Value {
+    let record = &letter.record;
+    json!({
+        "letter": position_text((record.partition, record.offset)),
+        "time": record.time,
+        "group": letter.group,
+        "topic": letter.topic,
+        "partition": letter.partition,
+        "offset": letter.offset,
+        "deliveries": letter.deliveries,
+        "cause": letter.cause,
+        "key": view.data(record.key.as_deref()),
+        "value": view.data(record.value.as_deref()),
+    })
+}
+
+/// A misspelt field must not widen the selection.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Redrive {
+    topic: String,
+    group: Option<String>,
+    origin: Option<String>,
+    letter: Option<String>,
+    to: Option<String>,
+    preview: bool,
+}
+
+pub async fn redrive(brokers: Brokers, Body(asked): Body<Redrive>) -> Reply {
+    let order = Order {
+        topic: asked.topic,
+        selection: Selection {
+            group: asked.group,
+            origin: asked.origin,
+        },
+        letter: position(asked.letter.as_deref())?,
+        to: asked.to,
+        rate: None,
+        max_redrives: REDRIVES_MAX,
+        count: Some(CONSOLE_REDRIVES_MAX),
+        yes: !asked.preview,
+    };
+    let console = brokers.console.clone();
+    let work = move |cluster: &mut Cluster| {
+        let turn = order.yes.then(|| console.redriving.try_lock()).transpose();
+        let busy = |_| Failure::new(StatusCode::CONFLICT, "Another redrive is running.");
+        let _turn = turn.map_err(busy)?;
+        let report = redrive::redrive(cluster, &order, &mut |_| {})?;
+        let stuck = report.stuck.iter().take(CONSOLE_ROWS_MAX);
+        let stuck = stuck.map(|(partition, why)| format!("Partition {partition}: {why}."));
+        Ok(json!({
+            "redriven": report.redriven,
+            "too_often": report.too_often,
+            "gone": report.gone,
+            "refused": report.refused,
+            "left": report.left,
+            "stuck": stuck.collect::<Value>(),
+            // A preview stores no progress, so it cannot be continued.
+            "done": report.left == 0 || !report.stuck.is_empty() || !order.yes,
+        }))
+    };
+    brokers.ask(work).await
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Purge {
+    topic: String,
+}
+
+pub async fn purge(brokers: Brokers, Body(asked): Body<Purge>) -> Reply {
+    let work = move |cluster: &mut Cluster| {
+        let plan = letters::plan_purge(cluster, &asked.topic)?;
+        letters::purge(cluster, &asked.topic, &plan)?;
+        Ok(json!({"deleted": plan.count(), "unread_partitions": plan.offline.len()}))
+    };
+    brokers.ask(work).await
+}

@@ -1,0 +1,279 @@
+//! Searches the records of several partitions, forwards or backwards, within limits of bytes and time.
+//!
+//! Kafka's protocol only reads forwards. So a search backwards reads windows of growing size, each before the last one.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use crate::base::limits::{CONSOLE_HEADERS_MAX, CONSOLE_SCAN_BYTES_MAX, CONSOLE_SCAN_MS_MAX};
+use crate::cli::cluster::CommandError;
+use crate::cli::cluster::consume::{each_batch, fetch_up_to};
+use crate::cli::cluster::letters::Stored;
+use crate::cli::cluster::nodes::{Cluster, Topic};
+use crate::protocol::records::{BatchView, Record};
+
+/// The bytes that one fetch asks for, and the least of them for each partition.
+const FETCH_BYTES: usize = 1 << 20;
+const PARTITION_BYTES_MIN: usize = 16 << 10;
+
+/// The offsets that remain to be searched, by partition.
+pub type Ranges = BTreeMap<i32, Range<i64>>;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Direction {
+    Forwards,
+    Backwards,
+}
+
+pub struct Scan<'a> {
+    topic: &'a Topic,
+    direction: Direction,
+    limit: usize,
+    matches: &'a dyn Fn(&Record<'_>) -> bool,
+    deadline: Instant,
+    bytes: usize,
+    /// The number of records that were looked at.
+    pub scanned: u64,
+    /// True if a limit of bytes or time was reached.
+    pub is_stopped: bool,
+}
+
+/// Offsets that are being read, and the matches in them.
+struct Window {
+    /// The window may grow down to here, so that no batch is read twice.
+    floor: i64,
+    start: i64,
+    next: i64,
+    end: i64,
+    is_new: bool,
+    found: VecDeque<Stored>,
+}
+
+impl Window {
+    fn new(floor: i64, offsets: Range<i64>) -> Window {
+        Window {
+            floor,
+            start: offsets.start,
+            next: offsets.start,
+            end: offsets.end,
+            is_new: true,
+            found: VecDeque::new(),
+        }
+    }
+}
+
+impl<'a> Scan<'a> {
+    pub fn new(
+        topic: &'a Topic,
+        direction: Direction,
+        limit: usize,
+        matches: &'a dyn Fn(&Record<'_>) -> bool,
+    ) -> Scan<'a> {
+        Scan {
+            topic,
+            direction,
+            limit,
+            matches,
+            deadline: Instant::now() + Duration::from_millis(CONSOLE_SCAN_MS_MAX),
+            bytes: 0,
+            scanned: 0,
+            is_stopped: false,
+        }
+    }
+
+    /// The first or the last matches, oldest first. Afterwards, `ranges` has the offsets for the next search: it repeats
+    /// no record and misses none.
+    pub fn run(
+        &mut self,
+        cluster: &mut Cluster,
+        ranges: &mut Ranges,
+    ) -> Result<Vec<Stored>, CommandError> {
+        let found = match self.direction {
+            Direction::Forwards => self.forwards(cluster, ranges)?,
+            Direction::Backwards => self.backwards(cluster, ranges)?,
+        };
+        Ok(merge(found, ranges, self.direction, self.limit))
+    }
+
+    fn forwards(
+        &mut self,
+        cluster: &mut Cluster,
+        ranges: &mut Ranges,
+    ) -> Result<Found, CommandError> {
+        let window = |(index, it): (&i32, &Range<i64>)| (*index, Window::new(it.start, it.clone()));
+        let mut windows = ranges.iter().map(window).collect();
+        self.fill(cluster, &mut windows)?;
+        let mut found = Found::new();
+        for (index, window) in windows {
+            ranges.insert(index, window.next..window.end);
+            found.insert(index, window.found);
+        }
+        Ok(found)
+    }
+
+    fn backwards(
+        &mut self,
+        cluster: &mut Cluster,
+        ranges: &mut Ranges,
+    ) -> Result<Found, CommandError> {
+        let (mut found, mut size) = (Found::new(), 1_i64);
+        while !self.is_stopped {
+            let mut windows = BTreeMap::new();
+            for (index, range) in ranges.iter().filter(|(_, range)| !range.is_empty()) {
+                if found.get(index).is_none_or(|it| it.len() < self.limit) {
+                    let start = range.end.saturating_sub(size).max(range.start);
+                    windows.insert(*index, Window::new(range.start, start..range.end));
+                }
+            }
+            if windows.is_empty() {
+                break;
+            }
+            self.fill(cluster, &mut windows)?;
+            // An incomplete window lacks its newest records, so it does not count.
+            for (index, mut window) in windows.into_iter().filter(|it| it.1.next >= it.1.end) {
+                ranges.insert(index, window.floor..window.start);
+                window
+                    .found
+                    .extend(found.remove(&index).unwrap_or_default());
+                found.insert(index, window.found);
+            }
+            size = size.saturating_mul(4);
+        }
+        Ok(found)
+    }
+
+    /// Fetches until all windows are complete, or the scan is stopped.
+    fn fill(
+        &mut self,
+        cluster: &mut Cluster,
+        windows: &mut BTreeMap<i32, Window>,
+    ) -> Result<(), CommandError> {
+        while !self.is_stopped {
+            let open = windows.iter().filter(|(_, window)| self.is_open(window));
+            let open: BTreeMap<_, _> = open
+                .map(|(index, it)| (*index, (it.next, it.end)))
+                .collect();
+            if open.is_empty() {
+                break;
+            }
+            let leaders = open.keys().filter_map(|it| self.topic.partition(*it));
+            let leaders: BTreeSet<i32> = leaders.map(|it| it.leader).collect();
+            let share = (FETCH_BYTES / open.len()).max(PARTITION_BYTES_MIN) as i32;
+            let mut has_moved = false;
+            for leader in leaders {
+                let answer = fetch_up_to(cluster, self.topic, leader, &open, 0, share)?;
+                each_batch(&answer, |index, batch| match windows.get_mut(&index) {
+                    Some(window) if self.is_open(window) && self.bytes < CONSOLE_SCAN_BYTES_MAX => {
+                        has_moved = true;
+                        self.take(index, batch, window)
+                    }
+                    _ => Ok(()),
+                })?;
+            }
+            // A broker answers without records if the visitor has exceeded a quota.
+            self.is_stopped = !has_moved
+                || self.bytes >= CONSOLE_SCAN_BYTES_MAX
+                || Instant::now() >= self.deadline;
+        }
+        Ok(())
+    }
+
+    fn is_open(&self, window: &Window) -> bool {
+        let is_full = self.direction == Direction::Forwards && window.found.len() == self.limit;
+        window.next < window.end && !is_full
+    }
+
+    fn take(
+        &mut self,
+        partition: i32,
+        batch: &BatchView<'_>,
+        window: &mut Window,
+    ) -> Result<(), CommandError> {
+        let (header, topic) = (batch.header(), self.topic);
+        if window.is_new {
+            window.is_new = false;
+            window.start = header.base_offset.get().clamp(window.floor, window.start);
+            window.next = window.start;
+        }
+        let unreadable = |why: &dyn ToString| {
+            let (name, at, why) = (&topic.name, header.base_offset, why.to_string());
+            CommandError::Usage(format!(
+                "Cannot read {name}-{partition} at offset {at}: {why}."
+            ))
+        };
+        let wanted = window.next..window.end;
+        window.next = header.next_offset().get().clamp(wanted.start, wanted.end);
+        if header.attributes.is_control() {
+            return Ok(());
+        }
+        let inflated = batch.inflate(CONSOLE_SCAN_BYTES_MAX);
+        let inflated = inflated.map_err(|why| unreadable(&why))?;
+        self.bytes += inflated.len();
+        for record in batch.records(&inflated) {
+            let record = record.map_err(|why| unreadable(&why))?;
+            let offset = batch.offset_of(&record).get();
+            if !wanted.contains(&offset) {
+                continue;
+            }
+            if window.found.len() == self.limit && self.direction == Direction::Forwards {
+                window.next = offset;
+                break;
+            }
+            self.scanned += 1;
+            if !(self.matches)(&record) {
+                continue;
+            }
+            // Backwards, the oldest match makes room, and belongs to the next search.
+            if window.found.len() == self.limit
+                && let Some(oldest) = window.found.pop_front()
+            {
+                window.start = oldest.offset + 1;
+            }
+            let headers = record.headers.iter().take(CONSOLE_HEADERS_MAX);
+            let headers = headers.map(|it| (it.key.to_vec(), it.value.map(<[u8]>::to_vec)));
+            window.found.push_back(Stored {
+                partition,
+                offset,
+                time: batch.timestamp_of(&record).0,
+                key: record.key.map(<[u8]>::to_vec),
+                value: record.value.map(<[u8]>::to_vec),
+                headers: headers.collect(),
+            });
+        }
+        Ok(())
+    }
+}
+
+/// The matches of each partition, in the order of their offsets.
+type Found = BTreeMap<i32, VecDeque<Stored>>;
+
+/// Takes records by their time, but in the order of each partition. Returns the others to `ranges`.
+fn merge(mut found: Found, ranges: &mut Ranges, direction: Direction, limit: usize) -> Vec<Stored> {
+    let mut merged = Vec::new();
+    while merged.len() < limit {
+        let lists = found.values_mut().filter(|list| !list.is_empty());
+        let next = match direction {
+            Direction::Forwards => lists
+                .min_by_key(|list| list.front().map(|it| it.time))
+                .and_then(VecDeque::pop_front),
+            Direction::Backwards => lists
+                .max_by_key(|list| list.back().map(|it| it.time))
+                .and_then(VecDeque::pop_back),
+        };
+        let Some(record) = next else { break };
+        merged.push(record);
+    }
+    for (index, range) in ranges {
+        let rest = found.get(index).and_then(|it| it.front().zip(it.back()));
+        match (rest, direction) {
+            (Some((first, _)), Direction::Forwards) => range.start = first.offset,
+            (Some((_, last)), Direction::Backwards) => range.end = last.offset + 1,
+            (None, _) => {}
+        }
+    }
+    if direction == Direction::Backwards {
+        merged.reverse();
+    }
+    merged
+}

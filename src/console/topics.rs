@@ -1,0 +1,247 @@
+//! `/api/topics` and `/api/topic`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::http::{Body, Failure, Paging, Query};
+use super::settings::{Changes, assignments};
+use super::workers::{Brokers, Outcome, Reply};
+use crate::access::{CLUSTER, Operation, ResourceType};
+use crate::base::limits::CONSOLE_GROUPS_MAX;
+use crate::cli::cluster::config::{Resource, Setting, describe_each};
+use crate::cli::cluster::groups::lags_by_topic;
+use crate::cli::cluster::nodes::{Cluster, EARLIEST, LATEST, Partition, Place, Topic};
+use crate::cli::cluster::topic::{self, places};
+use crate::cli::cluster::values::now_ms;
+use crate::control::surveyor::Findings;
+use crate::protocol::ApiKey;
+
+/// The groups that the list of topics names for each, and that one topic names.
+const GROUPS_IN_LIST: usize = 3;
+const GROUPS_OF_ONE: usize = 100;
+
+#[derive(Deserialize)]
+pub struct Listed {
+    #[serde(default)]
+    internal: bool,
+}
+
+#[derive(Deserialize)]
+pub struct Named {
+    pub name: String,
+}
+
+pub async fn list(
+    brokers: Brokers,
+    Query(paging): Query<Paging>,
+    Query(asked): Query<Listed>,
+) -> Reply {
+    let findings = findings(&brokers).await;
+    let work = move |cluster: &mut Cluster| {
+        let mut topics = cluster.topics()?;
+        topics.retain(|it| (asked.internal || !it.is_internal) && paging.finds(&it.name));
+        let total = topics.len();
+        sort(cluster, &mut topics, paging.column())?;
+        let topics = paging.page(topics);
+        let figures = Figures::read(cluster, &topics, findings.clone())?;
+        let rows = topics.iter().map(|it| figures.row(it, GROUPS_IN_LIST));
+        Ok(json!({"time": now_ms(), "total": total, "topics": rows.collect::<Value>()}))
+    };
+    brokers.ask(work).await
+}
+
+/// Only the column to sort by is read for all topics. The others are read for one page.
+fn sort(cluster: &mut Cluster, topics: &mut [Topic], column: &str) -> Outcome<()> {
+    match column {
+        "" | "name" => {}
+        "partitions" => topics.sort_by_key(|it| it.partitions.len()),
+        "size" => {
+            let sizes = cluster.visible_sizes()?;
+            topics.sort_by_cached_key(|it| sum(it, &sizes));
+        }
+        "records" => {
+            let starts = cluster.offsets(&*topics, EARLIEST)?;
+            let ends = cluster.offsets(&*topics, LATEST)?;
+            topics.sort_by_cached_key(|it| records(it, &starts, &ends));
+        }
+        _ => return Err(Failure::wrong("Sort by name, partitions, records or size.")),
+    }
+    Ok(())
+}
+
+pub async fn one(
+    brokers: Brokers,
+    Query(paging): Query<Paging>,
+    Query(asked): Query<Named>,
+) -> Reply {
+    let findings = findings(&brokers).await;
+    let work = move |cluster: &mut Cluster| {
+        let topic = cluster.topic(&asked.name)?;
+        let figures = Figures::read(cluster, std::slice::from_ref(&topic), findings.clone())?;
+        let row = |partition: &Partition| {
+            let place = (topic.name.clone(), partition.index);
+            json!({
+                "partition": partition.index,
+                "leader": (partition.leader >= 0).then_some(partition.leader),
+                "replicas": partition.replicas,
+                "in_sync": partition.isr,
+                "start": figures.starts.get(&place),
+                "end": figures.ends.get(&place),
+                "size": figures.sizes.get(&place),
+            })
+        };
+        let rows = paging.page(topic.partitions.iter().collect());
+        let mut answer = figures.row(&topic, GROUPS_OF_ONE);
+        answer["time"] = now_ms().into();
+        answer["total"] = topic.partitions.len().into();
+        answer["rows"] = rows.into_iter().map(row).collect();
+        Ok(answer)
+    };
+    brokers.ask(work).await
+}
+
+/// This node's counters, for a visitor who may describe the cluster.
+async fn findings(brokers: &Brokers) -> Option<Arc<Findings>> {
+    let (caller, pages) = (&brokers.visitor.caller, &brokers.console.pages);
+    let access = || caller.access(ApiKey::DescribeLogDirs);
+    if !access().shows(Operation::Describe, ResourceType::Cluster, CLUSTER) {
+        return None;
+    }
+    Some(pages.surveyor.findings(pages.metrics.clone()).await)
+}
+
+/// The figures of some topics. Those that the visitor may not see are missing.
+struct Figures {
+    starts: BTreeMap<Place, i64>,
+    ends: BTreeMap<Place, i64>,
+    sizes: BTreeMap<Place, u64>,
+    settings: BTreeMap<String, Vec<Setting>>,
+    lags: BTreeMap<String, Vec<(i64, String)>>,
+    findings: Option<Arc<Findings>>,
+}
+
+impl Figures {
+    fn read(
+        cluster: &mut Cluster,
+        topics: &[Topic],
+        findings: Option<Arc<Findings>>,
+    ) -> Outcome<Figures> {
+        let resources: Vec<_> = topics.iter().map(|it| Resource::Topic(&it.name)).collect();
+        let settings = describe_each(
+            cluster,
+            &resources,
+            Some(&["retention.ms", "cleanup.policy"]),
+        )?;
+        let settings = topics.iter().zip(settings);
+        let settings = settings.filter_map(|(topic, it)| Some((topic.name.clone(), it.ok()?)));
+        // The topics matter more than their readers, whose coordinator may be loading.
+        let committed = cluster.groups().and_then(|mut groups| {
+            groups.truncate(CONSOLE_GROUPS_MAX);
+            cluster.visible_committed(&groups)
+        });
+        let committed = committed.unwrap_or_default();
+        let starts = cluster.offsets(topics, EARLIEST)?;
+        let ends = cluster.offsets(topics, LATEST)?;
+        Ok(Figures {
+            // A request that is certain to be refused would fill the audit log.
+            sizes: match findings {
+                Some(_) => cluster.sizes_of(Some(topics))?.0,
+                None => BTreeMap::new(),
+            },
+            settings: settings.collect(),
+            lags: lags_by_topic(&committed, &ends),
+            starts,
+            ends,
+            findings,
+        })
+    }
+
+    fn row(&self, topic: &Topic, groups_max: usize) -> Value {
+        let count = |is: fn(&&Partition) -> bool| topic.partitions.iter().filter(is).count();
+        let setting = |name: &str| {
+            let mut settings = self.settings.get(&topic.name)?.iter();
+            settings.find(|it| it.name == name)?.value.as_deref()
+        };
+        let mut counters = self.findings.iter().flat_map(|it| &it.summary.topics);
+        let counters = counters.find(|it| *it.0 == *topic.name).map(|it| it.1);
+        let groups = self.lags.get(&topic.name).into_iter().flatten();
+        let groups = groups.map(|(lag, name)| json!({"name": name, "lag": lag}));
+        json!({
+            "name": topic.name,
+            "internal": topic.is_internal,
+            "partitions": topic.partitions.len(),
+            "replicas": topic.partitions.first().map(|it| it.replicas.len()),
+            "offline": count(|it| it.leader < 0),
+            "under_replicated": count(|it| it.isr.len() < it.replicas.len()),
+            "records": records(topic, &self.starts, &self.ends),
+            "size": sum(topic, &self.sizes),
+            "retention_ms": setting("retention.ms").and_then(|it| it.parse::<i64>().ok()),
+            "cleanup": setting("cleanup.policy"),
+            "in_bytes": counters.map(|it| it.in_bytes),
+            "out_bytes": counters.map(|it| it.out_bytes),
+            "in_records": counters.map(|it| it.in_records),
+            "groups": groups.take(groups_max).collect::<Value>(),
+        })
+    }
+}
+
+/// `None` if no partition has a size.
+fn sum(topic: &Topic, sizes: &BTreeMap<Place, u64>) -> Option<u64> {
+    let known = places(topic).filter_map(|place| sizes.get(&place).copied());
+    known.reduce(u64::saturating_add)
+}
+
+fn records(
+    topic: &Topic,
+    starts: &BTreeMap<Place, i64>,
+    ends: &BTreeMap<Place, i64>,
+) -> Option<i64> {
+    let known = places(topic).filter_map(|it| ends.get(&it)?.checked_sub(*starts.get(&it)?));
+    known.reduce(i64::saturating_add)
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Creation {
+    name: String,
+    partitions: Option<i32>,
+    replicas: Option<i16>,
+    #[serde(default)]
+    settings: Changes,
+}
+
+pub async fn create(brokers: Brokers, Body(new): Body<Creation>) -> Reply {
+    let (partitions, replicas) = (new.partitions.unwrap_or(-1), new.replicas.unwrap_or(-1));
+    let mut settings = assignments(&new.settings);
+    settings.retain(|it| !it.ends_with('='));
+    let work = move |cluster: &mut Cluster| {
+        topic::create(cluster, &new.name, partitions, replicas, &settings)?;
+        Ok(json!({}))
+    };
+    brokers.ask(work).await
+}
+
+#[derive(Deserialize)]
+pub struct Growth {
+    name: String,
+    partitions: i32,
+}
+
+pub async fn grow(brokers: Brokers, Body(asked): Body<Growth>) -> Reply {
+    let work = move |cluster: &mut Cluster| {
+        topic::grow(cluster, &asked.name, asked.partitions)?;
+        Ok(json!({}))
+    };
+    brokers.ask(work).await
+}
+
+pub async fn delete(brokers: Brokers, Body(asked): Body<Named>) -> Reply {
+    let work = move |cluster: &mut Cluster| {
+        topic::remove(cluster, &asked.name)?;
+        Ok(json!({}))
+    };
+    brokers.ask(work).await
+}

@@ -1,0 +1,209 @@
+//! Runs the blocking code of the command line on a few threads, so that the admin server always answers probes.
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use axum::extract::FromRequestParts;
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use axum::response::{IntoResponse, Response};
+use serde_json::Value;
+use tokio::sync::Semaphore;
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+
+use super::Console;
+use super::http::{Failure, Json};
+use super::login::Route;
+use super::visitor::Visitor;
+use crate::base::limits::{CONSOLE_LOGIN_MS_MAX, CONSOLE_REQUEST_MS_MAX, CONSOLE_THREADS_MAX};
+use crate::cli::cluster::CommandError;
+use crate::cli::cluster::nodes::Cluster;
+use crate::client::{Client, ClientError};
+
+const CLIENT_ID: &str = "ringlog-console";
+
+/// The time for a whole request, and for each answer of a broker.
+const REQUEST_LIMIT: Duration = Duration::from_millis(CONSOLE_REQUEST_MS_MAX);
+const ANSWER_LIMIT: Duration = Duration::from_millis(CONSOLE_REQUEST_MS_MAX / 2);
+
+/// The result of a handler that asks the cluster.
+pub type Reply = Result<Response, Failure>;
+
+/// The result of its work on a thread.
+pub type Outcome<T = Value> = Result<T, Failure>;
+
+pub struct Workers {
+    turns: Arc<Semaphore>,
+    /// Connections that wait for the next request of the same visitor, the last used at the end.
+    idle: Mutex<Vec<Link>>,
+}
+
+struct Link {
+    route: Route,
+    cluster: Cluster,
+    opened: Instant,
+}
+
+impl Workers {
+    pub fn new() -> Workers {
+        Workers {
+            turns: Arc::new(Semaphore::new(CONSOLE_THREADS_MAX)),
+            idle: Mutex::default(),
+        }
+    }
+
+    /// Closes the connections that are too old.
+    pub fn expire(&self) {
+        let limit = Duration::from_millis(CONSOLE_LOGIN_MS_MAX);
+        self.idle().retain(|link| link.opened.elapsed() < limit);
+    }
+
+    fn idle(&self) -> MutexGuard<'_, Vec<Link>> {
+        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn take(&self, route: &Route) -> Option<Link> {
+        let mut idle = self.idle();
+        let at = idle.iter().rposition(|link| link.route == *route)?;
+        Some(idle.remove(at))
+    }
+
+    fn work(
+        &self,
+        mut link: Link,
+        deadline: Instant,
+        work: &dyn Fn(&mut Cluster) -> Outcome,
+    ) -> Outcome {
+        link.cluster.end_at(deadline);
+        let outcome = work(&mut link.cluster);
+        if !matches!(&outcome, Err(failure) if failure.status.is_server_error()) {
+            let mut idle = self.idle();
+            if idle.len() == CONSOLE_THREADS_MAX {
+                idle.remove(0);
+            }
+            idle.push(link);
+        }
+        outcome
+    }
+}
+
+/// The cluster, as the visitor of a request may use it.
+pub struct Brokers {
+    pub console: Arc<Console>,
+    pub visitor: Visitor,
+    route: Route,
+    is_write: bool,
+}
+
+impl FromRequestParts<Arc<Console>> for Brokers {
+    type Rejection = Response;
+
+    async fn from_request_parts(
+        parts: &mut Parts,
+        console: &Arc<Console>,
+    ) -> Result<Brokers, Response> {
+        let visitor = Visitor::from_request_parts(parts, console).await;
+        let visitor = visitor.map_err(IntoResponse::into_response)?;
+        Ok(Brokers {
+            route: Route::of(console, &visitor).map_err(IntoResponse::into_response)?,
+            console: console.clone(),
+            visitor,
+            is_write: !parts.method.is_safe(),
+        })
+    }
+}
+
+impl Brokers {
+    /// Answers with the result of `work`. A thread keeps its turn until it ends, even if the visitor has left.
+    pub async fn ask(self, work: impl Fn(&mut Cluster) -> Outcome + Send + 'static) -> Reply {
+        self.ask_boxed(Box::new(work)).await
+    }
+
+    async fn ask_boxed(self, work: Box<dyn Fn(&mut Cluster) -> Outcome + Send>) -> Reply {
+        let unavailable = |why| Failure::new(StatusCode::SERVICE_UNAVAILABLE, why);
+        if !self.console.pages.ready.load(Ordering::Relaxed) {
+            return Err(unavailable("The broker is starting or stopping."));
+        }
+        let deadline = Instant::now() + REQUEST_LIMIT;
+        let turn = self.console.workers.turns.clone().acquire_owned();
+        let Ok(Ok(turn)) = timeout(ANSWER_LIMIT, turn).await else {
+            return Err(unavailable("The console is busy: try again."));
+        };
+        let thread = spawn_blocking(move || {
+            let _turn = turn;
+            Ok(Json(self.run(deadline, &*work)?).into_response())
+        });
+        match timeout(deadline.saturating_duration_since(Instant::now()), thread).await {
+            Ok(Ok(reply)) => reply,
+            _ => Err(too_slow()),
+        }
+    }
+
+    /// The broker may have closed an idle connection. A read is then repeated on a new one. A write must not be
+    /// repeated, so it always gets a new one.
+    fn run(&self, deadline: Instant, work: &dyn Fn(&mut Cluster) -> Outcome) -> Outcome {
+        let (workers, route) = (&self.console.workers, self.route.clone());
+        if !self.is_write
+            && let Some(link) = workers.take(&route)
+        {
+            match workers.work(link, deadline, work) {
+                Err(failure) if failure.status == StatusCode::BAD_GATEWAY => {}
+                outcome => return outcome,
+            }
+        }
+        let address = route.address.to_string();
+        let first = Client::connect_with(&address, CLIENT_ID, ANSWER_LIMIT, &route.security)?;
+        let (nodes, remote) = (route.nodes.clone(), route.remote.clone());
+        let link = Link {
+            cluster: Cluster::around(first, nodes, CLIENT_ID, ANSWER_LIMIT, remote)?,
+            route,
+            opened: Instant::now(),
+        };
+        workers.work(link, deadline, work)
+    }
+}
+
+fn too_slow() -> Failure {
+    let why = "The cluster has not answered in time. A change may still take effect.";
+    Failure::new(StatusCode::GATEWAY_TIMEOUT, why)
+}
+
+impl From<ClientError> for Failure {
+    fn from(error: ClientError) -> Failure {
+        let status = match &error {
+            ClientError::Slow { .. } => return too_slow(),
+            ClientError::Unknown { kind, name, .. } => {
+                let why = format!("The {kind} {name} does not exist.");
+                return Failure::new(StatusCode::NOT_FOUND, why);
+            }
+            ClientError::Refused { why, .. } => match why.split(':').next().unwrap_or_default() {
+                "TOPIC_ALREADY_EXISTS" | "NON_EMPTY_GROUP" => StatusCode::CONFLICT,
+                "UNKNOWN_TOPIC_OR_PARTITION" | "GROUP_ID_NOT_FOUND" => StatusCode::NOT_FOUND,
+                name if name.ends_with("_AUTHORIZATION_FAILED") => StatusCode::FORBIDDEN,
+                "SASL_AUTHENTICATION_FAILED" => StatusCode::FORBIDDEN,
+                _ => StatusCode::BAD_REQUEST,
+            },
+            ClientError::NotYet { .. } => StatusCode::SERVICE_UNAVAILABLE,
+            _ => StatusCode::BAD_GATEWAY,
+        };
+        let mut why = error.to_string();
+        // An error that begins with an address has no letter to change.
+        if !matches!(error, ClientError::Unsupported { .. })
+            && let Some(first) = why.get_mut(..1)
+        {
+            first.make_ascii_uppercase();
+        }
+        Failure::new(status, format!("{}.", why.trim_end_matches('.')))
+    }
+}
+
+impl From<CommandError> for Failure {
+    fn from(error: CommandError) -> Failure {
+        match error {
+            CommandError::Client(error) => error.into(),
+            other => Failure::wrong(other),
+        }
+    }
+}
