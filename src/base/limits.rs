@@ -1,10 +1,12 @@
 //! Every bound of the broker, with its reason. Relations between them are checked at compile time.
 
+mod console;
 mod logins;
 mod metrics;
 mod shares;
 mod supervisor;
 
+pub use console::*;
 pub use logins::*;
 pub use metrics::*;
 pub use shares::*;

@@ -37,6 +37,7 @@ use crate::control::member::MemberError;
 use crate::control::metadata_log::{MetadataLog, MetadataLogError};
 use crate::control::metrics::ShardMetrics;
 use crate::control::run::{ControlError, ControlStart, MetadataLeader, ShardNews};
+use crate::control::web::ConsoleRoutes;
 use crate::control::{gate, provider};
 use crate::io::executor::spawn_shard;
 use crate::io::listener::ListenOptions;
@@ -142,7 +143,7 @@ fn listen_options(broker: &BrokerConfig) -> ListenOptions {
 }
 
 /// Runs the broker until it shuts down. The current thread becomes the control thread.
-pub fn run(config: BootConfig) -> Result<(), BootError> {
+pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> {
     for warning in &config.warnings {
         tracing::warn!("{warning}");
     }
@@ -174,9 +175,7 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
     warn_of_open(&config.broker, &listeners);
     let admin = addresses.bind_admin()?;
     let exposed = admin.local_addr().map_err(AddressError::Bind)?;
-    if let Some(warning) = gate::warning(&config.broker, exposed) {
-        tracing::warn!("{warning}");
-    }
+    gate::announce(&config.broker, exposed);
     let ready_line = ready_line(&listeners, &admin, shards).map_err(AddressError::Bind)?;
     let broker = address::advertised(&config.broker, &listeners)?;
 
@@ -201,6 +200,10 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
     let connection_counts = Arc::new(ConnectionCounts::default());
     let telemetry = Arc::new(Telemetry::default());
     let ends = mesh::connect(shards, MeshBounds::for_shards(shards)).map_err(BootError::Shards)?;
+    let sockets = listeners
+        .iter()
+        .map(|it| (it.name().to_owned(), it.address));
+    let sockets = sockets.collect();
     let listeners = of_each_shard(listeners, shards);
     let starts = ends.shards.into_iter().zip(listeners).zip(recovered);
     for (index, ((mesh, listeners), recovered)) in starts.enumerate() {
@@ -228,7 +231,9 @@ pub fn run(config: BootConfig) -> Result<(), BootError> {
         mesh: ends.control,
         news: heard,
         shards,
+        listeners: sockets,
         admin,
+        console,
         metrics,
         telemetry,
         log_dirs,

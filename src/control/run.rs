@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{self, Write};
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -22,7 +22,7 @@ use super::member::{Member, MemberError, News};
 use super::metadata_log::MetadataLog;
 use super::metrics::ShardMetrics;
 use super::surveyor::Surveyor;
-use super::web::{self, Pages};
+use super::web::{self, ConsoleRoutes, Pages};
 use crate::base::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::base::{Offset, ShardId};
 use crate::calls::Message;
@@ -61,8 +61,11 @@ pub struct ControlStart {
     pub news: UnboundedReceiver<ShardNews>,
     /// The number of shards.
     pub shards: usize,
+    /// The name and the socket of each listener.
+    pub listeners: Arc<[(String, SocketAddr)]>,
     /// The socket of the admin server.
     pub admin: TcpListener,
+    pub console: ConsoleRoutes,
     /// The metrics of all shards.
     pub metrics: Arc<[ShardMetrics]>,
     /// The metrics that clients push.
@@ -113,6 +116,7 @@ async fn serve(start: ControlStart) -> Result<(), ControlError> {
     let (sender, receiver) = start.mesh.open_on_tokio()?;
     let ready = Arc::new(AtomicBool::new(false));
     let pages = Pages {
+        listeners: start.listeners,
         metrics: start.metrics,
         surveyor: Surveyor::new(start.controller.image(), &start.log_dirs),
         telemetry: start.telemetry,
@@ -132,7 +136,13 @@ async fn serve(start: ControlStart) -> Result<(), ControlError> {
         start.log_dirs,
     );
     let image = control.published.subscribe();
-    web::spawn(start.admin, pages, image, start.audit.clone())?;
+    web::spawn(
+        start.admin,
+        pages,
+        start.console,
+        image,
+        start.audit.clone(),
+    )?;
     control.wait_for_starts().await?;
     let failure = tokio::select! {
         ended = control.serve_clients(&ready, &start.ready_line) => match ended {
