@@ -4,14 +4,14 @@ use core::net::IpAddr;
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use super::acls::{Acls, Hosts, Rights, Rules};
 use super::host::java_text;
 use super::patterns::Patterns;
 use super::resource::{CLUSTER, Operation, Operations, ResourceType};
 use super::{Principal, Witness, audit};
-use crate::base::limits::AUDITED_REFUSALS_MAX;
+use crate::base::limits::{AUDITED_REFUSALS_MAX, DENIED_NAME_CHARS_MAX};
 use crate::protocol::{ApiKey, ErrorCode};
 
 /// ACLs for this principal are for all users.
@@ -38,6 +38,8 @@ pub struct Client {
     /// The rules for this principal, for its groups, and for everyone.
     rules: Vec<Arc<Rules>>,
     witness: Option<Box<dyn Witness>>,
+    /// The last operation that was denied, with its resource.
+    denied: Mutex<Option<(Operation, ResourceType, String)>>,
 }
 
 impl Client {
@@ -61,6 +63,7 @@ impl Client {
             rules,
             acls: acls.clone(),
             witness: None,
+            denied: Mutex::default(),
             principal,
         }
     }
@@ -68,6 +71,22 @@ impl Client {
     /// Reports all further decisions to a witness.
     pub fn watch(&mut self, witness: Box<dyn Witness>) {
         self.witness = Some(witness);
+    }
+
+    /// The last denial in words, if it can have caused this error.
+    pub fn last_denial(&self, error: ErrorCode) -> Option<String> {
+        let denied = self.denied.lock().unwrap_or_else(PoisonError::into_inner);
+        let (operation, resource, name) = denied.as_ref().filter(|it| it.1.refusal() == error)?;
+        Some(format!(
+            "it lacks the permission {operation:?} on {resource:?} {name}"
+        ))
+    }
+
+    #[cold]
+    fn note_denial(&self, line: &audit::Line<'_>) {
+        let name = line.name.chars().take(DENIED_NAME_CHARS_MAX).collect();
+        let mut denied = self.denied.lock().unwrap_or_else(PoisonError::into_inner);
+        *denied = Some((line.operation, line.resource, name));
     }
 
     /// True if the client may do what brokers do.
@@ -186,6 +205,7 @@ impl Access {
         let line = (self.audited.get() > 0).then_some(&line);
         self.audited.set(self.audited.get().saturating_sub(1));
         line.into_iter().for_each(audit::refused);
+        line.into_iter().for_each(|it| client.note_denial(it));
         client.witness.iter().for_each(|it| it.refused(line));
         Err(resource.refusal())
     }

@@ -3,11 +3,13 @@
 mod console;
 mod logins;
 mod metrics;
+mod node;
 mod shares;
 
 pub use console::*;
 pub use logins::*;
 pub use metrics::*;
+pub use node::*;
 pub use shares::*;
 
 /// The unit of direct I/O: every write begins and ends on a multiple of it. 4 KiB suits all current disks.

@@ -1,28 +1,33 @@
 //! The way from the admin thread to a shard. It does not lead through the control thread, which may wait for a disk.
 
+use std::collections::VecDeque;
 use std::io;
+use std::mem::discriminant;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::oneshot::Sender;
 
 use crate::io::event::{EventFd, EventWaiter};
-use crate::metrics::{Lag, Position, Survey};
+use crate::metrics::{ClientCensus, Lag, PartitionCensus, Position, Survey};
 
-/// A question of a scrape, with the channel for its answer.
+/// A question of a scrape or of the console, with the channel for its answer.
 #[derive(Debug)]
 pub enum Question {
     Survey(Sender<Survey>),
     /// The lag at each of these positions, if the shard knows it.
     Lags(Vec<Position>, Sender<Vec<Option<Lag>>>),
+    /// With at most this number of connections.
+    Clients(usize, Sender<ClientCensus>),
+    Partitions(Sender<PartitionCensus>),
 }
 
-/// Holds one question. A new one replaces it, so questions do not pile up at a shard that hangs.
+/// Holds one question of each kind. A new one replaces it, so questions do not pile up at a shard that hangs.
 #[derive(Debug, Default)]
 pub struct Mailbox(Mutex<Contents>);
 
 #[derive(Debug, Default)]
 struct Contents {
-    question: Option<Question>,
+    questions: VecDeque<Question>,
     bell: Option<EventFd>,
 }
 
@@ -37,14 +42,16 @@ impl Mailbox {
 
     pub fn put(&self, question: Question) {
         let mut contents = self.contents();
-        contents.question = Some(question);
+        let kind = discriminant(&question);
+        contents.questions.retain(|it| discriminant(it) != kind);
+        contents.questions.push_back(question);
         if let Some(bell) = &contents.bell {
             bell.ring();
         }
     }
 
     pub fn take(&self) -> Option<Question> {
-        self.contents().question.take()
+        self.contents().questions.pop_front()
     }
 
     fn contents(&self) -> MutexGuard<'_, Contents> {

@@ -19,6 +19,15 @@ pub fn of_process(pid: u32) -> io::Result<Duration> {
     if failed != 0 {
         return Err(io::Error::from_raw_os_error(failed));
     }
+    read(clock)
+}
+
+/// The CPU time that the current thread has used since its start.
+pub fn of_this_thread() -> io::Result<Duration> {
+    read(libc::CLOCK_THREAD_CPUTIME_ID)
+}
+
+fn read(clock: libc::clockid_t) -> io::Result<Duration> {
     let mut time = libc::timespec {
         tv_sec: 0,
         tv_nsec: 0,

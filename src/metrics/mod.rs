@@ -4,7 +4,9 @@
 //! the partitions ([`LagSheet`]). Each partition knows when its records arrived ([`Timeline`]). The [`Summary`] has the
 //! sums, with a bounded number of series.
 
+mod census;
 mod lag;
+mod refusals;
 mod summary;
 mod timeline;
 
@@ -14,7 +16,9 @@ use std::sync::Arc;
 use crate::base::{Offset, PartitionIndex, TopicId};
 use crate::metadata::{ClusterImage, Topic};
 
+pub use census::{ClientCensus, OpenConnection, PartitionCensus, PartitionSize};
 pub use lag::{GroupLag, Lag, LagSheet, Position};
+pub use refusals::{Cause, Identity, Refusal, Refusals, Repeats, is_refusal};
 pub use summary::Summary;
 pub use timeline::Timeline;
 

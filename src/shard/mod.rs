@@ -16,6 +16,7 @@
 pub mod api;
 pub(crate) mod audit;
 pub mod calls;
+mod census;
 pub mod clients;
 pub(crate) mod coordinators;
 pub(crate) mod drain;

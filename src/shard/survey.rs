@@ -11,7 +11,7 @@ use crate::io::event::EventWaiter;
 use crate::io::executor::yield_to_io;
 use crate::metadata::ClusterImage;
 use crate::metrics::{Lag, Position, Survey, TopicFigures};
-use crate::shard::Shard;
+use crate::shard::{Shard, census};
 
 /// Runs until the shard ends.
 pub async fn run_surveys(shard: Rc<Shard>, bell: EventWaiter) {
@@ -21,6 +21,12 @@ pub async fn run_surveys(shard: Rc<Shard>, bell: EventWaiter) {
             Some(Question::Survey(answer)) => drop(answer.send(survey(&shard).await)),
             Some(Question::Lags(positions, answer)) => {
                 drop(answer.send(lags(&shard, &positions).await));
+            }
+            Some(Question::Clients(max, answer)) => {
+                drop(answer.send(census::clients(&shard, max).await));
+            }
+            Some(Question::Partitions(answer)) => {
+                drop(answer.send(census::partitions(&shard).await));
             }
             None => bell.rung().await,
         }

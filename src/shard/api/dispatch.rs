@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 
+use crate::metrics::Cause;
 use crate::protocol::{ApiKey, LossyStrings, Reader, RequestHeader};
 use crate::shard::Shard;
 use crate::shard::api::request::{Header, Request};
@@ -25,6 +26,7 @@ pub fn start(shard: &Rc<Shard>, peer: &Rc<Peer>, frame: Bytes, held: Held) -> An
     match read_header(shard, peer, frame, held) {
         Ok(request) => {
             if let Err(reason) = peer.session.admit(request.header.api, shard.now().mono) {
+                peer.fault.set(Cause::Login);
                 return Box::pin(ready(Response::Close(reason)));
             }
             let Header {
@@ -79,6 +81,7 @@ fn read_header(
     let raw = RequestHeader::decode(&mut reader).map_err(Response::malformed)?;
     let known = ApiKey::from_code(raw.api_key);
     let Some(api) = known else {
+        peer.fault.set(Cause::Version);
         let why = format!("API key {}: it is not served", raw.api_key);
         return Err(Response::close(why));
     };
@@ -87,6 +90,9 @@ fn read_header(
             && shard.config().unstable_api_versions_enable
     };
     if !api.supports(raw.api_version) && !is_enabled() {
+        if api != ApiKey::ApiVersions {
+            peer.fault.set(Cause::Version);
+        }
         return Err(api_versions::unsupported(
             api,
             raw.api_version,

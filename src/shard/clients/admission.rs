@@ -73,7 +73,7 @@ impl Shard {
             Err(excess) => {
                 let (host, reason) = (address.to_string(), excess.to_string());
                 let connections = &self.clients.connections;
-                connections.log_fault(&host, &reason, self.now().mono);
+                connections.turn_away(&host, &reason, self.now().mono);
                 // A flood of refused connections must not keep the core from its other work.
                 yield_to_io().await;
                 None

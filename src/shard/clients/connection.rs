@@ -32,6 +32,7 @@ use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::SendQueue;
 use crate::io::socket::Socket;
 use crate::io::tls::Channel;
+use crate::metrics::Cause;
 use crate::protocol::frame::{FrameError, FrameSplitter, LENGTH_BYTES, Split};
 use crate::quota::Counted;
 use crate::shard::Shard;
@@ -41,6 +42,7 @@ use crate::shard::clients::allowance::Allowance;
 use crate::shard::clients::arrivals::Arrival;
 use crate::shard::clients::peer::{Peer, Port};
 use crate::shard::clients::pressure::{Held, RoomWait};
+use crate::shard::clients::refusals::tls_fault;
 use crate::shard::clients::registry::{Entry, Registered};
 use crate::shard::clients::session::Session;
 use crate::shard::clients::timings::{Timing, Timings};
@@ -86,6 +88,7 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
             share_sessions: Default::default(),
             allowance: Allowance::default(),
             telemetry: Cell::new(None),
+            fault: Cell::default(),
         }),
         entry: registered.entry(),
         registered,
@@ -104,6 +107,7 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
         turn_end_us: 0,
         timings: Timings::default(),
     };
+    connection.entry.belongs_to(&connection.peer);
     let end = poll_fn(|cx| connection.poll(cx)).await;
     connection.log_end(end);
 }
@@ -186,7 +190,7 @@ enum End {
     /// The broker closed it, because it was idle for too long or the broker stops.
     Us,
     /// The client sent something that has no answer.
-    Fault(String),
+    Fault(Cause, String),
 }
 
 impl Connection {
@@ -244,12 +248,8 @@ impl Connection {
             return None;
         }
         let is_over = Pin::new(limit).poll(cx).is_ready();
-        is_over.then(|| {
-            End::Fault(format!(
-                "it did not log in within {} s",
-                LOGIN_MS_MAX / 1000
-            ))
-        })
+        let why = || format!("it did not log in within {} s", LOGIN_MS_MAX / 1000);
+        is_over.then(|| End::Fault(Cause::Login, why()))
     }
 
     /// True if other tasks of the core must run first. Small requests can take long.
@@ -264,7 +264,7 @@ impl Connection {
         }
         if self.shard.clients.arrivals.is_high() && self.is_overdue() {
             let why = "a half-received request made no progress and held memory that other requests needed";
-            return Some(End::Fault(why.to_owned()));
+            return Some(End::Fault(Cause::Limit, why.to_owned()));
         }
         self.entry.is_to_close().then_some(End::Us)
     }
@@ -368,7 +368,7 @@ impl Connection {
 
     /// Drops all requests after one that closes the connection. Responses to earlier requests are still sent.
     fn abandon(&mut self, reason: String) {
-        self.ending = Some(End::Fault(reason));
+        self.ending = Some(End::Fault(self.peer.fault.get(), reason));
         self.in_flight.clear();
     }
 
@@ -415,7 +415,7 @@ impl Connection {
                 Ok(false)
             }
             Poll::Ready(Err(error)) if error.kind() == io::ErrorKind::InvalidData => {
-                Err(End::Fault(format!("TLS: {error}")))
+                Err(End::Fault(Cause::Tls, tls_fault(&error)))
             }
             Poll::Ready(Ok(0)) | Poll::Ready(Err(_)) => Err(End::Peer),
             Poll::Ready(Ok(_)) => {
@@ -497,7 +497,7 @@ impl Connection {
                 return false;
             }
             Err(error) => {
-                self.ending = Some(End::Fault(error.to_string()));
+                self.ending = Some(End::Fault(Cause::Protocol, error.to_string()));
                 return true;
             }
         };
@@ -534,16 +534,11 @@ impl Connection {
     }
 
     fn log_end(&self, end: End) {
-        if let End::Fault(reason) = end {
+        if let End::Fault(cause, reason) = end {
             if self.socket.is_handshaking() {
                 self.peer.audit_login("TLS", Some(&reason));
             }
-            self.shard.metrics.refused_requests.increment();
-            self.shard.clients.connections.log_fault(
-                &self.peer.to_string(),
-                &reason,
-                self.shard.now().mono,
-            );
+            self.shard.note_fault(&self.peer, cause, &reason);
         }
     }
 }
@@ -557,7 +552,7 @@ fn identify(rules: &mut Option<Arc<Rules>>, socket: &Channel, peer: &Peer) -> Re
     let user = rules.user(&subject).ok_or_else(|| {
         let why = format!("no rule of ssl.principal.mapping.rules fits its certificate, {subject}");
         peer.audit_login("TLS", Some(&why));
-        End::Fault(why)
+        End::Fault(Cause::Login, why)
     })?;
     peer.principal.replace(Arc::new(Principal::user(&user)));
     peer.audit_login("TLS", None);

@@ -17,6 +17,9 @@ impl Shard {
         for code in errors.iter() {
             self.metrics.apis.of(api).count_error(code);
         }
+        for error in errors.iter().filter_map(ErrorCode::from_code) {
+            self.note_refusal(peer, api, error);
+        }
         let mut known = errors.iter().filter_map(ErrorCode::from_code);
         let Some((error, advice)) = known.find_map(|error| Some((error, advice(error)?))) else {
             return;
@@ -30,7 +33,7 @@ impl Shard {
 }
 
 /// The cause of an error that clients do not overcome by themselves. Logins and ACLs have log lines of their own.
-fn advice(error: ErrorCode) -> Option<&'static str> {
+pub(super) fn advice(error: ErrorCode) -> Option<&'static str> {
     Some(match error {
         ErrorCode::MessageTooLarge => "a batch is larger than max.message.bytes of its topic",
         ErrorCode::RecordListTooLarge => "a batch is larger than segment.bytes of its topic",

@@ -9,6 +9,7 @@ mod errors;
 pub mod peer;
 pub mod pressure;
 pub mod quotas;
+mod refusals;
 pub mod registry;
 pub mod session;
 pub mod share_sessions;

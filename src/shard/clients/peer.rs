@@ -9,7 +9,7 @@ use crate::access::{self, Access, Principal};
 use crate::audit::{Actor, Event};
 use crate::control::audit::{Audit, Decisions};
 use crate::metadata::ClusterImage;
-use crate::metrics::Library;
+use crate::metrics::{Cause, Library};
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::shard::clients::allowance::Allowance;
 use crate::shard::clients::session::Session;
@@ -47,6 +47,8 @@ pub struct Peer {
     pub allowance: Allowance,
     /// The client instance of the last telemetry request. It is forgotten with the connection.
     pub telemetry: Cell<Option<InstanceId>>,
+    /// The cause, if a request ends the connection.
+    pub fault: Cell<Cause>,
 }
 
 /// The description that a client gives of itself. The texts are short, and may be empty.
@@ -124,6 +126,9 @@ impl Peer {
 
     /// Puts a login into the audit log, or the reason why it has failed.
     pub fn audit_login(&self, mechanism: &str, failure: Option<&str>) {
+        if failure.is_some() {
+            self.fault.set(Cause::Login);
+        }
         if let Some(audit) = &self.audit {
             audit.record(&self.actor(), &Event::login(mechanism, failure));
         }

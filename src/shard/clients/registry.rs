@@ -1,15 +1,17 @@
 //! The connections of a shard: their number, their idle times, and log lines about faulty clients.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 use std::task::Waker;
 
 use crate::base::limits::{FAULT_LOG_CHARS_MAX, FAULT_LOG_LINES_PER_SECOND, STRANGERS_MAX};
 use crate::base::{LogLimit, MonoMs};
+use crate::metrics::{Cause, Identity, Refusal, Refusals, Repeats};
 use crate::quota::Strangers;
 use crate::shard::Shard;
+use crate::shard::clients::peer::Peer;
 
 /// All connections of a shard.
 #[derive(Default)]
@@ -18,10 +20,13 @@ pub struct Connections {
     next_id: Cell<u64>,
     strangers: RefCell<Strangers>,
     faults: RefCell<LogLimit<FAULT_LOG_LINES_PER_SECOND, 1000>>,
+    refusals: RefCell<Refusals>,
 }
 
 /// The state of a connection that the whole shard can see.
 pub struct Entry {
+    pub opened: MonoMs,
+    peer: OnceCell<Weak<Peer>>,
     last_active: Cell<MonoMs>,
     close: Cell<bool>,
     draining: Cell<bool>,
@@ -29,6 +34,15 @@ pub struct Entry {
 }
 
 impl Entry {
+    pub fn belongs_to(&self, peer: &Rc<Peer>) {
+        self.peer.get_or_init(|| Rc::downgrade(peer));
+    }
+
+    /// The client. A refused connection that is kept open for a while has none.
+    pub fn peer(&self) -> Option<Rc<Peer>> {
+        self.peer.get()?.upgrade()
+    }
+
     /// Remembers the task to wake when the connection must check its state.
     pub fn remember(&self, waker: &Waker) {
         let mut known = self.waker.borrow_mut();
@@ -96,7 +110,7 @@ impl Registered {
             entry.wake();
         }
         let why = "too many connections have not finished their TLS handshake or login";
-        connections.log_fault(&source.to_string(), why, self.shard.now().mono);
+        connections.turn_away(&source.to_string(), why, self.shard.now().mono);
     }
 
     pub fn end_login(&self) {
@@ -123,7 +137,7 @@ impl Connections {
     /// Registers a connection, unless the shard has no descriptor for it.
     pub fn register(&self, shard: &Rc<Shard>) -> Option<Registered> {
         if self.len() >= shard.clients.descriptors {
-            self.log_fault(
+            self.turn_away(
                 "",
                 "too many connections: raise the limit of open files",
                 shard.now().mono,
@@ -133,6 +147,8 @@ impl Connections {
         let id = self.next_id.get();
         self.next_id.set(id + 1);
         let entry = Rc::new(Entry {
+            opened: shard.now().mono,
+            peer: OnceCell::new(),
             last_active: Cell::new(shard.now().mono),
             close: Cell::new(false),
             draining: Cell::new(false),
@@ -189,6 +205,42 @@ impl Connections {
             entry.close.set(true);
             entry.wake();
         }
+    }
+
+    /// All connections with their numbers, which grow.
+    pub fn all(&self) -> Vec<(u64, Rc<Entry>)> {
+        let entries = self.entries.borrow();
+        entries.iter().map(|(id, it)| (*id, it.clone())).collect()
+    }
+
+    pub fn refusals(&self) -> Vec<(Refusal, Repeats)> {
+        self.refusals.borrow().all()
+    }
+
+    /// Remembers a refusal for the console.
+    pub fn note(&self, refusal: Refusal, now: MonoMs) {
+        self.refusals.borrow_mut().add(refusal, now);
+    }
+
+    /// Remembers why a connection was closed.
+    pub fn note_closed(&self, client: Identity, cause: Cause, reason: &str, now: MonoMs) {
+        let refusal = Refusal {
+            client,
+            cause,
+            response: None,
+            reason: reason.chars().take(FAULT_LOG_CHARS_MAX).collect(),
+        };
+        self.note(refusal, now);
+    }
+
+    /// Logs and remembers that a connection was closed because of a limit.
+    pub fn turn_away(&self, host: &str, reason: &str, now: MonoMs) {
+        self.log_fault(host, reason, now);
+        let client = Identity {
+            address: host.to_owned(),
+            ..Identity::default()
+        };
+        self.note_closed(client, Cause::Limit, reason, now);
     }
 
     /// Logs that a connection was closed because of an error of its client. The rate is limited.
