@@ -10,13 +10,15 @@ use std::time::Duration;
 use thiserror::Error;
 
 use crate::io::listener::RawConnection;
+use crate::io::socket::Socket;
+use crate::io::tls::Channel;
 use crate::metadata::config::PeerSecurity;
 use crate::protocol::frame::LENGTH_BYTES;
 use crate::protocol::messages::{ApiVersionsRequest, ApiVersionsResponse};
 use crate::protocol::{
     ApiKey, EncodeError, ErrorCode, Message, Reader, decode_response_header, encode_request,
 };
-use security::Stream;
+pub(crate) use security::Stream;
 
 /// The largest accepted response. A fetch response may exceed its limit by one batch.
 pub const ANSWER_BYTES_MAX: usize = 1 << 30;
@@ -145,16 +147,7 @@ impl Answer {
 }
 
 impl Client {
-    /// Connects with this client id, and requests the broker's API versions.
-    pub fn connect(
-        address: &str,
-        id: &'static str,
-        timeout: Duration,
-    ) -> Result<Client, ClientError> {
-        Client::connect_with(address, id, timeout, &PeerSecurity::default())
-    }
-
-    /// Does the same with encryption or a login.
+    /// Connects with this client id, requests the broker's API versions, and logs in if `security` has an account.
     pub fn connect_with(
         address: &str,
         id: &'static str,
@@ -282,19 +275,24 @@ impl Client {
         })
     }
 
-    /// Returns the connection, for use on an executor.
-    pub fn into_connection(self) -> io::Result<RawConnection> {
-        let Stream::Plain(socket) = self.stream else {
-            return Err(io::Error::other("the connection is encrypted"));
+    /// Returns the connection, for use on the current executor.
+    pub fn into_channel(self) -> io::Result<Channel> {
+        let (socket, session) = match self.stream {
+            Stream::Plain(socket) => (socket, None),
+            Stream::Tls(tls) => (tls.sock, Some(tls.conn)),
         };
         socket.set_read_timeout(None)?;
         socket.set_write_timeout(None)?;
-        RawConnection::new(socket)
+        let socket = Socket::adopt(RawConnection::new(socket)?);
+        Ok(match session {
+            Some(session) => Channel::of_client(socket, session),
+            None => Channel::Plain(socket),
+        })
     }
 }
 
 /// Tries the addresses of a name one after the other.
-fn open(address: &str, timeout: Duration) -> Result<TcpStream, ClientError> {
+pub(crate) fn open(address: &str, timeout: Duration) -> Result<TcpStream, ClientError> {
     let unresolved = |why: io::Error| ClientError::Unresolved {
         address: address.to_owned(),
         why: match why.kind() {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use crate::base::TopicId;
-use crate::bench::CLIENT_ID;
+use crate::bench::dialer::Dialer;
 use crate::bench::error::BenchError;
 use crate::client::error_name;
 use crate::client::{Answer, Client, ClientError, check_with};
@@ -74,7 +74,7 @@ pub struct Wanted {
 pub fn prepare(
     client: &mut Client,
     wanted: &Wanted,
-    patience: Duration,
+    dialer: &Dialer,
 ) -> Result<(Cluster, Vec<String>), BenchError> {
     let mut created = Vec::new();
     for name in missing(client, &wanted.names)? {
@@ -86,11 +86,11 @@ pub fn prepare(
             &name,
             wanted.partitions.unwrap_or(1),
             wanted.replication_factor,
-            patience,
+            dialer.timeout,
         )?;
         created.push(name);
     }
-    let cluster = settle(client, &wanted.names, patience)?;
+    let cluster = settle(client, &wanted.names, dialer)?;
     let per_topic = cluster.partitions() / wanted.names.len().max(1);
     match wanted.partitions {
         Some(partitions) if cluster.partitions() != wanted.names.len() * partitions as usize => {
@@ -189,12 +189,12 @@ pub fn ask(client: &mut Client, names: &[String]) -> Result<Answer, BenchError> 
 pub fn settle(
     client: &mut Client,
     names: &[String],
-    patience: Duration,
+    dialer: &Dialer,
 ) -> Result<Cluster, BenchError> {
-    let cluster = find_leaders(client, names, patience)?;
-    let deadline = Instant::now() + patience;
+    let cluster = find_leaders(client, names, dialer.timeout)?;
+    let deadline = Instant::now() + dialer.timeout;
     for (address, places) in &cluster.led {
-        let mut leader = Client::connect(address, CLIENT_ID, patience)?;
+        let mut leader = dialer.connect(address)?;
         loop {
             match offsets(&mut leader, &cluster.topics, places, LATEST) {
                 Ok(_) => break,

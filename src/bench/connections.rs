@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use crate::bench::CLIENT_ID;
 use crate::bench::crew::{self, Crew, Hands, Length, Open, Schedule, Start, deal};
+use crate::bench::dialer::Dialer;
 use crate::bench::error::BenchError;
 use crate::bench::lane::{self, Bounds, Next, Work};
 use crate::bench::meter::Meter;
@@ -65,7 +65,7 @@ pub fn run(args: &ConnectionsArgs, watch: &mut Watch<'_>) -> Result<Outcome, Ben
 /// A connection. The connections send their requests in turn.
 fn lane(args: &ConnectionsArgs, index: usize, connects: Arc<Mutex<Flow>>) -> Open {
     let (address, timeout) = (args.common.bootstrap_server.clone(), args.common.timeout());
-    let (count, rate) = (args.connections, args.rate);
+    let (dialer, count, rate) = (args.common.dialer(), args.connections, args.rate);
     let limit = args.requests.map(|all| {
         let (index, count) = (index as u64, count as u64);
         all / count + u64::from(index < all % count)
@@ -76,7 +76,7 @@ fn lane(args: &ConnectionsArgs, index: usize, connects: Arc<Mutex<Flow>>) -> Ope
         limit: limit.unwrap_or(u64::MAX),
     };
     Box::new(move |hands: &Rc<Hands>| -> Result<Start, BenchError> {
-        let client = connect(&address, timeout, &connects)?;
+        let client = connect(&address, &dialer, &connects)?;
         let hands = hands.clone();
         let bounds = Bounds { window: 1, timeout };
         Ok(Box::new(move |schedule| {
@@ -87,9 +87,9 @@ fn lane(args: &ConnectionsArgs, index: usize, connects: Arc<Mutex<Flow>>) -> Ope
     })
 }
 
-fn connect(address: &str, timeout: Duration, connects: &Mutex<Flow>) -> Result<Client, BenchError> {
+fn connect(address: &str, dialer: &Dialer, connects: &Mutex<Flow>) -> Result<Client, BenchError> {
     let before_us = clock::mono_us();
-    let client = Client::connect(address, CLIENT_ID, timeout)?;
+    let client = dialer.connect(address)?;
     let mut connects = connects.lock().expect("no panic under the lock");
     connects.requests += 1;
     connects.took(clock::mono_us() - before_us);

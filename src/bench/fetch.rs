@@ -13,12 +13,12 @@ use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
 use crate::bench::CLIENT_ID;
 use crate::bench::cluster::{EARLIEST, LATEST, Place, Topic, offsets};
 use crate::bench::crew::{Hands, Open, Schedule, Start};
+use crate::bench::dialer::Dialer;
 use crate::bench::error::BenchError;
 use crate::bench::lane::{self, Bounds, Next, Work};
 use crate::bench::meter::Meter;
 use crate::bench::outcome::{Flow, Kind};
 use crate::bench::payload::Stamp;
-use crate::client::Client;
 use crate::client::error_name;
 use crate::io::send_queue::Piece;
 use crate::protocol::messages::fetch::{FetchPartition, FetchTopic, PartitionData};
@@ -32,6 +32,7 @@ const PARTITION_BYTES: i32 = 1 << 20;
 /// The settings that all consumers of a run share.
 #[derive(Debug)]
 pub struct Fetching {
+    pub dialer: Dialer,
     pub topics: Vec<Topic>,
     /// The maximum number of bytes of a fetch.
     pub max_bytes: i32,
@@ -129,7 +130,7 @@ pub fn lane(
     reading: Arc<Reading>,
 ) -> Open {
     Box::new(move |hands: &Rc<Hands>| -> Result<Start, BenchError> {
-        let mut client = Client::connect(&address, CLIENT_ID, fetching.bounds.timeout)?;
+        let mut client = fetching.dialer.connect(&address)?;
         let version = client.version_of(ApiKey::Fetch)?;
         let latest = offsets(&mut client, &fetching.topics, &places, LATEST)?;
         let from = match span {

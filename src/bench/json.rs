@@ -14,6 +14,11 @@ pub fn json(outcome: &Outcome) -> String {
         .expect("strings, numbers and maps with string keys")
 }
 
+/// One of its `intervals`, in one line.
+pub fn second(interval: &Interval) -> String {
+    serde_json::to_string(&Second::of(interval)).expect("numbers and maps with string keys")
+}
+
 #[derive(Serialize)]
 struct Document<'a> {
     ringlog: &'static str,

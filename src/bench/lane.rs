@@ -17,7 +17,7 @@ use crate::io::clock;
 use crate::io::executor::give_way;
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Piece, SendQueue};
-use crate::io::socket::Socket;
+use crate::io::tls::Channel;
 use crate::protocol::frame::{FrameError, FrameSplitter, LENGTH_BYTES, Split};
 use crate::protocol::{ApiKey, Reader, decode_response_header};
 
@@ -74,7 +74,7 @@ pub async fn run<W: Work>(
 ) -> Result<(), BenchError> {
     let address = client.address().to_owned();
     let mut lane = Lane {
-        socket: Socket::adopt(client.into_connection()?),
+        socket: client.into_channel()?,
         work,
         bounds,
         timers,
@@ -96,7 +96,7 @@ struct Lane<W> {
     bounds: Bounds,
     timers: Rc<Timers>,
     address: String,
-    socket: Socket,
+    socket: Channel,
     received: RecvBuffer,
     unsent: SendQueue,
     in_flight: VecDeque<InFlight>,
@@ -120,7 +120,7 @@ impl<W: Work> Lane<W> {
             let mut progress = self.poll_receive(cx)?;
             progress |= self.make_requests()?;
             progress |= self.poll_send(cx)?;
-            if self.is_done && self.in_flight.is_empty() && self.unsent.is_empty() {
+            if self.is_done && self.in_flight.is_empty() && self.has_sent_all() {
                 return Poll::Ready(Ok(()));
             }
             if !progress {
@@ -206,9 +206,13 @@ impl<W: Work> Lane<W> {
         Ok(progress)
     }
 
+    fn has_sent_all(&self) -> bool {
+        self.unsent.is_empty() && !self.socket.has_unsent()
+    }
+
     fn poll_send(&mut self, cx: &mut Context<'_>) -> Result<bool, BenchError> {
         let before = self.unsent.len_bytes();
-        if before == 0 {
+        if self.has_sent_all() {
             return Ok(false);
         }
         let sent = self.socket.poll_send(cx, &mut self.unsent);
@@ -227,7 +231,7 @@ impl<W: Work> Lane<W> {
         let now_us = clock::mono_us();
         let timeout_us = self.bounds.timeout.as_micros() as u64;
         let oldest_us = self.in_flight.front().map(|request| request.sent_us);
-        let unsent_us = (!self.unsent.is_empty()).then_some(self.sent_some_us);
+        let unsent_us = (!self.has_sent_all()).then_some(self.sent_some_us);
         let too_late = oldest_us
             .into_iter()
             .chain(unsent_us)

@@ -12,7 +12,7 @@
 //! | when records are due, and which make a batch | [`pacing`] |
 //! | the bytes of a batch | [`payload`], [`values`] |
 //! | a consumer | [`fetch`] |
-//! | a connection, before and under load | [`client`](crate::client), [`lane`] |
+//! | a connection, before and under load | [`dialer`], [`client`](crate::client), [`lane`] |
 //! | topics and their leaders | [`cluster`], [`site`] |
 //! | threads, time and counts, Ctrl-C | [`crew`], [`timers`], [`meter`], [`interrupt`] |
 //! | the output: lines, table, JSON, HTML page | [`output`] |
@@ -23,6 +23,7 @@ pub mod cluster;
 pub mod connections;
 pub mod consume;
 pub mod crew;
+pub mod dialer;
 pub mod e2e;
 pub mod error;
 pub mod fetch;

@@ -1,6 +1,7 @@
 //! The options of `ringlog bench`, on the command line and for a run.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum};
@@ -8,11 +9,13 @@ use clap::{Args, Subcommand, ValueEnum};
 use crate::base::limits::REQUEST_BYTES_MAX_DEFAULT as REQUEST_BYTES_MAX;
 use crate::bench::cluster::Wanted;
 use crate::bench::crew::Length;
+use crate::bench::dialer::Dialer;
 use crate::bench::error::BenchError;
 use crate::bench::output::OutputArgs;
 use crate::bench::payload::{Shape, Stamp};
 use crate::boot::topology::{self, CoreChoice};
 use crate::io::executor::allowed_cores;
+use crate::metadata::config::PeerSecurity;
 use crate::protocol::records::Codec;
 
 /// The maximum number of requests in flight of an idempotent producer. Brokers remember this number of its batches.
@@ -47,6 +50,17 @@ impl Mode {
             Mode::Partitions(args) => &args.common,
         }
     }
+
+    pub fn common_mut(&mut self) -> &mut CommonArgs {
+        match self {
+            Mode::Produce(args) => &mut args.common,
+            Mode::Consume(args) => &mut args.common,
+            Mode::E2e(args) => &mut args.produce.common,
+            Mode::Catchup(args) => &mut args.tail.produce.common,
+            Mode::Connections(args) => &mut args.common,
+            Mode::Partitions(args) => &mut args.common,
+        }
+    }
 }
 
 /// Options of every mode.
@@ -58,6 +72,12 @@ pub struct CommonArgs {
     /// The address of the broker, or of any broker of a cluster.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:9092")]
     pub bootstrap_server: String,
+    /// A file with the settings for TLS and a login, as for Kafka's tools.
+    #[arg(long, value_name = "FILE")]
+    pub command_config: Option<PathBuf>,
+    /// The content of that file.
+    #[arg(skip)]
+    pub security: Arc<PeerSecurity>,
     /// The cores for the load generator: a number (2) or a list (0,2-3) [default: the second half of the cores that the
     /// process may use].
     #[arg(long, value_name = "N|LIST")]
@@ -361,6 +381,13 @@ impl CommonArgs {
     /// The time limit for every response of the broker.
     pub fn timeout(&self) -> Duration {
         Duration::from_secs(self.timeout)
+    }
+
+    pub fn dialer(&self) -> Dialer {
+        Dialer {
+            timeout: self.timeout(),
+            security: self.security.clone(),
+        }
     }
 
     /// The cores of the load generator.

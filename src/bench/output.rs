@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use clap::Args;
 use thiserror::Error;
 
-use super::json::json;
+use super::json::{json, second};
 use super::outcome::{Outcome, Progress};
 use super::progress::ProgressLines;
 use super::report;
@@ -20,6 +20,9 @@ pub struct OutputArgs {
     /// Print one JSON object instead of the table.
     #[arg(long)]
     pub json: bool,
+    /// Print each second at once as a line of JSON, before the result.
+    #[arg(long, requires = "json")]
+    pub live: bool,
     /// Write an HTML page with charts into this directory, as MODE.html.
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
@@ -77,7 +80,13 @@ impl Output {
         if let Some(watch) = &mut self.watch {
             watch.hear(progress);
         }
-        self.lines.hear(progress);
+        match progress {
+            // If the output is closed, the end of the run says so.
+            Progress::Interval(interval) if self.args.live => {
+                drop(writeln!(io::stdout(), "{}", second(interval)));
+            }
+            _ => self.lines.hear(progress),
+        }
     }
 
     /// Prints the result to stdout, and writes the page.

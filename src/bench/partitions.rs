@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
-use crate::bench::CLIENT_ID;
 use crate::bench::cluster;
 use crate::bench::crew::{Crew, deal};
 use crate::bench::error::BenchError;
@@ -21,11 +20,11 @@ const METADATA_REQUESTS: u32 = 10;
 
 pub fn run(args: &PartitionsArgs, watch: &mut Watch<'_>) -> Result<Outcome, BenchError> {
     args.records.shape(false)?;
-    let timeout = args.common.timeout();
-    let mut client = Client::connect(&args.common.bootstrap_server, CLIENT_ID, timeout)?;
+    let dialer = args.common.dialer();
+    let mut client = dialer.connect(&args.common.bootstrap_server)?;
     watch(Progress::Phase("creating partitions"));
     let (names, created) = create(&mut client, args)?;
-    let cluster = cluster::settle(&mut client, &names, timeout)?;
+    let cluster = cluster::settle(&mut client, &names, &dialer)?;
     watch(Progress::Phase("asking for metadata"));
     let metadata = ask(&mut client, &names)?;
 
@@ -37,7 +36,7 @@ pub fn run(args: &PartitionsArgs, watch: &mut Watch<'_>) -> Result<Outcome, Benc
         threads: deal(&site.cores, produce::lanes(producing, &site.cluster)),
         kinds: vec![Kind::Produce],
         length: args.length.length(),
-        patience: timeout,
+        patience: site.timeout,
     };
     let mut measured = site.run(crew, watch)?;
     measured.totals.extend([created, metadata]);

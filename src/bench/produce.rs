@@ -16,6 +16,7 @@ use crate::base::{ProducerEpoch, ProducerId};
 use crate::bench::CLIENT_ID;
 use crate::bench::cluster::{Cluster, Place, Topic};
 use crate::bench::crew::{Crew, Hands, Open, Schedule, Start, deal};
+use crate::bench::dialer::Dialer;
 use crate::bench::error::BenchError;
 use crate::bench::lane::{self, Bounds, Next, Work};
 use crate::bench::meter::Meter;
@@ -70,6 +71,7 @@ pub fn run(args: &ProduceArgs, watch: &mut Watch<'_>) -> Result<Outcome, BenchEr
 /// The settings that all producers of a run share.
 #[derive(Debug)]
 pub struct Producing {
+    pub dialer: Dialer,
     pub topics: Vec<Topic>,
     /// The shape of the records.
     pub shape: Shape,
@@ -106,6 +108,7 @@ impl Producing {
         left: Arc<AtomicUsize>,
     ) -> Result<Producing, BenchError> {
         Ok(Producing {
+            dialer: site.dialer.clone(),
             topics: site.cluster.topics.clone(),
             shape: args.shape(stamped)?,
             values: Values::new(args.payload_file.as_deref())?,
@@ -188,7 +191,7 @@ fn parts(producing: &Producing, cluster: &Cluster) -> Vec<Part> {
 }
 
 fn open(producing: Arc<Producing>, part: Part, hands: &Rc<Hands>) -> Result<Start, BenchError> {
-    let mut client = Client::connect(&part.address, CLIENT_ID, producing.bounds.timeout)?;
+    let mut client = producing.dialer.connect(&part.address)?;
     let version = client.version_of(ApiKey::Produce)?;
     let producer = match producing.idempotent {
         true => init_producer(&mut client, producing.bounds.timeout)?,

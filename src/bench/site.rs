@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::bench::CLIENT_ID;
 use crate::bench::cluster::{self, Cluster, Place};
 use crate::bench::crew::{self, Crew, Measured, Open};
+use crate::bench::dialer::Dialer;
 use crate::bench::error::BenchError;
 use crate::bench::fetch::{self, Counting, Fetching, Reading, Span};
 use crate::bench::lane::Bounds;
@@ -17,6 +17,7 @@ use crate::client::Client;
 pub struct Site {
     /// A connection for requests that are not part of the load.
     pub client: Client,
+    pub dialer: Dialer,
     pub cluster: Cluster,
     /// The time limit for every response of the broker.
     pub timeout: Duration,
@@ -37,11 +38,13 @@ impl Site {
     ) -> Result<Site, BenchError> {
         watch(Progress::Phase("preparing topics"));
         let (cores, timeout) = (common.cores()?, common.timeout());
-        let mut client = Client::connect(&common.bootstrap_server, CLIENT_ID, timeout)?;
+        let dialer = common.dialer();
+        let mut client = dialer.connect(&common.bootstrap_server)?;
         let (cluster, created) =
-            cluster::prepare(&mut client, &topics.wanted(may_create), timeout)?;
+            cluster::prepare(&mut client, &topics.wanted(may_create), &dialer)?;
         Ok(Site {
             client,
+            dialer,
             cluster,
             timeout,
             cores,
@@ -59,6 +62,7 @@ impl Site {
     ) -> Result<Site, BenchError> {
         Ok(Site {
             client,
+            dialer: common.dialer(),
             cluster,
             timeout: common.timeout(),
             cores: common.cores()?,
@@ -77,6 +81,7 @@ impl Site {
         reading: &Arc<Reading>,
     ) -> Vec<Open> {
         let fetching = Arc::new(Fetching {
+            dialer: self.dialer.clone(),
             topics: self.cluster.topics.clone(),
             max_bytes: args.fetch_max_bytes,
             max_wait_ms: args.fetch_max_wait_ms,

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use clap::Args;
 
 use super::CliError;
+use super::cluster::login;
 use crate::bench;
 use crate::bench::error::BenchError;
 use crate::bench::options::Mode;
@@ -21,7 +22,11 @@ pub struct BenchArgs {
 const INTERRUPTED: u8 = 130;
 
 /// Measures a broker. If any request failed, the exit code is an error, although there is a result.
-pub fn bench(args: &BenchArgs) -> Result<ExitCode, CliError> {
+pub fn bench(mut args: BenchArgs) -> Result<ExitCode, CliError> {
+    let common = args.mode.common_mut();
+    if let Some(file) = &common.command_config {
+        common.security = login::read(file).map_err(BenchError::Options)?.into();
+    }
     let mut output = Output::new(args.mode.common().output.clone())?;
     let outcome = match bench::run(&args.mode, &mut |progress| output.hear(&progress)) {
         Err(interrupted @ BenchError::Interrupted) => {

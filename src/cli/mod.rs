@@ -188,7 +188,7 @@ pub fn run(cli: Cli, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
         Some(Command::User(args)) => user::user(&args),
         Some(Command::Debug(command)) => Ok(debug::debug(&command)?),
         Some(Command::Generate(command)) => Ok(generate::generate(command, Cli::command())?),
-        Some(Command::Bench(args)) => bench::bench(&args),
+        Some(Command::Bench(args)) => bench::bench(args),
         #[cfg(feature = "sim")]
         Some(Command::Sim(args)) => Ok(sim::sim(&args)),
     }

@@ -17,14 +17,14 @@ use crate::sasl::client::{Account, Visit};
 
 /// A socket, with or without TLS.
 #[derive(Debug)]
-pub(super) enum Stream {
+pub(crate) enum Stream {
     Plain(TcpStream),
     Tls(Box<StreamOwned<ClientConnection, TcpStream>>),
 }
 
 impl Stream {
     /// Completes the handshake, if `tls` asks for one.
-    pub(super) fn new(
+    pub(crate) fn new(
         mut socket: TcpStream,
         address: &str,
         tls: Option<&PeerTls>,
@@ -40,10 +40,18 @@ impl Stream {
         Ok(Stream::Tls(Box::new(StreamOwned::new(session, socket))))
     }
 
-    pub(super) fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
+    pub(crate) fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
         match self {
             Stream::Plain(socket) => socket.write_all(bytes),
             Stream::Tls(tls) => tls.write_all(bytes).and_then(|()| tls.flush()),
+        }
+    }
+
+    /// Reads text until the connection ends.
+    pub(crate) fn read_rest(&mut self, bytes_max: u64) -> io::Result<String> {
+        match self {
+            Stream::Plain(socket) => io::read_to_string(socket.take(bytes_max)),
+            Stream::Tls(tls) => io::read_to_string(tls.take(bytes_max)),
         }
     }
 

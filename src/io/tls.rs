@@ -47,6 +47,15 @@ impl Channel {
         })))
     }
 
+    /// Continues a session with a server, whose handshake is complete.
+    pub fn of_client(socket: Socket, session: ClientConnection) -> Channel {
+        Channel::Tls(Box::new(TlsSocket {
+            socket,
+            session: Session::Here(Box::new(session.into())),
+            unsent: SendQueue::new(),
+        }))
+    }
+
     /// Completes the handshake with a server.
     pub async fn to_server(socket: Socket, session: ClientConnection) -> io::Result<Channel> {
         let mut tls = Box::new(TlsSocket {

@@ -11,17 +11,17 @@ mod config;
 mod consume;
 mod dlq;
 mod group;
-mod groups;
+pub(crate) mod groups;
 mod letters;
-mod login;
-mod nodes;
+pub(super) mod login;
+pub(crate) mod nodes;
 mod produce;
 mod redrive;
 mod status;
 pub(super) mod table;
 mod topic;
 pub(super) mod users;
-pub(super) mod values;
+pub(crate) mod values;
 
 use std::io;
 use std::path::PathBuf;
@@ -31,6 +31,7 @@ use clap::{Args, Subcommand};
 use thiserror::Error;
 
 use crate::client::ClientError;
+use crate::metadata::config::PeerSecurity;
 use nodes::Cluster;
 use table::Table;
 
@@ -80,7 +81,7 @@ pub struct ServerArgs {
     timeout: u64,
     /// Print JSON.
     #[arg(long, global = true)]
-    json: bool,
+    pub(super) json: bool,
 }
 
 /// The reasons why a command fails.
@@ -104,9 +105,18 @@ pub enum CommandError {
 }
 
 impl ServerArgs {
-    fn connect(&self) -> Result<Cluster, CommandError> {
+    /// The addresses of brokers, separated by commas.
+    pub(super) fn address(&self) -> Result<String, CommandError> {
+        Ok(self.server.clone())
+    }
+
+    pub(super) fn security(&self) -> Result<PeerSecurity, CommandError> {
         let security = self.command_config.as_deref().map(login::read).transpose();
-        let security = security.map_err(CommandError::Usage)?.unwrap_or_default();
+        Ok(security.map_err(CommandError::Usage)?.unwrap_or_default())
+    }
+
+    pub(super) fn connect(&self) -> Result<Cluster, CommandError> {
+        let security = self.security()?;
         Cluster::connect(&self.server, self.timeout, security).map_err(|error| match error {
             ClientError::Lost { .. } | ClientError::Protocol { .. }
                 if self.command_config.is_none() =>

@@ -64,6 +64,7 @@ pub struct Cluster {
     timeout: Duration,
     security: PeerSecurity,
     first: Client,
+    id: String,
     nodes: BTreeMap<i32, String>,
     connections: BTreeMap<i32, Client>,
 }
@@ -88,6 +89,7 @@ impl Cluster {
             timeout,
             security,
             first,
+            id: String::new(),
             nodes: BTreeMap::new(),
             connections: BTreeMap::new(),
         };
@@ -113,6 +115,10 @@ impl Cluster {
 
     pub fn timeout_ms(&self) -> i32 {
         self.timeout.as_millis() as i32
+    }
+
+    pub fn id(&self) -> &str {
+        &self.id
     }
 
     /// The node ids.
@@ -160,6 +166,7 @@ impl Cluster {
         };
         let answer = self.first.call(ApiKey::Metadata, &request)?;
         let response: MetadataResponse<'_> = answer.read()?;
+        self.id = response.cluster_id.unwrap_or_default().to_owned();
         let nodes = response.brokers.iter();
         self.nodes = nodes
             .map(|node| (node.node_id, format!("{}:{}", node.host, node.port)))
