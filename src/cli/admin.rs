@@ -1,66 +1,129 @@
-//! Reads the metrics page of a running Ringlog broker.
+//! Reads the metrics page of a running Ringlog broker, also on a port with TLS and logins.
 
-use std::io::{self, Read, Write};
-use std::net::{TcpStream, ToSocketAddrs};
+use std::io;
 use std::time::Duration;
 
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
 use clap::Args;
 
-use super::cluster::CommandError;
+use crate::client::{self, ClientError, Stream};
+use crate::metadata::config::{PeerSecurity, PeerTls};
+use crate::sasl::client::Account;
 
 /// A broker with a core that hangs answers within six seconds.
 const TIME_LIMIT: Duration = Duration::from_secs(15);
 
+/// A firewall may drop the connections to a port that the user has not named.
+const GUESS_TIME_LIMIT: Duration = Duration::from_secs(1);
+
 /// More than the largest page of a broker.
 const PAGE_BYTES_MAX: u64 = 256 << 20;
 
+const DEFAULT_PORT: u16 = 9644;
+
 #[derive(Clone, Debug, Args)]
 pub struct AdminArgs {
-    /// The admin address of the broker.
-    #[arg(
-        long,
-        value_name = "HOST:PORT",
-        default_value = "127.0.0.1:9644",
-        env = "RINGLOG_ADMIN"
-    )]
-    admin: String,
+    /// The admin address of a Ringlog broker [default: port 9644 on this host; for top, on the host of --server].
+    #[arg(long, value_name = "HOST:PORT", env = "RINGLOG_ADMIN")]
+    admin: Option<String>,
+}
+
+/// An admin port, and how to log in there.
+pub struct Admin {
+    pub address: String,
+    /// False if the address is the default.
+    pub is_named: bool,
+    security: PeerSecurity,
 }
 
 impl AdminArgs {
-    pub fn metrics(&self) -> Result<String, CommandError> {
-        get_metrics(&self.admin).map_err(|why| {
-            let remedy = match why.kind() {
-                io::ErrorKind::Unsupported => "read it with curl",
-                _ => "start the broker, or name its address with --admin HOST:PORT",
-            };
-            CommandError::Usage(format!(
-                "cannot read http://{}/metrics: {why}: {remedy}",
-                self.admin
-            ))
-        })
+    /// The default is on the host of the first server. Commas separate the servers.
+    pub fn beside(&self, servers: &str, security: PeerSecurity) -> Admin {
+        let first = servers.split(',').next().unwrap_or_default().trim();
+        let host = first.rsplit_once(':').map_or(first, |(host, _)| host);
+        let default = || format!("{host}:{DEFAULT_PORT}");
+        Admin {
+            address: self.admin.clone().unwrap_or_else(default),
+            is_named: self.admin.is_some(),
+            security,
+        }
     }
 }
 
-fn get_metrics(address: &str) -> io::Result<String> {
-    let mut stream = Err(io::Error::other("the name has no address"));
-    for address in address.to_socket_addrs()? {
-        stream = stream.or_else(|_| TcpStream::connect_timeout(&address, TIME_LIMIT));
+/// The reasons why the page is missing.
+#[derive(Debug, thiserror::Error)]
+pub enum AdminError {
+    #[error("{0}: start the broker, or name its admin address with --admin HOST:PORT")]
+    Absent(ClientError),
+    #[error("cannot read the metrics at {address}: {why}")]
+    Failed { address: String, why: String },
+}
+
+impl Admin {
+    /// The port may have less protection than the listener for clients. So the first request has none, and no password.
+    pub fn metrics(&self) -> Result<String, AdminError> {
+        let (tls, account) = (self.security.tls.as_ref(), self.security.account.as_ref());
+        let answer = match self.get(None, None)? {
+            (401 | 403, _) if tls.is_some() => self.get(tls, account)?,
+            // Unlike SCRAM, HTTP shows the password to whoever has the port.
+            (401, _) if account.is_some() && !self.is_named => {
+                let why =
+                    "the port wants the password without TLS: name it with --admin to send it";
+                return Err(self.failed(why));
+            }
+            (401, _) if account.is_some() => self.get(None, account)?,
+            answer => answer,
+        };
+        match answer {
+            (200, page) => Ok(page),
+            (401, _) if account.is_some() => Err(self.failed("the user or its password is wrong")),
+            (status @ (401 | 403), why) => Err(self.failed(format!(
+                "{:.200} (HTTP status {status}): see --command-config",
+                why.trim().replace(char::is_control, "?")
+            ))),
+            (status, _) => Err(self.failed(format!("HTTP status {status}"))),
+        }
     }
-    let mut stream = stream?;
-    stream.set_read_timeout(Some(TIME_LIMIT))?;
-    // With HTTP/1.0, the body comes in one piece, and ends with the connection.
-    let request = format!("GET /metrics HTTP/1.0\r\nHost: {address}\r\n\r\n");
-    stream.write_all(request.as_bytes())?;
-    let mut answer = String::new();
-    stream.take(PAGE_BYTES_MAX).read_to_string(&mut answer)?;
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
-    match head.split(' ').nth(1) {
-        Some("200") => Ok(body.to_owned()),
-        Some("401" | "403") => Err(io::Error::new(
-            io::ErrorKind::Unsupported,
-            "the port needs TLS or a login (ringlog.admin.listener.name), and this command has neither",
-        )),
-        Some(status) => Err(io::Error::other(format!("HTTP status {status:.3}"))),
-        None => Err(io::Error::other("the answer is not plain HTTP")),
+
+    /// The status and the body.
+    fn get(
+        &self,
+        tls: Option<&PeerTls>,
+        account: Option<&Account>,
+    ) -> Result<(u16, String), AdminError> {
+        let limit = match self.is_named {
+            true => TIME_LIMIT,
+            false => GUESS_TIME_LIMIT,
+        };
+        let socket = client::open(&self.address, limit).map_err(AdminError::Absent)?;
+        let login = account.map(|it| {
+            let both = BASE64_STANDARD.encode(format!("{}:{}", it.user, it.password.0));
+            format!("Authorization: Basic {both}\r\n")
+        });
+        // With HTTP/1.0, the body comes in one piece, and ends with the connection.
+        let request = format!(
+            "GET /metrics HTTP/1.0\r\nHost: {}\r\n{}\r\n",
+            self.address,
+            login.unwrap_or_default()
+        );
+        let exchange = || -> io::Result<String> {
+            socket.set_read_timeout(Some(TIME_LIMIT))?;
+            let mut stream = Stream::new(socket, &self.address, tls)?;
+            stream.send(request.as_bytes())?;
+            stream.read_rest(PAGE_BYTES_MAX)
+        };
+        let answer = exchange().map_err(|why| self.failed(why))?;
+        let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
+        let status = head.split(' ').nth(1).and_then(|it| it.parse().ok());
+        let status = status.ok_or_else(|| self.failed("the answer is not HTTP"))?;
+        Ok((status, body.to_owned()))
+    }
+
+    fn failed(&self, why: impl ToString) -> AdminError {
+        AdminError::Failed {
+            address: self.address.clone(),
+            why: why.to_string(),
+        }
     }
 }

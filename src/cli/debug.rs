@@ -12,7 +12,7 @@ use std::process::{Command, ExitCode};
 use clap::{Args, Subcommand};
 
 use super::admin::AdminArgs;
-use super::cluster::{CommandError, values};
+use super::cluster::{CommandError, login, values};
 
 /// The end of the log that a bundle has.
 const LOG_BYTES_MAX: u64 = 4 << 20;
@@ -50,6 +50,9 @@ pub struct BundleArgs {
         env = "RINGLOG_SERVER"
     )]
     server: String,
+    /// A file with the settings for TLS and a login, as for Kafka's tools. It is not copied.
+    #[arg(long, value_name = "FILE", env = "RINGLOG_COMMAND_CONFIG")]
+    command_config: Option<PathBuf>,
     #[command(flatten)]
     admin: AdminArgs,
     /// The broker's server.properties, for `ringlog check`. It is not copied.
@@ -94,6 +97,9 @@ fn write_bundle(args: &BundleArgs, now: &str, file: &mut File) -> io::Result<()>
     for question in QUESTIONS {
         let mut command = Command::new(&ringlog);
         command.args(question).args(["--server", &args.server]);
+        if let Some(path) = &args.command_config {
+            command.arg("--command-config").arg(path);
+        }
         add(
             &format!("ringlog {}", question.join(" ")),
             output(&mut command),
@@ -113,12 +119,19 @@ fn write_bundle(args: &BundleArgs, now: &str, file: &mut File) -> io::Result<()>
     for path in HOST_FILES {
         add(path, fs::read_to_string(path))?;
     }
-    add("metrics", args.admin.metrics().map_err(io::Error::other))?;
+    add("metrics", metrics(args))?;
     let journal = ["--unit=ringlog", "--lines=20000", "--no-pager"];
     match &args.log {
         Some(path) => add("log", end_of(path)),
         None => add("log", output(Command::new("journalctl").args(journal))),
     }
+}
+
+fn metrics(args: &BundleArgs) -> io::Result<String> {
+    let security = args.command_config.as_deref().map(login::read).transpose();
+    let security = security.map_err(io::Error::other)?.unwrap_or_default();
+    let admin = args.admin.beside("127.0.0.1", security);
+    admin.metrics().map_err(io::Error::other)
 }
 
 /// All that a program prints, also if it fails.

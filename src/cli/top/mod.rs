@@ -1,222 +1,176 @@
-//! `ringlog top`: the busiest requests and topics and the slowest groups of one broker, from its metrics page.
+//! `ringlog top`: the busiest topics and the slowest groups of any Kafka cluster, and the requests of a Ringlog broker.
 
+mod broker;
+mod cluster;
 mod reading;
+mod screen;
 
-use std::collections::BTreeMap;
+use std::collections::VecDeque;
 use std::io::{IsTerminal, stdout};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Args;
 
-use super::admin::AdminArgs;
-use super::cluster::table::{self, Cell, Table};
-use super::cluster::{CommandError, values};
+use super::admin::{Admin, AdminArgs, AdminError};
+use super::cluster::nodes::Cluster;
+use super::cluster::table::{self, Cell};
+use super::cluster::{CommandError, ServerArgs};
+use broker::Figures;
+use cluster::Snapshot;
 use reading::Reading;
+use screen::{Headline, Screen};
 
-/// Moves the cursor to the top, and clears the terminal.
-const CLEAR: &str = "\x1b[H\x1b[J";
+/// The time until the first screen, whose rates need two readings.
+const FIRST_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The metrics that should be 0, and their meanings.
-const TROUBLES: [(&str, &str); 6] = [
-    ("ringlog_partitions_offline", "offline"),
-    ("ringlog_cluster_leaderless_partitions", "without a leader"),
-    ("ringlog_partitions_out_of_space", "out of disk space"),
-    ("ringlog_damaged_partitions", "damaged"),
-    ("ringlog_under_min_isr_partitions", "below min ISR"),
-    ("ringlog_under_replicated_partitions", "under-replicated"),
-];
+/// The shortest time over which the rates of groups are measured. Offsets move only with a commit, by default every five seconds.
+const GROUP_WINDOW: Duration = Duration::from_secs(15);
 
 #[derive(Clone, Debug, Args)]
 pub struct TopArgs {
+    #[command(flatten)]
+    server: ServerArgs,
     #[command(flatten)]
     admin: AdminArgs,
     /// The time between two screens.
     #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..))]
     interval: u64,
     /// The rows of each table.
-    #[arg(long, value_name = "N", default_value_t = 6)]
+    #[arg(long, value_name = "N", default_value_t = 5)]
     rows: usize,
 }
 
-/// Shows screens until Ctrl-C, or one screen if the output is no terminal.
+/// Shows screens until Ctrl-C, or one screen if the output is JSON or no terminal.
 pub fn top(args: &TopArgs) -> Result<ExitCode, CommandError> {
-    let read = || {
-        args.admin
-            .metrics()
-            .map(|page| (Reading::parse(&page), Instant::now()))
+    let server = &args.server;
+    let mut watch = Watch {
+        server,
+        admin: args.admin.beside(&server.address()?, server.security()?),
+        connection: None,
+        snapshots: VecDeque::new(),
+        pages: VecDeque::new(),
     };
-    let (mut earlier, mut then) = read()?;
+    if let (Some(why), Some(_)) = watch.read() {
+        return Err(why);
+    }
+    let interval = Duration::from_secs(args.interval);
+    let is_live = stdout().is_terminal() && !server.json;
+    std::thread::sleep(if is_live { FIRST_INTERVAL } else { interval });
     loop {
-        std::thread::sleep(Duration::from_secs(args.interval));
-        let (reading, now) = read()?;
-        let rates = reading.rates_since(&earlier, (now - then).as_secs_f64());
-        let text = screen(&reading, &rates, args.rows);
-        if !stdout().is_terminal() {
-            table::print(&text)?;
+        let failures = watch.read();
+        let mut screen = watch.screen(failures);
+        screen.keep_rows(args.rows);
+        table::print(&match (is_live, server.json) {
+            (true, _) => screen.for_terminal(std::env::var_os("NO_COLOR").is_none()),
+            (false, true) => format!("{}\n", screen.json()),
+            (false, false) => screen.text(),
+        })?;
+        if !is_live {
             return Ok(ExitCode::SUCCESS);
         }
-        table::print(&format!("{CLEAR}{text}"))?;
-        (earlier, then) = (reading, now);
+        std::thread::sleep(interval);
     }
 }
 
-fn screen(now: &Reading, rates: &Reading, rows: usize) -> String {
-    let mut text = head(now, rates);
-    for mut table in [requests(rates), topics(now, rates), groups(now)] {
-        table.rows.truncate(rows);
-        if !table.rows.is_empty() {
-            text += &format!("\n{}", table.text());
+/// The reasons why the cluster and the admin port have not answered.
+type Failures = (Option<CommandError>, Option<AdminError>);
+
+/// The two sources of the screen. Each may fail and come back, as it does when a broker restarts.
+struct Watch<'a> {
+    server: &'a ServerArgs,
+    admin: Admin,
+    connection: Option<Cluster>,
+    /// The readings since the last failure, as far as they are needed. The newest is the last.
+    snapshots: VecDeque<Snapshot>,
+    pages: VecDeque<(Reading, Instant)>,
+}
+
+impl Watch<'_> {
+    fn read(&mut self) -> Failures {
+        (self.read_cluster().err(), self.read_admin().err())
+    }
+
+    fn read_cluster(&mut self) -> Result<(), CommandError> {
+        let mut snapshots = std::mem::take(&mut self.snapshots);
+        let connection = self.connection.take();
+        let mut connection = connection.map_or_else(|| self.server.connect(), Ok)?;
+        snapshots.push_back(Snapshot::take(&mut connection)?);
+        // Of the readings before the last two, one for each window is enough. They are large in a large cluster.
+        if let Some(third) = snapshots.len().checked_sub(3).filter(|at| *at > 0)
+            && snapshots[third].at - snapshots[third - 1].at < GROUP_WINDOW
+        {
+            snapshots.remove(third);
         }
+        while snapshots.len() > 2 && snapshots[1].at.elapsed() >= GROUP_WINDOW {
+            snapshots.pop_front();
+        }
+        (self.connection, self.snapshots) = (Some(connection), snapshots);
+        Ok(())
     }
-    text
-}
 
-fn head(now: &Reading, rates: &Reading) -> String {
-    let counts = TROUBLES
-        .iter()
-        .map(|(name, meaning)| (now.sum(name), meaning));
-    let counts = counts.filter(|(count, _)| *count > 0.0);
-    let mut troubles: Vec<_> = counts
-        .map(|(count, meaning)| format!("{count} partitions {meaning}"))
-        .collect();
-    let cores = now.by("ringlog_shard_responsive", ["shard"]);
-    let hanging = cores.iter().filter(|(_, responds)| **responds == 0.0);
-    troubles.extend(hanging.map(|([core], _)| format!("core {core} does not respond")));
-    if troubles.is_empty() {
-        troubles.push("healthy".to_owned());
+    fn read_admin(&mut self) -> Result<(), AdminError> {
+        let last = self.pages.pop_back();
+        self.pages.clear();
+        let page = Reading::parse(&self.admin.metrics()?);
+        self.pages.extend(last);
+        self.pages.push_back((page, Instant::now()));
+        Ok(())
     }
-    let free = now.by("ringlog_disk_free_bytes", ["directory"]);
-    let free = free.into_values().reduce(f64::min);
-    let size = |bytes: f64| values::size(bytes as u64);
-    format!(
-        "{}\n{} connections, in {}/s, out {}/s, CPU {:.0}% of {} cores, memory {}\n{} stored, {} free on the fullest disk, fdatasync p99 {}\n",
-        troubles.join(", "),
-        now.sum("ringlog_connections"),
-        size(rates.sum("ringlog_received_bytes_total")),
-        size(rates.sum("ringlog_sent_bytes_total")),
-        100.0 * rates.sum("process_cpu_seconds_total") / cores.len().max(1) as f64,
-        cores.len(),
-        size(now.sum("process_resident_memory_bytes")),
-        size(now.sum("ringlog_stored_bytes")),
-        free.map_or("-".to_owned(), size),
-        below(rates.p99("ringlog_disk_sync_seconds", "").get("")),
-    )
-}
 
-fn requests(rates: &Reading) -> Table {
-    let mut counts = rates.by("ringlog_requests_total", ["api"]);
-    counts.retain(|_, rate| *rate > 0.0);
-    let times = rates.p99("ringlog_request_seconds", "api");
-    let errors = largest_first(rates.by("ringlog_request_errors_total", ["api", "error"]));
-    let row = |([api], rate): ([&str; 1], f64)| {
-        let error = errors
-            .iter()
-            .find(|([of, _], rate)| *of == api && *rate > 0.0);
-        let error = error.map(|([_, error], rate)| format!("{error} ({}/s)", rate.ceil()));
-        vec![
-            name(api),
-            count(rate),
-            Cell::Text(below(times.get(api))),
-            Cell::Text(error.unwrap_or_default()),
-        ]
-    };
-    Table {
-        columns: &["request", "per_second", "p99", "top_error"],
-        rows: largest_first(counts).into_iter().map(row).collect(),
+    fn screen(&self, (of_cluster, of_admin): Failures) -> Screen {
+        let mut screen = Screen::default();
+        let newest = self.snapshots.back();
+        let mut figures = self.figures();
+        let is_foreign =
+            |it: &mut Figures| newest.is_some_and(|of| of.cluster_id != it.cluster_id());
+        let is_foreign = figures.take_if(is_foreign).is_some();
+        if let (Some(now), Some(oldest)) = (newest, self.snapshots.front()) {
+            let before = self.snapshots.iter().nth_back(1).unwrap_or(now);
+            screen.headlines.push(now.headline(before));
+            screen.tables = vec![
+                ("topics", now.topics(before, figures.as_ref())),
+                ("groups", now.groups(oldest, figures.as_ref())),
+            ];
+        }
+        let of_cluster = of_cluster.map(|why| Headline::failed("cluster", why));
+        screen.headlines.extend(of_cluster);
+        if let Some(figures) = &figures {
+            screen.headlines.push(figures.headline());
+            screen.tables.push(("requests", figures.requests()));
+        }
+        // Other brokers than Ringlog have no admin port.
+        let (address, is_named) = (&self.admin.address, self.admin.is_named);
+        let of_admin = match of_admin {
+            Some(AdminError::Absent(_)) if !is_named => None,
+            None if is_foreign && is_named => Some(format!("{address} belongs to another cluster")),
+            other => other.map(|why| why.to_string()),
+        };
+        let of_admin = of_admin.map(|why| Headline::failed("node", why));
+        screen.headlines.extend(of_admin);
+        screen
+    }
+
+    fn figures(&self) -> Option<Figures<'_>> {
+        let ((earlier, then), (now, at)) = (self.pages.front()?, self.pages.back()?);
+        let seconds = (*at - *then).as_secs_f64().max(1e-3);
+        let rates = now.rates_since(earlier, seconds);
+        Some(Figures { now, rates })
     }
 }
 
-fn topics(now: &Reading, rates: &Reading) -> Table {
-    let [records, bytes_in, bytes_out] = ["in_records", "in_bytes", "out_bytes"]
-        .map(|it| rates.by(&format!("ringlog_topic_{it}_total"), ["topic"]));
-    let mut topics = largest_first(now.by("ringlog_topic_bytes", ["topic"]));
-    let traffic = |topic| of(&bytes_in, topic) + of(&bytes_out, topic);
-    topics.sort_by(|a, b| traffic(b.0).total_cmp(&traffic(a.0)));
-    let row = |(topic, size)| {
-        let sizes = [of(&bytes_in, topic), of(&bytes_out, topic), size];
-        let mut row = vec![name(topic[0]), count(of(&records, topic))];
-        row.extend(sizes.map(|bytes| Cell::Bytes(bytes as u64)));
-        row
-    };
-    Table {
-        columns: &["topic", "records/s", "in/s", "out/s", "size"],
-        rows: topics.into_iter().map(row).collect(),
-    }
-}
-
-fn groups(now: &Reading) -> Table {
-    let members = now.by("ringlog_group_members", ["group"]);
-    let records = now.by("ringlog_group_lag_records", ["group", "topic"]);
-    let lags = largest_first(now.by("ringlog_group_lag_seconds", ["group", "topic"]));
-    let row = |(key, seconds): ([&str; 2], f64)| {
-        let (members, records) = (of(&members, [key[0]]), of(&records, key));
-        let time = Cell::Duration(seconds.round() as i64 * 1000);
-        vec![
-            name(key[0]),
-            name(key[1]),
-            count(members),
-            count(records),
-            time,
-        ]
-    };
-    Table {
-        columns: &["group", "topic", "members", "lag", "behind_by"],
-        rows: lags.into_iter().map(row).collect(),
-    }
-}
-
-fn of<K: Ord>(sums: &BTreeMap<K, f64>, key: K) -> f64 {
-    sums.get(&key).copied().unwrap_or(0.0)
-}
-
-fn largest_first<K>(sums: BTreeMap<K, f64>) -> Vec<(K, f64)> {
-    let mut sums = Vec::from_iter(sums);
-    sums.sort_by(|a, b| b.1.total_cmp(&a.1));
-    sums
-}
-
-/// Clients choose the ids of groups, which must not control the terminal.
+/// Clients choose the ids of groups, which may be long.
 fn name(text: &str) -> Cell {
-    Cell::Text(format!("{:.50}", text.replace(char::is_control, "?")))
+    Cell::Text(format!("{text:.50}"))
 }
 
 fn count(value: f64) -> Cell {
     Cell::Count(value.ceil() as i64)
 }
 
-/// The upper bound of a bucket.
-fn below(seconds: Option<&f64>) -> String {
-    match seconds {
-        None => "-".to_owned(),
-        Some(seconds) if seconds.is_infinite() => "very long".to_owned(),
-        Some(seconds) => format!("< {} ms", (seconds * 1e6).round() / 1e3),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_screen_shows_rates_and_the_worst_first() {
-        let earlier = r#"ringlog_requests_total{shard="0",api="Produce"} 100
-ringlog_request_seconds_bucket{le="+Inf",api="Produce"} 100"#;
-        let now = r#"ringlog_requests_total{shard="0",api="Produce"} 200
-ringlog_requests_total{shard="1",api="Produce"} 100
-ringlog_request_seconds_bucket{le="0.001",api="Produce"} 150
-ringlog_request_seconds_bucket{le="0.0025",api="Produce"} 199
-ringlog_request_seconds_bucket{le="+Inf",api="Produce"} 300
-ringlog_request_errors_total{api="Produce",error="INVALID_RECORD"} 4
-ringlog_partitions_offline{shard="1"} 2
-ringlog_group_lag_seconds{group="a",topic="t"} 1.0
-ringlog_group_lag_seconds{group="b\",topic=\"\\",topic="t"} 60.0"#;
-        let now = Reading::parse(now);
-        let text = screen(&now, &now.rates_since(&Reading::parse(earlier), 2.0), 1);
-        let words = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");
-        let lines: Vec<String> = text.lines().map(words).collect();
-        assert_eq!(lines[0], "2 partitions offline");
-        assert_eq!(lines[5], "Produce 100 < 2.5 ms INVALID_RECORD (2/s)");
-        assert_eq!(lines[8..], [r#"b\",topic=\"\\ t 0 0 1 min"#]);
-    }
+/// A number with its noun, such as `1 topic` or `2,000 topics`.
+fn some(number: usize, noun: &str) -> String {
+    let plural = if number == 1 { "" } else { "s" };
+    let number = crate::bench::figures::count(number as u64);
+    format!("{number} {noun}{plural}")
 }
