@@ -2,6 +2,8 @@
 #![cfg(feature = "broker")]
 
 mod common;
+#[path = "telemetry/node.rs"]
+mod node;
 
 use std::process::Command;
 use std::time::Duration;
@@ -101,13 +103,20 @@ fn the_page_shows_traffic_errors_and_lag() {
     }
     assert!(value(&page, "ringlog_disk_sync_seconds_count") >= Some(4.0));
     let admin = broker.admin().expect("an address");
-    let screen = ringlog(&broker, &format!("top --interval 1 --admin {admin}"));
-    let is_lag = |line: &str| {
-        line.split_whitespace()
-            .take(4)
-            .eq(["shop", "orders", "0", "8"])
-    };
-    assert!(screen.lines().any(is_lag), "{screen}");
+    // Without an admin port, the figures come from Kafka's protocol alone.
+    for (admin, has_requests) in [(admin.to_string(), true), ("127.0.0.1:1".to_owned(), false)] {
+        let screen = ringlog(&broker, &format!("top --interval 1 --admin {admin}"));
+        let is_lag = |line: &str| {
+            // The fourth column is a rate, which needs a longer time.
+            let words = line.split_whitespace().take(5).enumerate();
+            words
+                .filter(|(at, _)| *at != 3)
+                .map(|(_, word)| word)
+                .eq(["shop", "orders", "empty", "8"])
+        };
+        assert!(screen.lines().any(is_lag), "{screen}");
+        assert_eq!(screen.contains("REQUEST"), has_requests, "{screen}");
+    }
 
     broker.terminate("TERM");
     broker.restart();

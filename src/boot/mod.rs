@@ -36,7 +36,7 @@ use crate::control::member::MemberError;
 use crate::control::metadata_log::{MetadataLog, MetadataLogError};
 use crate::control::metrics::ShardMetrics;
 use crate::control::run::{ControlError, ControlStart, MetadataLeader, ShardNews};
-use crate::control::web::ConsoleRoutes;
+use crate::control::web::{ConsoleRoutes, Launch};
 use crate::control::{gate, provider};
 use crate::io::executor::spawn_shard;
 use crate::io::listener::ListenOptions;
@@ -187,7 +187,7 @@ pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> 
         image,
         log_dirs,
         recovered,
-        data_dirs: _locked,
+        data_dirs: locked,
     } = loaded;
     // Settings that were changed at run time may name other files.
     let certificates = certificates::reload(certificates, image.settings(), true);
@@ -219,6 +219,7 @@ pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> 
         spawn(config.cores[index], start, news.clone()).map_err(BootError::Shards)?;
     }
     let start = ControlStart {
+        launch: launch(config.cores, config.warnings, &locked, nofile),
         controller: Controller::new(image, shards),
         leader,
         mesh: ends.control,
@@ -235,6 +236,17 @@ pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> 
     let ended = crate::control::run::run(start);
     audit.iter().for_each(|audit| audit.finish());
     Ok(ended?)
+}
+
+fn launch(cores: Vec<usize>, warnings: Vec<String>, data_dirs: &DataDirs, nofile: u64) -> Launch {
+    let indirect = data_dirs.iter().filter(|it| !it.direct);
+    Launch {
+        cores,
+        warnings,
+        data_dirs: data_dirs.iter().map(|it| it.path.clone()).collect(),
+        indirect: indirect.map(|it| it.path.clone()).collect(),
+        nofile,
+    }
 }
 
 /// The data directories of a starting broker, with their contents.

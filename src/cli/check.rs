@@ -153,7 +153,7 @@ fn cost_name(cost: Cost) -> &'static str {
 }
 
 /// Findings that need a process on this host.
-fn own_findings(seen: &Preview) -> Vec<Finding> {
+pub(crate) fn own_findings(seen: &Preview) -> Vec<Finding> {
     let mut findings = Vec::new();
     for directory in &seen.indirect {
         findings.push(Finding {

@@ -23,6 +23,7 @@ use crate::bench::error::BenchError;
 use crate::bench::output::OutputError;
 use crate::boot::BootError;
 use crate::control::web::ConsoleRoutes;
+pub(crate) use check::own_findings;
 use cluster::{ClusterCommand, CommandError};
 
 /// A Kafka-compatible broker for Linux.
@@ -41,7 +42,7 @@ enum Command {
     Serve(ServeArgs),
     #[command(flatten)]
     Cluster(ClusterCommand),
-    /// Watch the requests, topics and groups of a Ringlog broker.
+    /// Watch the topics and groups of a cluster, and the requests of a Ringlog broker.
     Top(top::TopArgs),
     /// Check if this host can run the broker, and which settings reduce its performance.
     Check(CheckArgs),

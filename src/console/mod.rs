@@ -5,10 +5,12 @@
 //! | the files of the page | [`files`], [`assets`] |
 //! | who may ask, and who may write | [`visitor`] |
 //! | parameters, answers and errors | [`http`] |
+//! | clients, shards, the host and benchmarks | [`node`] |
 
 mod assets;
 mod files;
 mod http;
+mod node;
 mod visitor;
 
 use std::sync::Arc;
@@ -44,10 +46,12 @@ struct Console {
 }
 
 /// The routes of the console. Call this on the runtime of the admin server.
-pub fn routes(pages: Pages, _image: watch::Receiver<Arc<ClusterImage>>) -> Router {
+pub fn routes(pages: Pages, image: watch::Receiver<Arc<ClusterImage>>) -> Router {
+    let of_node = node::routes(pages.clone(), image.clone());
     let console = Arc::new(Console { pages });
     let api = Router::new()
         .route("/session", get(session))
+        .merge(of_node)
         .fallback(|| async { Failure::new(StatusCode::NOT_FOUND, "This address does not exist.") })
         .layer(from_fn(visitor::admit))
         .with_state(console);

@@ -22,7 +22,7 @@ use super::member::{Member, MemberError, News};
 use super::metadata_log::MetadataLog;
 use super::metrics::ShardMetrics;
 use super::surveyor::Surveyor;
-use super::web::{self, ConsoleRoutes, Pages};
+use super::web::{self, ConsoleRoutes, Launch, Pages};
 use crate::base::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::base::{Offset, ShardId};
 use crate::calls::Message;
@@ -63,6 +63,7 @@ pub struct ControlStart {
     /// The socket of the admin server.
     pub admin: TcpListener,
     pub console: ConsoleRoutes,
+    pub launch: Launch,
     /// The metrics of all shards.
     pub metrics: Arc<[ShardMetrics]>,
     /// The metrics that clients push.
@@ -117,6 +118,7 @@ async fn serve(start: ControlStart) -> Result<(), ControlError> {
         surveyor: Surveyor::new(start.controller.image(), &start.log_dirs),
         telemetry: start.telemetry,
         ready: ready.clone(),
+        launch: Arc::new(start.launch),
     };
     let source = match start.leader {
         MetadataLeader::Own(log) => Source::Own(LogWriter::start(log)?),

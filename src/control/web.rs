@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -53,6 +54,21 @@ pub struct Pages {
     pub telemetry: Arc<Telemetry>,
     /// True while the broker serves clients.
     pub ready: Arc<AtomicBool>,
+    pub launch: Arc<Launch>,
+}
+
+/// The facts of the start that the cluster's state does not have.
+#[derive(Debug, Default)]
+pub struct Launch {
+    /// The core of each shard.
+    pub cores: Vec<usize>,
+    /// The warnings about the settings.
+    pub warnings: Vec<String>,
+    pub data_dirs: Vec<PathBuf>,
+    /// The data directories that do not support direct writes.
+    pub indirect: Vec<PathBuf>,
+    /// The limit of open files.
+    pub nofile: u64,
 }
 
 /// Makes the routes of the console, on the server's thread.
@@ -241,6 +257,7 @@ mod tests {
             metrics: Arc::from([ShardMetrics::default()]),
             surveyor: Surveyor::default(),
             telemetry: Arc::default(),
+            launch: Arc::default(),
             ready: Arc::new(AtomicBool::new(true)),
         };
         let image = Arc::new(ClusterImage::empty(Arc::default()));

@@ -12,6 +12,7 @@
 //! | encrypt a connection | [`tls`] |
 //! | verify and get tickets of Kerberos | [`gssapi`] |
 //! | name the process that has a port | [`port_holder`] |
+//! | ask a child process to end | [`interrupt`] |
 //! | hold the tail of a segment in memory | [`chunk`], [`tail_buffer`] |
 //! | write and sync a segment | [`disk`] |
 //! | measure a file system | [`volume`] |
@@ -48,6 +49,7 @@ pub mod files;
 #[cfg_attr(feature = "sim", path = "sim/fs.rs")]
 pub mod fs;
 pub mod gssapi;
+pub mod interrupt;
 #[cfg_attr(feature = "sim", path = "sim/listener.rs")]
 pub mod listener;
 pub mod loggers;

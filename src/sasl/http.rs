@@ -22,7 +22,7 @@ pub enum Authorization {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Basic {
     pub user: String,
-    password: Secret,
+    pub password: Secret,
 }
 
 impl Authorization {

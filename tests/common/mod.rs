@@ -17,6 +17,7 @@ pub mod kafka;
 pub mod kdc;
 pub mod metrics;
 pub mod mount;
+pub mod node;
 pub mod proc;
 pub mod quotas;
 pub mod refusal;

@@ -1,6 +1,7 @@
 //! The audit log, `ringlog user`, and what protects a broker from strangers.
 #![cfg(feature = "broker")]
 
+mod admin_port;
 mod audit;
 mod clients;
 #[path = "../common/mod.rs"]
