@@ -198,7 +198,7 @@ fn health_succeeds_only_for_a_broker_that_serves() {
     wait_for("a healthy broker", Duration::from_secs(60), || {
         (health(admin) == (Some(0), "ready\n".to_owned())).then_some(())
     });
-    fails(common::broker::free_address(), "refuses connections");
+    fails(common::broker::free_address(), "start the broker");
     // During its recovery, a broker has its port, but does not answer.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     fails(silent.local_addr().expect("an address"), "does not answer");

@@ -3,12 +3,14 @@
 mod console;
 mod logins;
 mod metrics;
+mod node;
 mod shares;
 mod supervisor;
 
 pub use console::*;
 pub use logins::*;
 pub use metrics::*;
+pub use node::*;
 pub use shares::*;
 pub use supervisor::*;
 

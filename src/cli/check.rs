@@ -161,7 +161,7 @@ fn describe(directories: &str, topics: Option<usize>, release: &str) -> String {
 }
 
 /// Findings that need a process on this host.
-fn own_findings(seen: &Preview) -> Vec<Finding> {
+pub(crate) fn own_findings(seen: &Preview) -> Vec<Finding> {
     let mut findings = Vec::new();
     for directory in &seen.indirect {
         findings.push(Finding {

@@ -27,6 +27,7 @@ use crate::bench::output::OutputError;
 use crate::boot::BootError;
 use crate::boot::advice::journal::JournalError;
 use crate::control::web::ConsoleRoutes;
+pub(crate) use check::own_findings;
 use cluster::{ClusterCommand, CommandError};
 
 /// A Kafka-compatible broker for Linux.
@@ -45,7 +46,7 @@ enum Command {
     Serve(ServeArgs),
     #[command(flatten)]
     Cluster(ClusterCommand),
-    /// Watch the requests, topics and groups of a Ringlog broker.
+    /// Watch the topics and groups of a cluster, and the requests of a Ringlog broker.
     Top(top::TopArgs),
     /// Check if this host can run the broker, and which settings reduce its performance.
     Check(CheckArgs),
@@ -184,7 +185,7 @@ pub fn run(cli: Cli, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
         Some(Command::User(args)) => user::user(&args),
         Some(Command::Debug(command)) => Ok(debug::debug(&command)?),
         Some(Command::Generate(command)) => Ok(generate::generate(command, Cli::command())?),
-        Some(Command::Bench(args)) => bench::bench(&args),
+        Some(Command::Bench(args)) => bench::bench(args),
         #[cfg(feature = "sim")]
         Some(Command::Sim(args)) => Ok(sim::sim(&args)),
     }

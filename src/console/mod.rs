@@ -8,6 +8,7 @@
 //! | how the console asks the brokers as its visitor | [`login`], [`workers`] |
 //! | the last hour | [`history`] |
 //! | how records are found and shown | [`scan`], [`data`], [`schemas`] |
+//! | clients, shards, the host and benchmarks | [`node`] |
 
 mod assets;
 mod data;
@@ -17,6 +18,7 @@ mod history;
 mod http;
 mod letters;
 mod login;
+mod node;
 mod overview;
 mod records;
 mod scan;
@@ -70,6 +72,7 @@ impl Console {
 
 /// The routes of the console. Call this on the runtime of the admin server.
 pub fn routes(pages: Pages, image: watch::Receiver<Arc<ClusterImage>>) -> Router {
+    let of_node = node::routes(pages.clone(), image.clone());
     let console = Arc::new(Console {
         pages,
         workers: Workers::new(),
@@ -97,6 +100,7 @@ pub fn routes(pages: Pages, image: watch::Receiver<Arc<ClusterImage>>) -> Router
         .route("/letters/show", get(letters::show))
         .route("/letters/redrive", post(letters::redrive))
         .route("/letters/purge", post(letters::purge))
+        .merge(of_node)
         .fallback(|| async { Failure::new(StatusCode::NOT_FOUND, "This address does not exist.") })
         .layer(from_fn(visitor::admit))
         .with_state(console);

@@ -24,7 +24,7 @@ pub enum Authorization {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Basic {
     pub user: String,
-    password: Secret,
+    pub password: Secret,
 }
 
 impl Authorization {

@@ -17,7 +17,7 @@ pub(crate) mod group;
 mod group_kinds;
 pub(crate) mod groups;
 pub(crate) mod letters;
-mod login;
+pub(super) mod login;
 pub(crate) mod members;
 pub(crate) mod nodes;
 mod originals;

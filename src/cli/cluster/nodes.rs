@@ -70,6 +70,7 @@ pub struct Cluster {
     first: Client,
     /// The nodes that `first` stands for, if they are known: a broker and its cores.
     first_nodes: Vec<i32>,
+    id: String,
     nodes: BTreeMap<i32, String>,
     connections: BTreeMap<i32, Client>,
 }
@@ -107,6 +108,7 @@ impl Cluster {
             deadline: None,
             first,
             first_nodes,
+            id: String::new(),
             nodes: BTreeMap::new(),
             connections: BTreeMap::new(),
         };
@@ -138,6 +140,10 @@ impl Cluster {
 
     pub fn timeout_ms(&self) -> i32 {
         self.timeout.as_millis() as i32
+    }
+
+    pub fn id(&self) -> &str {
+        &self.id
     }
 
     /// The node ids. Of those that share the first connection, only one counts.
@@ -198,6 +204,7 @@ impl Cluster {
         };
         let answer = self.first.call(ApiKey::Metadata, &request)?;
         let response: MetadataResponse<'_> = answer.read()?;
+        self.id = response.cluster_id.unwrap_or_default().to_owned();
         let nodes = response.brokers.iter();
         self.nodes = nodes
             .map(|node| (node.node_id, format!("{}:{}", node.host, node.port)))
