@@ -1,1 +1,0 @@
-document.getElementById("session").textContent = await (await fetch("api/session")).text();

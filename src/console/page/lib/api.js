@@ -1,0 +1,57 @@
+// Requests to the broker that has served this page. docs/console.md describes them.
+
+const READ_MS_MAX = 60_000;
+
+/** The answer of /api/session. `readOnly` is the reason why nothing may be changed, or null. */
+export const session = {};
+
+/** Announces "done" after each write, so that all views read their data again. */
+export const writes = new EventTarget();
+
+/** Reads who the user is. A token is kept until the tab closes. The browser itself asks for passwords. */
+export async function openSession(token) {
+  if (token) sessionStorage.setItem("token", token);
+  try {
+    const answer = await get("session");
+    Object.assign(session, answer, { readOnly: answer.may_write ? null : answer.why_not_write });
+  } catch (error) {
+    if (error.status === 401) sessionStorage.removeItem("token");
+    throw error;
+  }
+}
+
+export function get(path, signal) {
+  const signals = [signal, AbortSignal.timeout(READ_MS_MAX)].filter(Boolean);
+  return request(path, { signal: AbortSignal.any(signals) }, "The broker does not answer.");
+}
+
+/** Makes a change. It is never retried, because a write without an answer may have happened. */
+export async function send(path, body) {
+  const headers = { "Content-Type": "application/json", "X-Ringlog-Console": "1" };
+  const ifLost = "The broker did not answer. Check whether the change was made before you try again.";
+  const answer = await request(path, { method: "POST", headers, body: JSON.stringify(body) }, ifLost);
+  writes.dispatchEvent(new Event("done"));
+  return answer;
+}
+
+async function request(path, options, ifLost) {
+  const token = sessionStorage.getItem("token");
+  const headers = { ...options.headers, ...(token && { Authorization: `Bearer ${token}` }) };
+  // Without the name and password that the page's address may have: fetch refuses those.
+  const url = new URL(`api/${path}`, location.origin + location.pathname);
+  const response = await fetch(url, { ...options, headers }).catch(() => null);
+  const body = await response?.json().catch(() => null);
+  if (response?.ok && body) return body;
+  if (!response || response.ok) throw new Refusal(0, { error: ifLost });
+  throw new Refusal(response.status, body ?? { error: `The broker answered with the status ${response.status}.` });
+}
+
+/** An answer with an error, or with the status 0 no answer at all. */
+class Refusal extends Error {
+  constructor(status, body) {
+    super(body.error);
+    this.status = status;
+    this.body = body;
+    this.isPassing = status === 0 || status >= 500;
+  }
+}

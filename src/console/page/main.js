@@ -1,0 +1,67 @@
+// The console: logs in, and shows the page that the address names.
+
+import { openSession, session } from "./lib/api.js";
+import { html, render, useErrorBoundary } from "./lib/preact.js";
+import { useRoute } from "./lib/route.js";
+import { Bench } from "./pages/bench.js";
+import { Clients } from "./pages/clients.js";
+import { Group } from "./pages/group.js";
+import { Groups } from "./pages/groups.js";
+import { Host } from "./pages/host.js";
+import { Letters, LetterTopics } from "./pages/letters.js";
+import { Login } from "./pages/login.js";
+import { Overview } from "./pages/overview.js";
+import { BrokerSettings } from "./pages/settings.js";
+import { Shards } from "./pages/shards.js";
+import { Topic } from "./pages/topic.js";
+import { Topics } from "./pages/topics.js";
+import { Heading } from "./parts/boxes.js";
+import { applyTheme, Frame } from "./parts/frame.js";
+import { Failure } from "./parts/states.js";
+
+/** `All` is the page at #/path, and `One` the page at #/path/name. */
+const SECTIONS = [
+  { path: "", title: "Overview", icon: "overview", All: Overview },
+  { path: "topics", title: "Topics", icon: "topics", All: Topics, One: Topic },
+  { path: "groups", title: "Groups", icon: "groups", All: Groups, One: Group },
+  { path: "letters", title: "Dead letters", icon: "letters", All: LetterTopics, One: Letters },
+  { path: "clients", title: "Clients", icon: "clients", All: Clients, isApart: true },
+  { path: "shards", title: "Shards", icon: "shards", All: Shards },
+  { path: "host", title: "Host", icon: "host", All: Host },
+  { path: "bench", title: "Bench", icon: "bench", All: Bench },
+  { path: "settings", title: "Settings", icon: "settings", All: BrokerSettings },
+];
+
+function Console() {
+  const { path, query } = useRoute();
+  const section = SECTIONS.find((section) => section.path === path[0]);
+  const Page = (path.length > 1 ? section?.One : section?.All) ?? NotFound;
+  const place = path.join("/");
+  return html`<${Frame} sections=${SECTIONS} current=${section} place=${place}>
+    <${Guard} key=${place}><${Page} name=${path[1]} query=${query} /><//>
+  <//>`;
+}
+
+/** A defect in one page leaves the navigation usable. */
+function Guard({ children }) {
+  const [error] = useErrorBoundary((error) => console.error(error));
+  return error
+    ? html`<${Failure} error=${error} more="This is a defect of the console. Please report it." />`
+    : children;
+}
+
+function NotFound() {
+  return html`<${Heading} title="No such page" about="Ringlog ${session.version} has no page at this address." />`;
+}
+
+async function start(token) {
+  try {
+    await openSession(token);
+    render(html`<${Console} />`, document.body);
+  } catch (error) {
+    render(html`<${Login} error=${error} retry=${start} />`, document.body);
+  }
+}
+
+applyTheme();
+start();

@@ -1,0 +1,92 @@
+// One group: its members, and its position in each partition.
+
+import { useData } from "../lib/data.js";
+import { count } from "../lib/format.js";
+import { html } from "../lib/preact.js";
+import { link } from "../lib/route.js";
+import { Card, dimmed, Figures, Heading, Meter, Name } from "../parts/boxes.js";
+import { Opens } from "../parts/dialog.js";
+import { Empty, Loaded } from "../parts/states.js";
+import { Pager, Table, useListQuery } from "../parts/table.js";
+import { DeleteGroup, ResetGroup } from "./group-dialogs.js";
+import { behind } from "./groups.js";
+
+const MEMBER_COLUMNS = [
+  {
+    title: "Client",
+    cell: (member) => html`<${Name} text=${member.client_id} to=${["clients"]} query=${{ q: member.client_id }} />`,
+  },
+  { title: "Member", kind: "muted minor", cell: (member) => html`<${Name} text=${member.id} />` },
+  { title: "Host", kind: "minor", cell: (member) => html`<${Name} text=${member.host} />` },
+  { title: "Partitions", kind: "number", cell: (member) => dimmed(member.partitions, count) },
+  { title: "Lag", kind: "number", cell: (member) => dimmed(member.lag, count) },
+];
+
+export function Group({ name, query }) {
+  const group = useData("group", { name, ...useListQuery(query) }, 3000);
+  return html`
+    <${Heading} title=${name} parent=${["Groups", ["groups"]]}>
+      ${
+        group.data &&
+        html`<${Opens} dialog="delete">Delete<//><${Opens} dialog="reset" class="primary">Reset offsets<//>`
+      }
+    <//>
+    <${Loaded} from=${group}>
+      ${(group) => html`
+        <${Card}><${Figures} items=${figuresOf(group)} /><//>
+        ${
+          group.members.length > 0 &&
+          html`<${Card} title="Members">
+            <${Table} label="Members" columns=${MEMBER_COLUMNS} rows=${group.members} rowKey=${(member) => member.id}
+          /><//>`
+        }
+        <${Card} title="Partitions"><${Partitions} ...${group} /><//>
+        ${query.dialog === "reset" && html`<${ResetGroup} group=${group} />`}
+        ${query.dialog === "delete" && html`<${DeleteGroup} group=${group} />`}
+      `}
+    <//>
+  `;
+}
+
+function figuresOf(group) {
+  return [
+    ["Lag", count(group.lag)],
+    ["Behind by", behind(group)],
+    ["State", group.state],
+    ["Members", count(group.members.length)],
+    ["Kind", group.kind],
+    ["Coordinator", `node ${group.coordinator}`],
+  ];
+}
+
+function Partitions({ rows, total, members }) {
+  if (total === 0)
+    return html`<${Empty} title="No offsets">The group has neither partitions nor committed offsets.<//>`;
+  const clients = new Map(members.map((member) => [member.id, member.client_id]));
+  const largest = Math.max(...rows.map((row) => row.lag));
+  const unread = ({ topic, partition, offset }) => link(["topics", topic], { partition, from: offset });
+  const columns = [
+    {
+      title: "Partition",
+      sort: "partition",
+      cell: (row) =>
+        html`<a class="clip" title="Show the unread records" href=${unread(row)}>${row.topic}/${row.partition}</a>`,
+    },
+    { title: "Client", kind: "minor", cell: (row) => html`<${Name} text=${clients.get(row.member) ?? row.member} />` },
+    { title: "Offset", kind: "number minor", cell: (row) => count(row.offset) },
+    { title: "End offset", kind: "number minor", cell: (row) => count(row.end) },
+    {
+      title: "Lag",
+      sort: "lag",
+      kind: "number",
+      cell: (row) => html`${dimmed(row.lag, count)}<${Meter} share=${row.lag / largest} />`,
+    },
+    { title: "Behind by", kind: "number", cell: behind },
+  ];
+  return html`<${Table}
+      label="Partitions"
+      columns=${columns}
+      rows=${rows}
+      rowKey=${(row) => `${row.topic}/${row.partition}`}
+    /><${Pager} total=${total} />`;
+}

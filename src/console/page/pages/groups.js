@@ -1,0 +1,66 @@
+// All groups, with their lag in records and in time.
+
+import { useData } from "../lib/data.js";
+import { count, duration } from "../lib/format.js";
+import { html } from "../lib/preact.js";
+import { Badge, Card, dimmed, Heading, Name } from "../parts/boxes.js";
+import { Empty, Loaded } from "../parts/states.js";
+import { Filter, Pager, Table, useListQuery } from "../parts/table.js";
+
+const TOPICS_SHOWN = 3;
+
+/** A group whose oldest unread record is older than this is marked. */
+const LATE_MS = 60_000;
+
+const COLUMNS = [
+  { title: "Group", sort: "name", cell: ({ name }) => html`<${Name} text=${name} to=${["groups", name]} />` },
+  { title: "State", sort: "state", kind: "minor", cell: ({ state }) => html`<${State} state=${state} />` },
+  { title: "Kind", kind: "muted minor", cell: ({ kind }) => kind },
+  { title: "Topics", kind: "prose minor", cell: ({ topics }) => html`<${TopicNames} topics=${topics} />` },
+  { title: "Members", kind: "number minor", cell: ({ members }) => dimmed(members, count) },
+  { title: "Lag", sort: "lag", kind: "number", cell: ({ lag }) => dimmed(lag, count) },
+  { title: "Behind by", kind: "number", cell: behind },
+];
+
+export function Groups({ query }) {
+  const groups = useData("groups", useListQuery(query), 3000);
+  const none = query.q
+    ? html`<${Empty} title="No group matches the filter" />`
+    : html`<${Empty} title="No groups yet">A group appears here when a consumer joins it or commits an offset.<//>`;
+  return html`
+    <${Heading}
+      title="Groups"
+      about="The lag counts unread records. A group is behind by the time that the oldest of them has waited."
+    />
+    <${Card}>
+      <div class="bar"><${Filter} label="Filter groups" /></div>
+      <${Loaded} from=${groups}>
+        ${({ groups, total }) =>
+          total === 0
+            ? none
+            : html`<${Table}
+                  label="Groups"
+                  columns=${COLUMNS}
+                  rows=${groups}
+                  rowKey=${(group) => group.name}
+                /><${Pager} total=${total} />`}
+      <//>
+    <//>
+  `;
+}
+
+export function State({ state }) {
+  const tone = state === "stable" ? "good" : state === "empty" || state === "dead" ? "muted" : "warn";
+  return html`<${Badge} tone=${tone}>${state}<//>`;
+}
+
+export function behind({ lag_ms }) {
+  return lag_ms > LATE_MS ? html`<span class="warn">${duration(lag_ms)}</span>` : dimmed(lag_ms || null, duration);
+}
+
+function TopicNames({ topics }) {
+  return html`<ul class="row readers">
+    ${topics.slice(0, TOPICS_SHOWN).map((topic) => html`<li><${Name} text=${topic} to=${["topics", topic]} /></li>`)}
+    ${topics.length > TOPICS_SHOWN && html`<li class="muted">and ${count(topics.length - TOPICS_SHOWN)} more</li>`}
+  </ul>`;
+}

@@ -1,0 +1,100 @@
+// The dialogs that put the records of dead letters back, and that delete the letters.
+
+import { send } from "../lib/api.js";
+import { useData, useForm, useSettled } from "../lib/data.js";
+import { count, plural, visible } from "../lib/format.js";
+import { html, useEffect, useRef, useState } from "../lib/preact.js";
+import { Card, Facts, Figures } from "../parts/boxes.js";
+import { Dialog, Field } from "../parts/dialog.js";
+import { Loaded, Notice } from "../parts/states.js";
+
+export function Redrive({ selection }) {
+  const [form, bind] = useForm({ to: "" });
+  const to = useSettled(form.to, 400);
+  const request = { ...selection, to: to || undefined };
+  const plan = usePreview(request);
+  const [written, setWritten] = useState(null);
+  const isOpen = useRef(true);
+  useEffect(() => () => (isOpen.current = false), []);
+  // The broker works for a limited time on each request, and remembers how far it has come.
+  async function redrive() {
+    let total = 0;
+    while (isOpen.current) {
+      const { redriven, done } = await send("letters/redrive", { ...request, preview: false });
+      total += redriven;
+      if (done) return `Wrote ${plural(total, "record")} again.`;
+      setWritten(total);
+    }
+    return `Stopped after ${plural(total, "record")}. The next redrive continues there.`;
+  }
+  const scope = [
+    ["Of the group", visible(selection.group ?? "any")],
+    ["From the topic", visible(selection.origin ?? "any")],
+  ];
+  return html`<${Dialog}
+    title="Redrive ${selection.topic}"
+    action="Redrive"
+    submit=${redrive}
+    isReady=${to === form.to && !!plan.data}
+  >
+    <p>Each record is written to the end of its partition again, where all groups of that topic read it.</p>
+    <${Facts} items=${scope} />
+    <${Field} label="Write to" placeholder="The topic that each record came from" ...${bind("to")} />
+    <${Loaded} from=${plan}>${(plan) => html`<${Plan} ...${plan} />`}<//>
+    ${
+      written != null &&
+      html`<${Notice} role="status">
+        ${plural(written, "record")} written so far. Closing this dialog stops the redrive.
+      <//>`
+    }
+  <//>`;
+}
+
+/** Like `useData`, for the preview of a redrive. */
+function usePreview(request) {
+  const wanted = JSON.stringify(request);
+  const [last, setLast] = useState({});
+  useEffect(() => {
+    let isWanted = true;
+    const keep = (result) => isWanted && setLast({ ...result, wanted });
+    send("letters/redrive", { ...request, preview: true }).then(
+      (data) => keep({ data }),
+      (error) => keep({ error }),
+    );
+    return () => (isWanted = false);
+  }, [wanted]);
+  return last.wanted === wanted ? last : {};
+}
+
+function Plan({ redriven, too_often, gone, done }) {
+  const figures = [
+    ["To be written", `${count(redriven)}${done ? "" : " or more"}`, "not redriven before"],
+    ["Skipped", count(too_often), "redriven too often"],
+    ["Gone", count(gone), "no record, no copy"],
+  ];
+  return html`<${Card}><${Figures} items=${figures} /><//>`;
+}
+
+export function Purge({ topic }) {
+  const answer = useData("letters");
+  const letters = answer.data?.topics.find(({ name }) => name === topic)?.letters;
+  async function purge() {
+    await send("letters/purge", { topic });
+    return `Deleted the letters of ${topic}.`;
+  }
+  return html`<${Dialog}
+    title="Purge ${topic}"
+    action="Delete all letters"
+    submit=${purge}
+    isReady=${letters != null}
+    isDestructive
+  >
+    <${Loaded} from=${answer}>
+      ${() =>
+        html`<p>
+          This deletes <strong>${plural(letters, "letter")}</strong>, of all groups and origins, whether they were
+          redriven or not. They cannot be restored.
+        </p>`}
+    <//>
+  <//>`;
+}

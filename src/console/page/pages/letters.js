@@ -1,0 +1,97 @@
+// Dead-letter topics, and the letters in one of them.
+
+import { useData, useSettled } from "../lib/data.js";
+import { count, moment, plural, visible } from "../lib/format.js";
+import { html } from "../lib/preact.js";
+import { link } from "../lib/route.js";
+import { Card, dimmed, Heading, Name } from "../parts/boxes.js";
+import { Opens } from "../parts/dialog.js";
+import { Preview } from "../parts/payload.js";
+import { Empty, Loaded } from "../parts/states.js";
+import { Filter, Table } from "../parts/table.js";
+import { Purge, Redrive } from "./letter-dialogs.js";
+
+const LETTERS_SHOWN = 100;
+
+const TOPIC_COLUMNS = [
+  { title: "Topic", cell: ({ name }) => html`<${Name} text=${name} to=${["letters", name]} />` },
+  { title: "Letters", kind: "number", cell: ({ letters }) => dimmed(letters, count) },
+];
+
+export function LetterTopics() {
+  const none = html`<${Empty}
+    title="No dead-letter topics"
+    command="ringlog topic create dlq.jobs errors.deadletterqueue.group.enable=true"
+  >
+    Create one, and name it in the group's setting errors.deadletterqueue.topic.name.
+  <//>`;
+  return html`
+    <${Heading}
+      title="Dead letters"
+      about="Records that a group has rejected, could not process, or did not take in time."
+    />
+    <${Card}>
+      <${Loaded} from=${useData("letters", {}, 5000)}>
+        ${({ topics }) =>
+          topics.length === 0
+            ? none
+            : html`<${Table}
+                label="Dead-letter topics"
+                columns=${TOPIC_COLUMNS}
+                rows=${topics}
+                rowKey=${(topic) => topic.name}
+              />`}
+      <//>
+    <//>
+  `;
+}
+
+const LETTER_COLUMNS = [
+  { title: "Time", kind: "time muted minor", cell: (letter) => moment(letter.time) },
+  { title: "Record", cell: origin },
+  { title: "Group", kind: "minor", cell: ({ group }) => html`<${Name} text=${group} to=${["groups", group]} />` },
+  { title: "Deliveries", kind: "number minor", cell: (letter) => count(letter.deliveries) },
+  { title: "Cause", cell: (letter) => html`<${Name} text=${letter.cause} />` },
+  { title: "Value", kind: "value minor", cell: (letter) => html`<${Preview} data=${letter.value} />` },
+];
+
+function origin({ topic, partition, offset }) {
+  const address = link(["topics", topic], { partition, from: offset, record: `${partition}:${offset}` });
+  return html`<a class="clip" href=${address}>
+    ${visible(topic)}/${partition} <span class="muted">at</span> ${offset}
+  </a>`;
+}
+
+export function Letters({ name, query }) {
+  const selection = { topic: name, group: useSettled(query.group), origin: useSettled(query.origin) };
+  const answer = useData("letters/show", { ...selection, limit: LETTERS_SHOWN }, 10_000);
+  return html`
+    <${Heading} title=${name} parent=${["Dead letters", ["letters"]]}>
+      <${Opens} dialog="purge">Purge<//><${Opens} dialog="redrive" class="primary">Redrive<//>
+    <//>
+    <${Card}>
+      <div class="bar">
+        <${Filter} label="Group, by its full name" name="group" /><${Filter}
+          label="Origin, by its full name"
+          name="origin"
+        />
+        <a class="push accent" href=${link(["topics", name])}>Open as a topic</a>
+      </div>
+      <${Loaded} from=${answer}>
+        ${({ letters }) =>
+          letters.length === 0
+            ? html`<${Empty} title=${query.group || query.origin ? "No letter matches the filter" : "No letters"} />`
+            : html`<${Table} label="Letters" columns=${LETTER_COLUMNS} rows=${letters} />
+                <p class="bar below">
+                  ${
+                    letters.length < LETTERS_SHOWN
+                      ? plural(letters.length, "letter")
+                      : `The first ${LETTERS_SHOWN} letters`
+                  }
+                </p>`}
+      <//>
+    <//>
+    ${query.dialog === "redrive" && html`<${Redrive} selection=${selection} />`}
+    ${query.dialog === "purge" && html`<${Purge} topic=${name} />`}
+  `;
+}

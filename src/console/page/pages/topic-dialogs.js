@@ -1,0 +1,152 @@
+// The dialogs that create, grow and delete a topic, and that write a record to it.
+
+import { send } from "../lib/api.js";
+import { useForm } from "../lib/data.js";
+import { bytes, count, plural } from "../lib/format.js";
+import { html } from "../lib/preact.js";
+import { go } from "../lib/route.js";
+import { Facts, Name } from "../parts/boxes.js";
+import { Dialog, Field } from "../parts/dialog.js";
+import { Notice } from "../parts/states.js";
+
+const CLEANUPS = [
+  ["", "Default"],
+  ["delete", "Delete old records"],
+  ["compact", "Compact by key"],
+  ["compact,delete", "Both"],
+];
+
+/** An empty field is left out of the request, so that the broker's default applies. */
+const optionalNumber = (text) => (text === "" ? undefined : Number(text));
+
+export function CreateTopic() {
+  const [form, bind] = useForm({ name: "", partitions: "", replicas: "", retention: "", cleanup: "" });
+  async function create() {
+    const settings = { "retention.ms": form.retention || undefined, "cleanup.policy": form.cleanup || undefined };
+    const [partitions, replicas] = [form.partitions, form.replicas].map(optionalNumber);
+    await send("topic/create", { name: form.name, partitions, replicas, settings });
+    go(["topics", form.name]);
+    return `Created the topic ${form.name}.`;
+  }
+  return html`<${Dialog} title="New topic" action="Create" submit=${create}>
+    <${Field}
+      label="Name"
+      required
+      maxlength="249"
+      pattern="[A-Za-z0-9._\\-]+"
+      hint="Letters, digits, dots, hyphens and underscores."
+      ...${bind("name")}
+    />
+    <div class="fields">
+      <${Field} label="Partitions" type="number" min="1" placeholder="Default" ...${bind("partitions")} />
+      <${Field} label="Replicas" type="number" min="1" placeholder="Default" ...${bind("replicas")} />
+    </div>
+    <div class="fields">
+      <${Field}
+        label="Keep records for"
+        placeholder="Default"
+        hint="Such as 12h or 3d, or -1 for ever."
+        ...${bind("retention")}
+      />
+      <${Field} label="Cleanup" options=${CLEANUPS} ...${bind("cleanup")} />
+    </div>
+  <//>`;
+}
+
+export function GrowTopic({ topic: { name, partitions } }) {
+  const [form, bind] = useForm({ total: partitions + 1 });
+  async function grow() {
+    await send("topic/grow", { name, partitions: Number(form.total) });
+    return `${name} has ${plural(Number(form.total), "partition")} now.`;
+  }
+  return html`<${Dialog} title="Add partitions to ${name}" action="Add partitions" submit=${grow}>
+    <${Field}
+      label="Partitions in all"
+      type="number"
+      required
+      min=${partitions + 1}
+      hint="It has ${count(partitions)} now."
+      ...${bind("total")}
+    />
+    <${Notice} tone="warn">
+      Partitions cannot be removed again. New records of a key may go to another partition than its old ones, so their
+      order is lost.
+    <//>
+  <//>`;
+}
+
+export function DeleteTopic({ topic }) {
+  const { name, groups } = topic;
+  const [form, bind] = useForm({ name: "" });
+  const plan = [
+    ["Records", count(topic.records)],
+    ["Size", bytes(topic.size)],
+    ["Partitions", count(topic.partitions)],
+    [
+      "Offsets of the groups",
+      groups.length > 0 ? groups.map((group) => html`<p><${Name} text=${group.name} /></p>`) : "none",
+    ],
+  ];
+  async function remove() {
+    await send("topic/delete", { name });
+    go(["topics"]);
+    return `Deleted the topic ${name}.`;
+  }
+  return html`<${Dialog}
+    title="Delete ${name}"
+    action="Delete the topic"
+    submit=${remove}
+    isReady=${form.name === name}
+    isDestructive
+  >
+    <p>All this is deleted, and cannot be restored:</p>
+    <${Facts} items=${plan} />
+    <${Field} label="Type the name of the topic to confirm" ...${bind("name")} />
+  <//>`;
+}
+
+export function Produce({ topic: { name, partitions } }) {
+  const [form, bind, set] = useForm({ key: "", value: "", headers: "", partition: "", isTombstone: false });
+  async function produce() {
+    const { partition, offset } = await send("produce", {
+      topic: name,
+      partition: optionalNumber(form.partition),
+      key: form.key || null,
+      value: form.isTombstone ? null : form.value,
+      headers: form.headers
+        .split("\n")
+        .filter((line) => line.trim())
+        .map(parseHeader),
+    });
+    return `Wrote the record to ${name}/${partition} at offset ${offset}.`;
+  }
+  return html`<${Dialog} title="Produce to ${name}" action="Produce" submit=${produce}>
+    <div class="fields">
+      <${Field} label="Key" class="mono" placeholder="None" ...${bind("key")} />
+      <${Field}
+        label="Partition"
+        type="number"
+        min="0"
+        max=${partitions - 1}
+        placeholder="Automatic"
+        ...${bind("partition")}
+      />
+    </div>
+    <${Field} label="Value" class="mono" rows="7" disabled=${form.isTombstone} ...${bind("value")} />
+    <label class="check">
+      <input
+        type="checkbox"
+        checked=${form.isTombstone}
+        onChange=${(event) => set("isTombstone", event.target.checked)}
+      />
+      No value (a tombstone)
+    </label>
+    <${Field} label="Headers" class="mono" rows="2" hint="One on each line, as name=value." ...${bind("headers")} />
+  <//>`;
+}
+
+function parseHeader(line) {
+  const at = line.indexOf("=");
+  if (at < 1) throw new Error(`The header "${line}" does not have the form name=value.`);
+  return { name: line.slice(0, at), value: line.slice(at + 1) };
+}

@@ -1,0 +1,106 @@
+// One topic: its records, partitions, groups and settings.
+
+import { useData } from "../lib/data.js";
+import { byteRate, bytes, count, plural, rough } from "../lib/format.js";
+import { html } from "../lib/preact.js";
+import { useRates } from "../lib/rates.js";
+import { link } from "../lib/route.js";
+import { Badge, Card, currentTab, dimmed, Figures, Heading, Meter, Name, Tabs } from "../parts/boxes.js";
+import { Opens } from "../parts/dialog.js";
+import { Empty, Loaded } from "../parts/states.js";
+import { Pager, Table, useListQuery } from "../parts/table.js";
+import { Messages } from "./messages.js";
+import { Settings } from "./settings.js";
+import { DeleteTopic, GrowTopic, Produce } from "./topic-dialogs.js";
+import { keptFor, Troubles } from "./topics.js";
+
+const TABS = { messages: "Messages", partitions: "Partitions", groups: "Groups", settings: "Settings" };
+
+export function Topic({ name, query }) {
+  const tab = currentTab(TABS, query);
+  const { offset, limit } = useListQuery(tab === "partitions" ? query : {});
+  const topic = useData("topic", { name, offset, limit }, 3000);
+  return html`
+    <${Heading} title=${name} parent=${["Topics", ["topics"]]}>
+      ${
+        topic.data &&
+        html`
+          <${Troubles} ...${topic.data} />
+          <${Opens} dialog="grow">Add partitions<//>
+          <${Opens} dialog="delete">Delete<//>
+          <${Opens} dialog="produce" icon="plus" class="primary">Produce<//>
+        `
+      }
+    <//>
+    <${Loaded} from=${topic}>
+      ${(topic) => html`
+        <${Summary} topic=${topic} />
+        <${Tabs} path=${["topics", name]} tabs=${TABS} current=${tab} />
+        ${tab === "messages" && html`<${Messages} topic=${topic} query=${query} />`}
+        ${tab === "partitions" && html`<${Partitions} ...${topic} />`}
+        ${tab === "groups" && html`<${Readers} ...${topic} />`}
+        ${tab === "settings" && html`<${Settings} owner=${{ topic: name }} query=${query} />`}
+        ${query.dialog === "produce" && html`<${Produce} topic=${topic} />`}
+        ${query.dialog === "grow" && html`<${GrowTopic} topic=${topic} />`}
+        ${query.dialog === "delete" && html`<${DeleteTopic} topic=${topic} />`}
+      `}
+    <//>
+  `;
+}
+
+function Summary({ topic }) {
+  const rate = useRates(topic.time, [topic]);
+  const figures = [
+    ["Records", rough(topic.records)],
+    ["Size", bytes(topic.size)],
+    ["In", byteRate(rate(topic, "in_bytes"))],
+    ["Out", byteRate(rate(topic, "out_bytes"))],
+    [
+      "Partitions",
+      html`${count(topic.partitions)} <small class="inline">× ${plural(topic.replicas, "replica")}</small>`,
+    ],
+    ["Kept for", keptFor(topic)],
+  ];
+  return html`<${Card}><${Figures} items=${figures} /><//>`;
+}
+
+function Partitions({ name, rows, total }) {
+  const largest = Math.max(...rows.map((row) => row.size));
+  const inSync = ({ in_sync, replicas }) =>
+    html`<span class=${in_sync.length < replicas.length ? "warn" : null}>${in_sync.join(", ")}</span>`;
+  const columns = [
+    {
+      title: "Partition",
+      cell: ({ partition }) => html`<a href=${link(["topics", name], { partition })}>${name}/${partition}</a>`,
+    },
+    { title: "Leader", cell: (row) => row.leader ?? html`<${Badge} tone="bad">offline<//>` },
+    { title: "Replicas", kind: "minor", cell: (row) => row.replicas.join(", ") },
+    { title: "In sync", kind: "minor", cell: inSync },
+    { title: "Start offset", kind: "number minor", cell: (row) => dimmed(row.start, count) },
+    { title: "End offset", kind: "number", cell: (row) => dimmed(row.end, count) },
+    {
+      title: "Size",
+      kind: "number",
+      cell: (row) => html`${dimmed(row.size, bytes)}<${Meter} share=${row.size / largest} />`,
+    },
+  ];
+  return html`<${Card}>
+    <${Table} label="Partitions" columns=${columns} rows=${rows} rowKey=${(row) => row.partition} /><${Pager}
+      total=${total}
+  /><//>`;
+}
+
+const READER_COLUMNS = [
+  { title: "Group", cell: ({ name }) => html`<${Name} text=${name} to=${["groups", name]} />` },
+  { title: "Lag on this topic", kind: "number", cell: ({ lag }) => dimmed(lag, count) },
+];
+
+function Readers({ groups }) {
+  return html`<${Card}>
+    ${
+      groups.length > 0
+        ? html`<${Table} label="Groups" columns=${READER_COLUMNS} rows=${groups} rowKey=${(group) => group.name} />`
+        : html`<${Empty} title="No group reads this topic">A group appears here when it has committed an offset.<//>`
+    }
+  <//>`;
+}

@@ -1,0 +1,80 @@
+// All topics.
+
+import { useData } from "../lib/data.js";
+import { byteRate, bytes, count, duration, NONE, rough } from "../lib/format.js";
+import { html } from "../lib/preact.js";
+import { useRates } from "../lib/rates.js";
+import { Badge, Card, dimmed, Heading, Name } from "../parts/boxes.js";
+import { Opens } from "../parts/dialog.js";
+import { Empty, Loaded } from "../parts/states.js";
+import { Filter, Pager, Switch, Table, useListQuery } from "../parts/table.js";
+import { CreateTopic } from "./topic-dialogs.js";
+
+export function Topics({ query }) {
+  const topics = useData("topics", { ...useListQuery(query), internal: query.internal }, 3000);
+  const none = query.q
+    ? html`<${Empty} title="No topic matches the filter" />`
+    : html`<${Empty} title="No topics yet" command="ringlog topic create orders --partitions 6">
+        Create the first one here, or in a terminal:
+      <//>`;
+  return html`
+    <${Heading} title="Topics" about="The topics of the cluster. The rates are those of this node.">
+      <${Opens} dialog="create" icon="plus" class="primary">New topic<//>
+    <//>
+    <${Card}>
+      <div class="bar"><${Filter} label="Filter topics" /><${Switch} label="Internal topics" name="internal" /></div>
+      <${Loaded} from=${topics}>${(data) => (data.total === 0 ? none : html`<${List} ...${data} />`)}<//>
+    <//>
+    ${query.dialog === "create" && html`<${CreateTopic} />`}
+  `;
+}
+
+function List({ time, topics, total }) {
+  const rate = useRates(time, topics);
+  const columns = [
+    {
+      title: "Topic",
+      sort: "name",
+      cell: (topic) => html`<${Name} text=${topic.name} to=${["topics", topic.name]} /> <${Troubles} ...${topic} />`,
+    },
+    { title: "Partitions", sort: "partitions", kind: "number minor", cell: (topic) => count(topic.partitions) },
+    { title: "Records", sort: "records", kind: "number", cell: (topic) => dimmed(topic.records, rough) },
+    { title: "Size", sort: "size", kind: "number", cell: (topic) => dimmed(topic.size, bytes) },
+    { title: "In", kind: "number rate minor", cell: (topic) => dimmed(rate(topic, "in_bytes"), byteRate) },
+    { title: "Out", kind: "number rate minor", cell: (topic) => dimmed(rate(topic, "out_bytes"), byteRate) },
+    { title: "Kept for", kind: "minor", cell: keptFor },
+    {
+      title: "Groups and their lag",
+      kind: "prose minor",
+      cell: (topic) => html`<${Readers} groups=${topic.groups} />`,
+    },
+  ];
+  return html`<${Table} label="Topics" columns=${columns} rows=${topics} rowKey=${(topic) => topic.name} /><${Pager}
+      total=${total}
+    />`;
+}
+
+export function Troubles({ offline, under_replicated }) {
+  return html`
+    ${offline > 0 && html`<${Badge} tone="bad">${count(offline)} offline<//>`}
+    ${under_replicated > 0 && html`<${Badge} tone="warn">${count(under_replicated)} under-replicated<//>`}
+  `;
+}
+
+export function keptFor({ retention_ms, cleanup }) {
+  if (cleanup === "compact") return "compacted";
+  const time = retention_ms < 0 ? "forever" : duration(retention_ms);
+  return cleanup?.includes("compact") ? `${time}, compacted` : time;
+}
+
+function Readers({ groups }) {
+  if (groups.length === 0) return html`<span class="muted">${NONE}</span>`;
+  return html`<ul class="row readers">
+    ${groups.map(
+      ({ name, lag }) =>
+        html`<li>
+          <${Name} text=${name} to=${["groups", name]} /> <${Badge} tone=${lag > 0 ? "blue" : "muted"}>${rough(lag)}<//>
+        </li>`,
+    )}
+  </ul>`;
+}

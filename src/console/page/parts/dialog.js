@@ -1,0 +1,82 @@
+// Dialogs that change something. The address says which one is open; nothing changes before its form is submitted.
+
+import { session } from "../lib/api.js";
+import { sentence } from "../lib/format.js";
+import { html, useId, useLayoutEffect, useRef, useState } from "../lib/preact.js";
+import { setQuery } from "../lib/route.js";
+import { Icon } from "./icons.js";
+import { Failure, Notice } from "./states.js";
+import { toast } from "./toast.js";
+
+/** The browser's modal dialog, which keeps the focus inside, closes on Escape, and gives the focus back. */
+export function Modal({ onClose, children, ...attributes }) {
+  const element = useRef();
+  useLayoutEffect(() => {
+    const dialog = element.current;
+    dialog.showModal();
+    return () => dialog.close();
+  }, []);
+  const closed = (event) => event.target.isConnected && onClose();
+  return html`<dialog ref=${element} onClose=${closed} ...${attributes}>${children}</dialog>`;
+}
+
+/** A button that opens the dialog with this name. It is disabled while the console is read-only. */
+export function Opens({ dialog, query, icon, children, ...attributes }) {
+  const open = () => setQuery({ dialog, ...query });
+  return html`<button disabled=${!!session.readOnly} title=${session.readOnly} onClick=${open} ...${attributes}>
+    ${icon && html`<${Icon} name=${icon} />`}${children}
+  </button>`;
+}
+
+const closeDialog = () => setQuery({ dialog: null, item: null });
+
+/** `submit` makes the change, and returns the sentence that confirms it. If it throws, the dialog says why. */
+export function Dialog({ title, action, submit, isReady = true, isDestructive, children }) {
+  const id = useId();
+  const [{ isBusy, error }, setState] = useState({});
+  async function run(event) {
+    event.preventDefault();
+    const form = event.target;
+    if (isBusy) return;
+    setState({ isBusy: true });
+    try {
+      toast(await submit());
+      if (form.isConnected) closeDialog();
+    } catch (error) {
+      if (form.isConnected) setState({ error });
+      else toast(sentence(error.message), "bad");
+    }
+  }
+  return html`<${Modal} aria-labelledby=${id} onClose=${closeDialog}>
+    <form onSubmit=${run} autocomplete="off" spellcheck=${false}>
+      <div class="stack">
+        <h2 id=${id}>${title}</h2>
+        ${children} ${session.readOnly && html`<${Notice} icon="lock">${session.readOnly}<//>`}
+        ${error && html`<${Failure} error=${error} />`}
+      </div>
+      <div class="bar below">
+        <button type="button" onClick=${closeDialog}>${isBusy ? "Close" : "Cancel"}</button>
+        <button
+          class=${isDestructive ? "destructive" : "primary"}
+          disabled=${!isReady || !!session.readOnly}
+          aria-busy=${isBusy}
+        >
+          ${isBusy ? "Working…" : action}
+        </button>
+      </div>
+    </form>
+  <//>`;
+}
+
+/** A labelled input. With `options`, a list of `[value, label]`, it is a choice. With `rows`, it has several lines. */
+export function Field({ label, hint, options, ...attributes }) {
+  const id = useId();
+  const Control = options ? "select" : attributes.rows ? "textarea" : "input";
+  return html`<div class="field">
+    <label for=${id}>${label}</label>
+    <${Control} id=${id} aria-describedby=${hint && `${id}-hint`} ...${attributes}>
+      ${options?.map(([value, text]) => html`<option value=${value}>${text}</option>`)}
+    <//>
+    ${hint && html`<small id="${id}-hint">${hint}</small>`}
+  </div>`;
+}
