@@ -76,6 +76,7 @@ system_packages() {
 	mvn      maven                maven               maven           maven
 	node     nodejs               nodejs              nodejs          nodejs
 	npm      npm                  nodejs-npm          npm             npm
+	chromium chromium             chromium            chromium        chromium
 	go       golang-go            golang              go              go
 	TABLE
     if [[ $manager == none ]] || ! as_root true; then
@@ -88,6 +89,7 @@ system_packages() {
 present() {
     case $1 in
         venv) python3 -c 'import venv, ensurepip' 2> /dev/null ;;
+        chromium) have chromium || have chromium-browser || have google-chrome ;;
         krb5kdc | kadmin.local) PATH=$PATH:/usr/sbin have "$1" ;;
         sasl-gssapi) compgen -G '/usr/lib*/sasl2/libgssapiv2.so*' > /dev/null || compgen -G '/usr/lib/*/sasl2/libgssapiv2.so*' > /dev/null ;;
         *) have "$1" ;;
@@ -115,6 +117,18 @@ node_client() {
     cp tests/clients/node/package.json tests/clients/node/package-lock.json "$deps/node/"
     quietly kafkajs npm --prefix "$deps/node" ci --no-audit --no-fund || return 0
     done_with node "$recipe"
+}
+
+browser_tools() {
+    have node && have npm || { lacks playwright "no node with npm"; return; }
+    (($(node -p 'process.versions.node.split(".")[0]') >= 20)) || { lacks playwright "node is older than 20"; return; }
+    local recipe; recipe=$(cksum < tests/browser/package-lock.json)
+    fresh browser "$recipe" && return
+    say "Playwright, axe and Prettier"
+    mkdir -p "$deps/browser"
+    cp tests/browser/package.json tests/browser/package-lock.json "$deps/browser/"
+    quietly playwright npm --prefix "$deps/browser" ci --no-audit --no-fund || return 0
+    done_with browser "$recipe"
 }
 
 # A Go version that can build the program, or can download the toolchain that its go.mod names (1.21 or later).
@@ -196,6 +210,7 @@ system_packages
 have kcat || lacks kcat "not installed"
 python_clients
 node_client
+browser_tools
 go_client
 rdkafka_client
 kafka_jars

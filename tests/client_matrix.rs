@@ -3,10 +3,12 @@
 
 mod common;
 
+use std::env;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
+use common::broker::Kind;
 use common::wire::Connection;
 use common::{Broker, Options, client, deps, kafka};
 
@@ -110,6 +112,36 @@ fn kafkajs() {
         .env("KAFKAJS_NO_PARTITIONER_WARNING", "1");
     command.arg(client_dir("node").join("matrix.js"));
     walk(command, Options::quick_groups());
+}
+
+/// The web console in Chromium. `tests/browser/main.js` has the options.
+#[test]
+fn console() {
+    let modules = ["node", "browser"].map(|name| deps::dir().join(name).join("node_modules"));
+    let is_installed = deps::on_path("node") && modules.iter().all(|folder| folder.exists());
+    let Some(chromium) = chromium().filter(|_| is_installed) else {
+        return deps::skip("client_matrix::console", "Chromium, Node and Playwright");
+    };
+    let mut broker = Broker::start_kind(Kind::Ringlog, Options::quick_groups());
+    let mut command = Command::new("node");
+    command
+        .arg(deps::root().join("tests/browser/main.js"))
+        .env("NODE_PATH", env::join_paths(modules).expect("plain paths"))
+        .env("KAFKAJS_NO_PARTITIONER_WARNING", "1")
+        .env("CHROMIUM", chromium)
+        .env("ADMIN", broker.admin().expect("an admin port").to_string());
+    client::run(&mut broker, command, LIMIT);
+    broker.assert_alive();
+}
+
+/// The browser that `CHROMIUM` names, or else one on the path.
+fn chromium() -> Option<PathBuf> {
+    let path = env::var_os("PATH").unwrap_or_default();
+    let installed = ["chromium", "chromium-browser", "google-chrome"]
+        .into_iter()
+        .flat_map(|name| env::split_paths(&path).map(move |folder| folder.join(name)))
+        .find(|file| file.exists());
+    env::var_os("CHROMIUM").map(PathBuf::from).or(installed)
 }
 
 /// A program that `scripts/test.sh` has compiled into `.test-deps/bin`.

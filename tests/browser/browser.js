@@ -1,0 +1,119 @@
+// Chromium with the console in it, and the checks that every view must pass.
+"use strict";
+
+const assert = require("node:assert/strict");
+const path = require("node:path");
+const axe = require("axe-core");
+const { chromium } = require("playwright-core");
+
+const DESK = { width: 1280, height: 800 };
+const PHONE = { width: 375, height: 760 };
+const FLAGS = ["--disable-gpu", "--disable-quic"];
+
+/** Only a failure waits this long. */
+const PATIENCE_MS = 60_000;
+
+class Browser {
+  /** Errors in the browser's console, exceptions, alerts, and requests to other origins. */
+  faults = [];
+
+  /** Errors that a step causes on purpose. */
+  expected = null;
+
+  async open(origin, { CHROMIUM, CONSOLE_PAGE, CONSOLE_SCREENSHOTS }) {
+    this.origin = origin;
+    this.screenshots = CONSOLE_SCREENSHOTS;
+    this.chromium = await chromium.launch({ executablePath: CHROMIUM, args: FLAGS });
+    const permissions = ["clipboard-read", "clipboard-write"];
+    const page = await this.chromium.newPage({
+      viewport: DESK,
+      permissions,
+      reducedMotion: "reduce",
+      timezoneId: "Europe/Berlin",
+    });
+    page.setDefaultTimeout(PATIENCE_MS);
+    const fault = (text) => this.expected?.test(text) || this.faults.push(text);
+    page.on("console", (message) => message.type() === "error" && fault(`${message.text()} ${message.location().url}`));
+    page.on("pageerror", (error) => fault(error.stack));
+    page.on("dialog", (dialog) => fault(`the page shows an alert: ${dialog.message()}`) && dialog.dismiss());
+    page.on(
+      "request",
+      (request) =>
+        /^data:/.test(request.url()) ||
+        request.url().startsWith(`${origin}/`) ||
+        fault(`a request for ${request.url()}`),
+    );
+    await page.addInitScript(axe.source);
+    if (CONSOLE_PAGE) await serveFrom(CONSOLE_PAGE, page);
+    this.page = page;
+  }
+
+  async visit(address) {
+    await this.page.goto(`${this.origin}/#/${address}`);
+  }
+
+  /** Waits until the page has this text. */
+  async see(text, within = this.page) {
+    await within.getByText(text).filter({ visible: true }).first().waitFor();
+  }
+
+  /** Clicks a button. While a dialog is open, only its buttons count. */
+  async press(name) {
+    await (await this.#front()).getByRole("button", { name, exact: true }).click();
+  }
+
+  async follow(name) {
+    await this.page.getByRole("main").getByRole("link", { name, exact: true }).first().click();
+  }
+
+  async fill(label, text) {
+    await (await this.#front()).getByLabel(label, { exact: true }).fill(text);
+  }
+
+  async #front() {
+    const dialog = this.page.getByRole("dialog");
+    return (await dialog.count()) > 0 ? dialog : this.page;
+  }
+
+  /** Checks the view in both themes with axe, and that it fits on a phone. */
+  async inspect(name) {
+    const { page } = this;
+    await page.locator(".loading").first().waitFor({ state: "detached" });
+    await this.#judge(`${name}-light`, {});
+    await page.emulateMedia({ colorScheme: "dark" });
+    await this.#judge(`${name}-dark`, { runOnly: ["color-contrast"] });
+    await page.emulateMedia({ colorScheme: "light" });
+    await page.setViewportSize(PHONE);
+    await this.#photograph(`${name}-phone`);
+    const width = await page.evaluate(() => document.documentElement.scrollWidth);
+    assert.ok(width <= PHONE.width, `${name} is ${width} pixels wide on a phone`);
+    await page.setViewportSize(DESK);
+  }
+
+  async #judge(name, options) {
+    await this.#photograph(name);
+    // Without preload, axe does not fetch the style sheets again.
+    const run = (options) => axe.run({ ...options, preload: false, resultTypes: ["violations"] });
+    const { violations } = await this.page.evaluate(run, options);
+    for (const { id, nodes } of violations)
+      this.faults.push(`${name}: ${id}: ${nodes[0].html}\n${nodes[0].failureSummary}`);
+  }
+
+  async #photograph(name) {
+    if (this.screenshots) await this.page.screenshot({ path: path.join(this.screenshots, `${name}.png`) });
+  }
+}
+
+/** Takes the page's files from a folder and not from the binary, so that a change needs no build. */
+async function serveFrom(folder, page) {
+  await page.route(
+    ({ pathname }) => !pathname.startsWith("/api/"),
+    (route) => {
+      const file = new URL(route.request().url()).pathname.replace(/\/$/, "/index.html");
+      const headers = { "Content-Security-Policy": "default-src 'self'; img-src 'self' data:" };
+      return route.fulfill({ path: path.join(folder, file), headers });
+    },
+  );
+}
+
+module.exports = { Browser };

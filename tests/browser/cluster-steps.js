@@ -1,0 +1,171 @@
+// The pages about the cluster: topics, groups, dead letters and settings.
+"use strict";
+
+const assert = require("node:assert/strict");
+const { HOSTILE, order } = require("./seed");
+
+const row = (browser, text) => browser.page.getByRole("row").filter({ hasText: text });
+const panel = (browser) => browser.page.getByRole("region", { name: "Record" });
+
+exports.topics = async (browser) => {
+  await browser.visit("topics");
+  await browser.see("3 d", row(browser, "orders"));
+  await browser.inspect("topics");
+  await browser.press("Partitions");
+  await browser.see("page-views", browser.page.locator("tbody tr").first());
+  await browser.fill("Filter topics", "no such name");
+  await browser.see("No topic matches the filter");
+};
+
+exports.lifeOfATopic = async (browser) => {
+  await browser.press("New topic");
+  await browser.fill("Name", "orders");
+  browser.expected = /status of 409/;
+  await browser.press("Create");
+  await browser.see("exists", browser.page.getByRole("alert"));
+  await browser.inspect("create");
+  await browser.fill("Name", "returns");
+  await browser.fill("Partitions", "2");
+  await browser.press("Create");
+  await browser.see("No records here");
+
+  await browser.press("Produce");
+  await browser.fill("Value", "the first return");
+  await browser.fill("Headers", "reason=too small");
+  await browser.inspect("produce");
+  await browser.press("Produce");
+  await browser.see("the first return", browser.page.getByRole("table"));
+
+  await browser.press("Add partitions");
+  await browser.fill("Partitions in all", "52");
+  await browser.press("Add partitions");
+  await browser.follow("Partitions");
+  await browser.press("Next page");
+  await browser.see("returns/51");
+  await browser.inspect("partitions");
+
+  await browser.press("Delete");
+  await browser.fill("Type the name of the topic to confirm", "returns");
+  await browser.inspect("delete");
+  // The page may ask for the topic once more while it is deleted.
+  browser.expected = /404.*returns/;
+  await browser.press("Delete the topic");
+  await row(browser, "orders").waitFor();
+  assert.equal(await row(browser, "returns").count(), 0);
+};
+
+exports.messages = async (browser, shop) => {
+  const { page } = browser;
+  await browser.visit("topics/orders");
+  await browser.see("order-48599");
+  await shop.send("orders", [order(600)]);
+  await browser.see("order-48600");
+  await browser.follow("100");
+  await browser.see("checkout", panel(browser));
+  await browser.inspect("messages");
+  await page.keyboard.press("Escape");
+
+  await browser.fill("Partition", "2");
+  await browser.fill("Jump to an offset or a time", "10");
+  await browser.press("Go");
+  await browser.see("order-48062", page.locator("tbody tr").first());
+  await browser.press("Newer");
+  await browser.see("order-48362", page.locator("tbody tr").first());
+  await browser.press("Older");
+  await browser.see("order-48062", page.locator("tbody tr").first());
+  await browser.fill("Find text", '"id":48104');
+  // The address has the whole state.
+  await page.reload();
+
+  await browser.see("order-48104", page.locator("tbody tr").first());
+  await browser.press("Copy as command");
+  await browser.see("Copied the command.");
+  const command = await page.evaluate(() => navigator.clipboard.readText());
+  assert.equal(
+    command,
+    `ringlog consume orders --server ${process.env.BOOTSTRAP} --partition 2 --from 10 --where 'value="id":48104'`,
+  );
+};
+
+exports.strangeRecords = async (browser) => {
+  await browser.visit("topics/strange?record=0:0");
+  await browser.see(HOSTILE.replace("\u202e", "\\u202e"), panel(browser));
+  await browser.follow("1");
+  await browser.see("9007199254740993", panel(browser));
+  await browser.press("Hex");
+  await browser.see('{"id":90', panel(browser).locator("pre", { hasText: "7b 22 69 64" }));
+  await browser.inspect("hex");
+  await browser.press("Decoded");
+  await browser.follow("3");
+  await browser.see("[[[[", panel(browser));
+  await browser.follow("4");
+  await browser.see("[100,000]", panel(browser));
+  assert.ok((await panel(browser).locator("*").count()) < 1000);
+};
+
+exports.topicSettings = async (browser) => {
+  await browser.visit("topics/orders?tab=settings");
+  await browser.inspect("topic-settings");
+  await browser.press("Edit retention.ms");
+  await browser.fill("New value", "12h");
+  await browser.inspect("edit");
+  await browser.press("Save");
+  await browser.see("43200000", row(browser, "this topic"));
+  await browser.press("Edit retention.ms");
+  await browser.page.getByLabel("Return to the default").check();
+  await browser.press("Save");
+  await row(browser, "this topic").waitFor({ state: "detached" });
+};
+
+exports.brokerSettings = async (browser) => {
+  await browser.visit("settings?q=log.retention");
+  await browser.press("Edit log.retention.bytes");
+  await browser.fill("New value", "5GB");
+  await browser.press("Save");
+  await browser.see("5000000000", row(browser, "this broker"));
+  await browser.inspect("settings");
+};
+
+exports.groups = async (browser) => {
+  const { page } = browser;
+  await browser.visit("groups");
+  await browser.see("stable", row(browser, "shop"));
+  await browser.inspect("groups");
+  await browser.follow("shop");
+  await browser.see("shop-1");
+  await browser.inspect("group");
+
+  await browser.visit("groups/audit");
+  await browser.press("Reset offsets");
+  // Three steps from one hour is six hours, which is before the first record: all committed records come again.
+  await page.getByRole("slider").focus();
+  for (let step = 0; step < 3; step++) await page.keyboard.press("ArrowLeft");
+  await browser.see("530", page.getByRole("dialog").getByRole("status"));
+  await browser.inspect("reset");
+  await browser.press("Reset");
+  await browser.see("601", page.getByRole("definition").first());
+
+  await browser.visit("groups?q=onerror");
+  await page.getByRole("link", { name: "onerror" }).click();
+  await browser.see("strange/0");
+  await browser.press("Delete");
+  browser.expected = /404.*onerror/;
+  await browser.press("Delete the group");
+  await row(browser, "audit").waitFor();
+  assert.equal(await row(browser, "onerror").count(), 0);
+};
+
+exports.deadLetters = async (browser) => {
+  await browser.visit("letters");
+  await browser.inspect("letter-topics");
+  await browser.follow("dlq.payments");
+  await browser.see("8 letters");
+  await browser.inspect("letters");
+  await browser.press("Redrive");
+  await browser.inspect("redrive");
+  await browser.press("Redrive");
+  await browser.see("Wrote 8 records again.");
+  await browser.press("Purge");
+  await browser.press("Delete all letters");
+  await browser.see("No letters");
+};
