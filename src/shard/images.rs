@@ -74,6 +74,9 @@ impl Shard {
         if !Arc::ptr_eq(old.settings(), update.image.settings()) {
             self.clients.settings_bell.ring();
         }
+        if !old.acls().is_same(update.image.acls()) {
+            self.clients.connections.forget_rights();
+        }
         if update.changes.quotas {
             self.clients.quotas.renew(&update.image);
             // Some may have been muted for a quota that has changed.

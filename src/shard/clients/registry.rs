@@ -191,6 +191,14 @@ impl Connections {
             .for_each(|entry| entry.wake());
     }
 
+    /// The ACLs have changed. Idle connections must not keep the old ones in memory.
+    pub fn forget_rights(&self) {
+        let entries = self.entries.borrow();
+        for peer in entries.values().filter_map(|entry| entry.peer()) {
+            peer.rights.take();
+        }
+    }
+
     /// Lets every connection answer its received requests, and end.
     pub fn drain(&self) {
         for entry in self.entries.borrow().values() {
