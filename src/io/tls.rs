@@ -61,6 +61,7 @@ impl Channel {
     pub fn of_client(socket: Socket, session: ClientConnection) -> Channel {
         Channel::Tls(Box::new(TlsSocket {
             socket,
+            sender: Sender::Session,
             session: Session::Here(Box::new(session.into())),
             unsent: SendQueue::new(),
         }))
