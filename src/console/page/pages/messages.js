@@ -2,7 +2,7 @@
 
 import { session } from "../lib/api.js";
 import { useSettled } from "../lib/data.js";
-import { bytes, count, dateTime, moment, plural, sentence } from "../lib/format.js";
+import { bytes, dateTime, moment, plural, sentence } from "../lib/format.js";
 import { html } from "../lib/preact.js";
 import { consumeCommand, useRecords } from "../lib/records.js";
 import { link, setQuery } from "../lib/route.js";
@@ -116,7 +116,8 @@ function Remarks({ stopped, scanned, unread_partitions }) {
     ${
       unread_partitions > 0 &&
       html`<${Notice} tone="warn">
-        Partitions that are offline or too many were not read: ${count(unread_partitions)}. Choose one to read it.
+        The list lacks ${plural(unread_partitions, "partition")}: offline, or beyond the number that one search covers.
+        Choose a partition to read it alone.
       <//>`
     }
   `;
