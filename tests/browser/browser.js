@@ -39,7 +39,7 @@ class Browser {
     page.on(
       "request",
       (request) =>
-        /^data:/.test(request.url()) ||
+        request.url().startsWith("data:") ||
         request.url().startsWith(`${origin}/`) ||
         fault(`a request for ${request.url()}`),
     );
