@@ -147,13 +147,16 @@ fn io_uring() -> Result<(), HostError> {
 /// The probable reason for an error of io_uring.
 fn explain(error: &io::Error) -> String {
     let hint = match error.raw_os_error() {
-        Some(libc::ENOSYS | libc::EINVAL) => {
-            "this kernel is older than 6.1 or was built without it: use a newer one"
+        // Podman's default profile answers as if the kernel lacked the call.
+        Some(libc::ENOSYS) => {
+            "a seccomp profile hides it, or this kernel lacks it: in a container, use --security-opt \
+             seccomp=FILE with the profile that `ringlog generate seccomp` prints, otherwise a newer kernel"
         }
+        Some(libc::EINVAL) => "this kernel is older than 6.1: use a newer one",
         Some(libc::EPERM) => {
             "a seccomp profile or the sysctl kernel.io_uring_disabled forbids it: allow \
              io_uring_setup, io_uring_enter and io_uring_register (docker: --security-opt \
-             seccomp=unconfined or a profile of one's own), or set kernel.io_uring_disabled=0"
+             seccomp=FILE, with the profile that `ringlog generate seccomp` prints), or set kernel.io_uring_disabled=0"
         }
         Some(libc::ENOMEM) => {
             "the limit of locked memory is too low: raise it (ulimit -l, LimitMEMLOCK=)"
@@ -204,6 +207,8 @@ mod tests {
     fn refusals_say_what_to_do() {
         for (code, part) in [
             (libc::ENOSYS, "newer"),
+            (libc::ENOSYS, "seccomp"),
+            (libc::EINVAL, "newer"),
             (libc::EPERM, "seccomp"),
             (libc::ENOMEM, "ulimit -l"),
             (libc::EMFILE, "ulimit -n"),
