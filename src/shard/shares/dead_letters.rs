@@ -9,33 +9,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::access::{Access, Principal};
-use crate::base::limits::{
-    DEAD_LETTER_READ_BYTES_MAX, DEAD_LETTER_RETRY_MS_MAX, DEAD_LETTER_WRITE_MS_MAX, SHARE_RETRY_MS,
-};
-use crate::base::{NodeId, Offset, PartitionIndex};
+use crate::base::Offset;
+use crate::base::limits::{DEAD_LETTER_READ_BYTES_MAX, DEAD_LETTER_RETRY_MS_MAX, SHARE_RETRY_MS};
 use crate::calls::control::ForwardedRequest;
-use crate::calls::shard::{ProduceItem, ProduceJob};
 use crate::io::blocking;
+use crate::metadata::Topic;
 use crate::metadata::controller::Mutations;
-use crate::metadata::{Elsewhere, Topic};
 use crate::protocol::frame::LENGTH_BYTES;
 use crate::protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
 };
-use crate::protocol::messages::produce::{
-    PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData,
-};
-use crate::protocol::{ApiKey, ErrorCode, Message, Reader, Records, decode_header_for};
+use crate::protocol::{ApiKey, ErrorCode, Message, Reader, decode_header_for};
 use crate::shard::Shard;
-use crate::shard::shares::destination::Destination;
+use crate::shard::shares::destination::{Destination, error_of};
 use crate::shard::shares::outbox::{Outbox, Sent};
 use crate::shard::shares::served::Served;
 use crate::shard::timer::sleep;
 use crate::share_partition::dead_letter::{Origin, dead_letters};
 use crate::share_partition::{Span, Undeliverable};
 
-/// The versions of requests to other brokers. All brokers with dead-letter queues have them.
-const PRODUCE_VERSION: i16 = 13;
+/// All brokers with dead-letter queues have this version.
 const CREATE_TOPICS_VERSION: i16 = 7;
 
 /// The reasons why dead letters were not written.
@@ -270,74 +263,4 @@ async fn create(shard: &Rc<Shard>, name: &str) -> io::Result<ErrorCode> {
     decode_header_for::<CreateTopicsRequest<'_>>(&mut reader, version).map_err(io::Error::other)?;
     let response = CreateTopicsResponse::decode(&mut reader, version);
     Ok(error(response.map_err(io::Error::other)?))
-}
-
-/// Appends a batch with `acks=all`, on any shard or broker. Returns the error and the log append time of the response.
-pub(super) async fn produce(
-    shard: &Rc<Shard>,
-    topic: &Topic,
-    partition: PartitionIndex,
-    batch: Vec<u8>,
-) -> io::Result<(ErrorCode, i64)> {
-    let route = match shard.image().route(topic, partition) {
-        Ok(route) => route,
-        Err(Elsewhere::LedBy(node)) => {
-            return ask_peer(shard, node, topic, partition, &batch).await;
-        }
-        Err(Elsewhere::Unknown) => return Ok((ErrorCode::UnknownTopicOrPartition, -1)),
-    };
-    let job = ProduceJob {
-        version: PRODUCE_VERSION,
-        acks: -1,
-        timeout_ms: DEAD_LETTER_WRITE_MS_MAX,
-        internal_allowed: false,
-        items: vec![ProduceItem {
-            partition: route.partition,
-            records: batch.into(),
-            checked: None,
-        }],
-    };
-    let results = shard.ask(route.owner, job).await.unwrap_or_default();
-    let result = results.first().map(|it| (it.error, it.log_append_time_ms));
-    Ok(result.unwrap_or((ErrorCode::NotLeaderOrFollower, -1)))
-}
-
-async fn ask_peer(
-    shard: &Shard,
-    node: NodeId,
-    topic: &Topic,
-    partition: PartitionIndex,
-    batch: &[u8],
-) -> io::Result<(ErrorCode, i64)> {
-    let request = ProduceRequest {
-        transactional_id: None,
-        acks: -1,
-        timeout_ms: DEAD_LETTER_WRITE_MS_MAX as i32,
-        topic_data: vec![TopicProduceData {
-            name: "",
-            topic_id: topic.id,
-            partition_data: vec![PartitionProduceData {
-                index: partition.get(),
-                records: Some(Records::Inline(batch)),
-            }],
-        }],
-    };
-    let image = shard.image();
-    let answer = shard
-        .links
-        .call(&image, node, PRODUCE_VERSION, &request)
-        .await?;
-    let response: ProduceResponse<'_> = answer.read()?;
-    let mut partitions = response
-        .responses
-        .iter()
-        .flat_map(|it| &it.partition_responses);
-    let result = partitions.next();
-    let time = result.map_or(-1, |it| it.log_append_time_ms);
-    Ok((error_of(result.map(|it| it.error_code)), time))
-}
-
-pub(super) fn error_of(code: Option<i16>) -> ErrorCode {
-    code.and_then(ErrorCode::from_code)
-        .unwrap_or(ErrorCode::UnknownServerError)
 }

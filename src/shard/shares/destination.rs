@@ -1,14 +1,16 @@
-//! Questions to the leader of a dead-letter partition: on this shard, on another one, or on a broker of either make.
+//! Requests to the leader of a dead-letter partition: on this shard, on another one, or on a broker of either make.
 
 use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::base::limits::DEAD_LETTER_READ_BYTES_MAX;
+use crate::base::limits::{DEAD_LETTER_READ_BYTES_MAX, DEAD_LETTER_WRITE_MS_MAX};
 use crate::base::{
     LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, ShardId, TopicPartition,
 };
-use crate::calls::shard::{FetchItem, FetchJob, OffsetQuery, ProducersQuery};
+use crate::calls::shard::{
+    FetchItem, FetchJob, OffsetQuery, ProduceItem, ProduceJob, ProducersQuery,
+};
 use crate::io::blocking;
 use crate::metadata::Topic;
 use crate::partition::Isolation;
@@ -19,12 +21,15 @@ use crate::protocol::messages::fetch::{FetchPartition, FetchRequest, FetchRespon
 use crate::protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
+use crate::protocol::messages::produce::{
+    PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData,
+};
 use crate::protocol::{ErrorCode, Records};
 use crate::shard::Shard;
-use crate::shard::shares::dead_letters::error_of;
 use crate::shard::shares::pieces;
 
-/// The versions of requests to other brokers. They name the leader epoch.
+/// The versions of requests to other brokers. All brokers with dead-letter queues have them.
+const PRODUCE_VERSION: i16 = 13;
 const LIST_OFFSETS_VERSION: i16 = 6;
 const FETCH_VERSION: i16 = 13;
 
@@ -67,6 +72,56 @@ impl Destination {
     /// The most bytes of a batch.
     pub fn bytes_max(&self) -> usize {
         usize::try_from(self.topic.config.max_message_bytes).unwrap_or(0)
+    }
+
+    /// Appends a batch with `acks=all`. Returns the error and the log append time of the response.
+    pub async fn produce(&self, shard: &Rc<Shard>, batch: Vec<u8>) -> io::Result<(ErrorCode, i64)> {
+        let owner = match self.leader {
+            Leader::Here(owner) => owner,
+            Leader::Peer(node) => return self.produce_at_peer(shard, node, &batch).await,
+        };
+        let job = ProduceJob {
+            version: PRODUCE_VERSION,
+            acks: -1,
+            timeout_ms: DEAD_LETTER_WRITE_MS_MAX,
+            internal_allowed: false,
+            items: vec![ProduceItem {
+                partition: self.id(),
+                records: batch.into(),
+                checked: None,
+            }],
+        };
+        let results = shard.ask(owner, job).await.unwrap_or_default();
+        let result = results.first().map(|it| (it.error, it.log_append_time_ms));
+        Ok(result.unwrap_or((ErrorCode::NotLeaderOrFollower, -1)))
+    }
+
+    async fn produce_at_peer(
+        &self,
+        shard: &Shard,
+        node: NodeId,
+        batch: &[u8],
+    ) -> io::Result<(ErrorCode, i64)> {
+        let request = ProduceRequest {
+            transactional_id: None,
+            acks: -1,
+            timeout_ms: DEAD_LETTER_WRITE_MS_MAX as i32,
+            topic_data: vec![TopicProduceData {
+                name: "",
+                topic_id: self.topic.id,
+                partition_data: vec![PartitionProduceData {
+                    index: self.partition.get(),
+                    records: Some(Records::Inline(batch)),
+                }],
+            }],
+        };
+        let (links, image) = (&shard.links, shard.image());
+        let answer = links.call(&image, node, PRODUCE_VERSION, &request).await?;
+        let response: ProduceResponse<'_> = answer.read()?;
+        let topics = response.responses.iter();
+        let result = topics.flat_map(|it| &it.partition_responses).next();
+        let time = result.map_or(-1, |it| it.log_append_time_ms);
+        Ok((error_of(result.map(|it| it.error_code)), time))
     }
 
     /// The state of a producer, if the partition remembers it.
@@ -224,4 +279,9 @@ impl Destination {
         let answer = answers.into_iter().next();
         answer.ok_or_else(|| self.failed(ErrorCode::NotLeaderOrFollower))
     }
+}
+
+pub fn error_of(code: Option<i16>) -> ErrorCode {
+    code.and_then(ErrorCode::from_code)
+        .unwrap_or(ErrorCode::UnknownServerError)
 }

@@ -23,7 +23,7 @@ use crate::protocol::messages::describe_share_group_offsets::{
 use crate::shard::Shard;
 use crate::shard::coordinators::route::{ask, find_coordinator};
 use crate::shard::shares::acquire::{await_checks, log_batches, look, read};
-use crate::shard::shares::overdue::Overdue;
+use crate::shard::shares::overdue::{Overdue, own};
 use crate::shard::shares::served::Served;
 use crate::shard::shares::{dead_letters, delays, keeper, pieces};
 use crate::shard::timer::sleep;
@@ -102,24 +102,6 @@ async fn led_here(shard: &Rc<Shard>, group: &Arc<str>) -> Option<Vec<TopicPartit
     let all = all.into_iter();
     let all = all.map(|(topic, partition)| TopicPartition { topic, partition });
     Some(own(shard, group, all))
-}
-
-/// Those partitions that this shard leads. The group's dead-letter topic is left out, or its letters would get letters for ever.
-pub(super) fn own(
-    shard: &Shard,
-    group: &Arc<str>,
-    all: impl Iterator<Item = TopicPartition>,
-) -> Vec<TopicPartition> {
-    let (image, settings) = (shard.image(), shard.share_settings(group));
-    let is_own = |id: &TopicPartition| {
-        let letters = settings.group.dead_letter_topic.as_deref();
-        let topic = image
-            .topic_by_id(id.topic)
-            .filter(|it| Some(&*it.name) != letters);
-        let route = topic.and_then(|topic| image.route(topic, id.partition).ok());
-        route.is_some_and(|route| route.owner == shard.id)
-    };
-    all.filter(is_own).collect()
 }
 
 /// Begins to look for old records in a partition, unless the last visit still lasts.

@@ -19,7 +19,7 @@ use crate::protocol::messages::offset_fetch::{
 };
 use crate::shard::Shard;
 use crate::shard::coordinators::route::{ask, find_coordinator};
-use crate::shard::shares::dead_letters::error_of;
+use crate::shard::shares::destination::error_of;
 
 /// The version of both requests.
 const VERSION: i16 = 8;

@@ -15,7 +15,6 @@ use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::BatchBuilder;
 use crate::shard::Shard;
-use crate::shard::shares::dead_letters::produce;
 use crate::shard::shares::destination::Destination;
 use crate::shard::timer::sleep;
 use crate::share_partition::sender::{Search, Sender};
@@ -81,17 +80,15 @@ impl Outbox {
         let batch = batch.producer(sender.id, sender.epoch, sender.sequence_after(1));
         sender.last_sequence = sender.sequence_after(batch.record_count());
         let bytes = blocking::open(move || batch.build().map_err(io::Error::other)).await?;
-        Ok(
-            match produce(shard, &to.topic, to.partition, bytes).await? {
-                (ErrorCode::None, -1) => {
-                    (self.known, self.is_in_doubt) = (Some((to.id(), sender)), false);
-                    Sent::Written
-                }
-                // Both makes return a time for a duplicate. With `LogAppendTime` they do so for every batch.
-                (ErrorCode::None, _) => Sent::InDoubt,
-                (error, _) => Sent::Failed(error),
-            },
-        )
+        Ok(match to.produce(shard, bytes).await? {
+            (ErrorCode::None, -1) => {
+                (self.known, self.is_in_doubt) = (Some((to.id(), sender)), false);
+                Sent::Written
+            }
+            // Both makes return a time for a duplicate. With `LogAppendTime` they do so for every batch.
+            (ErrorCode::None, _) => Sent::InDoubt,
+            (error, _) => Sent::Failed(error),
+        })
     }
 }
 

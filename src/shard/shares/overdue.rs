@@ -23,7 +23,7 @@ use crate::shard::partitions::hosted::Hosted;
 use crate::shard::shares::destination::Destination;
 use crate::shard::shares::offsets::{self, Offsets};
 use crate::shard::shares::outbox::{Outbox, Sent};
-use crate::shard::shares::{dead_letters, expiry, keeper};
+use crate::shard::shares::{dead_letters, keeper};
 use crate::share_partition::Span;
 use crate::share_partition::dead_letter::{Origin, dead_letters};
 use crate::share_partition::overdue::{Progress, overdue_records};
@@ -102,7 +102,7 @@ impl Overdue {
     /// Watches the partitions with a committed offset that this shard leads.
     fn follow(&mut self, shard: &Shard, committed: &Offsets) {
         let mut known = std::mem::take(&mut self.partitions);
-        for id in expiry::own(shard, &self.group, committed.keys().copied()) {
+        for id in own(shard, &self.group, committed.keys().copied()) {
             let mut watched = known.remove(&id).unwrap_or_else(|| Watched {
                 committed: Offset::ZERO,
                 progress: None,
@@ -214,6 +214,24 @@ impl Watched {
         let log_end = hosted.state.borrow().offsets().log_end;
         Ok(last.map_or(Offset::ZERO, |last| last.next().min(log_end)))
     }
+}
+
+/// Those partitions that this shard leads. The group's dead-letter topic is left out, or its letters would get letters for ever.
+pub(super) fn own(
+    shard: &Shard,
+    group: &Arc<str>,
+    all: impl Iterator<Item = TopicPartition>,
+) -> Vec<TopicPartition> {
+    let (image, settings) = (shard.image(), shard.share_settings(group));
+    let is_own = |id: &TopicPartition| {
+        let letters = settings.group.dead_letter_topic.as_deref();
+        let topic = image
+            .topic_by_id(id.topic)
+            .filter(|it| Some(&*it.name) != letters);
+        let route = topic.and_then(|topic| image.route(topic, id.partition).ok());
+        route.is_some_and(|route| route.owner == shard.id)
+    };
+    all.filter(is_own).collect()
 }
 
 fn key(group: &Arc<str>, partition: TopicPartition) -> ShareKey {
