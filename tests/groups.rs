@@ -2,6 +2,8 @@
 #![cfg(feature = "broker")]
 
 mod common;
+#[path = "groups/queues.rs"]
+mod queues;
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
