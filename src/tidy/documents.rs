@@ -115,9 +115,10 @@ fn leads_somewhere(document: &Path, target: &str) -> bool {
         "" => document.to_owned(),
         file => document.with_file_name("").join(file),
     };
-    let Ok(text) = fs::read_to_string(path) else {
+    let Ok(bytes) = fs::read(path) else {
         return false;
     };
+    let text = String::from_utf8_lossy(&bytes);
     let mut headings = text.lines().filter(|line| line.starts_with('#'));
     anchor.is_empty() || headings.any(|heading| anchor_of(heading) == anchor)
 }

@@ -101,6 +101,7 @@ impl Provider {
             client_certificates: ClientCertificates::Ignored,
             rules: String::new(),
             versions: vec!["TLSv1.3".to_owned()],
+            allows_kernel: false,
             suites: Vec::new(),
         });
         let session = rustls::ServerConnection::new(Arc::new(config.expect("a certificate")));
