@@ -88,10 +88,10 @@ fn row(setting: &Setting, is_of_topic: bool) -> Value {
 
 pub async fn change(brokers: Brokers, Body(asked): Body<Asked>) -> Reply {
     let wanted = assignments(&asked.settings);
-    if asked.topic.is_none() {
-        wanted.iter().try_for_each(|text| check_name(text))?;
-    }
     let work = move |cluster: &mut Cluster| {
+        if asked.topic.is_none() {
+            wanted.iter().try_for_each(|text| check_name(text))?;
+        }
         alter(cluster, asked.resource()?, &wanted)?;
         Ok(json!({}))
     };

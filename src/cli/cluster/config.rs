@@ -93,10 +93,10 @@ pub fn run(args: &ConfigArgs) -> Result<ExitCode, CommandError> {
 /// Refuses an unknown name, which brokers would store without an effect. It can still be removed.
 pub fn check_name(text: &str) -> Result<(), CommandError> {
     let (name, value) = setting(text)?;
-    match unknown_setting(&name) {
-        Some(why) if !value.is_empty() => Err(CommandError::Usage(why)),
-        _ => Ok(()),
+    if value.is_empty() {
+        return Ok(());
     }
+    unknown_setting(&name).map_or(Ok(()), |why| Err(CommandError::Usage(why)))
 }
 
 /// The owner of settings.

@@ -558,6 +558,8 @@ fn nearest(name: &str) -> Option<&'static str> {
         return Some(broker_name);
     }
     let distance = |def: &ConfigDef| strsim::damerau_levenshtein(def.name, name);
-    let near = all_defs().min_by_key(|def| distance(def))?;
+    // A comparison takes time and memory for each pair of letters, and visitors of the console choose names.
+    let alike = all_defs().filter(|def| def.name.len().abs_diff(name.len()) <= name.len() / 3);
+    let near = alike.min_by_key(|def| distance(def))?;
     (distance(near) <= name.len() / 3).then_some(near.name)
 }

@@ -171,6 +171,7 @@ def settings(me):
     me.post("settings", 400, topic="orders", settings={"segment.bytes": "1"})
     me.post("settings", 400, topik="orders", settings={"min.insync.replicas": "1"})
     me.post("settings", 400, settings={"no.such.setting": "1"})
+    me.post("settings", 400, settings={"long." * 200_000: "1"})
     me.post("settings", settings={"message.max.bytes": "2MB"})
     assert setting("message.max.bytes", node=me.get("session")["node"]) == ("2000000", "cluster", "1048588")
 
