@@ -7,8 +7,8 @@ use axum::extract::{FromRequest, FromRequestParts, Request};
 use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
@@ -106,10 +106,16 @@ impl<S: Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default)]
 pub struct Paging {
+    #[serde(deserialize_with = "in_lower_case")]
     q: String,
     sort: String,
     offset: usize,
     limit: usize,
+}
+
+/// A search may be long, and is compared with each row. So it is converted only once.
+fn in_lower_case<'de, D: Deserializer<'de>>(text: D) -> Result<String, D::Error> {
+    String::deserialize(text).map(|text| text.to_lowercase())
 }
 
 impl Default for Paging {
@@ -126,7 +132,7 @@ impl Default for Paging {
 impl Paging {
     /// True if the search finds this name.
     pub fn finds(&self, name: &str) -> bool {
-        self.q.is_empty() || name.to_lowercase().contains(&self.q.to_lowercase())
+        self.q.is_empty() || name.to_lowercase().contains(&self.q)
     }
 
     /// The column to sort by. It is empty for the list's own order.
