@@ -55,3 +55,6 @@ pub const CONSOLE_NESTING_MAX: usize = 64;
 
 /// The full name of a type in a schema. Names are copied or compared for each use.
 pub const CONSOLE_TYPE_NAME_BYTES_MAX: usize = 500;
+
+/// The text of a schema. A registry stores each in one record. Parsed JSON may take a hundred times the memory of its text.
+pub const CONSOLE_SCHEMA_BYTES_MAX: usize = 1 << 20;

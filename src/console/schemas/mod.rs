@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 
 use super::scan::{Direction, Scan};
-use crate::base::limits::{CONSOLE_ROWS_MAX, CONSOLE_SCHEMAS_MAX};
+use crate::base::limits::{CONSOLE_ROWS_MAX, CONSOLE_SCHEMA_BYTES_MAX, CONSOLE_SCHEMAS_MAX};
 use crate::cli::cluster::CommandError;
 use crate::cli::cluster::letters::{Extent, Stored};
 use crate::cli::cluster::nodes::Cluster;
@@ -50,6 +50,7 @@ impl Entry {
     }
 
     fn schema(&self) -> Option<Schema> {
+        (self.schema.len() <= CONSOLE_SCHEMA_BYTES_MAX).then_some(())?;
         match self.kind.as_deref() {
             None | Some("AVRO") => avro::Schema::parse(&self.schema).map(Schema::Avro),
             Some("PROTOBUF") => proto_file::File::parse(&self.schema).map(Schema::Protobuf),
@@ -177,6 +178,17 @@ mod tests {
         }
         assert_eq!(decode(4, b"[1]"), None);
         assert!(proto_file::File::parse(&"message A {".repeat(100_000)).is_none());
+    }
+
+    #[test]
+    fn a_huge_schema_is_not_parsed() {
+        let entry = |spaces: usize| Entry {
+            id: 1,
+            schema: format!("{}\"long\"", " ".repeat(spaces)),
+            kind: None,
+        };
+        assert!(entry(1).schema().is_some());
+        assert!(entry(CONSOLE_SCHEMA_BYTES_MAX).schema().is_none());
     }
 
     proptest! {
