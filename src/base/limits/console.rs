@@ -58,3 +58,7 @@ pub const CONSOLE_TYPE_NAME_BYTES_MAX: usize = 500;
 
 /// The text of a schema. A registry stores each in one record. Parsed JSON may take a hundred times the memory of its text.
 pub const CONSOLE_SCHEMA_BYTES_MAX: usize = 1 << 20;
+
+/// The assigned partitions that are read for all members of a group. Each has a copy of its topic's name, and the
+/// members choose names and numbers.
+pub const ASSIGNED_PARTITIONS_SHOWN_MAX: usize = 200_000;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::groups::Group;
 use super::nodes::{Cluster, Place};
-use crate::base::limits::TOPIC_NAME_CHARS_MAX;
+use crate::base::limits::{ASSIGNED_PARTITIONS_SHOWN_MAX, TOPIC_NAME_CHARS_MAX};
 use crate::client::{Answer, ClientError, check_with};
 use crate::protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerProtocolAssignment,
@@ -21,15 +21,22 @@ pub struct Member {
 }
 
 impl Member {
+    /// `room` is the number of partitions that the members of the group may still have.
     fn new<'a>(
         [id, client_id, host]: [&str; 3],
         assigned: impl Iterator<Item = (&'a str, &'a Vec<i32>)>,
+        room: &mut usize,
     ) -> Member {
         let mut partitions = Vec::new();
         // The leader of a classic group chooses these names, and each is copied for each partition.
         for (topic, indexes) in assigned.filter(|(topic, _)| topic.len() <= TOPIC_NAME_CHARS_MAX) {
-            partitions.extend(indexes.iter().map(|index| (topic.to_owned(), *index)));
+            if partitions.len() == *room {
+                break;
+            }
+            let indexes = indexes.iter().take(*room - partitions.len());
+            partitions.extend(indexes.map(|index| (topic.to_owned(), *index)));
         }
+        *room -= partitions.len();
         Member {
             id: id.to_owned(),
             client_id: client_id.to_owned(),
@@ -79,7 +86,7 @@ fn check(code: i16, message: Option<&str>, group: &str) -> Result<(), ClientErro
 }
 
 fn of_classic_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
-    let mut members = Vec::new();
+    let (mut members, mut room) = (Vec::new(), ASSIGNED_PARTITIONS_SHOWN_MAX);
     for group in answer.read::<DescribeGroupsResponse<'_>>()?.groups {
         check(group.error_code, group.error_message, group.group_id)?;
         for it in &group.members {
@@ -90,6 +97,7 @@ fn of_classic_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
             members.push(Member::new(
                 [it.member_id, it.client_id, it.client_host],
                 assigned,
+                &mut room,
             ));
         }
     }
@@ -104,7 +112,7 @@ fn assignment(bytes: &[u8]) -> Option<ConsumerProtocolAssignment<'_>> {
 }
 
 fn of_consumer_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
-    let mut members = Vec::new();
+    let (mut members, mut room) = (Vec::new(), ASSIGNED_PARTITIONS_SHOWN_MAX);
     for group in answer.read::<ConsumerGroupDescribeResponse<'_>>()?.groups {
         check(group.error_code, group.error_message, group.group_id)?;
         for it in &group.members {
@@ -113,6 +121,7 @@ fn of_consumer_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
             members.push(Member::new(
                 [it.member_id, it.client_id, it.client_host],
                 assigned,
+                &mut room,
             ));
         }
     }
@@ -120,7 +129,7 @@ fn of_consumer_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
 }
 
 fn of_share_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
-    let mut members = Vec::new();
+    let (mut members, mut room) = (Vec::new(), ASSIGNED_PARTITIONS_SHOWN_MAX);
     for group in answer.read::<ShareGroupDescribeResponse<'_>>()?.groups {
         check(group.error_code, group.error_message, group.group_id)?;
         for it in &group.members {
@@ -129,6 +138,7 @@ fn of_share_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
             members.push(Member::new(
                 [it.member_id, it.client_id, it.client_host],
                 assigned,
+                &mut room,
             ));
         }
     }
@@ -137,7 +147,7 @@ fn of_share_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
 
 /// A task reads the partition with its number in each source topic of its subtopology.
 fn of_streams_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
-    let mut members = Vec::new();
+    let (mut members, mut room) = (Vec::new(), ASSIGNED_PARTITIONS_SHOWN_MAX);
     for group in answer.read::<StreamsGroupDescribeResponse<'_>>()?.groups {
         check(group.error_code, group.error_message, group.group_id)?;
         let mut sources: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
@@ -158,8 +168,21 @@ fn of_streams_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
             members.push(Member::new(
                 [it.member_id, it.client_id, it.client_host],
                 assigned,
+                &mut room,
             ));
         }
     }
     Ok(members)
+}
+
+#[test]
+fn the_members_of_a_group_share_the_room_for_partitions() {
+    let (indexes, mut room) = (vec![0, 1, 2], 10);
+    let counts = [(); 3].map(|()| {
+        let assigned = [("a", &indexes), ("b", &indexes)].into_iter();
+        Member::new(["", "", ""], assigned, &mut room)
+            .partitions
+            .len()
+    });
+    assert_eq!(counts, [6, 4, 0]);
 }
