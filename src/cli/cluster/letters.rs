@@ -26,6 +26,14 @@ const NAME: &str = "errors.deadletterqueue.topic.name";
 const GROUP_RESOURCE: i8 = 32;
 /// A read ends with the batch that reaches this size after decompression.
 const READ_BYTES: usize = 1 << 20;
+/// A read also ends before the record with which it would take more memory. An empty header takes 24 times its bytes.
+pub const READ_MEMORY_BYTES: usize = 4 << 20;
+/// A record with more headers is not read, because they alone would take more.
+const HEADERS_MAX: usize = READ_MEMORY_BYTES / HEADER_BYTES;
+/// The memory of a header, without its name and its value.
+pub const HEADER_BYTES: usize = 2 * size_of::<Vec<u8>>();
+/// A [`Page`] ends with the read after which its letters take this much memory.
+const PAGE_MEMORY_BYTES: usize = 16 << 20;
 /// The most reads for one [`Page`]. It bounds the time and the memory, whatever the selection finds.
 const READS_PER_PAGE: usize = 16;
 
@@ -59,6 +67,14 @@ pub struct Stored {
 }
 
 impl Stored {
+    /// The bytes of memory that it takes.
+    pub fn memory(&self) -> usize {
+        let headers = self.headers.iter();
+        let parts = headers.flat_map(|(key, value)| value.iter().chain([key]));
+        let parts = parts.chain(&self.key).chain(&self.value);
+        size_of::<Stored>() + self.headers.len() * HEADER_BYTES + parts.map(Vec::len).sum::<usize>()
+    }
+
     /// The value of the last header with this name, if it is a text.
     pub fn header(&self, name: &str) -> Option<&str> {
         let (_, value) = self.headers.iter().rfind(|it| it.0 == name.as_bytes())?;
@@ -226,7 +242,9 @@ pub fn show(
     for (&partition, offsets) in offsets.range(from.0..) {
         let (_, mut next) = from.max((partition, offsets.start));
         while next < offsets.end {
-            if reads == READS_PER_PAGE || page.letters.len() == count {
+            let memory: usize = page.letters.iter().map(|it| it.record.memory()).sum();
+            let is_full = page.letters.len() == count || memory >= PAGE_MEMORY_BYTES;
+            if reads == READS_PER_PAGE || is_full {
                 page.next = Some((partition, next));
                 return Ok(page);
             }
@@ -296,8 +314,9 @@ pub fn read(
     let progress = BTreeMap::from([(partition, (from, from))]);
     let answer = fetch(cluster, topic, leader_of(topic, partition)?, &progress, 0)?;
     let (mut records, mut end, mut bytes) = (Vec::new(), from, 0);
+    let mut memory = 0;
     each_batch(&answer, |_, batch| {
-        if bytes >= READ_BYTES {
+        if bytes >= READ_BYTES || memory > READ_MEMORY_BYTES {
             return Ok(());
         }
         let header = batch.header();
@@ -314,19 +333,32 @@ pub fn read(
         bytes += inflated.len();
         for record in batch.records(&inflated) {
             let record = record.map_err(|why| unreadable(&why))?;
-            let headers = record.headers.iter();
+            let offset = batch.offset_of(&record).get();
+            if offset < from {
+                continue;
+            }
+            if record.headers.len() > HEADERS_MAX && records.is_empty() {
+                let why = format!("the record {offset} has more than {HEADERS_MAX} headers");
+                return Err(unreadable(&why));
+            }
+            let headers = record.headers.iter().take(HEADERS_MAX);
             let headers = headers.map(|it| (it.key.to_vec(), it.value.map(<[u8]>::to_vec)));
-            records.push(Stored {
+            let stored = Stored {
                 partition,
-                offset: batch.offset_of(&record).get(),
+                offset,
                 time: batch.timestamp_of(&record).0,
                 key: record.key.map(<[u8]>::to_vec),
                 value: record.value.map(<[u8]>::to_vec),
                 headers: headers.collect(),
-            });
+            };
+            memory += stored.memory();
+            if memory > READ_MEMORY_BYTES && !records.is_empty() {
+                end = offset;
+                break;
+            }
+            records.push(stored);
         }
         Ok(())
     })?;
-    records.retain(|record| record.offset >= from);
     Ok((end > from).then_some((records, end)))
 }

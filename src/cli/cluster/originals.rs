@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::CommandError;
-use super::letters::{Letter, Stored, is_refused_with, read};
+use super::letters::{Letter, READ_MEMORY_BYTES, Stored, is_refused_with, read};
 use super::nodes::{Cluster, EARLIEST, Place, Topic};
 use crate::client::ClientError;
 use crate::protocol::ErrorCode;
@@ -94,7 +94,10 @@ impl Originals {
         if self.records.len() == REMEMBERED_MAX {
             self.records.clear();
         }
-        self.records.insert(place, records);
+        // Only a read of one large record takes more.
+        if records.iter().map(Stored::memory).sum::<usize>() <= READ_MEMORY_BYTES {
+            self.records.insert(place, records);
+        }
         Ok(record)
     }
 

@@ -217,6 +217,11 @@ def letters(me):
     me.post("letters/purge", 400, topic="orders")
     assert me.post("letters/purge", topic="dlq.orders")["deleted"] == 1
     assert me.get("letters/show", topic="dlq.orders")["letters"] == []
+    # A batch of them takes more memory than one read may.
+    headers = [(f"__dlq.errors.{name}", value) for name, value in origin.items()] + [("h", None)] * 2000
+    produce("dlq.orders", [dict(headers=headers)] * 100, **{"linger.ms": 1000})
+    shown = me.get("letters/show", topic="dlq.orders", limit=500)["letters"]
+    assert [it["letter"] for it in shown] == [f"0:{n}" for n in range(1, 101)]
 
 
 def daily_work():
