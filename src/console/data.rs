@@ -54,6 +54,11 @@ impl View {
         })
     }
 
+    /// The beginning of a text from a record.
+    pub fn text<'a>(&self, text: &'a str) -> &'a str {
+        &text[..text.floor_char_boundary(self.room)]
+    }
+
     /// All headers of a record share the room of one value.
     pub fn headers(&self, record: &Stored) -> Value {
         let room = self.room / record.headers.len().max(1);

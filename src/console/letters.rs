@@ -71,12 +71,12 @@ fn row(view: &View, letter: &Letter) -> Value {
     json!({
         "letter": position_text((record.partition, record.offset)),
         "time": record.time,
-        "group": letter.group,
-        "topic": letter.topic,
+        "group": view.text(&letter.group),
+        "topic": view.text(&letter.topic),
         "partition": letter.partition,
         "offset": letter.offset,
         "deliveries": letter.deliveries,
-        "cause": letter.cause,
+        "cause": letter.cause.as_deref().map(|it| view.text(it)),
         "key": view.data(record.key.as_deref()),
         "value": view.data(record.value.as_deref()),
     })

@@ -222,6 +222,9 @@ def letters(me):
     produce("dlq.orders", [dict(headers=headers)] * 100, **{"linger.ms": 1000})
     shown = me.get("letters/show", topic="dlq.orders", limit=500)["letters"]
     assert [it["letter"] for it in shown] == [f"0:{n}" for n in range(1, 101)]
+    produce("dlq.orders", [dict(headers=headers + [("__dlq.errors.message", "x" * 100_000)])])
+    (letter,) = me.get("letters/show", topic="dlq.orders", limit=64, **{"from": "0:101"})["letters"]
+    assert len(letter["cause"]) == 1 << 14
 
 
 def daily_work():
