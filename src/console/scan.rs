@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use crate::base::limits::{CONSOLE_HEADERS_MAX, CONSOLE_SCAN_BYTES_MAX, CONSOLE_SCAN_MS_MAX};
 use crate::cli::cluster::CommandError;
 use crate::cli::cluster::consume::{each_batch, fetch_up_to};
-use crate::cli::cluster::letters::Stored;
+use crate::cli::cluster::letters::{HEADER_BYTES, Stored};
 use crate::cli::cluster::nodes::{Cluster, Topic};
 use crate::protocol::records::{BatchView, Record};
 
@@ -229,6 +229,9 @@ impl<'a> Scan<'a> {
                 && let Some(oldest) = window.found.pop_front()
             {
                 window.start = oldest.offset + 1;
+            } else {
+                // Empty headers take far more memory than bytes in a batch.
+                self.bytes += record.headers.len().min(CONSOLE_HEADERS_MAX) * HEADER_BYTES;
             }
             let headers = record.headers.iter().take(CONSOLE_HEADERS_MAX);
             let headers = headers.map(|it| (it.key.to_vec(), it.value.map(<[u8]>::to_vec)));

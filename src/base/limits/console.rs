@@ -26,7 +26,8 @@ pub const CONSOLE_GROUPS_MAX: usize = 2_000;
 /// The partitions whose records one request reads. Their offsets must fit into an address.
 pub const CONSOLE_PARTITIONS_MAX: usize = 500;
 
-/// The decompressed bytes after which a search for records stops. No single batch may be larger.
+/// The decompressed bytes after which a search for records stops, with the memory of the headers that it has found. No
+/// single batch may be larger.
 pub const CONSOLE_SCAN_BYTES_MAX: usize = 32 << 20;
 
 /// The time after which a request begins no further fetch, to search records or to find their age.
