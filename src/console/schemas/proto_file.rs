@@ -25,6 +25,8 @@ pub struct Field {
     pub name: String,
     /// The name of the type. For a map, that of its values.
     pub kind: String,
+    /// The message or the enum of that name, if the file has it.
+    pub scope: Option<usize>,
     /// The type of the keys of a map.
     pub key: Option<String>,
     pub is_repeated: bool,
@@ -37,11 +39,19 @@ impl File {
             package: String::new(),
         };
         file.block(&mut Tokens(text), 0, 0)?;
+        // A name may take thousands of steps, so no value of a record resolves one.
+        for at in 0..file.scopes.len() {
+            let mut fields = std::mem::take(&mut file.scopes[at].fields);
+            for field in fields.values_mut() {
+                field.scope = file.resolve(at, &field.kind);
+            }
+            file.scopes[at].fields = fields;
+        }
         Some(file)
     }
 
     /// The message or the enum that a name means in a scope. `None` for a type of another file.
-    pub fn resolve(&self, scope: usize, name: &str) -> Option<usize> {
+    fn resolve(&self, scope: usize, name: &str) -> Option<usize> {
         let within = |scope: usize, name: &str| {
             let mut parts = name.split('.');
             parts.try_fold(scope, |at, part| self.scopes[at].names.get(part).copied())
@@ -112,11 +122,11 @@ impl File {
             [kind, name, "=", number] => (false, None, kind, name, number),
             _ => return None,
         };
-        // Each value looks its type up.
         (kind.len() <= CONSOLE_TYPE_NAME_BYTES_MAX).then_some(())?;
         let field = Field {
             name: name.to_owned(),
             kind: kind.to_owned(),
+            scope: None,
             key: key.map(str::to_owned),
             is_repeated,
         };

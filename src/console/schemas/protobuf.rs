@@ -14,6 +14,9 @@ enum Wire<'a> {
     Fixed32([u8; 4]),
 }
 
+/// The name of a type, and its scope if the file has it.
+type Kind<'f> = (&'f str, Option<usize>);
+
 const VARINT: u64 = 0;
 const FIXED_64: u64 = 1;
 const BYTES: u64 = 2;
@@ -73,6 +76,7 @@ impl Message<'_> {
                         let unknown = Field {
                             name: number.to_string(),
                             kind: String::new(),
+                            scope: None,
                             key: None,
                             is_repeated: values.len() > 1,
                         };
@@ -86,7 +90,7 @@ impl Message<'_> {
 
     fn field(self, field: &Field, values: &[Wire<'_>], d: &mut Decoder<'_>) -> Option<()> {
         d.field(&field.name)?;
-        let (kind, mut all) = (&*field.kind, values.iter());
+        let (kind, mut all) = ((&*field.kind, field.scope), values.iter());
         match &field.key {
             Some(key) => d.object(|d| all.try_for_each(|it| self.entry(key, kind, *it, d))),
             None if field.is_repeated => {
@@ -97,7 +101,13 @@ impl Message<'_> {
     }
 
     /// An entry of a map is a message with the key and the value. It may omit a default.
-    fn entry(self, key_kind: &str, kind: &str, entry: Wire<'_>, d: &mut Decoder<'_>) -> Option<()> {
+    fn entry(
+        self,
+        key_kind: &str,
+        kind: Kind<'_>,
+        entry: Wire<'_>,
+        d: &mut Decoder<'_>,
+    ) -> Option<()> {
         let Wire::Bytes(bytes) = entry else {
             return None;
         };
@@ -108,7 +118,11 @@ impl Message<'_> {
             None if key_kind == "string" => String::new(),
             number => {
                 let mut key = Decoder::new(&[], usize::MAX);
-                self.value(key_kind, number.unwrap_or(Wire::Varint(0)), &mut key)?;
+                self.value(
+                    (key_kind, None),
+                    number.unwrap_or(Wire::Varint(0)),
+                    &mut key,
+                )?;
                 key.finish()?
             }
         };
@@ -120,17 +134,13 @@ impl Message<'_> {
     }
 
     /// Numbers may be packed: many in one value.
-    fn elements(self, kind: &str, value: Wire<'_>, d: &mut Decoder<'_>) -> Option<()> {
+    fn elements(self, kind: Kind<'_>, value: Wire<'_>, d: &mut Decoder<'_>) -> Option<()> {
         let is_enum = |at: usize| self.file.scopes[at].symbols.is_some();
-        let packed = match kind {
+        let packed = match kind.0 {
             "double" | "fixed64" | "sfixed64" => Some(FIXED_64),
             "float" | "fixed32" | "sfixed32" => Some(FIXED_32),
             "bool" | "int32" | "int64" | "uint32" | "uint64" | "sint32" | "sint64" => Some(VARINT),
-            _ => self
-                .file
-                .resolve(self.scope, kind)
-                .is_some_and(is_enum)
-                .then_some(VARINT),
+            _ => kind.1.is_some_and(is_enum).then_some(VARINT),
         };
         let (Some(wire_type), Wire::Bytes(bytes)) = (packed, value) else {
             d.element()?;
@@ -144,8 +154,8 @@ impl Message<'_> {
         Some(())
     }
 
-    fn value(self, kind: &str, value: Wire<'_>, d: &mut Decoder<'_>) -> Option<()> {
-        let scope = self.file.resolve(self.scope, kind);
+    fn value(self, kind: Kind<'_>, value: Wire<'_>, d: &mut Decoder<'_>) -> Option<()> {
+        let (kind, scope) = kind;
         match (value, kind) {
             (Wire::Varint(it), "bool") => d.value(it != 0),
             (Wire::Varint(it), "sint32" | "sint64") => d.value(zigzag(it)),
