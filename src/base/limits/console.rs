@@ -26,7 +26,8 @@ pub const CONSOLE_GROUPS_MAX: usize = 2_000;
 /// The partitions whose records one request reads. Their offsets must fit into an address.
 pub const CONSOLE_PARTITIONS_MAX: usize = 500;
 
-/// The decompressed bytes after which a search for records stops. No single batch may be larger.
+/// The decompressed bytes after which a search for records stops, with the memory of the headers that it has found. No
+/// single batch may be larger.
 pub const CONSOLE_SCAN_BYTES_MAX: usize = 32 << 20;
 
 /// The time after which a request begins no further fetch, to search records or to find their age.
@@ -55,3 +56,10 @@ pub const CONSOLE_NESTING_MAX: usize = 64;
 
 /// The full name of a type in a schema. Names are copied or compared for each use.
 pub const CONSOLE_TYPE_NAME_BYTES_MAX: usize = 500;
+
+/// The text of a schema. A registry stores each in one record. Parsed JSON may take a hundred times the memory of its text.
+pub const CONSOLE_SCHEMA_BYTES_MAX: usize = 1 << 20;
+
+/// The assigned partitions that are read for all members of a group. Each has a copy of its topic's name, and the
+/// members choose names and numbers.
+pub const ASSIGNED_PARTITIONS_SHOWN_MAX: usize = 200_000;

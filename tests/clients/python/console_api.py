@@ -171,6 +171,7 @@ def settings(me):
     me.post("settings", 400, topic="orders", settings={"segment.bytes": "1"})
     me.post("settings", 400, topik="orders", settings={"min.insync.replicas": "1"})
     me.post("settings", 400, settings={"no.such.setting": "1"})
+    me.post("settings", 400, settings={"long." * 200_000: "1"})
     me.post("settings", settings={"message.max.bytes": "2MB"})
     assert setting("message.max.bytes", node=me.get("session")["node"]) == ("2000000", "cluster", "1048588")
 
@@ -216,6 +217,14 @@ def letters(me):
     me.post("letters/purge", 400, topic="orders")
     assert me.post("letters/purge", topic="dlq.orders")["deleted"] == 1
     assert me.get("letters/show", topic="dlq.orders")["letters"] == []
+    # A batch of them takes more memory than one read may.
+    headers = [(f"__dlq.errors.{name}", value) for name, value in origin.items()] + [("h", None)] * 2000
+    produce("dlq.orders", [dict(headers=headers)] * 100, **{"linger.ms": 1000})
+    shown = me.get("letters/show", topic="dlq.orders", limit=500)["letters"]
+    assert [it["letter"] for it in shown] == [f"0:{n}" for n in range(1, 101)]
+    produce("dlq.orders", [dict(headers=headers + [("__dlq.errors.message", "x" * 100_000)])])
+    (letter,) = me.get("letters/show", topic="dlq.orders", limit=64, **{"from": "0:101"})["letters"]
+    assert len(letter["cause"]) == 1 << 14
 
 
 def daily_work():
