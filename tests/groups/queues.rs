@@ -400,3 +400,19 @@ fn a_consumer_group_skips_overdue_records_only_without_members() {
     queue.await_commit(GROUP, 4);
     assert_eq!(queue.letters(), [1, 2, 3]);
 }
+
+/// A compacted topic refuses letters without a key.
+#[test]
+fn old_records_wait_for_a_topic_that_refuses_their_letters() {
+    let mut queue = Queue::start(("cleanup.policy", "compact"));
+    queue.reset(0);
+    queue.produce_at(&[(now_ms() - HOUR_MS, None); 3]);
+    queue.set(AFTER_MS, "1000");
+    wait_for("the warning", LIMIT, || {
+        queue.broker.log().find("dead letters wait for their topic")
+    });
+    assert_eq!(queue.start_offset(), 0);
+    queue.admin.configure(2, LETTERS, "cleanup.policy", None);
+    queue.await_start(3);
+    assert_eq!(queue.letters(), [0, 1, 2]);
+}

@@ -26,7 +26,7 @@ use crate::shard::shares::outbox::{Outbox, Sent};
 use crate::shard::shares::served::Served;
 use crate::shard::timer::sleep;
 use crate::share_partition::dead_letter::{Origin, dead_letters};
-use crate::share_partition::{Span, Undeliverable};
+use crate::share_partition::{Cause, Span, Undeliverable};
 
 /// All brokers with dead-letter queues have this version.
 const CREATE_TOPICS_VERSION: i16 = 7;
@@ -35,7 +35,8 @@ const CREATE_TOPICS_VERSION: i16 = 7;
 enum Failure {
     /// The records wait for the next attempt.
     Passing(String),
-    /// The records up to this offset are archived without a letter, as in Kafka. They would stop the group for good.
+    /// The records up to this offset are archived without a letter, as in Kafka, if [`may_drop`] agrees. They would stop the
+    /// group for good.
     Lasting(Offset, String),
 }
 
@@ -78,14 +79,14 @@ pub async fn write_all(shard: Rc<Shard>, served: Rc<Served>, mut outbox: Outbox)
         }
         let (done, counter) = match write_some(&shard, &served, &mut outbox, &waiting).await {
             Ok(done) => (done, &shard.metrics.dead_letters),
-            Err(Failure::Lasting(last, why)) => {
+            Err(Failure::Lasting(last, why)) if may_drop(&shard, &served, &waiting) => {
                 tracing::warn!(
                     group, %partition, first = %waiting[0].span.first, %last,
                     "records are archived without dead letters: {why}"
                 );
                 (up_to(&waiting, last), &shard.metrics.dropped_dead_letters)
             }
-            Err(Failure::Passing(why)) => {
+            Err(Failure::Passing(why) | Failure::Lasting(_, why)) => {
                 if pause_ms == DEAD_LETTER_RETRY_MS_MAX {
                     tracing::warn!(group, %partition, "dead letters wait for their topic: {why}");
                 }
@@ -104,6 +105,15 @@ pub async fn write_all(shard: Rc<Shard>, served: Rc<Served>, mut outbox: Outbox)
     served.outbox.set(Some(outbox));
     served.is_archiving.set(false);
     served.keeper.ring();
+}
+
+/// False if records that were given up for their age must wait for the group's topic. No consumer has refused them, and the
+/// search for old records would go on to drop the whole partition.
+fn may_drop(shard: &Shard, served: &Served, waiting: &[Undeliverable]) -> bool {
+    let is_old =
+        |run: &Undeliverable| matches!(run.cause, Cause::Expired | Cause::RejectedOrExpired);
+    let settings = shard.share_settings(&served.key.group);
+    !settings.rules.has_dead_letters || !waiting.iter().any(is_old)
 }
 
 /// Waits until the share coordinator has all changes, or the share-partition is closed.
