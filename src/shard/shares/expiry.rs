@@ -119,7 +119,11 @@ fn visit(shard: &Rc<Shard>, member: &Arc<Member>, partition: TopicPartition, aft
         let young = ShareOffsetReset::ByDurationMs(after_ms);
         if let Ok(young) = keeper::first_offset(&shard, partition, young).await {
             let mut next = Offset::ZERO;
-            while let Some(reached) = give_up_some(&shard, &served, &member, next..young).await {
+            // A move of a backlog takes long, and an operator must be able to stop it.
+            let settings = || shard.share_settings(&member.group);
+            while settings().group.dead_letter_after_ms == Some(after_ms)
+                && let Some(reached) = give_up_some(&shard, &served, &member, next..young).await
+            {
                 next = reached;
                 yield_to_io().await;
             }
