@@ -69,9 +69,11 @@ impl Destination {
         TopicPartition { topic, partition }
     }
 
-    /// The most bytes of a batch.
+    /// The most bytes of a batch. It must also fit in a segment.
     pub fn bytes_max(&self) -> usize {
-        usize::try_from(self.topic.config.max_message_bytes).unwrap_or(0)
+        let config = &self.topic.config;
+        let of_messages = usize::try_from(config.max_message_bytes).unwrap_or(0);
+        of_messages.min(config.segment_bytes as usize)
     }
 
     /// Appends a batch with `acks=all`. Returns the error and the log append time of the response.
