@@ -6,7 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::leave_group_request::MemberIdentity;
 use kafka_protocol::messages::{
-    AlterShareGroupOffsetsRequest, LeaveGroupRequest, MetadataRequest,
+    AlterShareGroupOffsetsRequest, DeleteGroupsRequest, LeaveGroupRequest, MetadataRequest,
     ReadShareGroupStateSummaryRequest, ShareFetchRequest,
     alter_share_group_offsets_request as alter, read_share_group_state_summary_request as summary,
     share_fetch_request as share,
@@ -415,4 +415,34 @@ fn old_records_wait_for_a_topic_that_refuses_their_letters() {
     queue.admin.configure(2, LETTERS, "cleanup.policy", None);
     queue.await_start(3);
     assert_eq!(queue.letters(), [0, 1, 2]);
+}
+
+/// The dead-letter partition still knows the last batch, but that says nothing about the records before it.
+#[test]
+fn a_consumer_group_without_its_progress_skips_no_record_without_a_letter() {
+    let ledger = "ringlog-dead-letters workers";
+    let mut queue = Queue::start(SMALL_BATCHES);
+    queue.produce_at(&[(now_ms() - HOUR_MS, None); 5]);
+    wait_for("a commit", LIMIT, || {
+        (commit(&mut queue.admin, GROUP, JOBS, 4, "") == 0).then_some(())
+    });
+    queue.set("ringlog.deadletterqueue.skip.enable", "true");
+    queue.set(AFTER_MS, "1000");
+    queue.await_commit(GROUP, 5);
+    queue.admin.configure(32, GROUP, AFTER_MS, None);
+    queue.kill_and_restart();
+    let delete = DeleteGroupsRequest::default().with_groups_names(vec![group_id(ledger)]);
+    wait_for("the deletion", LIMIT, || {
+        (queue.admin.call(2, &delete).results[0].error_code == 0).then_some(())
+    });
+    wait_for("a commit", LIMIT, || {
+        (commit(&mut queue.admin, GROUP, JOBS, 0, "") == 0).then_some(())
+    });
+    queue.set(AFTER_MS, "1000");
+    queue.await_commit(ledger, 5);
+    // The next letter follows the decision about the earlier records.
+    queue.produce(1);
+    queue.await_letter(1, 0);
+    assert_eq!(offset(&mut queue.admin, GROUP, JOBS), Ok(0));
+    assert_eq!(queue.letters(), [4, 5]);
 }

@@ -173,12 +173,21 @@ impl Watched {
         let (Some(hosted), Some(to)) = (hosted, to) else {
             return Ok(());
         };
-        let progress = Progress::resume(self.progress, self.committed);
+        let mut progress = Progress::resume(self.progress, self.committed);
         let Some(old) = old_span(shard, &hosted, progress.end, after_ms).await else {
             return Ok(());
         };
-        let mut end = self.catch_up(shard, &hosted, &to).await?;
-        if end <= progress.end {
+        let found = self.catch_up(shard, &hosted, &to).await?;
+        let mut end = found.last.next();
+        if end > progress.end {
+            // The stored progress may be lost, and the group reset. It must not skip the records before these letters then.
+            let before = Span::new(old.first, found.first.plus(-1));
+            if old.first < found.first
+                && !has_no_records(shard, &hosted, &key.group, before, &to).await
+            {
+                progress.first = found.first;
+            }
+        } else {
             let (batch, next) = letters(shard, &hosted, &key.group, old, &to).await?;
             let count = batch.record_count() as u64;
             let sent = match batch.is_empty() {
@@ -187,7 +196,7 @@ impl Watched {
             };
             end = match sent {
                 Sent::Written => next,
-                Sent::InDoubt => self.catch_up(shard, &hosted, &to).await?,
+                Sent::InDoubt => self.catch_up(shard, &hosted, &to).await?.last.next(),
                 Sent::Failed(error) => {
                     return Err(io::Error::other(dead_letters::refusal(error, &topic.name)));
                 }
@@ -200,19 +209,21 @@ impl Watched {
         Ok(())
     }
 
-    /// Makes the outbox ready. Returns the offset after the letters that it has found, or 0.
+    /// Makes the outbox ready. Returns the offsets of the letters that it has found. Without any, they end before 0.
     async fn catch_up(
         &mut self,
         shard: &Rc<Shard>,
         hosted: &Hosted,
         to: &Destination,
-    ) -> io::Result<Offset> {
-        if self.outbox.is_ready(to) {
-            return Ok(Offset::ZERO);
-        }
-        let last = self.outbox.catch_up(shard, to).await?.into_iter().max();
+    ) -> io::Result<Span> {
+        let named = match self.outbox.is_ready(to) {
+            true => Vec::new(),
+            false => self.outbox.catch_up(shard, to).await?,
+        };
         let log_end = hosted.state.borrow().offsets().log_end;
-        Ok(last.map_or(Offset::ZERO, |last| last.next().min(log_end)))
+        let first = named.iter().min().map_or(Offset::ZERO, |it| *it);
+        let end = named.iter().max().map_or(Offset::ZERO, |it| it.next());
+        Ok(Span::new(first.min(log_end), end.min(log_end).plus(-1)))
     }
 }
 
@@ -249,6 +260,18 @@ async fn old_span(shard: &Rc<Shard>, hosted: &Hosted, from: Offset, after_ms: i6
     let young = keeper::first_offset(shard, hosted.id, ShareOffsetReset::ByDurationMs(after_ms));
     let end = young.await.ok()?.min(offsets.last_stable);
     (from < end).then(|| Span::new(from, end.plus(-1)))
+}
+
+/// True if one read shows that no offset of a span needs a letter.
+async fn has_no_records(
+    shard: &Shard,
+    hosted: &Rc<Hosted>,
+    group: &Arc<str>,
+    span: Span,
+    to: &Destination,
+) -> bool {
+    let found = letters(shard, hosted, group, span, to).await;
+    found.is_ok_and(|(batch, next)| batch.is_empty() && next > span.last)
 }
 
 /// The letters for the first records of a span, and the offset after them. The batch is empty if these offsets have no records.
