@@ -9,7 +9,7 @@ use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::base::limits::DEAD_LETTER_READ_BYTES_MAX;
+use crate::base::limits::{DEAD_LETTER_READ_BYTES_MAX, STRING_BYTES_MAX};
 use crate::base::{MonoMs, Offset, TopicPartition};
 use crate::io::blocking;
 use crate::io::executor::yield_to_io;
@@ -59,6 +59,10 @@ impl Overdue {
 
     /// Writes the letters for all overdue records. Each round has one batch for each partition.
     pub async fn visit(&mut self, shard: &Rc<Shard>) -> Result<(), String> {
+        // No response could name such a group, so ListGroups would fail for everybody.
+        if self.ledger.len() > STRING_BYTES_MAX {
+            return Err("the name of the group is too long".to_owned());
+        }
         let began = shard.now().mono;
         loop {
             let settings = shard.share_settings(&self.group);
