@@ -21,8 +21,8 @@ use crate::shard::Shard;
 use crate::shard::coordinators::route::{ask, find_coordinator};
 use crate::shard::shares::destination::error_of;
 
-/// The version of both requests.
-const VERSION: i16 = 8;
+/// The version of both requests. It has the ids of topics, and all brokers with dead-letter queues know it.
+const VERSION: i16 = 10;
 
 /// Offsets with their metadata.
 pub type Offsets = BTreeMap<TopicPartition, (Offset, Arc<str>)>;
@@ -84,10 +84,7 @@ async fn fetch_at(
     )?;
     let mut all = Offsets::new();
     for fetched in response.groups.iter().flat_map(|it| &it.topics) {
-        let Some(topic) = image.topic(fetched.name).map(|it| it.id) else {
-            continue;
-        };
-        let partitions = fetched.partitions.iter();
+        let (topic, partitions) = (fetched.topic_id, fetched.partitions.iter());
         for it in partitions.filter(|it| it.error_code == 0 && it.committed_offset >= 0) {
             let partition = PartitionIndex(it.partition_index);
             let value = (

@@ -63,6 +63,9 @@ impl Overdue {
         if self.ledger.len() > STRING_BYTES_MAX {
             return Err("the name of the group is too long".to_owned());
         }
+        if shard.image().share_version() < 2 {
+            return Err("the feature share.version is not 2".to_owned());
+        }
         let began = shard.now().mono;
         loop {
             let settings = shard.share_settings(&self.group);
@@ -70,9 +73,12 @@ impl Overdue {
                 return Ok(());
             };
             // A share group has no offsets, and a coordinator that moves is no reason for a warning.
-            let committed = offsets::fetch(shard, &self.group, false).await;
-            let Ok(committed) = committed else {
-                return Ok(());
+            let committed = match offsets::fetch(shard, &self.group, false).await {
+                Ok(committed) => committed,
+                Err(ErrorCode::GroupAuthorizationFailed) => {
+                    return Err("the brokers may not read the offsets of the group".to_owned());
+                }
+                Err(_) => return Ok(()),
             };
             self.follow(shard, &committed);
             if self.partitions.is_empty() {
