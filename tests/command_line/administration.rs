@@ -129,3 +129,32 @@ fn log_finds_partitions_and_decodes_offsets() {
         assert!(all.contains(part), "{part} is not in\n{all}");
     }
 }
+
+#[test]
+fn lists_leave_out_only_what_the_user_may_not_see() {
+    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let options = Options::quick_groups()
+        .set("authorizer.class.name", authorizer)
+        .set("allow.everyone.if.no.acl.found", "true");
+    let broker = Broker::start_kind(Kind::Ringlog, options);
+    for (line, part) in [
+        ("topic create jobs", ""),
+        (
+            "topic create dlq.jobs errors.deadletterqueue.group.enable=true",
+            "",
+        ),
+        ("group reset secret --topic jobs --to latest --yes", ""),
+        ("acl add --user ANONYMOUS --allow read --topic jobs", ""),
+        ("acl add --user bob --allow read --group secret", ""),
+        ("topic", "\njobs "),
+        ("topic jobs", "LEADER"),
+        ("group", "\nsecret "),
+        ("dlq", "\ndlq.jobs "),
+    ] {
+        let said = run(&broker, line, "");
+        assert!(
+            said.ends_with("\n0") && said.contains(part),
+            "{line}: {said}"
+        );
+    }
+}

@@ -196,6 +196,22 @@ pub fn describe(
     Ok(described.collect::<Result<_, _>>()?)
 }
 
+/// The same, with `None` for each resource whose settings the user may not read.
+pub fn describe_visible(
+    cluster: &mut Cluster,
+    resources: &[Resource<'_>],
+    names: Option<&[&str]>,
+) -> Result<Vec<Option<Vec<Setting>>>, CommandError> {
+    let mut visible = Vec::new();
+    for described in describe_each(cluster, resources, names)? {
+        visible.push(match described {
+            Err(ClientError::Refused { why, .. }) if why.contains("_AUTHORIZATION_FAILED") => None,
+            described => Some(described?),
+        });
+    }
+    Ok(visible)
+}
+
 /// The same, but a refusal concerns only its resource.
 pub fn describe_each(
     cluster: &mut Cluster,
@@ -235,12 +251,13 @@ pub fn describe_each(
     described.collect::<Option<_>>().ok_or_else(missing)
 }
 
-/// The settings of a topic that are its own.
+/// The settings of a topic that are its own. None for a user who may not read them.
 pub fn overrides(
     cluster: &mut Cluster,
     resource: Resource<'_>,
 ) -> Result<Vec<Setting>, CommandError> {
-    let mut settings = describe(cluster, &[resource], None)?.remove(0);
+    let settings = describe_visible(cluster, &[resource], None)?.remove(0);
+    let mut settings = settings.unwrap_or_default();
     settings.retain(|setting| setting.source == TOPIC_SOURCE);
     Ok(settings)
 }

@@ -82,7 +82,7 @@ pub fn run(args: &GroupArgs) -> Result<ExitCode, CommandError> {
 
 fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
     let groups = cluster.groups()?;
-    let committed = cluster.committed(&groups)?;
+    let committed = cluster.visible_committed(&groups)?;
     let topics = cluster.topics()?;
     let read = committed.values().flat_map(BTreeMap::keys);
     let read: BTreeSet<&str> = read.map(|(topic, _)| topic.as_str()).collect();
@@ -97,7 +97,7 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
             Cell::text(&group.name),
             Cell::text(group.state.to_lowercase()),
             Cell::text(group.kind.to_lowercase()),
-            Cell::Count(offsets.map_or(0, |offsets| offsets.len() as i64)),
+            offsets.map_or(Cell::None, |offsets| Cell::Count(offsets.len() as i64)),
             lags.map_or(Cell::None, |lags| Cell::Count(lags.values().sum())),
         ])
     };

@@ -6,7 +6,7 @@ use std::ops::Range;
 use clap::Args;
 
 use super::CommandError;
-use super::config::{Resource, describe};
+use super::config::{Resource, Setting, describe, describe_visible};
 use super::consume::{each_batch, fetch};
 use super::nodes::{Cluster, EARLIEST, LATEST, Topic};
 use super::topic::delete_before;
@@ -142,10 +142,15 @@ pub fn list(cluster: &mut Cluster) -> Result<Vec<Queue>, CommandError> {
         found => found?,
     };
     let topics = cluster.topics()?;
-    let names: Vec<&str> = topics.iter().map(|topic| &*topic.name).collect();
-    let takers = topics.iter().zip(take_letters(cluster, &names)?);
+    let resources: Vec<_> = topics.iter().map(|it| Resource::Topic(&it.name)).collect();
+    let described = describe_visible(cluster, &resources, Some(&[ENABLE]))?;
     let mut queues = Vec::new();
-    for (topic, _) in takers.filter(|it| it.1) {
+    for (topic, settings) in topics.iter().zip(described) {
+        // For a user who may not read its settings, the word of a group counts.
+        let is_named = groups.contains_key(&topic.name);
+        if !settings.as_deref().map_or(is_named, takes_letters) {
+            continue;
+        }
         queues.push(Queue {
             topic: topic.name.clone(),
             letters: Some(Extent::of(cluster, topic)?),
@@ -161,12 +166,9 @@ pub fn list(cluster: &mut Cluster) -> Result<Vec<Queue>, CommandError> {
     Ok(queues)
 }
 
-/// For each topic, true if it is a dead-letter topic.
-fn take_letters(cluster: &mut Cluster, topics: &[&str]) -> Result<Vec<bool>, CommandError> {
-    let resources: Vec<_> = topics.iter().map(|name| Resource::Topic(name)).collect();
-    let described = describe(cluster, &resources, Some(&[ENABLE]))?;
-    let values = described.iter().map(|it| it.first()?.value.as_deref());
-    Ok(values.map(|value| value == Some("true")).collect())
+/// True for the setting [`ENABLE`] of a dead-letter topic.
+fn takes_letters(settings: &[Setting]) -> bool {
+    settings.first().and_then(|it| it.value.as_deref()) == Some("true")
 }
 
 /// The groups that name each dead-letter topic. A group may have settings before it has members.
@@ -185,9 +187,12 @@ fn groups_by_topic(cluster: &mut Cluster) -> Result<BTreeMap<String, Vec<String>
     let mut names: Vec<&str> = names.collect();
     names.sort_unstable();
     let resources: Vec<_> = names.iter().map(|name| Resource::Group(name)).collect();
-    let described = describe(cluster, &resources, Some(&[NAME]))?;
+    let described = describe_visible(cluster, &resources, Some(&[NAME]))?;
     for (group, settings) in names.into_iter().zip(described) {
-        let topic = settings.into_iter().find_map(|setting| setting.value);
+        let topic = settings
+            .into_iter()
+            .flatten()
+            .find_map(|setting| setting.value);
         if let Some(topic) = topic.filter(|it| !it.is_empty()) {
             found.entry(topic).or_default().push(group.to_owned());
         }
@@ -262,7 +267,8 @@ pub fn purge(cluster: &mut Cluster, name: &str, plan: &Extent) -> Result<(), Com
 
 fn dead_letter_topic(cluster: &mut Cluster, name: &str) -> Result<Topic, CommandError> {
     let topic = cluster.topic(name)?;
-    match take_letters(cluster, &[name])? == [true] {
+    let settings = describe(cluster, &[Resource::Topic(name)], Some(&[ENABLE]))?.concat();
+    match takes_letters(&settings) {
         true => Ok(topic),
         false => Err(CommandError::Usage(format!(
             "{name} is no dead-letter topic: `ringlog topic trim` deletes the records of any topic"

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 
-use super::config::{Resource, alter, describe, overrides};
+use super::config::{Resource, Setting, alter, describe_visible, overrides};
 use super::groups::{Group, lag, lags_by_topic};
 use super::nodes::{Cluster, EARLIEST, LATEST, Place, Topic};
 use super::table::{Cell, Table};
@@ -191,12 +191,11 @@ fn retention(
     topics: &[Topic],
 ) -> Result<BTreeMap<String, i64>, CommandError> {
     let resources: Vec<_> = topics.iter().map(|it| Resource::Topic(&it.name)).collect();
-    let described = describe(cluster, &resources, Some(&["retention.ms"]))?;
-    let value =
-        |settings: Vec<super::config::Setting>| settings.first()?.value.as_ref()?.parse().ok();
+    let described = describe_visible(cluster, &resources, Some(&["retention.ms"]))?;
+    let value = |settings: Vec<Setting>| settings.first()?.value.as_ref()?.parse().ok();
     let values = topics.iter().zip(described);
     Ok(values
-        .filter_map(|(topic, settings)| Some((topic.name.clone(), value(settings)?)))
+        .filter_map(|(topic, settings)| Some((topic.name.clone(), value(settings?)?)))
         .collect())
 }
 
@@ -401,7 +400,7 @@ fn delete(
         cluster.offsets([&topic], LATEST)?,
     );
     let groups = cluster.groups()?;
-    let committed = cluster.committed(&groups)?;
+    let committed = cluster.visible_committed(&groups)?;
     let reads = |group: &&Group| {
         let offsets = committed.get(&group.name);
         offsets.is_some_and(|offsets| offsets.keys().any(|(topic, _)| topic == name))

@@ -30,7 +30,7 @@ impl Snapshot {
     pub fn take(cluster: &mut Cluster) -> Result<Snapshot, ClientError> {
         let topics = cluster.topics()?;
         let groups = cluster.groups()?;
-        let committed = cluster.committed(&groups)?;
+        let committed = cluster.visible_committed(&groups)?;
         Ok(Snapshot {
             ends: cluster.offsets(&topics, LATEST)?,
             at: Instant::now(),
