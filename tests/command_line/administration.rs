@@ -158,3 +158,14 @@ fn lists_leave_out_only_what_the_user_may_not_see() {
         );
     }
 }
+
+#[test]
+fn a_position_before_the_oldest_record_is_that_record() {
+    let broker = start();
+    let run = |line: &str| run(&broker, line, "");
+    run("topic trim jobs --before 2 --yes");
+    assert_eq!(run("consume jobs --from 0"), "c\n0");
+    assert_eq!(run("consume jobs --from 99999d-ago"), "c\n0");
+    let said = run("group reset shop --topic jobs --to 0 --json");
+    assert!(said.contains(r#""new_offset":2,"#), "{said}");
+}

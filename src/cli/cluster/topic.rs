@@ -366,7 +366,7 @@ pub fn delete_before(
     Ok(())
 }
 
-/// The offset of a position in each partition of a topic. It is the end if the position is after the last record.
+/// The offset of a position in each partition of a topic. It is never before the start or after the end.
 pub fn positions(
     cluster: &mut Cluster,
     topic: &Topic,
@@ -376,8 +376,14 @@ pub fn positions(
     let found = match position {
         Position::Latest => return Ok(ends),
         Position::Earliest => cluster.offsets([topic], EARLIEST)?,
-        Position::Time(ms) => cluster.offsets([topic], ms)?,
-        Position::Offset(offset) => ends.keys().cloned().map(|place| (place, offset)).collect(),
+        // Negative timestamps have meanings of their own.
+        Position::Time(ms) => cluster.offsets([topic], ms.max(0))?,
+        Position::Offset(offset) => {
+            let starts = cluster.offsets([topic], EARLIEST)?.into_iter();
+            starts
+                .map(|(place, start)| (place, offset.max(start)))
+                .collect()
+        }
     };
     for (place, end) in &mut ends {
         match found.get(place) {
