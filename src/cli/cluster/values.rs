@@ -61,7 +61,17 @@ pub fn setting(text: &str) -> Result<(String, String), CommandError> {
         _ if name.ends_with(".bytes") => &SIZES,
         _ => &[],
     };
-    let number = with_unit(value, units).map(|number| number.to_string());
+    // As milliseconds or bytes, `retention=7` or `size=10` would delete all records.
+    let is_bare = value.parse::<u64>().is_ok_and(|number| number > 0);
+    if is_bare && short.is_some() && name.starts_with("retention.") {
+        let why = format!("{text}: add a unit, as in retention=7d or size=10GB");
+        return Err(CommandError::Usage(why));
+    }
+    let number = match value {
+        "forever" if ["retention.ms", "log.retention.ms"].contains(&name) => Some(-1),
+        _ => with_unit(value, units),
+    };
+    let number = number.map(|number| number.to_string());
     Ok((name.to_owned(), number.unwrap_or_else(|| value.to_owned())))
 }
 
@@ -190,6 +200,8 @@ mod tests {
         for (text, name, value) in [
             ("retention=3d", "retention.ms", "259200000"),
             ("retention.ms=-1", "retention.ms", "-1"),
+            ("retention.ms=7", "retention.ms", "7"),
+            ("retention=forever", "retention.ms", "-1"),
             ("size=1.5GB", "retention.bytes", "1500000000"),
             ("segment.bytes=1GiB", "segment.bytes", "1073741824"),
             ("cleanup=compact", "cleanup.policy", "compact"),
@@ -198,7 +210,9 @@ mod tests {
             let found = setting(text).unwrap();
             assert_eq!(found, (name.to_owned(), value.to_owned()));
         }
-        assert!(setting("retention").is_err());
+        for wrong in ["retention", "retention=7", "size=10"] {
+            assert!(setting(wrong).is_err(), "{wrong}");
+        }
     }
 
     #[test]
