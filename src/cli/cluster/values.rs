@@ -177,7 +177,7 @@ pub fn size(bytes: u64) -> String {
     format!("{value:.decimals$} {}", units[unit])
 }
 
-/// A duration in its largest unit, such as `3 min`.
+/// A duration in its largest unit, such as `3 min`. A round one, as settings have, is exact: `36 h`, not `1 d`.
 pub fn duration(ms: i64) -> String {
     let units = [
         (86_400_000, "d"),
@@ -185,7 +185,9 @@ pub fn duration(ms: i64) -> String {
         (60_000, "min"),
         (1000, "s"),
     ];
-    match units.iter().find(|(unit, _)| ms >= *unit) {
+    let is_round = ms % 1_800_000 == 0;
+    let fits = |unit: i64| ms >= unit && (!is_round || ms % unit == 0);
+    match units.iter().find(|(unit, _)| fits(*unit)) {
         Some((unit, name)) => format!("{} {name}", ms / unit),
         None => format!("{ms} ms"),
     }
@@ -254,6 +256,8 @@ mod tests {
         assert_eq!(size(1_234_567), "1.2 MB");
         assert_eq!(size(640_000_000_000), "640 GB");
         assert_eq!(duration(604_800_000), "7 d");
+        assert_eq!(duration(129_600_000), "36 h");
+        assert_eq!(duration(5_400_000), "90 min");
         assert_eq!(duration(200_000), "3 min");
     }
 }
