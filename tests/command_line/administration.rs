@@ -62,6 +62,8 @@ fn a_share_group_has_members_a_lag_and_a_reset() {
     });
     let said = run("group workers");
     assert!(said.starts_with("workers: stable, 1 member, "), "{said}");
+    let said = run("group reset workers --topic jobs --to 1");
+    assert!(said.ends_with("has members: stop them first.\n2"), "{said}");
     connection.call(1, &heartbeat.with_member_epoch(-1));
     let said = run("group reset workers --topic jobs --to 1 --yes");
     assert!(said.ends_with("\n0"), "{said}");

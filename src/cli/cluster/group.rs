@@ -216,13 +216,17 @@ fn reset(
         columns: &["topic", "partition", "offset", "new_offset", "read_again"],
         rows: after.iter().map(row).collect(),
     };
-    if !server.is_confirmed(yes, &plan)? {
-        return Ok(ExitCode::from(NOT_CONFIRMED));
-    }
-    if let Some(group) = group.as_ref().filter(|group| group.has_members()) {
+    let active = group.as_ref().filter(|group| group.has_members());
+    if let Some(group) = active.filter(|_| yes) {
         let state = group.state.to_lowercase();
         let why = format!("the group {name} is {state}: stop its members first");
         return Err(CommandError::Usage(why));
+    }
+    if !server.is_confirmed(yes, &plan)? {
+        if active.is_some() {
+            eprintln!("The group {name} has members: stop them first.");
+        }
+        return Ok(ExitCode::from(NOT_CONFIRMED));
     }
     match group.filter(Group::is_share) {
         Some(group) => cluster.move_shares(&group, &after)?,
