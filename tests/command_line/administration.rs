@@ -171,3 +171,11 @@ fn a_position_before_the_oldest_record_is_that_record() {
     let said = run("group reset shop --topic jobs --to 0 --json");
     assert!(said.contains(r#""new_offset":2,"#), "{said}");
 }
+
+#[test]
+fn a_group_has_settings_before_it_has_members() {
+    let broker = start();
+    let line = "group set workers share.record.lock.duration.ms=45s --json";
+    let said = run(&broker, line, "");
+    assert!(said.contains(r#""after":"45000 (45 s)""#), "{said}");
+}

@@ -37,6 +37,8 @@ const APPLY_LIMIT: Duration = Duration::from_secs(2);
 const DEFAULT_SOURCE: i8 = 5;
 /// The source of a value that belongs to the topic itself.
 const TOPIC_SOURCE: i8 = 1;
+/// The same for a group.
+const GROUP_SOURCE: i8 = 8;
 
 #[derive(Clone, Debug, Args)]
 pub struct ConfigArgs {
@@ -321,7 +323,7 @@ fn applied(
     let is_applied = |setting: &Setting| {
         let value = wanted.iter().find(|(name, _)| *name == setting.name);
         value.is_none_or(|(_, value)| match value.is_empty() {
-            true => setting.source != TOPIC_SOURCE,
+            true => ![TOPIC_SOURCE, GROUP_SOURCE].contains(&setting.source),
             false => setting.value.as_ref() == Some(value),
         })
     };

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 
+use super::config::{Resource, alter};
 use super::consume::time_of_record;
 use super::groups::Group;
 use super::members::members;
@@ -36,6 +37,12 @@ pub struct GroupArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 enum GroupCommand {
+    /// Change settings of a group, which need not exist yet. NAME= returns to the default.
+    Set {
+        name: String,
+        #[arg(value_name = "NAME=VALUE", required = true)]
+        settings: Vec<String>,
+    },
     /// Move the offsets of a group, which must have no members then.
     Reset {
         name: String,
@@ -74,6 +81,9 @@ pub fn run(args: &GroupArgs) -> Result<ExitCode, CommandError> {
             }),
             None,
         ) => reset(server, &mut cluster, name, topic.as_deref(), *to, *yes),
+        (Some(GroupCommand::Set { name, settings }), None) => {
+            server.show(&alter(&mut cluster, Resource::Group(name), settings)?)
+        }
         (Some(GroupCommand::Delete { name, yes }), None) => {
             delete(server, &mut cluster, name, *yes)
         }

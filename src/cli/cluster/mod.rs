@@ -48,7 +48,7 @@ use table::Table;
 pub enum ClusterCommand {
     /// Show, create, change and delete topics.
     Topic(topic::TopicArgs),
-    /// Show consumer groups, and move or delete their offsets.
+    /// Show groups, change their settings, and move or delete their offsets.
     Group(group::GroupArgs),
     /// Write lines as records.
     Produce(produce::ProduceArgs),
