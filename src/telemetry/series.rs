@@ -260,7 +260,7 @@ impl Pusher {
 fn metric_name(name: &str) -> Option<String> {
     let is_shown = name.starts_with(PREFIX) && name.len() <= CLIENT_TEXT_BYTES_MAX;
     let name = is_shown.then(|| plain(name))?;
-    Some(name.strip_suffix("_total").unwrap_or(&name).to_owned())
+    Some(name.trim_end_matches("_total").to_owned())
 }
 
 /// A label in the form in which it is shown. `None` for a name that Prometheus or this broker uses.
@@ -358,6 +358,12 @@ mod tests {
         assert_eq!(lines(&telemetry), ["org_apache_kafka_sent c2 9"]);
         telemetry.metrics().forget_gone(MonoMs(60_005));
         assert_eq!(telemetry.metrics().len, 0);
+    }
+
+    #[test]
+    fn no_gauge_has_the_name_of_a_counters_line() {
+        let name = metric_name("org.apache.kafka.x.total.total");
+        assert_eq!(name.as_deref(), Some("org_apache_kafka_x"));
     }
 
     #[test]
