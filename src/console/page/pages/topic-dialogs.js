@@ -22,7 +22,7 @@ const optionalNumber = (text) => (text === "" ? undefined : Number(text));
 export function CreateTopic() {
   const [form, bind] = useForm({ name: "", partitions: "", replicas: "", retention: "", cleanup: "" });
   async function create() {
-    const settings = { "retention.ms": form.retention || undefined, "cleanup.policy": form.cleanup || undefined };
+    const settings = { retention: form.retention || undefined, "cleanup.policy": form.cleanup || undefined };
     const [partitions, replicas] = [form.partitions, form.replicas].map(optionalNumber);
     await send("topic/create", { name: form.name, partitions, replicas, settings });
     go(["topics", form.name]);
