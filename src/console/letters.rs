@@ -1,5 +1,7 @@
 //! `/api/letters`: dead letters.
 
+use std::num::NonZeroU32;
+
 use axum::http::StatusCode;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -7,7 +9,7 @@ use serde_json::{Value, json};
 use super::data::{Format, View};
 use super::http::{Body, Failure, Paging, Query};
 use super::workers::{Brokers, Reply};
-use crate::base::limits::{CONSOLE_REDRIVES_MAX, CONSOLE_ROWS_MAX};
+use crate::base::limits::{CONSOLE_REDRIVE_SECONDS_MAX, CONSOLE_REDRIVES_MAX, CONSOLE_ROWS_MAX};
 use crate::cli::cluster::letters::{self, Extent, Letter, Position, Selection};
 use crate::cli::cluster::nodes::Cluster;
 use crate::cli::cluster::redrive::{self, Order, REDRIVES_MAX};
@@ -91,10 +93,16 @@ pub struct Redrive {
     origin: Option<String>,
     letter: Option<String>,
     to: Option<String>,
+    /// Records per second.
+    rate: Option<NonZeroU32>,
     preview: bool,
 }
 
 pub async fn redrive(brokers: Brokers, Body(asked): Body<Redrive>) -> Reply {
+    let rate = asked.rate.filter(|_| !asked.preview);
+    let paced = rate.map_or(u64::MAX, |it| {
+        u64::from(it.get()) * CONSOLE_REDRIVE_SECONDS_MAX
+    });
     let order = Order {
         topic: asked.topic,
         selection: Selection {
@@ -103,9 +111,9 @@ pub async fn redrive(brokers: Brokers, Body(asked): Body<Redrive>) -> Reply {
         },
         letter: position(asked.letter.as_deref())?,
         to: asked.to,
-        rate: None,
+        rate,
         max_redrives: REDRIVES_MAX,
-        count: Some(CONSOLE_REDRIVES_MAX),
+        count: Some(paced.min(CONSOLE_REDRIVES_MAX)),
         yes: !asked.preview,
     };
     let console = brokers.console.clone();

@@ -163,7 +163,7 @@ fn a_new_topic_with_the_old_name_has_none_of_the_records() {
     queue.letters(0, "g", &[(0, "null"), (1, r#""old""#)]);
     queue.must("topic delete jobs --yes", "");
     let said = queue.redrive("--yes", [0, 0, 1, 0, 1]);
-    assert!(said.ends_with("name another one with --to\n1"), "{said}");
+    assert!(said.ends_with("redrive to another topic\n1"), "{said}");
     queue.must("topic create jobs", "");
     queue.must("produce jobs", "new\nnew\n");
     queue.redrive("--letter 0:0 --yes", [0, 0, 1, 0, 0]);

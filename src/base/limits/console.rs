@@ -41,6 +41,9 @@ pub const CONSOLE_HEADERS_MAX: usize = 100;
 /// The dead letters that one request redrives. The next request continues.
 pub const CONSOLE_REDRIVES_MAX: u64 = 5_000;
 
+/// The time for which one request redrives at a limited rate. It keeps a thread meanwhile.
+pub const CONSOLE_REDRIVE_SECONDS_MAX: u64 = 2;
+
 /// The time for which the overview has figures and events.
 pub const CONSOLE_HISTORY_MS_MAX: i64 = 3_600_000;
 

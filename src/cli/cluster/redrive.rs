@@ -346,7 +346,7 @@ fn missing(topic: &str) -> ClientError {
     ClientError::Unknown {
         kind: "topic",
         name: topic.to_owned(),
-        hint: ": create it, or name another one with --to",
+        hint: ": create it, or redrive to another topic",
     }
 }
 

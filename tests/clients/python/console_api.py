@@ -211,7 +211,7 @@ def letters(me):
     (letter,) = me.get("letters/show", topic="dlq.orders")["letters"]
     assert (letter["group"], letter["offset"]) == ("workers", 1)
     for preview, redriven, count in [(True, 1, 303), (False, 1, 304), (False, 0, 304)]:
-        assert me.post("letters/redrive", topic="dlq.orders", preview=preview)["redriven"] == redriven
+        assert me.post("letters/redrive", topic="dlq.orders", rate=10, preview=preview)["redriven"] == redriven
         assert me.get("topic", name="orders")["records"] == count
     me.post("letters/purge", 400, topic="orders")
     assert me.post("letters/purge", topic="dlq.orders")["deleted"] == 1

@@ -9,7 +9,7 @@ import { Dialog, Field } from "../parts/dialog.js";
 import { Loaded, Notice } from "../parts/states.js";
 
 export function Redrive({ selection }) {
-  const [form, bind] = useForm({ to: "" });
+  const [form, bind] = useForm({ to: "", rate: "" });
   const to = useSettled(form.to, 400);
   const request = { ...selection, to: to || undefined };
   const plan = usePreview(request);
@@ -18,11 +18,15 @@ export function Redrive({ selection }) {
   useEffect(() => () => (isOpen.current = false), []);
   // The broker works for a limited time on each request, and remembers how far it has come.
   async function redrive() {
-    let total = 0;
+    const rate = form.rate === "" ? undefined : Number(form.rate);
+    let [total, skipped] = [0, 0];
     while (isOpen.current) {
-      const { redriven, done } = await send("letters/redrive", { ...request, preview: false });
-      total += redriven;
-      if (done) return `Wrote ${plural(total, "record")} again.`;
+      const step = await send("letters/redrive", { ...request, rate, preview: false });
+      total += step.redriven;
+      skipped += step.too_often + step.gone + step.refused;
+      const wrote = `Wrote ${plural(total, "record")} again${skipped > 0 ? `, and skipped ${count(skipped)}` : ""}.`;
+      if (step.stuck.length > 0) throw new Error(`${wrote} Other letters wait. ${step.stuck[0]}`);
+      if (step.done) return wrote;
       setWritten(total);
     }
     return `Stopped after ${plural(total, "record")}. The next redrive continues there.`;
@@ -40,6 +44,14 @@ export function Redrive({ selection }) {
     <p>Each record is written to the end of its partition again, where all groups of that topic read it.</p>
     <${Facts} items=${scope} />
     <${Field} label="Write to" placeholder="The topic that each record came from" ...${bind("to")} />
+    <${Field}
+      label="Records per second"
+      type="number"
+      min="1"
+      max="1000000"
+      placeholder="No limit"
+      ...${bind("rate")}
+    />
     <${Loaded} from=${plan}>${(plan) => html`<${Plan} ...${plan} />`}<//>
     ${
       written != null &&
@@ -66,13 +78,14 @@ function usePreview(request) {
   return last.wanted === wanted ? last : {};
 }
 
-function Plan({ redriven, too_often, gone, done }) {
+function Plan({ redriven, too_often, gone, left, stuck }) {
   const figures = [
-    ["To be written", `${count(redriven)}${done ? "" : " or more"}`, "not redriven before"],
+    ["To be written", `${count(redriven)}${left > 0 && stuck.length === 0 ? " or more" : ""}`, "not redriven before"],
     ["Skipped", count(too_often), "redriven too often"],
     ["Gone", count(gone), "no record, no copy"],
   ];
-  return html`<${Card}><${Figures} items=${figures} /><//>`;
+  return html`<${Card}><${Figures} items=${figures} /><//>
+    ${stuck.length > 0 && html`<${Notice} tone="warn">Some letters must wait. ${visible(stuck[0])}<//>`}`;
 }
 
 export function Purge({ topic }) {
