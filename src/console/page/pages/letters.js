@@ -3,7 +3,7 @@
 import { useData, useSettled } from "../lib/data.js";
 import { count, moment, plural, visible } from "../lib/format.js";
 import { html } from "../lib/preact.js";
-import { link } from "../lib/route.js";
+import { link, setQuery } from "../lib/route.js";
 import { Card, dimmed, Heading, Name } from "../parts/boxes.js";
 import { Opens } from "../parts/dialog.js";
 import { Preview } from "../parts/payload.js";
@@ -64,7 +64,7 @@ function origin({ topic, partition, offset }) {
 
 export function Letters({ name, query }) {
   const selection = { topic: name, group: useSettled(query.group), origin: useSettled(query.origin) };
-  const answer = useData("letters/show", { ...selection, limit: LETTERS_SHOWN }, 10_000);
+  const answer = useData("letters/show", { ...selection, from: query.page, limit: LETTERS_SHOWN }, 10_000);
   return html`
     <${Heading} title=${name} parent=${["Dead letters", ["letters"]]}>
       <${Opens} dialog="purge">Purge<//><${Opens} dialog="redrive" class="primary">Redrive<//>
@@ -77,21 +77,28 @@ export function Letters({ name, query }) {
         />
         <a class="push accent" href=${link(["topics", name])}>Open as a topic</a>
       </div>
-      <${Loaded} from=${answer}>
-        ${({ letters }) =>
-          letters.length === 0
-            ? html`<${Empty} title=${query.group || query.origin ? "No letter matches the filter" : "No letters"} />`
-            : html`<${Table} label="Letters" columns=${LETTER_COLUMNS} rows=${letters} />
-                <p class="bar below">
-                  ${
-                    letters.length < LETTERS_SHOWN
-                      ? plural(letters.length, "letter")
-                      : `The first ${LETTERS_SHOWN} letters`
-                  }
-                </p>`}
-      <//>
+      <${Loaded} from=${answer}>${(page) => html`<${LetterPage} ...${page} query=${query} />`}<//>
     <//>
     ${query.dialog === "redrive" && html`<${Redrive} selection=${selection} />`}
     ${query.dialog === "purge" && html`<${Purge} topic=${name} />`}
   `;
+}
+
+/** One request reads a limited part of the topic, so even an empty page may have a next one. */
+function LetterPage({ letters, next, unread_partitions: offline, query }) {
+  const isAll = !next && !query.page && offline === 0;
+  if (isAll && letters.length === 0)
+    return html`<${Empty} title=${query.group || query.origin ? "No letter matches the filter" : "No letters"} />`;
+  return html`${letters.length > 0 && html`<${Table} label="Letters" columns=${LETTER_COLUMNS} rows=${letters} />`}
+    <div class="bar below">
+      <span>
+        ${plural(letters.length, "letter")}${isAll ? "" : " in this part of the topic"}
+        ${offline > 0 && ` (${plural(offline, "partition")} offline)`}
+      </span>
+      ${
+        !isAll &&
+        html`<button class="push" disabled=${!query.page} onClick=${() => setQuery({ page: null })}>First</button>
+          <button disabled=${!next} onClick=${() => setQuery({ page: next })}>Next</button>`
+      }
+    </div>`;
 }
