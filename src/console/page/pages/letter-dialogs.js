@@ -25,9 +25,9 @@ export function Redrive({ selection }) {
       total += step.redriven;
       skipped += step.too_often + step.gone + step.refused;
       const wrote = `Wrote ${plural(total, "record")} again${skipped > 0 ? `, and skipped ${count(skipped)}` : ""}.`;
+      setWritten(step.done ? null : total);
       if (step.stuck.length > 0) throw new Error(`${wrote} Other letters wait. ${step.stuck[0]}`);
       if (step.done) return wrote;
-      setWritten(total);
     }
     return `Stopped after ${plural(total, "record")}. The next redrive continues there.`;
   }
@@ -104,10 +104,12 @@ export function Purge({ topic }) {
   >
     <${Loaded} from=${answer}>
       ${() =>
-        html`<p>
-          This deletes <strong>${plural(letters, "letter")}</strong>, of all groups and origins, whether they were
-          redriven or not. They cannot be restored.
-        </p>`}
+        letters == null
+          ? html`<p>This is no dead-letter topic, or you may not read its settings.</p>`
+          : html`<p>
+              This deletes <strong>${plural(letters, "letter")}</strong>, of all groups and origins, whether they were
+              redriven or not. They cannot be restored.
+            </p>`}
     <//>
   <//>`;
 }
