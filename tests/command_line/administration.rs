@@ -78,6 +78,7 @@ fn a_share_group_has_members_a_lag_and_a_reset() {
 fn a_shorter_retention_says_what_it_deletes() {
     let broker = start();
     run(&broker, "topic set jobs cleanup=compact", "");
+    assert!(run(&broker, "topic", "").contains("  compacted  "));
     assert!(!run(&broker, "topic set jobs retention=1ms", "").contains("older"));
     let said = run(&broker, "topic set jobs retention=0s cleanup=delete", "");
     assert!(said.contains("\n3 records (about "), "{said}");

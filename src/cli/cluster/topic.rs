@@ -143,10 +143,7 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
                 true => Cell::None,
                 false => Cell::Bytes(places(topic).filter_map(|it| sizes.get(&it)).sum()),
             },
-            kept.get(&topic.name).map_or(Cell::None, |ms| match ms {
-                -1 => Cell::text("forever"),
-                ms => Cell::Duration(*ms),
-            }),
+            kept.get(&topic.name).cloned().unwrap_or(Cell::None),
             worst.remove(&topic.name).map_or(Cell::None, Cell::Text),
         ]
     };
@@ -186,17 +183,32 @@ fn worst_lags(
     Ok(shown.collect())
 }
 
+/// How long each topic keeps its records.
 fn retention(
     cluster: &mut Cluster,
     topics: &[Topic],
-) -> Result<BTreeMap<String, i64>, CommandError> {
+) -> Result<BTreeMap<String, Cell>, CommandError> {
     let resources: Vec<_> = topics.iter().map(|it| Resource::Topic(&it.name)).collect();
-    let described = describe_visible(cluster, &resources, Some(&["retention.ms"]))?;
-    let value = |settings: Vec<Setting>| settings.first()?.value.as_ref()?.parse().ok();
+    let described = describe_visible(
+        cluster,
+        &resources,
+        Some(&["retention.ms", "cleanup.policy"]),
+    )?;
     let values = topics.iter().zip(described);
     Ok(values
-        .filter_map(|(topic, settings)| Some((topic.name.clone(), value(settings?)?)))
+        .filter_map(|(topic, settings)| Some((topic.name.clone(), kept_for(&settings?)?)))
         .collect())
+}
+
+fn kept_for(settings: &[Setting]) -> Option<Cell> {
+    let value = |name: &str| settings.iter().find(|it| it.name == name)?.value.clone();
+    if value("cleanup.policy").as_deref() == Some("compact") {
+        return Some(Cell::text("compacted"));
+    }
+    Some(match value("retention.ms")?.parse::<i64>().ok()? {
+        -1 => Cell::text("forever"),
+        ms => Cell::Duration(ms),
+    })
 }
 
 fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCode, CommandError> {
