@@ -85,7 +85,7 @@ pub struct ServeArgs {
     /// clients see each core as a node with its own port. These ports follow the port of --listen.
     #[arg(long, value_name = "HOST:PORT|per-core", value_delimiter = ',')]
     advertise: Vec<String>,
-    /// The address for metrics and health checks. Port 0 selects a free port.
+    /// The address for the console, metrics and health checks. Port 0 selects a free port.
     #[arg(
         long,
         value_name = "HOST:PORT",
