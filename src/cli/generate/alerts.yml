@@ -119,7 +119,8 @@ groups:
           description: Read the log of the broker.
 
       - alert: RinglogGroupLags
-        expr: ringlog_group_lag_seconds > 300 and ringlog_group_lag_records > 100
+        # The groups that hold the progress of dead letters and redrives lag by design.
+        expr: ringlog_group_lag_seconds{group!~"ringlog-(dead-letters|redrive) .*"} > 300 and ringlog_group_lag_records > 100
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -29,7 +29,8 @@ const FIGURES: [Figure; 8] = [
     ("Out", "Bps", "sum(rate(ringlog_sent_bytes_total{@}[]))", None),
     ("Produce, p99", "s",
         r#"histogram_quantile(0.99, sum by (le) (rate(ringlog_request_seconds_bucket{@, api="Produce"}[])))"#, Some(1.0)),
-    ("Worst lag", "s", "max(ringlog_group_lag_seconds{@})", Some(300.0)),
+    ("Worst lag", "s",
+        r#"max(ringlog_group_lag_seconds{@, group!~"ringlog-(dead-letters|redrive) .*"})"#, Some(300.0)),
     ("Fullest disk", "percentunit", "max(1 - ringlog_disk_free_bytes{@} / ringlog_disk_size_bytes{@})", Some(0.85)),
 ];
 
