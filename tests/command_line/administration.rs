@@ -62,6 +62,8 @@ fn a_share_group_has_members_a_lag_and_a_reset() {
     });
     let said = run("group workers");
     assert!(said.starts_with("workers: stable, 1 member, "), "{said}");
+    let said = run("group reset workers --topic jobs --to 1");
+    assert!(said.ends_with("has members: stop them first.\n2"), "{said}");
     connection.call(1, &heartbeat.with_member_epoch(-1));
     let said = run("group reset workers --topic jobs --to 1 --yes");
     assert!(said.ends_with("\n0"), "{said}");
@@ -76,6 +78,7 @@ fn a_share_group_has_members_a_lag_and_a_reset() {
 fn a_shorter_retention_says_what_it_deletes() {
     let broker = start();
     run(&broker, "topic set jobs cleanup=compact", "");
+    assert!(run(&broker, "topic", "").contains("  compacted  "));
     assert!(!run(&broker, "topic set jobs retention=1ms", "").contains("older"));
     let said = run(&broker, "topic set jobs retention=0s cleanup=delete", "");
     assert!(said.contains("\n3 records (about "), "{said}");
@@ -128,4 +131,52 @@ fn log_finds_partitions_and_decodes_offsets() {
     ] {
         assert!(all.contains(part), "{part} is not in\n{all}");
     }
+}
+
+#[test]
+fn lists_leave_out_only_what_the_user_may_not_see() {
+    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let options = Options::quick_groups()
+        .set("authorizer.class.name", authorizer)
+        .set("allow.everyone.if.no.acl.found", "true");
+    let broker = Broker::start_kind(Kind::Ringlog, options);
+    for (line, part) in [
+        ("topic create jobs", ""),
+        (
+            "topic create dlq.jobs errors.deadletterqueue.group.enable=true",
+            "",
+        ),
+        ("group reset secret --topic jobs --to latest --yes", ""),
+        ("acl add --user ANONYMOUS --allow read --topic jobs", ""),
+        ("acl add --user bob --allow read --group secret", ""),
+        ("topic", "\njobs "),
+        ("topic jobs", "LEADER"),
+        ("group", "\nsecret "),
+        ("dlq", "\ndlq.jobs "),
+    ] {
+        let said = run(&broker, line, "");
+        assert!(
+            said.ends_with("\n0") && said.contains(part),
+            "{line}: {said}"
+        );
+    }
+}
+
+#[test]
+fn a_position_before_the_oldest_record_is_that_record() {
+    let broker = start();
+    let run = |line: &str| run(&broker, line, "");
+    run("topic trim jobs --before 2 --yes");
+    assert_eq!(run("consume jobs --from 0"), "c\n0");
+    assert_eq!(run("consume jobs --from 99999d-ago"), "c\n0");
+    let said = run("group reset shop --topic jobs --to 0 --json");
+    assert!(said.contains(r#""new_offset":2,"#), "{said}");
+}
+
+#[test]
+fn a_group_has_settings_before_it_has_members() {
+    let broker = start();
+    let line = "group set workers share.record.lock.duration.ms=45s --json";
+    let said = run(&broker, line, "");
+    assert!(said.contains(r#""after":"45000 (45 s)""#), "{said}");
 }

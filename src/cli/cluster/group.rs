@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 
+use super::config::{Resource, alter};
 use super::consume::time_of_record;
 use super::groups::Group;
 use super::members::members;
@@ -36,6 +37,12 @@ pub struct GroupArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 enum GroupCommand {
+    /// Change settings of a group, which need not exist yet. NAME= returns to the default.
+    Set {
+        name: String,
+        #[arg(value_name = "NAME=VALUE", required = true)]
+        settings: Vec<String>,
+    },
     /// Move the offsets of a group, which must have no members then.
     Reset {
         name: String,
@@ -74,6 +81,9 @@ pub fn run(args: &GroupArgs) -> Result<ExitCode, CommandError> {
             }),
             None,
         ) => reset(server, &mut cluster, name, topic.as_deref(), *to, *yes),
+        (Some(GroupCommand::Set { name, settings }), None) => {
+            server.show(&alter(&mut cluster, Resource::Group(name), settings)?)
+        }
         (Some(GroupCommand::Delete { name, yes }), None) => {
             delete(server, &mut cluster, name, *yes)
         }
@@ -82,7 +92,7 @@ pub fn run(args: &GroupArgs) -> Result<ExitCode, CommandError> {
 
 fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
     let groups = cluster.groups()?;
-    let committed = cluster.committed(&groups)?;
+    let committed = cluster.visible_committed(&groups)?;
     let topics = cluster.topics()?;
     let read = committed.values().flat_map(BTreeMap::keys);
     let read: BTreeSet<&str> = read.map(|(topic, _)| topic.as_str()).collect();
@@ -97,7 +107,7 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
             Cell::text(&group.name),
             Cell::text(group.state.to_lowercase()),
             Cell::text(group.kind.to_lowercase()),
-            Cell::Count(offsets.map_or(0, |offsets| offsets.len() as i64)),
+            offsets.map_or(Cell::None, |offsets| Cell::Count(offsets.len() as i64)),
             lags.map_or(Cell::None, |lags| Cell::Count(lags.values().sum())),
         ])
     };
@@ -216,13 +226,17 @@ fn reset(
         columns: &["topic", "partition", "offset", "new_offset", "read_again"],
         rows: after.iter().map(row).collect(),
     };
-    if !server.is_confirmed(yes, &plan)? {
-        return Ok(ExitCode::from(NOT_CONFIRMED));
-    }
-    if let Some(group) = group.as_ref().filter(|group| group.has_members()) {
+    let active = group.as_ref().filter(|group| group.has_members());
+    if let Some(group) = active.filter(|_| yes) {
         let state = group.state.to_lowercase();
         let why = format!("the group {name} is {state}: stop its members first");
         return Err(CommandError::Usage(why));
+    }
+    if !server.is_confirmed(yes, &plan)? {
+        if active.is_some() {
+            eprintln!("The group {name} has members: stop them first.");
+        }
+        return Ok(ExitCode::from(NOT_CONFIRMED));
     }
     match group.filter(Group::is_share) {
         Some(group) => cluster.move_shares(&group, &after)?,

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 
-use super::config::{Resource, alter, describe, overrides};
+use super::config::{Resource, Setting, alter, describe_visible, overrides};
 use super::groups::{Group, lag, lags_by_topic};
 use super::nodes::{Cluster, EARLIEST, LATEST, Place, Topic};
 use super::table::{Cell, Table};
@@ -143,10 +143,7 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
                 true => Cell::None,
                 false => Cell::Bytes(places(topic).filter_map(|it| sizes.get(&it)).sum()),
             },
-            kept.get(&topic.name).map_or(Cell::None, |ms| match ms {
-                -1 => Cell::text("forever"),
-                ms => Cell::Duration(*ms),
-            }),
+            kept.get(&topic.name).cloned().unwrap_or(Cell::None),
             worst.remove(&topic.name).map_or(Cell::None, Cell::Text),
         ]
     };
@@ -186,18 +183,32 @@ fn worst_lags(
     Ok(shown.collect())
 }
 
+/// How long each topic keeps its records.
 fn retention(
     cluster: &mut Cluster,
     topics: &[Topic],
-) -> Result<BTreeMap<String, i64>, CommandError> {
+) -> Result<BTreeMap<String, Cell>, CommandError> {
     let resources: Vec<_> = topics.iter().map(|it| Resource::Topic(&it.name)).collect();
-    let described = describe(cluster, &resources, Some(&["retention.ms"]))?;
-    let value =
-        |settings: Vec<super::config::Setting>| settings.first()?.value.as_ref()?.parse().ok();
+    let described = describe_visible(
+        cluster,
+        &resources,
+        Some(&["retention.ms", "cleanup.policy"]),
+    )?;
     let values = topics.iter().zip(described);
     Ok(values
-        .filter_map(|(topic, settings)| Some((topic.name.clone(), value(settings)?)))
+        .filter_map(|(topic, settings)| Some((topic.name.clone(), kept_for(&settings?)?)))
         .collect())
+}
+
+fn kept_for(settings: &[Setting]) -> Option<Cell> {
+    let value = |name: &str| settings.iter().find(|it| it.name == name)?.value.clone();
+    if value("cleanup.policy").as_deref() == Some("compact") {
+        return Some(Cell::text("compacted"));
+    }
+    Some(match value("retention.ms")?.parse::<i64>().ok()? {
+        -1 => Cell::text("forever"),
+        ms => Cell::Duration(ms),
+    })
 }
 
 fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCode, CommandError> {
@@ -367,7 +378,7 @@ pub fn delete_before(
     Ok(())
 }
 
-/// The offset of a position in each partition of a topic. It is the end if the position is after the last record.
+/// The offset of a position in each partition of a topic. It is never before the start or after the end.
 pub fn positions(
     cluster: &mut Cluster,
     topic: &Topic,
@@ -377,8 +388,14 @@ pub fn positions(
     let found = match position {
         Position::Latest => return Ok(ends),
         Position::Earliest => cluster.offsets([topic], EARLIEST)?,
-        Position::Time(ms) => cluster.offsets([topic], ms)?,
-        Position::Offset(offset) => ends.keys().cloned().map(|place| (place, offset)).collect(),
+        // Negative timestamps have meanings of their own.
+        Position::Time(ms) => cluster.offsets([topic], ms.max(0))?,
+        Position::Offset(offset) => {
+            let starts = cluster.offsets([topic], EARLIEST)?.into_iter();
+            starts
+                .map(|(place, start)| (place, offset.max(start)))
+                .collect()
+        }
     };
     for (place, end) in &mut ends {
         match found.get(place) {
@@ -401,7 +418,7 @@ fn delete(
         cluster.offsets([&topic], LATEST)?,
     );
     let groups = cluster.groups()?;
-    let committed = cluster.committed(&groups)?;
+    let committed = cluster.visible_committed(&groups)?;
     let reads = |group: &&Group| {
         let offsets = committed.get(&group.name);
         offsets.is_some_and(|offsets| offsets.keys().any(|(topic, _)| topic == name))

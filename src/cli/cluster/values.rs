@@ -61,7 +61,17 @@ pub fn setting(text: &str) -> Result<(String, String), CommandError> {
         _ if name.ends_with(".bytes") => &SIZES,
         _ => &[],
     };
-    let number = with_unit(value, units).map(|number| number.to_string());
+    // As milliseconds or bytes, `retention=7` or `size=10` would delete all records.
+    let is_bare = value.parse::<u64>().is_ok_and(|number| number > 0);
+    if is_bare && short.is_some() && name.starts_with("retention.") {
+        let why = format!("{text}: add a unit, as in retention=7d or size=10GB");
+        return Err(CommandError::Usage(why));
+    }
+    let number = match value {
+        "forever" if ["retention.ms", "log.retention.ms"].contains(&name) => Some(-1),
+        _ => with_unit(value, units),
+    };
+    let number = number.map(|number| number.to_string());
     Ok((name.to_owned(), number.unwrap_or_else(|| value.to_owned())))
 }
 
@@ -167,7 +177,7 @@ pub fn size(bytes: u64) -> String {
     format!("{value:.decimals$} {}", units[unit])
 }
 
-/// A duration in its largest unit, such as `3 min`.
+/// A duration in its largest unit, such as `3 min`. A round one, as settings have, is exact: `36 h`, not `1 d`.
 pub fn duration(ms: i64) -> String {
     let units = [
         (86_400_000, "d"),
@@ -175,7 +185,9 @@ pub fn duration(ms: i64) -> String {
         (60_000, "min"),
         (1000, "s"),
     ];
-    match units.iter().find(|(unit, _)| ms >= *unit) {
+    let is_round = ms % 1_800_000 == 0;
+    let fits = |unit: i64| ms >= unit && (!is_round || ms % unit == 0);
+    match units.iter().find(|(unit, _)| fits(*unit)) {
         Some((unit, name)) => format!("{} {name}", ms / unit),
         None => format!("{ms} ms"),
     }
@@ -190,6 +202,8 @@ mod tests {
         for (text, name, value) in [
             ("retention=3d", "retention.ms", "259200000"),
             ("retention.ms=-1", "retention.ms", "-1"),
+            ("retention.ms=7", "retention.ms", "7"),
+            ("retention=forever", "retention.ms", "-1"),
             ("size=1.5GB", "retention.bytes", "1500000000"),
             ("segment.bytes=1GiB", "segment.bytes", "1073741824"),
             ("cleanup=compact", "cleanup.policy", "compact"),
@@ -198,7 +212,9 @@ mod tests {
             let found = setting(text).unwrap();
             assert_eq!(found, (name.to_owned(), value.to_owned()));
         }
-        assert!(setting("retention").is_err());
+        for wrong in ["retention", "retention=7", "size=10"] {
+            assert!(setting(wrong).is_err(), "{wrong}");
+        }
     }
 
     #[test]
@@ -240,6 +256,8 @@ mod tests {
         assert_eq!(size(1_234_567), "1.2 MB");
         assert_eq!(size(640_000_000_000), "640 GB");
         assert_eq!(duration(604_800_000), "7 d");
+        assert_eq!(duration(129_600_000), "36 h");
+        assert_eq!(duration(5_400_000), "90 min");
         assert_eq!(duration(200_000), "3 min");
     }
 }
