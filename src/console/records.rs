@@ -198,10 +198,13 @@ struct NewHeader {
 }
 
 pub async fn produce(brokers: Brokers, Body(new): Body<NewRecord>) -> Reply {
-    let headers = new.headers.into_iter().map(|it| (it.name, it.value));
+    let headers = new
+        .headers
+        .into_iter()
+        .map(|it| (it.name, it.value.map(Vec::from)));
     let line = Line {
-        key: new.key,
-        value: new.value,
+        key: new.key.map(Vec::from),
+        value: new.value.map(Vec::from),
         headers: headers.collect(),
     };
     let work = move |cluster: &mut Cluster| {

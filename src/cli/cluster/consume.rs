@@ -5,6 +5,8 @@ use std::fs;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
 use clap::Args;
 use serde_json::{Value, json};
 
@@ -284,14 +286,18 @@ fn shown(args: &ConsumeArgs, partition: i32, batch: &BatchView<'_>, record: &Rec
             (None, _) => format!("{value}\n"),
         };
     }
+    let exact = |bytes: &[u8]| match str::from_utf8(bytes) {
+        Ok(text) => json!(text),
+        Err(_) => json!({ "base64": BASE64_STANDARD.encode(bytes) }),
+    };
     let headers = record.headers.iter();
-    let headers = headers.map(|header| json!([text(header.key), header.value.map(text)]));
+    let headers = headers.map(|header| json!([text(header.key), header.value.map(exact)]));
     let object = json!({
         "partition": partition,
         "offset": batch.offset_of(record).0,
         "time": values::date(batch.timestamp_of(record).0),
-        "key": record.key.map(text),
-        "value": record.value.map(text),
+        "key": record.key.map(exact),
+        "value": record.value.map(exact),
         "headers": headers.collect::<Value>(),
     });
     format!("{object}\n")

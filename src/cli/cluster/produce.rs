@@ -6,6 +6,8 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
 use clap::Args;
 use serde_json::Value;
 
@@ -45,9 +47,9 @@ pub struct ProduceArgs {
 /// A line as a record. With `--json`, lines look like those of `ringlog consume --json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Line {
-    pub key: Option<String>,
-    pub value: Option<String>,
-    pub headers: Vec<(String, Option<String>)>,
+    pub key: Option<Vec<u8>>,
+    pub value: Option<Vec<u8>>,
+    pub headers: Vec<(String, Option<Vec<u8>>)>,
 }
 
 impl Line {
@@ -57,7 +59,7 @@ impl Line {
         }
         let Some(separator) = &args.key_separator else {
             return Ok(Line {
-                value: Some(text),
+                value: Some(text.into()),
                 ..Line::default()
             });
         };
@@ -65,8 +67,8 @@ impl Line {
         let (key, value) =
             split.ok_or_else(|| format!("the key separator {separator:?} is missing"))?;
         Ok(Line {
-            key: Some(key.to_owned()),
-            value: Some(value.to_owned()),
+            key: Some(key.into()),
+            value: Some(value.into()),
             ..Line::default()
         })
     }
@@ -77,24 +79,31 @@ impl Line {
         if object.get("value").is_none() {
             return Err(r#"--json needs lines such as {"key":"k","value":"v"}; omit --json to write the line as it is"#.to_owned());
         }
-        let field = |name: &str| match object.get(name)? {
-            Value::Null => None,
-            Value::String(text) => Some(text.clone()),
-            other => Some(other.to_string()),
-        };
         let headers = object.get("headers").and_then(Value::as_array);
         let headers = headers.into_iter().flatten().map(|header| {
             let name = header.get(0).and_then(Value::as_str);
-            let value = header.get(1).and_then(Value::as_str);
             let name = name.ok_or("headers: give pairs such as [\"name\", \"value\"]")?;
-            Ok((name.to_owned(), value.map(str::to_owned)))
+            Ok((name.to_owned(), bytes_of(&header[1])?))
         });
         Ok(Line {
-            key: field("key"),
-            value: field("value"),
+            key: bytes_of(&object["key"])?,
+            value: bytes_of(&object["value"])?,
             headers: headers.collect::<Result<_, String>>()?,
         })
     }
+}
+
+/// A key, a value or a header. Bytes that are no text come as `{"base64": "…"}`, and other JSON is written as it is.
+fn bytes_of(field: &Value) -> Result<Option<Vec<u8>>, String> {
+    Ok(match (field, field["base64"].as_str()) {
+        (Value::Null, _) => None,
+        (Value::String(text), _) => Some(text.clone().into()),
+        (Value::Object(fields), Some(text)) if fields.len() == 1 => {
+            let bytes = BASE64_STANDARD.decode(text);
+            Some(bytes.map_err(|why| format!("base64: {why}"))?)
+        }
+        (other, _) => Some(other.to_string().into()),
+    })
 }
 
 pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
@@ -137,7 +146,7 @@ pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
         let partition = args.partition.unwrap_or_else(|| {
             let partitions = topic.partitions.len() as u32;
             match &line.key {
-                Some(key) => partition_of(key.as_bytes(), partitions),
+                Some(key) => partition_of(key, partitions),
                 None => (written / 1000 % u64::from(partitions)) as i32,
             }
         });
@@ -174,16 +183,14 @@ fn add(batches: &mut Batches, partition: i32, line: &Line) {
         .iter()
         .map(|(key, value)| Header {
             key: key.as_bytes(),
-            value: value.as_deref().map(str::as_bytes),
+            value: value.as_deref(),
         })
         .collect();
     let (key, value) = (line.key.as_deref(), line.value.as_deref());
-    batches.entry(partition).or_default().push(
-        TimestampMs(now_ms()),
-        key.map(str::as_bytes),
-        value.map(str::as_bytes),
-        &headers,
-    );
+    batches
+        .entry(partition)
+        .or_default()
+        .push(TimestampMs(now_ms()), key, value, &headers);
 }
 
 /// Sends the batches, and waits until all replicas in sync have them. Returns the number of records.
@@ -204,9 +211,12 @@ pub fn write_one(
     line: &Line,
 ) -> Result<(i32, i64), CommandError> {
     let topic = cluster.topic(name)?;
-    let key = line.key.clone().unwrap_or_else(|| now_ms().to_string());
+    let key = line
+        .key
+        .clone()
+        .unwrap_or_else(|| now_ms().to_string().into());
     let partitions = topic.partitions.len().max(1) as u32;
-    let index = partition.unwrap_or_else(|| partition_of(key.as_bytes(), partitions));
+    let index = partition.unwrap_or_else(|| partition_of(&key, partitions));
     if topic.partition(index).is_none_or(|it| it.leader < 0) {
         let why = format!("{name}-{index} does not exist, or is offline");
         return Err(CommandError::Usage(why));
@@ -301,12 +311,14 @@ mod tests {
     fn lines_of_json_are_records() {
         let line = Line::from_json(r#"{"key":"k","value":{"a":1},"headers":[["h",null]]}"#);
         let expected = Line {
-            key: Some("k".to_owned()),
-            value: Some(r#"{"a":1}"#.to_owned()),
+            key: Some("k".into()),
+            value: Some(r#"{"a":1}"#.into()),
             headers: vec![("h".to_owned(), None)],
         };
         assert_eq!(line, Ok(expected));
         assert_eq!(Line::from_json(r#"{"value":null}"#), Ok(Line::default()));
+        let binary = Line::from_json(r#"{"value":{"base64":"AP8="}}"#);
+        assert_eq!(binary.unwrap().value, Some(vec![0, 255]));
         for wrong in ["no json", r#""text""#, r#"{"key":"k","price":1}"#] {
             assert!(Line::from_json(wrong).is_err(), "{wrong}");
         }
