@@ -30,11 +30,18 @@ impl Log {
 
     /// Keeps the state of a producer before its first batch since the election.
     pub(super) fn keep_inherited(&mut self, id: ProducerId) {
-        if let Some(below) = self.inherited.below
-            && let Some(entry) = self.producers.get(id)
-            && entry.last_batch().is_some_and(|it| it.last_offset < below)
-        {
-            self.inherited.entries.insert(id, *entry);
+        let Some(below) = self.inherited.below else {
+            return;
+        };
+        match self.producers.get(id) {
+            Some(entry) if entry.last_batch().is_some_and(|it| it.last_offset < below) => {
+                self.inherited.entries.insert(id, *entry);
+            }
+            Some(_) => {}
+            // A producer that has expired may use its old sequence numbers for new batches.
+            None => {
+                self.inherited.entries.remove(&id);
+            }
         }
     }
 

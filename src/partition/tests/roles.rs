@@ -205,6 +205,24 @@ fn a_leader_recognizes_retries_for_the_former_one_after_many_new_batches() {
 }
 
 #[test]
+fn an_expired_producer_may_use_its_inherited_sequence_numbers_again() {
+    let mut bench = Bench::new(LogConfig::default());
+    (0..3).for_each(|_| bench.append(Acks::None));
+    bench.partition.lead(now(), LeaderEpoch(5), &mut bench.out);
+    bench.append(Acks::None);
+    let mut later = now();
+    later.wall.0 += 2 * LogConfig::default().producer_id_expiration_ms;
+    bench.partition.expire_producers(later);
+    for sequence in 0..3 {
+        let appended = bench.append_again(sequence, Acks::None, 99);
+        assert!(
+            matches!(appended, Ok(Appended::Stored { .. })),
+            "{sequence}"
+        );
+    }
+}
+
+#[test]
 fn a_former_leader_syncs_its_records_before_it_fetches() {
     let mut bench = Bench::new(LogConfig::default());
     bench.append(Acks::Leader);
