@@ -174,7 +174,13 @@ impl World {
                 self.store(info, plan.segment, plan.position, end)
             }
             Ok(Appended::Duplicate(duplicate)) => {
-                assert_eq!(expected, Ok(Some(duplicate.base_offset)));
+                let offset = duplicate.base_offset;
+                match expected {
+                    Err(ErrorCode::OutOfOrderSequenceNumber) => {
+                        assert!(self.producers.is_inherited(&info, offset));
+                    }
+                    _ => assert_eq!(expected, Ok(Some(offset))),
+                }
                 duplicate.last_offset.next()
             }
             Err(AppendError::Log(error)) => {
@@ -452,6 +458,7 @@ impl World {
             true => self.partition.follow(next, &mut self.effects),
             false => self.partition.lead(self.now, next, &mut self.effects),
         }
+        self.producers.inherit();
         if !self.partition.is_truncating() {
             assert_eq!(self.partition.check_leader_epoch(Some(next)), Ok(()));
         }

@@ -7,6 +7,8 @@ use crate::protocol::ErrorCode;
 #[derive(Default)]
 pub(super) struct NaiveProducers {
     batches: Vec<(BatchInfo, Offset)>,
+    /// The batches that existed at an election.
+    inherited: Vec<(BatchInfo, Offset)>,
 }
 
 impl NaiveProducers {
@@ -40,6 +42,25 @@ impl NaiveProducers {
         } else {
             Err(ErrorCode::OutOfOrderSequenceNumber)
         }
+    }
+
+    pub fn inherit(&mut self) {
+        self.inherited.extend(&self.batches);
+    }
+
+    /// True if the batch repeats the one at this offset from before an election. A leader may know it although it is not among
+    /// the last five.
+    pub fn is_inherited(&self, batch: &BatchInfo, offset: Offset) -> bool {
+        let key = |b: &BatchInfo| {
+            (
+                b.producer_id,
+                b.producer_epoch,
+                b.base_sequence,
+                b.record_count,
+            )
+        };
+        let mut all = self.inherited.iter();
+        all.any(|(old, at)| *at == offset && key(old) == key(batch))
     }
 
     /// An epoch and a sequence for the next batch: mostly the right ones, sometimes an old, a new or a wrong one.
