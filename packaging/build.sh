@@ -138,7 +138,8 @@ prepare() {
     cp "$work/$name/sbom.cdx.json" "$out/$name.cdx.json"
 }
 
-# Writes the SBOM and the licenses of the crates. Cargo.lock also has those of tests and of other systems, so it is filtered.
+# Writes the SBOM, and the licenses of the crates and of the console's libraries.
+# Cargo.lock also has those of tests and of other systems, so it is filtered.
 describe_crates() {
     mkdir -p "$work/lock"
     cargo tree --locked --target "$1" --edges normal --prefix none | awk '{ print $1, substr($2, 2) }' | sort -u > "$work/crates"
@@ -155,7 +156,7 @@ describe_crates() {
             # Deeper files belong to the C libraries inside of crates.
             find "${manifest%/*}" -type f \( -name 'LICEN[CS]E*' -o -name 'COPYING*' -o -name 'NOTICE*' \) -print0 |
                 sort -z | xargs -0r cat
-        done | gzip -9n > "$work/$name/licenses-of-crates.txt.gz"
+        done | cat - <(tail --lines +1 src/console/page/vendor/*.LICENSE) | gzip -9n > "$work/$name/licenses.txt.gz"
 }
 
 pack_tar() {
@@ -166,7 +167,7 @@ pack_tar() {
 # Installs the files that all packages have into the root $1.
 install_binary() {
     install -D "$work/$name/ringlog" "$1/usr/bin/ringlog"
-    install -D -m 644 -t "$1/usr/share/doc/ringlog" "$work/$name"/{LICENSE,licenses-of-crates.txt.gz}
+    install -D -m 644 -t "$1/usr/share/doc/ringlog" "$work/$name"/{LICENSE,licenses.txt.gz}
     install -D -m 644 -t "$1/usr/share/ringlog" "$work/$name/sbom.cdx.json" packaging/container/seccomp.json
 }
 
@@ -190,7 +191,7 @@ pack_deb() {
     rm "$doc/LICENSE"
     cat > "$doc/copyright" << END
 Copyright the authors of Ringlog, under the Apache License 2.0: see /usr/share/common-licenses/Apache-2.0.
-The binary contains other software: see licenses-of-crates.txt.gz.
+The binary contains other software: see licenses.txt.gz.
 END
     printf 'ringlog (%s) unstable; urgency=medium\n\n  * See CHANGELOG.md.\n\n -- %s  %s\n' \
         "${version/-/\~}" "$packager" "$(date -Rud "@$SOURCE_DATE_EPOCH")" | gzip -9n > "$doc/changelog.gz"
