@@ -80,7 +80,7 @@ fn files_that_the_documents_name_exist() {
         "examples/",
         "schema/",
         "fuzz/",
-        "tuning/",
+        "packaging/",
     ];
     check(|_, text| {
         // Every second piece between backticks is code.
