@@ -175,7 +175,6 @@ pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> 
     warn_of_open(&config.broker, &listeners);
     let admin = addresses.bind_admin()?;
     let exposed = admin.local_addr().map_err(AddressError::Bind)?;
-    gate::announce(&config.broker, exposed);
     let ready_line = ready_line(&listeners, &admin, shards).map_err(AddressError::Bind)?;
     let broker = address::advertised(&config.broker, &listeners)?;
 
@@ -192,6 +191,7 @@ pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> 
         data_dirs: locked,
     } = loaded;
     summary::print(&image, &log_dirs, &recovered);
+    gate::announce(image.settings(), exposed);
     // Settings that were changed at run time may name other files.
     let certificates = certificates::reload(certificates, image.settings(), true);
     let (news, heard) = unbounded_channel();
