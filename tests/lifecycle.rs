@@ -249,8 +249,8 @@ fn at_rest_it_is_small() {
         "at rest: {} KiB resident, {percent:.2}% of a core",
         broker.rss_kib()
     ));
-    // A debug build needs more memory for its code.
-    let mib = if cfg!(debug_assertions) { 64 } else { 40 };
+    // The heap has 32 MiB where the kernel gives it huge pages. The rest is code, of which a debug build has more.
+    let mib = if cfg!(debug_assertions) { 84 } else { 52 };
     assert!(
         broker.rss_kib() < mib * 1024,
         "{} KiB resident at rest",
