@@ -173,6 +173,12 @@ fn descriptions(pair: &mut Pair) {
 
 /// The first assignment of the group does not wait for more members.
 fn hurry(pair: &mut Pair, group: &str) {
+    remove_delay(pair, group);
+    // Kafka shows a change before its coordinator has it, but only after the coordinator has all earlier ones.
+    remove_delay(pair, &format!("{group}-later"));
+}
+
+fn remove_delay(pair: &mut Pair, group: &str) {
     const DELAY: &str = "streams.initial.rebalance.delay.ms";
     let config = AlterableConfig {
         name: DELAY,
