@@ -1,18 +1,32 @@
 //! Every bound of the broker, with its reason. Relations between them are checked at compile time.
 
+mod audit;
+mod batches;
+mod cleaning;
+mod cluster;
 mod console;
+mod groups;
 mod logins;
 mod metrics;
 mod node;
 mod shares;
 mod supervisor;
+mod tokens;
+mod transactions;
 
+pub use audit::*;
+pub use batches::*;
+pub use cleaning::*;
+pub use cluster::*;
 pub use console::*;
+pub use groups::*;
 pub use logins::*;
 pub use metrics::*;
 pub use node::*;
 pub use shares::*;
 pub use supervisor::*;
+pub use tokens::*;
+pub use transactions::*;
 
 /// The unit of direct I/O: every write begins and ends on a multiple of it. 4 KiB suits all current disks.
 pub const PAGE_BYTES: u64 = 4096;
@@ -26,45 +40,13 @@ pub const CORE_NODE_ID_STEP: i32 = 10_000;
 
 const _: () = assert!((SHARDS_MAX as i64) * (CORE_NODE_ID_STEP as i64) < i32::MAX as i64);
 
-/// Refused records of one batch that a produce response names. The response leaves out the others.
-pub const RECORD_ERRORS_MAX: usize = 500;
-
-/// Refused records that a produce response names for one shard, about 100 bytes each. Without this limit, a refused
-/// record of 7 bytes could cause a much larger response.
-pub const RECORD_ERRORS_PER_REQUEST_MAX: usize = 5_000;
-
-/// The largest decompressed size of a batch. It is well above the buffer of producers, and small enough for a zip bomb
-/// to do no harm.
-pub const INFLATED_BATCH_BYTES_MAX: usize = 128 << 20;
-
-/// How much the batches of one request may grow together when they are compressed again with their topic's codec.
-/// Without this limit, a request of some hundred KiB could use any amount of memory. Producers send about 1 MiB at once.
-pub const RECOMPRESSED_GROWTH_BYTES_MAX: usize = 128 << 20;
-
 /// The most bytes that one search by time reads and decompresses: a few large batches. One is enough unless a producer
 /// wrote a wrong maximum timestamp.
 pub const SEARCH_BYTES_MAX: usize = 32 << 20;
 
-/// The largest batch that is read from a log into memory. No request can bring in a larger one.
-pub const LOG_BATCH_BYTES_MAX: usize = 256 << 20;
-
 /// The bytes that recovery reads at a time after the end of the valid batches, to distinguish an incomplete write from damage.
 /// It needs no more memory than a large batch.
 pub const RECOVERY_LOOKAHEAD_BYTES: usize = 4 << 20;
-
-/// The delegation tokens of a node of its own. Every user may create tokens, and each change copies their index.
-pub const DELEGATION_TOKENS_MAX: usize = 20_000;
-/// Those of one owner, who must not use up the tokens of all others.
-pub const OWNER_TOKENS_MAX: usize = 4_000;
-
-/// The renewers of one token. Tools name one or two.
-pub const TOKEN_RENEWERS_MAX: usize = 32;
-
-/// The bytes of all names in one token: owner, requester and renewers.
-pub const TOKEN_NAMES_BYTES_MAX: usize = 4096;
-
-/// The expired tokens that one batch of the metadata log removes, as in Kafka.
-pub const TOKENS_REMOVED_TOGETHER_MAX: usize = 1000;
 
 /// Bytes of a string on the wire: Kafka's own limit, which the old 16-bit lengths set.
 pub const STRING_BYTES_MAX: usize = i16::MAX as usize;
@@ -125,40 +107,6 @@ const _: () = assert!(RESERVE_STEP_MAX_BYTES.is_multiple_of(PAGE_BYTES));
 /// Blocking jobs in flight on one shard: enough to hide a disk's latency, and few enough to wait for.
 pub const BLOCKING_JOBS_MAX: usize = 256;
 
-/// Member ids of one group that clients have received but not joined with yet. A client that never joins uses one until
-/// its session ends. A real group needs one for each member that starts at the same time.
-pub const GROUP_PENDING_JOINS_MAX: usize = 10_000;
-
-/// The memory limit for one group member: names, metadata for each protocol, and its assignment. The metadata of all
-/// members must fit in one batch of the log (1 MiB by default), so this is far more than any client needs.
-pub const GROUP_MEMBER_BYTES_MAX: usize = 4 << 20;
-
-/// The memory limit for a member of a group with the consumer or the streams protocol. Its record must fit in one batch of the
-/// log (1 MiB by default), and needs less than the memory.
-pub const GROUP_MEMBER_RECORD_BYTES_MAX: usize = 960 << 10;
-
-/// Bytes of records in one append of such a group. Only a record that is larger itself goes beyond it.
-pub const GROUP_RECORDS_BYTES_PER_APPEND: usize = 512 << 10;
-
-/// The memory limit for the members of one group: a thousand with 32 KiB each.
-pub const GROUP_MEMBERS_BYTES_MAX: usize = 32 << 20;
-
-/// The memory limit for the members of all groups of a shard: a hundred thousand of ordinary size.
-pub const SHARD_MEMBERS_BYTES_MAX: usize = 256 << 20;
-
-/// The memory limit for the committed offsets of a shard: about seven million. Beyond it, groups may commit only for
-/// partitions that already have an offset. Offsets stay for days and are loaded again after a restart, so full memory
-/// would prevent a start.
-pub const SHARD_OFFSETS_BYTES_MAX: usize = 1 << 30;
-
-/// Members up to this size may use all of a shard's memory for members, and larger ones only half of it. So a few
-/// members that subscribe to thousands of topics do not keep others out.
-pub const GROUP_MEMBER_ORDINARY_BYTES: usize = 64 << 10;
-
-const _: () = assert!(GROUP_MEMBER_BYTES_MAX <= GROUP_MEMBERS_BYTES_MAX);
-const _: () = assert!(GROUP_MEMBERS_BYTES_MAX <= SHARD_MEMBERS_BYTES_MAX / 2);
-const _: () = assert!(GROUP_MEMBERS_BYTES_MAX <= GROUP_ANSWER_BYTES_MAX);
-
 /// A coordinator's active segment is closed at this size, so that compaction can remove old records. At a start, the
 /// coordinators of 50 partitions read this much of each, besides what is compacted: 200 MB, with two million commits.
 pub const COORDINATOR_ACTIVE_BYTES_MAX: u32 = 4 << 20;
@@ -171,87 +119,11 @@ pub const LOAD_KEYS_BYTES_MAX: usize = 4 << 20;
 /// half full almost never has so many in a row.
 pub const LOAD_PROBES_MAX: usize = 64;
 
-/// Kafka does not start with less memory for the keys of each thread that compacts.
-pub const CLEANER_BUFFER_BYTES_MIN: i64 = 1 << 20;
-
-/// Tombstones in one append of a clean-up. With keys of ordinary size, the batch is well below the default limit of 1
-/// MiB.
-pub const GROUP_TOMBSTONES_PER_APPEND: usize = 1_000;
-
-/// Bytes of keys in one append of a clean-up. Group ids may have 32 KiB, and the batch must still be below a topic's
-/// default limit.
-pub const GROUP_TOMBSTONE_BYTES_PER_APPEND: usize = 512 << 10;
-
-/// Bytes of records in one append by a coordinator. It is far above the largest batch of `__consumer_offsets` (1 MiB by
-/// default). The log checks that limit, too, but only after the batch was built.
-pub const GROUP_APPEND_BYTES_MAX: usize = 8 << 20;
-
-/// Groups and offsets that one step of a clean-up visits. This takes about a millisecond, and heartbeats wait for it.
-pub const GROUP_CLEANUP_STEP: usize = 5_000;
-
-/// The shortest time between the clean-ups that follow deletions of topics, so that many deletions share one.
-pub const GROUP_CLEANUP_INTERVAL_MS: i64 = 1_000;
-
-/// The topics and subtopologies of a Streams application. Large ones have some hundreds, and each heartbeat visits them.
-pub const STREAMS_TOPICS_MAX: usize = 10_000;
-
-/// The tasks of a Streams application. To assign them takes the core about 50 ms.
-pub const STREAMS_TASKS_MAX: i64 = 20_000;
-
-/// Producers of one partition whose refused batches are remembered, with 64 bytes each. Beyond that, some are forgotten, and
-/// get Kafka's answers.
-pub const POSTPONED_PRODUCERS_MAX: usize = 256;
-
-/// Transactional ids in one partition of `__transaction_state`. They stay for a week, and take about 500 bytes each.
-pub const TRANSACTIONAL_IDS_MAX: usize = 100_000;
-/// The length of all of them. One id may have 32 KiB, so their number alone would allow 3 GB.
-pub const TRANSACTIONAL_IDS_BYTES_MAX: usize = 16 << 20;
-
-/// Transactional ids that one step of the search for unused ones visits. It takes less than a millisecond.
-pub const TRANSACTIONAL_IDS_PER_STEP: usize = 5_000;
-
-/// How long a transaction waits for the markers of the one before: the default of `add.partitions.to.txn.retry.backoff.max.ms`.
-pub const TRANSACTION_WAIT_MS_MAX: i64 = 100;
-
-/// Transactions that a coordinator aborts before requests get their turn.
-pub const TRANSACTION_TIMERS_PER_STEP: usize = 1_000;
-
-/// Timers of members and rebalances that a coordinator handles before requests get their turn.
-pub const GROUP_TIMERS_PER_STEP: usize = 1_000;
-
 /// The bytes that a move between data directories copies in one step, before others may read from the disk.
 pub const MOVE_STEP_BYTES: u64 = 4 << 20;
 
 /// The longest pause of a move that exceeds its quota, before it looks at the quota again.
 pub const MOVE_REST_MS_MAX: u64 = 500;
-
-/// If the task for the timers of groups wakes up this late, the core was blocked.
-pub const GROUP_TIMERS_LATE_MS: i64 = 100;
-
-/// After such a delay, the time for which requests are served before members expire. All cores need this time to read
-/// the requests in their sockets. It is short compared to a session.
-pub const GROUP_CATCH_UP_MS: u64 = 200;
-
-/// How long a group waits for a client that may have given up its member id, if the session is longer. Such a client
-/// has not joined yet with the id that it was given, or its last heartbeat arrived after the end of its session.
-/// Clients send a heartbeat every 3 s by default.
-pub const GROUP_DOUBT_MS: i32 = 10_000;
-
-/// The heartbeat intervals in which a consumer may report its new partitions, before it gets them again. An ordinary one needs
-/// less than one.
-pub const ASSIGNMENT_REPEAT_HEARTBEATS: i64 = 2;
-
-/// Partitions in one OffsetFetch: more than a broker has. Each needs some memory even if it does not exist.
-pub const OFFSETS_PER_FETCH_MAX: usize = 500_000;
-
-/// Names and metadata in one response about groups: a hundred thousand offsets with ordinary metadata, or a thousand
-/// members with 32 KiB each. Without this limit, a tiny request could return the data of all coordinators.
-pub const GROUP_ANSWER_BYTES_MAX: usize = 32 << 20;
-
-/// The encoded description of a streams group's topology: about ten thousand processors.
-pub const TOPOLOGY_DESCRIPTION_BYTES_MAX: usize = 1 << 20;
-/// The time for a member to send that description, before another one is asked. It is the clients' timeout for requests.
-pub const TOPOLOGY_DESCRIPTION_RETRY_MS: i64 = 30_000;
 
 /// Requests of one connection in flight. Clients keep about five, and responses leave in order anyway.
 pub const CONNECTION_IN_FLIGHT_MAX: usize = 64;
@@ -377,58 +249,8 @@ pub const UPKEEP_INTERVAL_MS: u64 = 1000;
 /// The pause between two rounds of writing recovery points. After a kill, the stored points are at most this old.
 pub const RECOVERY_POINT_PAUSE_MS: u64 = 100;
 
-/// The time between two writes of the checkpoint files that Kafka reads, as in Kafka. After a kill, Kafka reads the records of
-/// about this time again.
-pub const CHECKPOINT_INTERVAL_MS: i64 = 60_000;
-
 /// Recovery points in one round. Each takes about 10 us of a blocking thread, so they use less than 1% of it.
 pub const RECOVERY_POINTS_PER_ROUND: usize = 64;
-
-/// Bytes that one step of a compaction reads: some milliseconds of a thread. After each step, it may have to wait or end.
-pub const COMPACTION_STEP_BYTES: u64 = 1 << 20;
-
-/// Bytes that a step reads after a pause. The compaction has time then, and a producer's write may have to wait for all that
-/// the step writes: about 2 ms for each MB.
-pub const COMPACTION_SMALL_STEP_BYTES: u64 = 64 << 10;
-
-/// While clients write, a compaction rests this many times as long as it works. Disks in clouds have a budget of bytes, and
-/// serve nobody for a tenth of a second once it is used up.
-pub const COMPACTION_REST_TIMES: u32 = 19;
-
-/// The longest of these pauses. Steps are also long if all cores are busy, and the compaction must still end.
-pub const COMPACTION_REST_MS_MAX: u64 = 100;
-
-/// A compaction rests only while it handles this many times the bytes that compacted topics get. With the default dirty ratio,
-/// it reads three bytes and writes up to two for each new one.
-pub const COMPACTION_LEAD: u64 = 8;
-
-/// The least memory for the keys of a log, whatever `log.cleaner.dedupe.buffer.size` is. With less, a compaction would read
-/// the whole log for a few keys.
-pub const COMPACTION_KEYS_BYTES_MIN: usize = 1 << 20;
-
-/// The bytes that are checked for damage in one step. A step delays other work of the same thread, such as a compaction.
-pub const SCRUB_STEP_BYTES: u32 = 1 << 20;
-
-/// The time after which the pause between two such steps is computed again, because more segments may exist by then.
-pub const SCRUB_CHECK_MS_MAX: u64 = 5_000;
-
-/// How long a waiting compaction takes at most to notice changed settings, a deletion or a shutdown.
-pub const COMPACTION_CHECK_MS_MAX: u64 = 200;
-
-/// The shortest pause between two searches for a log to compact, whatever `log.cleaner.backoff.ms` is.
-pub const COMPACTION_PAUSE_MS_MIN: i64 = 100;
-
-/// How long logs whose compaction has failed wait at most, if the core always has others to compact.
-pub const COMPACTION_RETRY_MS_MAX: i64 = 600_000;
-
-/// The time between two checks of a core if it may compact the next log.
-pub const COMPACTION_TURN_POLL_MS: u64 = 100;
-
-/// Files of a partition with bytes that recovery cut off its log. The oldest are removed first.
-pub const CUT_FILES_MAX: usize = 4;
-
-/// Bytes of such a file. A crash leaves fewer incomplete bytes than this between two syncs.
-pub const CUT_FILE_BYTES_MAX: u64 = 64 << 20;
 
 /// How long a partition must be idle before its tail shrinks to one page.
 pub const QUIET_MS: i64 = 5000;
@@ -479,10 +301,6 @@ pub const FOUNDED_TOGETHER_MAX: usize = 256;
 /// faster, and clients time out later (30 s).
 pub const RETIRE_WAIT_MS_MAX: i64 = 5_000;
 
-/// How long a request for the latest records waits until they are synced. A working disk is always faster, and clients
-/// time out later (30 s).
-pub const READABLE_WAIT_MS_MAX: i64 = 5_000;
-
 /// How long a fetch waits before it checks again, if its partition has too many watchers, or if memory is short for
 /// its many partitions while it waits.
 pub const CROWDED_WATCH_MS: u64 = 1000;
@@ -490,93 +308,12 @@ pub const CROWDED_WATCH_MS: u64 = 1000;
 /// Batches of messages from other cores that a shard handles before its own work gets a turn.
 pub const MESH_TURNS: u32 = 4;
 
-/// How long a connection to another broker may take. It is tried again.
-pub const PEER_CONNECT_MS_MAX: u64 = 5_000;
-
-/// How long another broker may take for a response: Kafka's default of `replica.socket.timeout.ms`.
-pub const PEER_RESPONSE_MS_MAX: u64 = 30_000;
-
-/// The single requests of a shard that are in flight to one other broker, each on a connection of its own. Further ones wait.
-pub const BUSY_LINKS_MAX: usize = 128;
-
-/// The connections to another broker that a shard keeps for its next single requests. More are opened when many
-/// transactions end at the same time, and closed afterwards.
-pub const IDLE_LINKS_MAX: usize = 32;
-
-/// How long a client in a cluster waits for a new topic or a producer id. Its later requests wait behind that one, and it asks
-/// again anyway.
-pub const CONTROLLER_WAIT_MS_MAX: u64 = 500;
-
 /// The requests that wait for one coordinator in a cluster. While too few replicas are in sync, clients add their retries.
 pub const COORDINATOR_WAITING_MAX: usize = 50_000;
-
-/// A response of another broker. A fetch may exceed [`FOLLOWER_FETCH_BYTES_MAX`] by one batch of any size.
-pub const PEER_RESPONSE_BYTES_MAX: usize = 1 << 30;
-
-/// Records in one fetch of a follower, whatever `replica.fetch.response.max.bytes` is. Each core has one for each leader.
-pub const FOLLOWER_FETCH_BYTES_MAX: i32 = 64 << 20;
-
-/// How long a leader waits for new records, whatever `replica.fetch.wait.max.ms` is. This is its default.
-pub const FOLLOWER_WAIT_MS_MAX: i32 = 500;
-
-/// The pause after a fetch that the leader has refused. After an election, the leader may need a moment.
-pub const FOLLOWER_RETRY_MS: u64 = 100;
-
-/// The time between two looks at replicas whose disk is full or damaged. It is longer than the fetches that their leader may
-/// still have of them.
-pub const ASIDE_CHECK_MS: u64 = 750;
-
-const _: () = assert!(ASIDE_CHECK_MS > FOLLOWER_WAIT_MS_MAX as u64);
-
-/// The free part of a disk from which on its replicas return. With less, they would soon fill it again, and each return is a
-/// change of the cluster's metadata.
-pub const ROOM_TO_RETURN_SHARE: u64 = 20;
-
-/// The same in bytes, for large disks.
-pub const ROOM_TO_RETURN_BYTES: u64 = 1 << 30;
-
-/// How long a follower waits for its disk before it fetches other partitions. A working disk is always faster.
-pub const FOLLOWER_SAFE_MS_MAX: u64 = 100;
 
 /// The largest gap between two batches that a follower accepts: a year of a million records a second. It needs a segment for
 /// every two billion offsets.
 pub const OFFSET_GAP_MAX: i64 = 1 << 45;
-
-/// How long a follower keeps a response while its empty log moves to the first batch. That takes several syncs.
-pub const FOLLOWER_RESTART_MS_MAX: u64 = 5_000;
-
-/// The pause before a change of the ISR is sent again.
-pub const ISR_RETRY_MS: u64 = 50;
-
-/// The pause before another attempt to reach the active controller.
-pub const CONTROLLER_RETRY_MS: u64 = 100;
-
-/// How long a controller may take to accept a connection, or to answer a fetch of the metadata log: Kafka's default of
-/// `controller.quorum.request.timeout.ms`. If it is frozen or cut off, the broker must find its successor before its own session
-/// of 9 s ends.
-pub const CONTROLLER_SILENCE_MS_MAX: u64 = 2_000;
-
-/// How long a controller may take for a heartbeat or a change of the ISR: half of a session, as in Kafka. The broker then sends
-/// it again on a new connection. After a cut, the old one may need much longer to recover.
-pub const CONTROLLER_DECISION_MS_MAX: u64 = 4_500;
-
-/// How often a thread that waits for a controller checks whether another one has taken over.
-pub const CONTROLLER_CHECK_MS: u64 = 200;
-
-/// How long a client's request may wait for the active controller. Clients give up after 30 s.
-pub const CONTROLLER_ANSWER_MS_MAX: u64 = 25_000;
-
-/// The time between heartbeats while the broker starts or shuts down, and waits for the controller.
-pub const HEARTBEAT_MS_IN_CHANGE: u64 = 50;
-
-/// A snapshot of the cluster's metadata, which is in memory while it arrives. 100,000 partitions have 20 MB.
-pub const METADATA_SNAPSHOT_BYTES_MAX: usize = 1 << 30;
-
-/// How long a shutdown waits until other brokers lead the partitions of this one.
-pub const LEAVE_MS_MAX: u64 = 20_000;
-
-mod audit;
-pub use audit::*;
 
 /// Refusals of one request in the audit log. A request can name thousands of resources, and the log must stay readable.
 pub const AUDITED_REFUSALS_MAX: usize = 100;

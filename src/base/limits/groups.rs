@@ -1,0 +1,90 @@
+//! The bounds of groups, their members and their offsets.
+
+/// Member ids of one group that clients have received but not joined with yet. A client that never joins uses one until
+/// its session ends. A real group needs one for each member that starts at the same time.
+pub const GROUP_PENDING_JOINS_MAX: usize = 10_000;
+
+/// The memory limit for one group member: names, metadata for each protocol, and its assignment. The metadata of all
+/// members must fit in one batch of the log (1 MiB by default), so this is far more than any client needs.
+pub const GROUP_MEMBER_BYTES_MAX: usize = 4 << 20;
+
+/// The memory limit for a member of a group with the consumer or the streams protocol. Its record must fit in one batch of the
+/// log (1 MiB by default), and needs less than the memory.
+pub const GROUP_MEMBER_RECORD_BYTES_MAX: usize = 960 << 10;
+
+/// Bytes of records in one append of such a group. Only a record that is larger itself goes beyond it.
+pub const GROUP_RECORDS_BYTES_PER_APPEND: usize = 512 << 10;
+
+/// The memory limit for the members of one group: a thousand with 32 KiB each.
+pub const GROUP_MEMBERS_BYTES_MAX: usize = 32 << 20;
+
+/// The memory limit for the members of all groups of a shard: a hundred thousand of ordinary size.
+pub const SHARD_MEMBERS_BYTES_MAX: usize = 256 << 20;
+
+/// The memory limit for the committed offsets of a shard: about seven million. Beyond it, groups may commit only for
+/// partitions that already have an offset. Offsets stay for days and are loaded again after a restart, so full memory
+/// would prevent a start.
+pub const SHARD_OFFSETS_BYTES_MAX: usize = 1 << 30;
+
+/// Members up to this size may use all of a shard's memory for members, and larger ones only half of it. So a few
+/// members that subscribe to thousands of topics do not keep others out.
+pub const GROUP_MEMBER_ORDINARY_BYTES: usize = 64 << 10;
+
+const _: () = assert!(GROUP_MEMBER_BYTES_MAX <= GROUP_MEMBERS_BYTES_MAX);
+const _: () = assert!(GROUP_MEMBERS_BYTES_MAX <= SHARD_MEMBERS_BYTES_MAX / 2);
+const _: () = assert!(GROUP_MEMBERS_BYTES_MAX <= GROUP_ANSWER_BYTES_MAX);
+
+/// Tombstones in one append of a clean-up. With keys of ordinary size, the batch is well below the default limit of 1
+/// MiB.
+pub const GROUP_TOMBSTONES_PER_APPEND: usize = 1_000;
+
+/// Bytes of keys in one append of a clean-up. Group ids may have 32 KiB, and the batch must still be below a topic's
+/// default limit.
+pub const GROUP_TOMBSTONE_BYTES_PER_APPEND: usize = 512 << 10;
+
+/// Bytes of records in one append by a coordinator. It is far above the largest batch of `__consumer_offsets` (1 MiB by
+/// default). The log checks that limit, too, but only after the batch was built.
+pub const GROUP_APPEND_BYTES_MAX: usize = 8 << 20;
+
+/// Groups and offsets that one step of a clean-up visits. This takes about a millisecond, and heartbeats wait for it.
+pub const GROUP_CLEANUP_STEP: usize = 5_000;
+
+/// The shortest time between the clean-ups that follow deletions of topics, so that many deletions share one.
+pub const GROUP_CLEANUP_INTERVAL_MS: i64 = 1_000;
+
+/// The topics and subtopologies of a Streams application. Large ones have some hundreds, and each heartbeat visits them.
+pub const STREAMS_TOPICS_MAX: usize = 10_000;
+
+/// The tasks of a Streams application. To assign them takes the core about 50 ms.
+pub const STREAMS_TASKS_MAX: i64 = 20_000;
+
+/// Timers of members and rebalances that a coordinator handles before requests get their turn.
+pub const GROUP_TIMERS_PER_STEP: usize = 1_000;
+
+/// If the task for the timers of groups wakes up this late, the core was blocked.
+pub const GROUP_TIMERS_LATE_MS: i64 = 100;
+
+/// After such a delay, the time for which requests are served before members expire. All cores need this time to read
+/// the requests in their sockets. It is short compared to a session.
+pub const GROUP_CATCH_UP_MS: u64 = 200;
+
+/// How long a group waits for a client that may have given up its member id, if the session is longer. Such a client
+/// has not joined yet with the id that it was given, or its last heartbeat arrived after the end of its session.
+/// Clients send a heartbeat every 3 s by default.
+pub const GROUP_DOUBT_MS: i32 = 10_000;
+
+/// The heartbeat intervals in which a consumer may report its new partitions, before it gets them again. An ordinary one needs
+/// less than one.
+pub const ASSIGNMENT_REPEAT_HEARTBEATS: i64 = 2;
+
+/// Partitions in one OffsetFetch: more than a broker has. Each needs some memory even if it does not exist.
+pub const OFFSETS_PER_FETCH_MAX: usize = 500_000;
+
+/// Names and metadata in one response about groups: a hundred thousand offsets with ordinary metadata, or a thousand
+/// members with 32 KiB each. Without this limit, a tiny request could return the data of all coordinators.
+pub const GROUP_ANSWER_BYTES_MAX: usize = 32 << 20;
+
+/// The encoded description of a streams group's topology: about ten thousand processors.
+pub const TOPOLOGY_DESCRIPTION_BYTES_MAX: usize = 1 << 20;
+/// The time for a member to send that description, before another one is asked. It is the clients' timeout for requests.
+pub const TOPOLOGY_DESCRIPTION_RETRY_MS: i64 = 30_000;
