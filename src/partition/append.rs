@@ -214,7 +214,7 @@ impl Partition {
         if self.waiting_followers.len() > 0 {
             self.wake_followers(out);
         }
-        if self.watchers.len() > 0 {
+        if self.has_readers() {
             self.make_readable();
         }
         self.flush_by_count();

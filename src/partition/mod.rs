@@ -12,7 +12,7 @@
 //!
 //! [`replication`](crate::replication) decides what is committed. A single replica commits what is durable, or what is
 //! written with `ringlog.durability=write`. So a consumer never reads a record that a power cut could still take. A fetch
-//! that waits for more triggers a sync.
+//! that waits for more triggers a sync. A leader with followers always syncs, because consumers may wait at those.
 //!
 //! The driver copies an appended batch into its tail buffer before it calls `pump`.
 
@@ -155,7 +155,7 @@ impl Partition {
     pub fn set_config(&mut self, config: LogConfig, out: &mut Effects) {
         self.log.set_config(config);
         self.apply_config();
-        if self.wait_committed.len() > 0 {
+        if self.wait_committed.len() > 0 || self.has_readers() {
             self.make_readable(); // Waiting requests may now need a sync.
         }
         self.progress(out); // With another durability, more may be readable.
@@ -222,13 +222,19 @@ impl Partition {
         self.high_watermark < self.log.log_end_offset()
     }
 
-    /// The end of what a sync will make readable. On a full disk, records without reserved space do not count.
+    /// The end of what a sync will make readable. Records do not count that wait for other replicas, or for space on a full disk.
     pub fn readable_soon(&self) -> Option<Offset> {
         let end = match self.writes.is_out_of_space() {
             true => self.writes.reserved_offset(),
             false => self.log.log_end_offset(),
         };
+        let end = self.role.committed(end)?;
         (end > self.high_watermark && self.refusal().is_none()).then_some(end)
+    }
+
+    /// True if consumers may be waiting for the next records. Those of a follower never ask the leader.
+    fn has_readers(&self) -> bool {
+        self.watchers.len() > 0 || !self.replicas.others.is_empty()
     }
 
     /// A consumer waits for appended records. If they are only unreadable because they are not synced, this starts a

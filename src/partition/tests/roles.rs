@@ -69,6 +69,39 @@ fn records_are_committed_once_the_isr_has_them() {
     assert_eq!(bench.fetch(3, 1, 1), Err(ErrorCode::NotLeaderOrFollower));
 }
 
+/// Consumers that read from a follower never wait at the leader.
+#[test]
+fn a_leader_with_followers_commits_records_that_nobody_waits_for() {
+    let mut bench = Bench::with_replicas(LogConfig::default(), &[true]);
+    for (end, acks) in [(1, Acks::Leader), (2, Acks::None)] {
+        bench.store(acks);
+        bench.fetch(1, end, end).unwrap();
+        assert_eq!(bench.partition.high_watermark(), Offset(end));
+    }
+}
+
+#[test]
+fn requests_for_the_latest_offset_wait_only_for_the_own_disk() {
+    // The ISR, what the follower has of two records, and the offset that the leader's sync commits.
+    for (min_insync_replicas, is_in_sync, copied, expected) in [
+        (1, true, 0, None),
+        (1, true, 1, Some(1)),
+        (1, true, 2, Some(2)),
+        (1, false, 0, Some(2)),
+        (2, false, 0, None),
+    ] {
+        let config = LogConfig {
+            min_insync_replicas,
+            ..LogConfig::default()
+        };
+        let mut bench = Bench::with_replicas(config, &[is_in_sync]);
+        (0..2).for_each(|_| bench.append(Acks::Leader));
+        bench.fetch(1, copied, copied).unwrap();
+        let soon = bench.partition.readable_soon();
+        assert_eq!(soon, expected.map(Offset), "{is_in_sync} {copied}");
+    }
+}
+
 #[test]
 fn a_fetch_that_diverges_does_not_count() {
     let mut bench = Bench::with_replicas(LogConfig::default(), &[true]);
