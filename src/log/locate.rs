@@ -136,14 +136,39 @@ fn find_offset(
 }
 
 /// Finds the range of a cold read, beginning at the batch at `from`, which comes from the index. If the index does not
-/// match its log, the search starts again at the front of the segment.
+/// match its log, the search starts again at the front of the segment. For consumers, which need no batches without records.
 pub fn find_range(
     file: &impl ReadAt,
     from: u32,
     read: &ColdRead,
 ) -> Result<ColdFound, LocateError> {
-    match find_range_from(file, from, read) {
-        Err(LocateError::Batch { .. }) if from > 0 => find_range_from(file, 0, read),
+    find_range_with(file, from, read, EmptyBatches::Skip)
+}
+
+/// The same for followers. A batch without records still has a producer's sequence number, or the epoch that fences it.
+pub fn find_range_to_copy(
+    file: &impl ReadAt,
+    from: u32,
+    read: &ColdRead,
+) -> Result<ColdFound, LocateError> {
+    find_range_with(file, from, read, EmptyBatches::Keep)
+}
+
+/// What happens to batches without records at the start of a range.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum EmptyBatches {
+    Skip,
+    Keep,
+}
+
+fn find_range_with(
+    file: &impl ReadAt,
+    from: u32,
+    read: &ColdRead,
+    empty: EmptyBatches,
+) -> Result<ColdFound, LocateError> {
+    match find_range_from(file, from, read, empty) {
+        Err(LocateError::Batch { .. }) if from > 0 => find_range_from(file, 0, read, empty),
         found => found,
     }
 }
@@ -152,12 +177,13 @@ fn find_range_from(
     file: &impl ReadAt,
     from: u32,
     read: &ColdRead,
+    empty: EmptyBatches,
 ) -> Result<ColdFound, LocateError> {
     let extent = extent(from, read.end_position);
     let Some(mut first) = find_offset(file, extent, read.target)? else {
         return Ok(ColdFound::NextSegment);
     };
-    if first.header.record_count == 0 {
+    if first.header.record_count == 0 && empty == EmptyBatches::Skip {
         let from = first.end();
         match next_with_records(file, Extent { from, ..extent }, read.end_offset)? {
             Some(next) => first = next,

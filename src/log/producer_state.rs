@@ -77,10 +77,7 @@ impl ProducerEntry {
 
     /// Adds a batch. The first batch of another epoch removes the earlier ones.
     pub fn add(&mut self, epoch: ProducerEpoch, batch: StoredBatch) {
-        if epoch != self.epoch {
-            self.batches = [None; BATCHES_REMEMBERED];
-            self.epoch = epoch;
-        }
+        self.begin_epoch(epoch);
         let free = self.batches.iter().position(Option::is_none);
         let at = free.unwrap_or_else(|| {
             self.batches.rotate_left(1);
@@ -92,13 +89,17 @@ impl ProducerEntry {
 
     /// Ends its transaction, and returns the start of it.
     fn end_transaction(&mut self, marker: &BatchInfo, coordinator_epoch: i32) -> Option<Offset> {
-        if marker.producer_epoch != self.epoch {
-            self.batches = [None; BATCHES_REMEMBERED];
-            self.epoch = marker.producer_epoch;
-        }
+        self.begin_epoch(marker.producer_epoch);
         self.coordinator_epoch = coordinator_epoch;
         self.last_timestamp = marker.max_timestamp;
         self.txn_first_offset.take()
+    }
+
+    fn begin_epoch(&mut self, epoch: ProducerEpoch) {
+        if epoch != self.epoch {
+            self.batches = [None; BATCHES_REMEMBERED];
+            self.epoch = epoch;
+        }
     }
 
     /// The remembered batch that `batch` repeats.
@@ -355,6 +356,12 @@ impl Producers {
         let older = |entry: &ProducerEntry| batch.producer_epoch < entry.epoch;
         if batch.last_offset_delta < 0 || self.get(batch.producer_id).is_some_and(older) {
             return;
+        }
+        if batch.control && batch.record_count == 0 && batch.has_producer() {
+            // Compaction has kept this marker without its record, because its epoch fences the producer.
+            let entry = self.entry(batch.producer_id);
+            entry.begin_epoch(batch.producer_epoch);
+            entry.last_timestamp = batch.max_timestamp;
         }
         self.record(batch, base_offset);
     }

@@ -112,7 +112,7 @@ fn a_range_ends_after_its_last_complete_batch() {
 }
 
 #[test]
-fn a_range_begins_with_records_if_any_follow() {
+fn only_consumers_skip_batches_without_records() {
     let without_records = |base| {
         let batch = segment(&[&[(base, 100)]], Codec::None);
         emptied(&BatchHeader::parse(&batch).unwrap()).unwrap()
@@ -137,6 +137,8 @@ fn a_range_begins_with_records_if_any_follow() {
             ..cold_read(10, end, 1 << 20, true)
         };
         assert_eq!(find_range(&file, 0, &read).unwrap(), expected, "{read:?}");
+        let copied = find_range_to_copy(&file, 0, &read).unwrap();
+        assert_eq!(copied, range(0, end.1), "{read:?}");
     }
 }
 

@@ -3,7 +3,7 @@ use super::*;
 use crate::base::defects::is_found;
 use crate::base::{NodeId, ProducerEpoch, ProducerId, TimestampMs};
 use crate::log::{ActiveSegment, EpochEnd, ReadStep, Remains};
-use crate::protocol::records::{BatchBuilder, BatchView};
+use crate::protocol::records::{BatchBuilder, BatchHeader, BatchView, emptied};
 use crate::replication::{FollowerFetch, Replica};
 
 /// The partition's replicas beside this one, on the nodes 1, 2 and so on.
@@ -436,6 +436,26 @@ fn a_new_leader_knows_the_producers_of_copied_batches() {
     bench.partition.lead(now(), LeaderEpoch(5), out);
     let retry = bench.append_again(0, Acks::All, 0);
     assert!(matches!(retry, Ok(Appended::Duplicate(_))));
+}
+
+#[test]
+fn a_copied_marker_without_its_record_fences_its_producer() {
+    let mut bench = Bench::new(LogConfig::default());
+    bench.partition.follow(LeaderEpoch(4), &mut bench.out);
+    let batch = BatchBuilder::new().leader_epoch(LeaderEpoch(4));
+    let mut batch = batch.producer(ProducerId(1), ProducerEpoch(1), -1);
+    batch.push(now().wall, None, None, &[]);
+    let mut header = BatchHeader::parse(&batch.build().unwrap()).unwrap();
+    header.attributes = header
+        .attributes
+        .with_transactional(true)
+        .with_control(true);
+    let bytes = emptied(&header).unwrap();
+    let (marker, out) = (BatchView::first(&bytes).unwrap(), &mut bench.out);
+    bench.partition.replicate(now(), &marker, out).unwrap();
+    bench.partition.lead(now(), LeaderEpoch(5), out);
+    let zombie = bench.append_again(0, Acks::All, 0).map_err(|it| it.code());
+    assert_eq!(zombie, Err(ErrorCode::InvalidProducerEpoch));
 }
 
 /// The tests of `replication` find the other defects of clusters.
