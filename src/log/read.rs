@@ -190,6 +190,11 @@ impl Log {
         Some((segment.base_offset, batch.position))
     }
 
+    /// The base offset of the segment after the one that contains `offset`.
+    pub fn next_segment(&self, offset: Offset) -> Option<Offset> {
+        self.segment_at(offset).1
+    }
+
     /// The segment that contains `offset`, and the base offset of the one after it.
     pub(super) fn segment_at(&self, offset: Offset) -> (&Segment, Option<Offset>) {
         let active = &self.active.segment;

@@ -2,7 +2,8 @@
 //!
 //! - Incremental sessions (KIP-227) from version 7, see [`fetch_session`](crate::fetch_session).
 //! - From version 13, requests name topics by id (KIP-516).
-//! - Long polling: the response waits for `min_bytes`, at most `max_wait_ms`. An error is returned at once.
+//! - Long polling: the response waits until `min_bytes` are available, at most `max_wait_ms`. It may have fewer, because it has
+//!   only whole batches from one segment of each partition. An error is returned at once.
 //! - `max_bytes` and `partition_max_bytes` limit the response. The first batch of the first partition with data is
 //!   always sent whole (KIP-74).
 //! - From version 12, the response reports a diverging epoch (KIP-595) if the request has the last fetched epoch.
@@ -106,6 +107,8 @@ struct Asked {
     pause_ms: i64,
     min_bytes: usize,
     max_bytes: usize,
+    /// The bytes of the last read that count towards `min_bytes`.
+    available_bytes: usize,
     parts: Vec<AskedPart>,
 }
 
@@ -113,6 +116,8 @@ struct AskedPart {
     wanted: Wanted,
     place: Result<Route, ErrorCode>,
     answer: Option<FetchPart>,
+    /// Records from here on are new to the answer.
+    end: Offset,
 }
 
 impl Asked {
@@ -151,6 +156,7 @@ impl Asked {
             pause_ms: 0,
             min_bytes: (fetch.min_bytes.max(0) as usize).min(max_bytes),
             max_bytes,
+            available_bytes: 0,
             parts: Vec::with_capacity(wanted.len()),
         };
         let mut readable = Readable::new(&request.access, follower.is_some());
@@ -161,6 +167,7 @@ impl Asked {
                 wanted,
                 place,
                 answer: None,
+                end: Offset::ZERO,
             };
             if part.place.is_ok() {
                 interesting.push(part)
@@ -230,6 +237,7 @@ impl Asked {
                 .iter()
                 .map(|(owner, places)| shard.ask(*owner, self.job(places, None)))
                 .collect();
+            self.available_bytes = 0;
             for (call, (_, places)) in calls.into_iter().zip(owners) {
                 let reply = call.await;
                 self.take_in(reply, places);
@@ -291,11 +299,7 @@ impl Asked {
             .iter()
             .filter_map(|&index| {
                 let part = &self.parts[index];
-                let seen = match self.follower {
-                    Some(_) => part.wanted.params.fetch_offset,
-                    None => part.answer.as_ref()?.high_watermark,
-                };
-                Some((part.place.ok()?.partition, Offset(seen)))
+                Some((part.place.ok()?.partition, part.end))
             })
             .collect();
         WatchJob {
@@ -306,23 +310,24 @@ impl Asked {
     }
 
     fn take_in(&mut self, result: Option<FetchResult>, places: &[usize]) {
-        let parts = match result {
-            Some(result) => result.parts,
+        let Some(result) = result else {
             // The owner is shutting down.
-            None => places
-                .iter()
-                .map(|_| FetchPart::failed(ErrorCode::NotLeaderOrFollower))
-                .collect(),
+            for &index in places {
+                self.parts[index].answer = Some(FetchPart::failed(ErrorCode::NotLeaderOrFollower));
+            }
+            return;
         };
-        for (&index, part) in places.iter().zip(parts) {
-            self.parts[index].answer = Some(part);
+        self.available_bytes = self.available_bytes.saturating_add(result.available_bytes);
+        for ((&index, answer), end) in places.iter().zip(result.parts).zip(result.ends) {
+            let part = &mut self.parts[index];
+            (part.answer, part.end) = (Some(answer), end);
         }
     }
 
     fn is_satisfied(&self) -> bool {
-        let answers = || self.parts.iter().filter_map(|part| part.answer.as_ref());
-        let bytes: usize = answers().map(|part| part.record_bytes).sum();
-        bytes >= self.min_bytes || answers().any(|part| !part.error.is_none() || part.redirects())
+        let mut answers = self.parts.iter().filter_map(|part| part.answer.as_ref());
+        self.available_bytes >= self.min_bytes
+            || answers.any(|part| !part.error.is_none() || part.redirects())
     }
 
     /// Removes records above the request's limit. This is necessary because owners read independently.

@@ -18,11 +18,11 @@ use crate::io::segment_file::SegmentFile;
 use crate::io::send_queue::Piece;
 use crate::log::files::FileKind;
 use crate::log::index::OffsetIndexFile;
-use crate::log::locate::{ColdFound, Extent, ReadAt, end_offset, find_range};
+use crate::log::locate::{ColdFound, Extent, ReadAt, end_offset, find_range, find_range_to_copy};
 use crate::log::scrub::{Damaged, around, search_start};
 use crate::log::{ColdRead, ReadPlan, ReadStep, ScanFrom};
 use crate::metadata::config::FetchZeroCopy;
-use crate::partition::{EpochCheck, Isolation, Offsets};
+use crate::partition::{EpochCheck, Isolation, Offsets, Partition};
 use crate::protocol::ErrorCode;
 use crate::quota::Copies;
 use crate::shard::partitions::Partitions;
@@ -48,11 +48,7 @@ pub fn fetch(partitions: &Rc<Partitions>, job: FetchJob) -> Pin<Box<dyn Future<O
 
 /// Waits until one of the partitions has new records, or until the deadline.
 pub fn watch(partitions: &Rc<Partitions>, job: WatchJob) -> Pin<Box<dyn Future<Output = Reply>>> {
-    let seen = job.seen.iter().copied();
-    let watch = match job.follower {
-        Some(follower) => Watch::of_follower(partitions, follower, seen),
-        None => Watch::register(partitions, seen),
-    };
+    let watch = Watch::of_fetch(partitions, job.seen.iter().copied(), job.follower);
     let is_over = partitions.waits_are_over();
     Box::pin(async move {
         if !is_over {
@@ -66,24 +62,15 @@ async fn read_or_wait(partitions: &Rc<Partitions>, job: &FetchJob) -> FetchResul
     loop {
         let result = read_all(partitions, job).await;
         let satisfied = result.is_urgent()
-            || result.record_bytes() >= job.min_bytes
+            || result.available_bytes >= job.min_bytes
             || partitions.waits_are_over();
         let deadline = match job.deadline {
             Some(deadline) if !satisfied && partitions.now().mono < deadline => deadline,
             _ => return result,
         };
-        let asked = job.items.iter();
-        let watch = match job.follower {
-            Some(follower) => {
-                let seen = asked.map(|item| (item.partition, item.offset));
-                Watch::of_follower(partitions, follower, seen)
-            }
-            None => {
-                let seen = asked.zip(&result.parts);
-                let seen = seen.map(|(item, part)| (item.partition, Offset(part.high_watermark)));
-                Watch::register(partitions, seen)
-            }
-        };
+        let asked = job.items.iter().map(|item| item.partition);
+        let seen = asked.zip(result.ends.iter().copied());
+        let watch = Watch::of_fetch(partitions, seen, job.follower);
         drop(result);
         watch.fired(deadline).await;
     }
@@ -91,7 +78,11 @@ async fn read_or_wait(partitions: &Rc<Partitions>, job: &FetchJob) -> FetchResul
 
 /// Reads every partition once, in order, within the job's limit.
 async fn read_all(partitions: &Rc<Partitions>, job: &FetchJob) -> FetchResult {
-    let mut parts = Vec::with_capacity(job.items.len());
+    let mut result = FetchResult {
+        parts: Vec::with_capacity(job.items.len()),
+        ends: Vec::with_capacity(job.items.len()),
+        available_bytes: 0,
+    };
     let mut left = job.max_bytes;
     let mut any = false;
     for (index, item) in job.items.iter().enumerate() {
@@ -99,12 +90,33 @@ async fn read_all(partitions: &Rc<Partitions>, job: &FetchJob) -> FetchResult {
             yield_to_io().await;
         }
         let bound = item.max_bytes.min(left);
-        let part = read_one(partitions, job, item, bound, !any).await;
-        any |= part.record_bytes > 0;
-        left = left.saturating_sub(part.record_bytes);
-        parts.push(part);
+        let read = read_one(partitions, job, item, bound, !any).await;
+        let read =
+            read.unwrap_or_else(|error| Read::without_records(FetchPart::failed(error), item));
+        any |= read.part.record_bytes > 0;
+        left = left.saturating_sub(read.part.record_bytes);
+        result.parts.push(read.part);
+        result.ends.push(read.end);
+        result.available_bytes = result.available_bytes.saturating_add(read.available_bytes);
     }
-    FetchResult { parts }
+    result
+}
+
+/// The share of one partition in a [`FetchResult`].
+struct Read {
+    part: FetchPart,
+    end: Offset,
+    available_bytes: usize,
+}
+
+impl Read {
+    fn without_records(part: FetchPart, item: &FetchItem) -> Read {
+        Read {
+            part,
+            end: item.offset,
+            available_bytes: 0,
+        }
+    }
 }
 
 async fn read_one(
@@ -113,25 +125,21 @@ async fn read_one(
     item: &FetchItem,
     max_bytes: usize,
     min_one_batch: bool,
-) -> FetchPart {
-    let Some(hosted) = partitions.get(item.partition) else {
-        return FetchPart::failed(partitions.not_hosted(item.partition));
-    };
+) -> Result<Read, ErrorCode> {
+    let hosted = partitions.get(item.partition);
+    let hosted = hosted.ok_or_else(|| partitions.not_hosted(item.partition))?;
     let isolation = match job.follower {
         Some(_) => Isolation::Everything,
         None if job.read_committed => Isolation::ReadCommitted,
         None => Isolation::ReadUncommitted,
     };
-    let mut part = match begin(partitions, &hosted, item, job.follower) {
-        Ok(part) => part,
-        Err(error) => return FetchPart::failed(error),
-    };
+    let mut part = begin(partitions, &hosted, item, job.follower)?;
     let rack = job.rack.as_ref().filter(|_| part.diverging.is_none());
     part.closest = rack.and_then(|rack| closest(partitions, &hosted, rack, item.offset));
     let is_held_up =
         |follower: Follower| partitions.is_held_up(&hosted, Copies::ToFollowers, follower.node);
     if part.redirects() || job.follower.is_some_and(is_held_up) {
-        return part;
+        return Ok(Read::without_records(part, item));
     }
     let bound = Bound {
         max_bytes: max_bytes.min(u32::MAX as usize) as u32,
@@ -139,25 +147,36 @@ async fn read_one(
         isolation,
     };
     let epoch = known(item.current_leader_epoch);
-    let found = match read_pieces(partitions, &hosted, item.offset, epoch, bound).await {
-        Ok(found) => found,
-        Err(error) => return FetchPart::failed(error),
-    };
+    let found = read_pieces(partitions, &hosted, item.offset, epoch, bound).await?;
     part.high_watermark = found.offsets.high_watermark.get();
     part.last_stable_offset = found.offsets.last_stable.get();
     part.record_bytes = (found.pieces.iter().map(|piece| piece.len_bytes() as usize)).sum();
     part.pieces = found.pieces;
-    if job.follower.is_some() {
+    let mut available_bytes = match found.rest {
+        // An empty response that does not wait would only be asked for again.
+        _ if part.record_bytes == 0 && min_one_batch => 0,
+        Rest::None => part.record_bytes,
+        Rest::BeyondLimit => part.record_bytes.max(max_bytes),
+        Rest::InLaterSegments => usize::MAX,
+    };
+    let is_copied = job.follower.is_some() && part.record_bytes > 0;
+    if is_copied && partitions.is_limited(&hosted, Copies::ToFollowers) {
         partitions.count_copied(&hosted, Copies::ToFollowers, part.record_bytes as u64);
+        available_bytes = usize::MAX; // The read after a wait would count them again.
     }
     if job.read_committed {
         let state = hosted.state.borrow();
-        match state.aborted_between(item.offset, found.end) {
-            Ok(aborted) => part.aborted = aborted,
-            Err(error) => return FetchPart::failed(error),
-        }
+        part.aborted = state.aborted_between(item.offset, found.end)?;
     }
-    part
+    let end = match job.follower {
+        Some(_) => found.offsets.log_end,
+        None => found.offsets.high_watermark,
+    };
+    Ok(Read {
+        part,
+        end,
+        available_bytes,
+    })
 }
 
 /// Checks the client's epochs, and returns the partition's offsets. The fetch of a follower says what it has.
@@ -221,6 +240,46 @@ struct Found {
     end: Offset,
     /// The offsets that limited the read. They may be newer than those at its start.
     offsets: Offsets,
+    rest: Rest,
+}
+
+/// The readable records after those of a read. A fetch does not wait for more if waiting cannot make its response larger, as
+/// in Kafka's `DelayedFetch`.
+#[derive(Clone, Copy)]
+enum Rest {
+    None,
+    /// The byte limit has kept them out. The partition counts with that limit.
+    BeyondLimit,
+    /// A read covers only one segment.
+    InLaterSegments,
+}
+
+impl Rest {
+    /// The rest after a read from `from` that has ended at `end`.
+    fn after(state: &Partition, from: Offset, end: Offset, isolation: Isolation) -> Rest {
+        let readable_end = state.readable_end(isolation);
+        if end >= readable_end {
+            return Rest::None;
+        }
+        match state.log().next_segment(from) {
+            Some(next) if next < readable_end => Rest::InLaterSegments,
+            _ => Rest::BeyondLimit,
+        }
+    }
+
+    /// The same for a cold read, whose range ends at a position instead of an offset.
+    fn after_cold(cold: &ColdRead, found: ColdFound) -> Rest {
+        match found {
+            _ if cold.next_segment.is_some() => Rest::InLaterSegments,
+            ColdFound::Range { position, .. }
+                if u64::from(cold.end_position) <= position + u64::from(cold.max_bytes) =>
+            {
+                Rest::None
+            }
+            ColdFound::Range { .. } | ColdFound::Nothing => Rest::BeyondLimit,
+            ColdFound::NextSegment => Rest::None,
+        }
+    }
 }
 
 /// Reads the batches from an offset on. No truncation or compaction has changed them since, but retention may have deleted
@@ -243,20 +302,23 @@ async fn read_pieces(
             let step = state.read(at, bound.max_bytes, bound.isolation, bound.min_one_batch)?;
             (step, state.offsets())
         };
-        let read = |pieces, end| Found {
+        let read = |pieces, end, rest| Found {
             pieces,
             end,
             offsets,
+            rest,
         };
+        let rest_after = |end| Rest::after(&hosted.state.borrow(), at, end, bound.isolation);
         let damages = hosted.damages.get();
         let step = around(&damages, at, step).map_err(|Damaged| ErrorCode::CorruptMessage)?;
         let failed = |error: io::Error| hosted.read_failed(&error);
         match step {
-            ReadStep::Empty => return Ok(read(Vec::new(), at)),
+            ReadStep::Empty => return Ok(read(Vec::new(), at, rest_after(at))),
             ReadStep::Plan(plan) => {
+                let rest = rest_after(plan.next_offset);
                 let pieces = planned(partitions, hosted, plan).await;
                 if hosted.changes() == changes {
-                    let found = pieces.map(|pieces| read(pieces, plan.next_offset));
+                    let found = pieces.map(|pieces| read(pieces, plan.next_offset, rest));
                     return found.map_err(failed);
                 }
             }
@@ -264,11 +326,12 @@ async fn read_pieces(
                 if has(Defect::ReadPastWatermark) {
                     cold.end_position = hosted.written_end(cold.segment, u32::MAX);
                 }
-                let looked_up = looked_up(partitions, hosted, cold).await;
+                let looked_up = looked_up(partitions, hosted, cold, bound.isolation).await;
                 if hosted.changes() != changes {
                     continue;
                 }
                 let (file, found) = looked_up.map_err(failed)?;
+                let rest = Rest::after_cold(&cold, found);
                 match (found, cold.next_segment) {
                     (ColdFound::Range { position, len }, _) => {
                         let range = Extent {
@@ -278,13 +341,13 @@ async fn read_pieces(
                         let end = end_of(hosted, &file, at, range, bound).await;
                         let pieces = from_disk(partitions, file, position, len).await;
                         if hosted.changes() == changes {
-                            return pieces.map(|pieces| read(pieces, end)).map_err(failed);
+                            return pieces.map(|pieces| read(pieces, end, rest)).map_err(failed);
                         }
                     }
                     // Compacted logs have gaps between offsets.
                     (ColdFound::NextSegment, Some(next)) => at = next,
                     (ColdFound::NextSegment, None) | (ColdFound::Nothing, _) => {
-                        return Ok(read(Vec::new(), at));
+                        return Ok(read(Vec::new(), at, rest));
                     }
                 }
             }
@@ -344,6 +407,7 @@ async fn looked_up(
     partitions: &Rc<Partitions>,
     hosted: &Rc<Hosted>,
     cold: ColdRead,
+    isolation: Isolation,
 ) -> io::Result<(Arc<SegmentFile>, ColdFound)> {
     partitions.metrics.cold_reads.increment();
     let file = hosted.file(partitions, cold.segment).await?;
@@ -355,7 +419,11 @@ async fn looked_up(
             ScanFrom::Position(position) => position,
             ScanFrom::IndexFile => position_before(&index_path, &cold),
         };
-        find_range(&*searched, from.max(from_min), &cold).map_err(io::Error::other)
+        let found = match isolation {
+            Isolation::Everything => find_range_to_copy(&*searched, from.max(from_min), &cold),
+            _ => find_range(&*searched, from.max(from_min), &cold),
+        };
+        found.map_err(io::Error::other)
     })
     .await?;
     hosted.check_directory()?;

@@ -81,20 +81,12 @@ impl Watch {
         partitions: &Rc<Partitions>,
         seen: impl Iterator<Item = (TopicPartition, Offset)>,
     ) -> Watch {
-        Watch::begin(partitions, seen, None)
+        Watch::of_fetch(partitions, seen, None)
     }
 
-    /// The same for a follower, which also reads records that are not committed yet. It does not hear of partitions that it
-    /// may not copy now.
-    pub fn of_follower(
-        partitions: &Rc<Partitions>,
-        follower: Follower,
-        seen: impl Iterator<Item = (TopicPartition, Offset)>,
-    ) -> Watch {
-        Watch::begin(partitions, seen, Some(follower))
-    }
-
-    fn begin(
+    /// The same for the fetch of a consumer or a follower. A follower also reads records that are not committed yet. It does not
+    /// hear of partitions that it may not copy now.
+    pub fn of_fetch(
         partitions: &Rc<Partitions>,
         seen: impl Iterator<Item = (TopicPartition, Offset)>,
         follower: Option<Follower>,
@@ -134,16 +126,22 @@ impl Watch {
             return;
         }
         let mut state = hosted.state.borrow_mut();
-        let (is_watched, end) = match self.follower {
+        let (is_watched, end, refusal) = match self.follower {
             Some(_) => (
                 state.watch_end(self.token, offset),
                 state.log().log_end_offset(),
+                state.refusal(),
             ),
-            None => (state.watch(self.token, offset), state.high_watermark()),
+            // Followers serve consumers, too.
+            None => (
+                state.watch(self.token, offset),
+                state.high_watermark(),
+                state.unavailable(),
+            ),
         };
         if is_watched {
             self.watched.push(id);
-        } else if state.refusal().is_some() || end > offset {
+        } else if refusal.is_some() || end > offset {
             self.signal.fire();
         } else {
             self.is_crowded = true;
@@ -172,8 +170,8 @@ impl Watch {
     }
 }
 
-/// Waits until all appended records of these partitions may be read. Records with `acks=1` are acknowledged before they
-/// are synced, and in Kafka they are readable at once.
+/// Waits for the records of these partitions that only lack a sync here to be readable. Records with `acks=1` are acknowledged
+/// before they are synced, and in Kafka they would be readable already. It never waits for other replicas.
 pub async fn until_readable(
     partitions: &Rc<Partitions>,
     ids: impl Iterator<Item = TopicPartition>,

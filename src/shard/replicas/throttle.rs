@@ -22,6 +22,11 @@ impl Partitions {
         !is_in_sync && bucket.wait_ms(mono_us()) > 0
     }
 
+    /// True if a quota counts these copies.
+    pub(crate) fn is_limited(&self, hosted: &Hosted, copies: Copies) -> bool {
+        self.copies_bucket(hosted, copies).is_some()
+    }
+
     /// Counts copied records.
     pub fn count_copied(&self, hosted: &Hosted, copies: Copies, bytes: u64) {
         if bytes > 0
