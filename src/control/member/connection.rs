@@ -256,7 +256,8 @@ impl Patience<'_> {
 }
 
 fn unsupported<'m, Q: Message<'m>>() -> io::Error {
-    io::Error::other(format!("the controller does not support {}", Q::NAME))
+    let text = format!("the controller does not support {}", Q::NAME);
+    io::Error::new(io::ErrorKind::Unsupported, text)
 }
 
 #[cfg(test)]

@@ -83,7 +83,7 @@ fn work(cluster: &Cluster, jobs: &Mutex<Receiver<Arrived>>) {
                 reply_to(cluster, &request, reply);
             }
             Job::Assign(directory, replicas) => {
-                asker.assign(directory, &replicas);
+                let _ = asker.assign(directory, &replicas);
             }
         }
     }
@@ -112,9 +112,7 @@ impl Asker<'_> {
                 ControlReply::AllocateProducerIds(self.producer_ids())
             }
             ControlCall::Moved(moved) => {
-                let is_known = self.assign(moved.directory, &moved.partitions);
-                let answered = is_known.then_some(()).ok_or(ErrorCode::RequestTimedOut);
-                ControlReply::Moved(answered)
+                ControlReply::Moved(self.assign(moved.directory, &moved.partitions))
             }
             // The cluster's controller removes them by itself.
             ControlCall::RemoveTokens(_) => ControlReply::RemoveTokens(false),
@@ -235,46 +233,80 @@ impl Asker<'_> {
         }
     }
 
-    /// Reports to the controller which data directory has these replicas. Returns false if it does not answer.
-    fn assign(&mut self, directory: TopicId, replicas: &[TopicPartition]) -> bool {
-        let mut are_known = true;
+    /// Reports to the controller which data directory has these replicas. Returns its refusal.
+    ///
+    /// This waits for as long as no controller answers. A replica with a wrong directory is never elected, or stays in the ISR
+    /// when its disk fails. Changes of the ISR wait meanwhile, but they need a controller, too.
+    fn assign(&mut self, directory: TopicId, replicas: &[TopicPartition]) -> Result<(), ErrorCode> {
         for some in replicas.chunks(ASSIGNED_TOGETHER_MAX) {
-            let mut topics: BTreeMap<TopicId, Vec<AssignedPartition>> = BTreeMap::new();
-            for replica in some {
-                let partitions = topics.entry(replica.topic).or_default();
-                partitions.push(AssignedPartition {
-                    partition_index: replica.partition.get(),
-                });
-            }
-            let topics = topics
-                .into_iter()
-                .map(|(topic_id, partitions)| AssignedTopic {
-                    topic_id,
-                    partitions,
-                });
-            let request = AssignReplicasToDirsRequest {
-                broker_id: self.cluster.node.get(),
-                broker_epoch: self.cluster.broker_epoch(),
-                directories: vec![AssignedDirectory {
-                    id: directory,
-                    topics: topics.collect(),
-                }],
+            let code = loop {
+                // The broker may have registered again since the last attempt.
+                let request = assignment(self.cluster, directory, some);
+                let answer = self.link.call_for_client(self.cluster, &request);
+                let response = answer.and_then(|it| it.read::<AssignReplicasToDirsResponse>());
+                match decision(response.map(|it| known(it.error_code))) {
+                    Some(code) => break code,
+                    None => self.link.pause(),
+                }
             };
-            let code = self.ask(&request, |answer| {
-                let response: AssignReplicasToDirsResponse = answer.read()?;
-                Ok((response.error_code, response.error_code))
-            });
-            if code != Some(0) {
-                are_known = false;
+            if code != ErrorCode::None {
                 tracing::warn!(
-                    replicas = some.len(),
-                    ?code,
+                    replicas = replicas.len(), %code,
                     "cannot report the data directory of replicas to the controller: the next start reports it at \
                      the latest"
                 );
+                return Err(code);
             }
         }
-        are_known
+        Ok(())
+    }
+}
+
+fn assignment(
+    cluster: &Cluster,
+    directory: TopicId,
+    replicas: &[TopicPartition],
+) -> AssignReplicasToDirsRequest {
+    let mut topics: BTreeMap<TopicId, Vec<AssignedPartition>> = BTreeMap::new();
+    for replica in replicas {
+        let partitions = topics.entry(replica.topic).or_default();
+        partitions.push(AssignedPartition {
+            partition_index: replica.partition.get(),
+        });
+    }
+    let topics = topics
+        .into_iter()
+        .map(|(topic_id, partitions)| AssignedTopic {
+            topic_id,
+            partitions,
+        });
+    AssignReplicasToDirsRequest {
+        broker_id: cluster.node.get(),
+        broker_epoch: cluster.broker_epoch(),
+        directories: vec![AssignedDirectory {
+            id: directory,
+            topics: topics.collect(),
+        }],
+    }
+}
+
+/// The controller's decision about an assignment. `None` if the request has to be sent again.
+fn decision(answer: io::Result<ErrorCode>) -> Option<ErrorCode> {
+    match answer {
+        Ok(
+            ErrorCode::NotController
+            | ErrorCode::RequestTimedOut
+            | ErrorCode::StaleBrokerEpoch
+            | ErrorCode::BrokerIdNotRegistered,
+        ) => None,
+        Ok(code) => Some(code),
+        Err(error) if error.kind() == io::ErrorKind::Unsupported => {
+            Some(ErrorCode::UnsupportedVersion)
+        }
+        Err(error) => {
+            tracing::debug!(%error, "the controller does not answer");
+            None
+        }
     }
 }
 
@@ -459,6 +491,23 @@ mod tests {
         let IsrAltered { refused, unsent } = isr_altered(&response, &changes);
         let unsent: Vec<_> = unsent.iter().map(|it| it.partition).collect();
         assert_eq!((refused, unsent), (vec![id(2)], vec![id(3)]));
+    }
+
+    #[test]
+    fn an_assignment_is_sent_until_the_controller_decides() {
+        let refused = ErrorCode::ClusterAuthorizationFailed;
+        let unsupported = Some(ErrorCode::UnsupportedVersion);
+        for (answer, expected) in [
+            (Ok(ErrorCode::None), Some(ErrorCode::None)),
+            (Ok(refused), Some(refused)),
+            (Err(io::ErrorKind::Unsupported), unsupported),
+            (Ok(ErrorCode::NotController), None),
+            (Ok(ErrorCode::StaleBrokerEpoch), None),
+            (Err(io::ErrorKind::TimedOut), None),
+        ] {
+            let decided = decision(answer.map_err(io::Error::from));
+            assert_eq!(decided, expected, "{answer:?}");
+        }
     }
 
     #[test]

@@ -2,7 +2,8 @@
 //! lead the partition and commit records without it.
 //!
 //! The controller elects only replicas whose data directory is online (KIP-858), and removes the others from the ISR. So a
-//! replica steps aside by reporting a lost directory, and returns by reporting the real one. Meanwhile it copies nothing.
+//! replica steps aside by reporting a lost directory, and returns by reporting the real one. Meanwhile it copies nothing,
+//! but deletes what its leader has deleted.
 //!
 //! A replica that lacks records is incomplete: it has lost its files, or has removed damaged ones. It reports another directory
 //! that does not exist, which the cluster remembers across a restart. It returns when its copies have brought it into the ISR.
@@ -197,26 +198,27 @@ pub async fn run_asides(shard: Rc<Shard>) {
 }
 
 impl Shard {
-    /// Reports to the controller where these replicas are. Without an answer, the next check does it again.
+    /// Reports to the controller where these replicas are. If it refuses, the next check does it again.
     async fn report_directory(&self, directory: TopicId, replicas: &[Rc<Hosted>]) {
         let moved = MovedReplicas {
             partitions: replicas.iter().map(|hosted| hosted.id).collect(),
             directory,
         };
+        if directory == LOST {
+            // The report may count even if it ends with an error, so they have to return in any case.
+            replicas.iter().for_each(|hosted| hosted.is_aside.set(true));
+        }
         if self.ask_control(moved).await != Some(Ok(())) {
             return;
         }
         let first = replicas.first().map(|hosted| hosted.name());
         let (partitions, first) = (replicas.len(), first.unwrap_or_default());
         match directory {
-            LOST => {
-                replicas.iter().for_each(|hosted| hosted.is_aside.set(true));
-                tracing::warn!(
-                    partitions,
-                    first,
-                    "the disk is full or has damaged records: other brokers take over these partitions"
-                );
-            }
+            LOST => tracing::warn!(
+                partitions,
+                first,
+                "the disk is full or has damaged records: other brokers take over these partitions"
+            ),
             INCOMPLETE => tracing::warn!(
                 partitions,
                 first,
