@@ -52,8 +52,19 @@ pub struct Checkpoints {
     kept: Mutex<Kept>,
     /// The last report of each shard.
     reported: Mutex<BTreeMap<ShardId, Vec<PartitionCheckpoint>>>,
+    /// The files that are older than these reports. Lock `reported` first.
+    outdated: Mutex<Outdated>,
     /// Locked while the files are written, so that older values never replace newer ones.
     writing: Mutex<()>,
+}
+
+/// The periodic files that have to be written.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+enum Outdated {
+    #[default]
+    None,
+    HighWatermarks,
+    All,
 }
 
 /// The offsets that are valid until their partition is deleted.
@@ -83,6 +94,7 @@ impl Checkpoints {
                 cleaner: read(CLEANER_OFFSETS),
             }),
             reported: Mutex::default(),
+            outdated: Mutex::default(),
             writing: Mutex::default(),
         }
     }
@@ -191,33 +203,76 @@ impl Checkpoints {
 
     /// Takes the report of a shard about its partitions.
     pub fn report(&self, shard: ShardId, partitions: Vec<PartitionCheckpoint>) {
-        lock(&self.reported).insert(shard, partitions);
+        let mut reported = lock(&self.reported);
+        reported.insert(shard, partitions);
+        self.outdate(Outdated::All);
     }
 
-    /// Writes the recovery points and high watermarks that the shards have reported.
+    /// Takes a report in between. It leads to a write only if a high watermark has moved, or if the partitions are other ones.
+    /// Then all files are written, because they share the ids of their topics.
+    pub fn report_high_watermarks(&self, shard: ShardId, partitions: Vec<PartitionCheckpoint>) {
+        let mut reported = lock(&self.reported);
+        let known = reported.entry(shard).or_default();
+        let changes = known.iter().zip(&partitions).map(|(old, new)| {
+            let is_same = (old.topic_id, old.partition) == (new.topic_id, new.partition);
+            match (is_same, old.high_watermark == new.high_watermark) {
+                (true, true) => Outdated::None,
+                (true, false) => Outdated::HighWatermarks,
+                (false, _) => Outdated::All,
+            }
+        });
+        self.outdate(match known.len() == partitions.len() {
+            true => changes.max().unwrap_or_default(),
+            false => Outdated::All,
+        });
+        *known = partitions;
+    }
+
+    fn outdate(&self, files: Outdated) {
+        let mut outdated = lock(&self.outdated);
+        *outdated = files.max(*outdated);
+    }
+
+    /// True if [`write_reported`](Self::write_reported) has work.
+    pub fn is_outdated(&self) -> bool {
+        *lock(&self.outdated) != Outdated::None
+    }
+
+    /// Writes the recovery points and high watermarks that the shards have reported, as far as their files are outdated.
     pub fn write_reported(&self) -> io::Result<()> {
         let _writing = lock(&self.writing);
         let reported = lock(&self.reported);
-        let offsets = |offset: fn(&PartitionCheckpoint) -> Offset| {
-            let all = reported.values().flatten();
-            all.map(|it| ((it.topic.to_string(), it.partition), offset(it)))
-                .collect()
-        };
-        let points = offsets(|it| it.recovery_point);
-        let high_watermarks = offsets(|it| it.high_watermark);
-        let topics = reported.values().flatten();
-        let topics: BTreeMap<_, _> = topics
-            .map(|it| (it.topic.to_string(), it.topic_id))
-            .collect();
+        let files = std::mem::take(&mut *lock(&self.outdated));
+        // Shards need the lock for their next reports.
+        let all: Vec<_> = reported.values().flatten().cloned().collect();
         drop(reported);
-        self.write(RECOVERY_POINTS, &points)?;
-        self.write(HIGH_WATERMARKS, &high_watermarks)?;
-        let text = format_topic_ids(&topics.into_iter().collect::<Vec<_>>());
-        replace(&self.data_dir.join(CHECKPOINTED_TOPICS), text.as_bytes())
+        let written = self.write_files(files, &all);
+        written.inspect_err(|_| self.outdate(files))
+    }
+
+    fn write_files(&self, files: Outdated, all: &[PartitionCheckpoint]) -> io::Result<()> {
+        let write = |name, offset: fn(&PartitionCheckpoint) -> Offset| {
+            let entries = all.iter();
+            let entries = entries.map(|it| ((it.topic.to_string(), it.partition), offset(it)));
+            self.write(name, &entries.collect())
+        };
+        match files {
+            Outdated::None => Ok(()),
+            Outdated::HighWatermarks => write(HIGH_WATERMARKS, |it| it.high_watermark),
+            Outdated::All => {
+                write(RECOVERY_POINTS, |it| it.recovery_point)?;
+                write(HIGH_WATERMARKS, |it| it.high_watermark)?;
+                let topics = all.iter().map(|it| (it.topic.to_string(), it.topic_id));
+                let topics: BTreeMap<_, _> = topics.collect();
+                let text = format_topic_ids(&topics.into_iter().collect::<Vec<_>>());
+                replace(&self.data_dir.join(CHECKPOINTED_TOPICS), text.as_bytes())
+            }
+        }
     }
 
     /// Writes the checkpoints of a clean shutdown, each durably. The shards have reported their closed partitions.
     pub fn close(&self) -> io::Result<()> {
+        self.outdate(Outdated::All);
         self.write_reported()?;
         let reported = lock(&self.reported);
         let mut kept = lock(&self.kept);
@@ -352,6 +407,38 @@ mod tests {
         assert_eq!(left.len(), 1);
         let mark = fs::read_to_string(directory.path().join(CLEAN_SHUTDOWN)).unwrap();
         assert!(mark.contains(r#""brokerEpoch":3"#), "{mark}");
+    }
+
+    #[test]
+    fn reports_in_between_write_only_what_has_changed() {
+        let directory = tempfile::tempdir().unwrap();
+        let checkpoints = Checkpoints::read(directory.path(), false);
+        let at = |topic, high_watermark| PartitionCheckpoint {
+            topic_id: TopicId([topic; 16]),
+            high_watermark: Offset(high_watermark),
+            ..partition("a", None)
+        };
+        for (partition, expected) in [
+            (at(1, 10), [true, true, true]),
+            (at(1, 10), [false, false, false]),
+            (at(1, 11), [true, false, false]),
+            // The topic was created again.
+            (at(2, 11), [true, true, true]),
+        ] {
+            checkpoints.report_high_watermarks(ShardId(0), vec![partition]);
+            assert_eq!(checkpoints.is_outdated(), expected[0]);
+            checkpoints.write_reported().unwrap();
+            let files = [HIGH_WATERMARKS, RECOVERY_POINTS, CHECKPOINTED_TOPICS];
+            let written = files.map(|name| fs::remove_file(directory.path().join(name)).is_ok());
+            assert_eq!(written, expected);
+        }
+        checkpoints.report_high_watermarks(ShardId(0), vec![at(2, 12)]);
+        fs::remove_dir(directory.path()).unwrap();
+        assert!(checkpoints.write_reported().is_err());
+        fs::create_dir(directory.path()).unwrap();
+        checkpoints.write_reported().unwrap();
+        let text = fs::read_to_string(directory.path().join(HIGH_WATERMARKS)).unwrap();
+        assert_eq!(text, "0\n1\na 0 12\n");
     }
 
     #[test]

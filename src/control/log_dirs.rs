@@ -74,17 +74,28 @@ impl LogDir {
         self.has_failed.load(Ordering::Relaxed)
     }
 
+    /// True if it has failed in a cluster, whose controller then takes all its replicas offline. A node of its own goes on with
+    /// the partitions that have not failed themselves.
+    ///
+    /// Its checkpoints then stay as they are. New ones would lack the offline replicas, and so the proof that they had records.
+    pub fn is_abandoned(&self, image: &ClusterImage) -> bool {
+        self.has_failed() && !image.is_alone() && image.names_directories()
+    }
+
     /// Remembers that a partition could not be closed. The shutdown is then not clean for this directory.
     pub fn leave_open(&self) {
         self.is_left_open.store(true, Ordering::Release);
     }
 
     /// Writes the checkpoints of a shutdown, and the mark of a clean one if all partitions are closed.
-    fn close(&self, broker_epoch: i64) -> io::Result<()> {
-        self.checkpoints.close()?;
+    fn close(&self, image: &ClusterImage) -> io::Result<()> {
+        match self.is_abandoned(image) {
+            true => self.leave_open(),
+            false => self.checkpoints.close()?,
+        }
         // Kafka does not start if it finds a mark although a log was not closed.
         let is_left_open = self.is_left_open.load(Ordering::Acquire);
-        if is_left_open || !self.checkpoints.mark_clean(broker_epoch)? {
+        if is_left_open || !self.checkpoints.mark_clean(image.broker_epoch())? {
             tracing::warn!(
                 directory = %self.path.display(),
                 "not all partitions could be closed: the next start recovers all of this directory"
@@ -195,6 +206,15 @@ impl LogDirs {
         }
     }
 
+    /// Takes a report for the sake of its high watermarks; see [`Checkpoints::report_high_watermarks`].
+    pub fn report_high_watermarks(&self, shard: ShardId, partitions: &[PartitionCheckpoint]) {
+        for log_dir in &self.all {
+            let own = partitions.iter().filter(|it| it.log_dir == log_dir.id);
+            let checkpoints = &log_dir.checkpoints;
+            checkpoints.report_high_watermarks(shard, own.cloned().collect());
+        }
+    }
+
     /// True if the report of this shard was the last one of a round. Earlier checkpoints would lack partitions.
     pub fn ends_round(&self, shard: ShardId, shards: u16) -> bool {
         let mut round = self.round.lock().unwrap_or_else(PoisonError::into_inner);
@@ -214,12 +234,11 @@ impl LogDirs {
             );
             return Ok(());
         }
-        let broker_epoch = image.broker_epoch();
         let closed = self.all.iter().map(|log_dir| {
             let named = |why: io::Error| {
                 io::Error::new(why.kind(), format!("{}: {why}", log_dir.path.display()))
             };
-            log_dir.close(broker_epoch).map_err(named)
+            log_dir.close(image).map_err(named)
         });
         let closed: Vec<_> = closed.collect();
         closed.into_iter().collect()

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use super::directories::{LOST, Places, is_named};
+use super::directories::{INCOMPLETE, LOST, Places, is_named};
 use super::image::{ApiRanges, Broker, ClusterImage, Endpoint};
 use super::spread::{Spread, spread};
 use super::topic::{PartitionInfo, Topic};
@@ -36,6 +36,14 @@ impl ClusterImage {
         let registration = self.carried.registration(node)?;
         let is_active = !registration.fenced && !registration.in_controlled_shutdown;
         is_active.then_some(registration.broker_epoch)
+    }
+
+    /// The epoch with which a broker's replica may be in the ISR. `None` also if its data directory is offline: the controller
+    /// would accept it there, but never elect it. An incomplete replica may join, because that is how it becomes complete.
+    pub fn joining_epoch(&self, info: &PartitionInfo, node: NodeId) -> Option<i64> {
+        let is_offline = |directory| directory != INCOMPLETE && self.has_failed(node, directory);
+        let is_offline = info.reported_directory(node).is_some_and(is_offline);
+        self.active_epoch(node).filter(|_| !is_offline)
     }
 
     /// The process that is registered with this node's id. `None` if the id is not registered.
@@ -314,6 +322,37 @@ mod tests {
                 .apply(&[Record::RegisterBroker(registration)])
                 .unwrap();
             assert_eq!(image.has_kafka_replica(id), expected, "{broker_id}");
+        }
+    }
+
+    #[test]
+    fn a_replica_in_an_offline_directory_may_not_join_the_isr() {
+        let registration = Record::RegisterBroker(RegisterBrokerRecord {
+            broker_id: 2,
+            broker_epoch: 5,
+            fenced: false,
+            log_dirs: vec![OTHER],
+            ..RegisterBrokerRecord::default()
+        });
+        let created = [registration, testing::topic(TOPIC, "t"), on_broker_2(0)];
+        let image = testing::member_image(&IDS).apply(&created).unwrap();
+        for (directory, expected) in [
+            (OTHER, Some(5)),
+            (UNASSIGNED, Some(5)),
+            (INCOMPLETE, Some(5)),
+            (LOST, None),
+            (TopicId([0xb2; 16]), None),
+        ] {
+            let moved = Record::PartitionChange(PartitionChangeRecord {
+                topic_id: TOPIC,
+                partition_id: 0,
+                directories: Some(vec![directory]),
+                ..PartitionChangeRecord::default()
+            });
+            let image = image.apply(&[moved]).unwrap();
+            let info = image.partition(TOPIC, PartitionIndex(0)).unwrap();
+            let epoch = image.joining_epoch(info, NodeId(2));
+            assert_eq!(epoch, expected, "{directory:?}");
         }
     }
 

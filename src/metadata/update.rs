@@ -53,7 +53,9 @@ impl Changes {
             created,
             changed,
             removed,
-            brokers: old.brokers != new.brokers || old.active_epochs() != new.active_epochs(),
+            brokers: old.brokers != new.brokers
+                || old.active_epochs() != new.active_epochs()
+                || old.online_directories != new.online_directories,
             quotas: !old.quotas.is_same(&new.quotas),
             subscriptions: old.subscriptions.edition() != new.subscriptions.edition(),
         }

@@ -8,8 +8,8 @@ use crate::base::{MonoMs, NodeId, Offset};
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Replica {
     pub node: NodeId,
-    /// The epoch of the node's registration. `None` while the node is fenced or shuts down. It may then not join the
-    /// ISR.
+    /// The epoch of the node's registration. `None` while the node is fenced or shuts down, or the replica is offline. It
+    /// then does not belong in the ISR.
     pub broker_epoch: Option<i64>,
     /// True if it is in the ISR.
     pub in_sync: bool,
@@ -271,7 +271,7 @@ impl Leader {
         let (epoch_start, lag_ms_max) = (self.epoch_start, self.limits.lag_ms_max);
         for follower in &mut self.followers {
             follower.is_proposed = match follower.replica.in_sync {
-                true => follower.is_near(now, log_end, lag_ms_max),
+                true => follower.may_stay(now, log_end, lag_ms_max),
                 false => follower.may_join(epoch_start, high_watermark),
             };
         }
@@ -333,6 +333,12 @@ impl Follower {
     fn is_near(&self, now: MonoMs, log_end: Offset, lag_ms_max: i64) -> bool {
         let is_recent = |caught_up: MonoMs| now <= caught_up.plus_ms(lag_ms_max);
         self.log_end == log_end || self.caught_up.is_some_and(is_recent)
+    }
+
+    /// A proposal from before its directory failed can bring an offline replica into the ISR. In a quiet partition, it would
+    /// never lag behind.
+    fn may_stay(&self, now: MonoMs, log_end: Offset, lag_ms_max: i64) -> bool {
+        self.replica.broker_epoch.is_some() && self.is_near(now, log_end, lag_ms_max)
     }
 
     fn may_join(&self, epoch_start: Offset, high_watermark: Offset) -> bool {

@@ -36,6 +36,10 @@ pub async fn run_periodic(shard: Rc<Shard>) {
         due: start.plus_ms(CHECKPOINT_INTERVAL_MS),
         interval_ms: CHECKPOINT_INTERVAL_MS,
     };
+    let mut high_watermarks = config.high_watermark_interval_ms().map(|interval_ms| Pace {
+        due: start.plus_ms(interval_ms),
+        interval_ms,
+    });
     let mut quotas = Pace {
         due: start.plus_ms(QUOTA_CLEANUP_INTERVAL_MS),
         interval_ms: QUOTA_CLEANUP_INTERVAL_MS,
@@ -76,13 +80,16 @@ pub async fn run_periodic(shard: Rc<Shard>) {
             retention: retention.is_due(now.mono),
             expire_producers: producers.is_due(now.mono),
         };
+        shard.partitions.stop_abandoned();
         look_after_partitions(&shard, tasks).await;
         if tasks.retention && !shard.image().is_alone() {
             shard.spawn(shard.partitions.clone().expire_removed());
         }
+        let are_all_due = checkpoints.is_due(now.mono);
+        let are_some_due = (high_watermarks.as_mut()).is_some_and(|it| it.is_due(now.mono));
         // A shutdown reports the closed partitions. No later report may replace that.
-        if checkpoints.is_due(now.mono) && !shard.draining.get() {
-            write_checkpoints(&shard).await;
+        if (are_all_due || are_some_due) && !shard.draining.get() {
+            write_checkpoints(&shard, are_all_due).await;
         }
     }
 }
@@ -97,14 +104,20 @@ async fn remove_expired_tokens(shard: Rc<Shard>, interval_ms: u64) {
     }
 }
 
-/// Reports the checkpoints of this shard's partitions. The last shard that reports writes those of all.
-async fn write_checkpoints(shard: &Shard) {
+/// Reports the checkpoints of this shard's partitions. The last shard that reports writes those of all. Unless all
+/// are due, only high watermarks that have moved are written.
+async fn write_checkpoints(shard: &Shard, are_all_due: bool) {
     let all = shard.partitions.all();
     let open = all.iter().filter(|hosted| !hosted.is_closed());
     let reported = open.map(|hosted| hosted.checkpoint(&hosted.state.borrow()));
     let log_dirs = &shard.partitions.log_dirs;
-    log_dirs.report(shard.id, &reported.collect::<Vec<_>>());
-    if !shard.image().is_alone()
+    let reported: Vec<_> = reported.collect();
+    match are_all_due {
+        true => log_dirs.report(shard.id, &reported),
+        false => log_dirs.report_high_watermarks(shard.id, &reported),
+    }
+    if are_all_due
+        && !shard.image().is_alone()
         && let Err(error) = shard.partitions.write_followed_starts().await
     {
         tracing::debug!(%error, "cannot write the log start offsets: the next attempt writes newer ones");
@@ -114,6 +127,9 @@ async fn write_checkpoints(shard: &Shard) {
         return;
     }
     for log_dir in log_dirs.iter().cloned() {
+        if !log_dir.checkpoints.is_outdated() || log_dir.is_abandoned(&shard.image()) {
+            continue;
+        }
         if let Err(error) = blocking::run(move || log_dir.checkpoints.write_reported()).await {
             tracing::debug!(%error, "cannot write the checkpoints: the next attempt writes newer ones");
         }

@@ -294,6 +294,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The most bytes of all partitions that a follower fetches at once.");
     int "replica.fetch.wait.max.ms" = "500",
         in_effect("How long the fetch of a follower waits for new records, at most 500.");
+    long "replica.high.watermark.checkpoint.interval.ms" = "5000",
+        in_effect("In a cluster: the time between two writes of high watermarks that have moved, from one second to one minute.");
     long "replica.lag.time.max.ms" = "30000",
         in_effect("A follower that lags behind for longer leaves the ISR.");
     string "replica.selector.class", one_of(&["org.apache.kafka.common.replica.RackAwareReplicaSelector"]),

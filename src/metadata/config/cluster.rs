@@ -25,6 +25,12 @@ impl BrokerConfig {
         (!self.is_controller()).then(|| self.within("offsets.commit.timeout.ms", i32::MAX) as u64)
     }
 
+    /// The time between two writes of high watermarks that have moved. A node of its own commits all its records at a start.
+    pub fn high_watermark_interval_ms(&self) -> Option<i64> {
+        let name = "replica.high.watermark.checkpoint.interval.ms";
+        (!self.is_controller()).then(|| self.within(name, i32::MAX).into())
+    }
+
     pub fn follower_limits(&self) -> FetchLimits {
         FetchLimits {
             bytes_max: self.within("replica.fetch.response.max.bytes", FOLLOWER_FETCH_BYTES_MAX),

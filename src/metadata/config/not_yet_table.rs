@@ -119,7 +119,6 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     boolean "remote.log.storage.system.enable" = "false";
     int "replica.fetch.backoff.ms" = "1000", at_least(0);
     int "replica.fetch.min.bytes" = "1";
-    long "replica.high.watermark.checkpoint.interval.ms" = "5000";
     int "replica.socket.receive.buffer.bytes" = "65536";
     int "replica.socket.timeout.ms" = "30000";
     int "request.timeout.ms" = "30000";

@@ -94,6 +94,22 @@ fn consumers_go_to_followers_that_have_the_record() {
 }
 
 #[test]
+fn an_offline_replica_neither_joins_nor_stays() {
+    let mut leader = leader([true, false], 1);
+    let mut offline = replicas(0, [true, false]);
+    for replica in &mut offline.others {
+        replica.broker_epoch = None;
+    }
+    leader.update(MonoMs(1), &offline);
+    let all = Offset(20);
+    for node in [1, 2] {
+        assert!(leader.fetched(MonoMs(1), &fetched(node, 20, 20), all));
+    }
+    let proposal = leader.propose(MonoMs(1), all, all);
+    assert_eq!(proposal.map(|isr| isr.others), Some(Vec::new()));
+}
+
+#[test]
 fn a_single_replica_commits_alone() {
     let limits = Limits {
         min_insync_replicas: 3,

@@ -131,6 +131,30 @@ impl Partitions {
         self.change(hosted, |state, effects| state.close(error, effects));
     }
 
+    /// The ids of the data directories that are [abandoned](LogDir::is_abandoned).
+    pub(crate) fn abandoned_directories(&self) -> Vec<TopicId> {
+        let image = self.image.borrow();
+        let abandoned = self.log_dirs.iter().filter(|it| it.is_abandoned(&image));
+        abandoned.map(|log_dir| log_dir.id).collect()
+    }
+
+    /// Takes the replicas in those directories offline here, too. Their consumers then return to the leader.
+    pub(crate) fn stop_abandoned(self: &Rc<Self>) {
+        for directory in self.abandoned_directories() {
+            let mut replicas = self.all();
+            replicas.retain(|it| it.log_dir().id == directory && !it.is_closed());
+            for hosted in &replicas {
+                self.change(hosted, |state, effects| state.poison(effects));
+            }
+            if !replicas.is_empty() {
+                tracing::error!(
+                    directory = %self.log_dirs.get(directory).path.display(), partitions = replicas.len(),
+                    "the data directory has failed: its other partitions are also offline until the broker restarts"
+                );
+            }
+        }
+    }
+
     /// The data directory of an existing or new partition.
     fn log_dir(&self, id: TopicPartition, topic: &Topic) -> &Arc<LogDir> {
         let info = topic.partition(id.partition);
@@ -157,7 +181,7 @@ impl Partitions {
         let others = info.replicas.iter().filter(|node| **node != me);
         let replica = |node| Replica {
             node,
-            broker_epoch: image.active_epoch(node),
+            broker_epoch: image.joining_epoch(info, node),
             in_sync: info.isr.contains(&node),
         };
         Replicas {

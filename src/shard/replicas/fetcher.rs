@@ -8,17 +8,17 @@ use std::ops::Bound;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::limits::{FOLLOWER_RESTART_MS_MAX, FOLLOWER_RETRY_MS, FOLLOWER_SAFE_MS_MAX};
+use crate::base::limits::{
+    ASIDE_CHECK_MS, FOLLOWER_RESTART_MS_MAX, FOLLOWER_RETRY_MS, FOLLOWER_SAFE_MS_MAX,
+};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset, TopicPartition};
 use crate::io::executor::yield_to_io;
-use crate::kraft::{follower_fetch_version, follower_list_offsets_version};
+use crate::kraft::follower_fetch_version;
 use crate::log::EpochEnd;
+use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, PartitionData, ReplicaState,
-};
-use crate::protocol::messages::list_offsets::{
-    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
 use crate::protocol::records::BatchView;
 use crate::quota::Copies;
@@ -26,13 +26,9 @@ use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::replicas::copy::FetchedRecords;
 use crate::shard::replicas::link::{Link, within};
+use crate::shard::replicas::offsets::{EARLIEST, LATEST, leaders_offsets};
 use crate::shard::replicas::session::Session;
 use crate::shard::timer::{TaskBell, sleep};
-
-/// The first offset that the leader has, in ListOffsets.
-const EARLIEST: i64 = -2;
-/// The end of the leader's log.
-const LATEST: i64 = -1;
 
 /// The brokers from which this shard copies partitions.
 #[derive(Default)]
@@ -49,6 +45,8 @@ struct Leader {
     bell: TaskBell,
     /// True while the leader cannot be reached. Only the first failure is logged.
     is_lost: Cell<bool>,
+    /// The time of the next look at the partitions that cannot be copied for lack of space.
+    stalled_due: Cell<MonoMs>,
 }
 
 /// A partition that is copied.
@@ -85,6 +83,7 @@ impl Partitions {
                 last_served: Cell::default(),
                 bell: TaskBell::default(),
                 is_lost: Cell::new(false),
+                stalled_due: Cell::default(),
             });
             self.spawn(leader.clone().run(self.clone()));
             leader
@@ -115,15 +114,15 @@ impl Leader {
                 link = None;
                 self.bell.rung().await;
             }
-            let asked = self.ready(&partitions);
-            if asked.is_empty() {
+            let (asked, stalled) = (self.ready(&partitions), self.stalled(&partitions));
+            if asked.is_empty() && stalled.is_empty() {
                 // All are refused, held up by a quota, or wait for their disk.
                 self.bell
                     .rung_within(Some(Duration::from_millis(FOLLOWER_RETRY_MS)))
                     .await;
                 continue;
             }
-            match self.fetch(&partitions, &mut link, &asked).await {
+            match self.ask(&partitions, &mut link, &asked, &stalled).await {
                 Ok(()) => self.is_lost.set(false),
                 Err(error) => {
                     link = None;
@@ -144,29 +143,44 @@ impl Leader {
     fn ready(&self, partitions: &Partitions) -> Vec<Asked> {
         let (now, me) = (partitions.now().mono, partitions.config().node_id);
         let followed = self.followed.borrow();
+        // They are about to go offline. A fetch until then could bring them back into the ISR.
+        let failed = partitions.abandoned_directories();
         let ready = in_turn(&followed, self.last_served.get()).filter(|(_, it)| {
             let state = it.hosted.state.borrow();
             let is_ready = it.not_before <= now
                 && state.may_fetch()
                 && state.leader_epoch() == it.epoch
-                && !it.hosted.is_resting.get();
+                && !it.hosted.is_resting.get()
+                && (failed.is_empty() || !failed.contains(&it.hosted.log_dir().id));
             drop(state);
             is_ready && !partitions.is_held_up(&it.hosted, Copies::FromLeaders, me)
         });
-        let asked = ready.map(|(id, it)| Asked {
-            id: *id,
-            hosted: it.hosted.clone(),
-            epoch: it.epoch,
-            offset: it.hosted.state.borrow().log().log_end_offset(),
-        });
-        asked.collect()
+        ready.map(|(_, it)| it.asked()).collect()
     }
 
-    async fn fetch(
+    /// From time to time, the partitions that do not fetch because their disk is full or damaged. They must still hear which
+    /// records the leader has deleted, because that frees their disk.
+    fn stalled(&self, partitions: &Partitions) -> Vec<Asked> {
+        let now = partitions.now().mono;
+        if now < self.stalled_due.get() {
+            return Vec::new();
+        }
+        self.stalled_due.set(now.plus_ms(ASIDE_CHECK_MS as i64));
+        let followed = self.followed.borrow();
+        let stalled = followed.values().filter(|it| {
+            let state = it.hosted.state.borrow();
+            let is_stalled = it.hosted.is_resting.get() || state.writes().is_out_of_space();
+            is_stalled && state.unavailable().is_none()
+        });
+        stalled.map(Followed::asked).collect()
+    }
+
+    async fn ask(
         &self,
         partitions: &Rc<Partitions>,
         link: &mut Option<(Link, Session)>,
         asked: &[Asked],
+        stalled: &[Asked],
     ) -> io::Result<()> {
         let (link, session) = match link {
             Some(link) => link,
@@ -175,6 +189,28 @@ impl Leader {
                 link.insert((opened, Session::default()))
             }
         };
+        if !asked.is_empty() {
+            self.fetch(partitions, link, session, asked).await?;
+        }
+        if !stalled.is_empty() {
+            let ids: Vec<_> = stalled.iter().map(|it| (it.id, it.epoch)).collect();
+            let starts = leaders_offsets(&partitions.image(), link, &ids, EARLIEST).await?;
+            for asked in stalled {
+                if let Some(start) = starts.get(&asked.id) {
+                    asked.delete_below(partitions, *start);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn fetch(
+        &self,
+        partitions: &Rc<Partitions>,
+        link: &mut Link,
+        session: &mut Session,
+        asked: &[Asked],
+    ) -> io::Result<()> {
         let version = follower_fetch_version(partitions.image().metadata_version());
         let mut request = request(partitions, version, session, asked);
         // Some may wait for their disk, and should be fetched as soon as it has answered.
@@ -257,6 +293,17 @@ impl Leader {
                 partition = %asked.hosted.name(), leader = self.node.get(), %error,
                 "cannot copy the partition from its leader: trying again"
             );
+        }
+    }
+}
+
+impl Followed {
+    fn asked(&self) -> Asked {
+        Asked {
+            id: self.hosted.id,
+            hosted: self.hosted.clone(),
+            epoch: self.epoch,
+            offset: self.hosted.state.borrow().log().log_end_offset(),
         }
     }
 }
@@ -383,9 +430,10 @@ impl Asked {
 
     /// The leader does not have the offset after this log. Continues at the closest one that it has.
     async fn find_place(&self, partitions: &Rc<Partitions>, link: &mut Link) -> io::Result<()> {
-        let first = self.leaders_offset(partitions, link, EARLIEST).await?;
-        let end = self.leaders_offset(partitions, link, LATEST).await?;
-        if let (Some(first), Some(end)) = (first, end)
+        let (image, asked) = (partitions.image(), [(self.id, self.epoch)]);
+        let firsts = leaders_offsets(&image, link, &asked, EARLIEST).await?;
+        let ends = leaders_offsets(&image, link, &asked, LATEST).await?;
+        if let (Some(&first), Some(&end)) = (firsts.get(&self.id), ends.get(&self.id))
             && self.is_current()
         {
             let place = self.offset.clamp(first.min(end), end);
@@ -394,35 +442,23 @@ impl Asked {
         Ok(())
     }
 
-    async fn leaders_offset(
-        &self,
-        partitions: &Partitions,
-        link: &mut Link,
-        timestamp: i64,
-    ) -> io::Result<Option<Offset>> {
-        let image = partitions.image();
-        let Some(topic) = image.topic_by_id(self.id.topic) else {
-            return Ok(None);
-        };
-        let partition = ListOffsetsPartition {
-            partition_index: self.id.partition.get(),
-            current_leader_epoch: self.epoch.get(),
-            timestamp,
-        };
-        let request = ListOffsetsRequest {
-            replica_id: image.settings().node_id.get(),
-            topics: vec![ListOffsetsTopic {
-                name: &topic.name,
-                partitions: vec![partition],
-            }],
-            ..ListOffsetsRequest::default()
-        };
-        let version = follower_list_offsets_version(image.metadata_version());
-        let answer = link.call(version, &request).await?;
-        let response: ListOffsetsResponse<'_> = answer.read()?;
-        let mut found = response.topics.iter().flat_map(|topic| &topic.partitions);
-        let found = found.next().filter(|found| found.error_code == 0);
-        Ok(found.map(|found| Offset(found.offset)))
+    /// Takes over the start of the leader's log without a fetch. The next retention pass deletes the segments below it.
+    fn delete_below(&self, partitions: &Rc<Partitions>, start: Offset) {
+        let (mut state, mut effects) = (self.hosted.state.borrow_mut(), Effects::new());
+        if state.leads() || state.leader_epoch() != self.epoch || state.is_truncating() {
+            return;
+        }
+        // The leader's high watermark is not below its start. A higher one could expose records that have diverged.
+        state.take_over(start, start, &mut effects);
+        // Retention leaves the last segment. A truncation removes that one, but needs some space, so it comes second.
+        let log = state.log();
+        let is_obsolete = log.log_end_offset() < start && log.segments().count() == 1;
+        let begins_anew = is_obsolete && log.size_bytes() > 0 && state.writes().is_at_rest();
+        drop(state);
+        partitions.apply(&self.hosted, &mut effects);
+        if begins_anew {
+            self.hosted.continue_at(partitions, start);
+        }
     }
 }
 

@@ -5,6 +5,7 @@
 //! | how a follower copies records from its leader | [`fetcher`], [`copy`] |
 //! | how a leader notes what its followers have, and changes the ISR | [`isr`] |
 //! | a connection to another broker | [`link`], [`links`] |
+//! | where the logs of a leader begin and end | [`offsets`] |
 //! | what a follower need not repeat in its fetches | [`session`] |
 //! | limits for copying | [`throttle`] |
 //! | what a replica does while its disk is full | [`aside`] |
@@ -17,5 +18,6 @@ pub mod fetcher;
 pub mod isr;
 pub mod link;
 pub mod links;
+mod offsets;
 mod session;
 mod throttle;

@@ -1,0 +1,61 @@
+//! Asks a leader where its logs begin or end.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use crate::base::{LeaderEpoch, Offset, PartitionIndex, TopicPartition};
+use crate::kraft::follower_list_offsets_version;
+use crate::metadata::ClusterImage;
+use crate::protocol::messages::list_offsets::{
+    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
+};
+use crate::shard::replicas::link::Link;
+
+/// The first offset that the leader has, in ListOffsets.
+pub(super) const EARLIEST: i64 = -2;
+/// The end of the leader's log.
+pub(super) const LATEST: i64 = -1;
+
+/// [`EARLIEST`] or [`LATEST`] of each partition that the broker at the other end leads in this epoch.
+pub(super) async fn leaders_offsets(
+    image: &ClusterImage,
+    link: &mut Link,
+    asked: &[(TopicPartition, LeaderEpoch)],
+    timestamp: i64,
+) -> io::Result<BTreeMap<TopicPartition, Offset>> {
+    let mut by_name: BTreeMap<&str, Vec<ListOffsetsPartition>> = BTreeMap::new();
+    for (id, epoch) in asked {
+        if let Some(topic) = image.topic_by_id(id.topic) {
+            let partitions = by_name.entry(&topic.name).or_default();
+            partitions.push(ListOffsetsPartition {
+                partition_index: id.partition.get(),
+                current_leader_epoch: epoch.get(),
+                timestamp,
+            });
+        }
+    }
+    let topics = by_name.into_iter();
+    let topics = topics.map(|(name, partitions)| ListOffsetsTopic { name, partitions });
+    let request = ListOffsetsRequest {
+        replica_id: image.settings().node_id.get(),
+        topics: topics.collect(),
+        ..ListOffsetsRequest::default()
+    };
+    let version = follower_list_offsets_version(image.metadata_version());
+    let answer = link.call(version, &request).await?;
+    let response: ListOffsetsResponse<'_> = answer.read()?;
+    let mut offsets = BTreeMap::new();
+    for answered in &response.topics {
+        let Some(topic) = image.topic(answered.name) else {
+            continue;
+        };
+        for found in answered.partitions.iter().filter(|it| it.error_code == 0) {
+            let id = TopicPartition {
+                topic: topic.id,
+                partition: PartitionIndex(found.partition_index),
+            };
+            offsets.insert(id, Offset(found.offset));
+        }
+    }
+    Ok(offsets)
+}
