@@ -6,6 +6,7 @@ mod audit;
 #[path = "../common/mod.rs"]
 mod common;
 mod disks;
+mod followers;
 mod kerberos;
 mod oauth;
 #[path = "../logins/provider.rs"]
