@@ -42,6 +42,12 @@ defects! {
     FetchBeforeSync: "A follower fetches again before its records are synced.";
     FollowersForgetProducers: "Followers do not note the sequence numbers of idempotent producers.";
     WaitersOutliveTheRole: "Requests that wait for the high watermark still wait after the end of the leadership.";
+    StaleAbortsCount: "A log that begins anew keeps its aborted transactions, and compaction waits for their markers.";
+    OrphansCount: "Recovery loads the aborted transactions of deleted segments, and compaction waits for their markers.";
+    CutKeepsProducers: "A follower that is cut to its leader's log start keeps the producers of its own records below it.";
+    RepairKeepsPrefix: "The repair of a compacted log keeps the records before the damage.";
+    AbsenceKeepsPrefix: "A follower of a compacted log keeps its records after an absence longer than `delete.retention.ms`.";
+    RepairedStaysUncleanable: "A log whose compaction has failed is not compacted after its repair.";
 }
 
 impl Defect {
@@ -61,6 +67,8 @@ impl Defect {
         Defect::FetchBeforeSync,
         Defect::FollowersForgetProducers,
         Defect::WaitersOutliveTheRole,
+        Defect::StaleAbortsCount,
+        Defect::CutKeepsProducers,
     ];
 }
 

@@ -6,6 +6,7 @@ use std::io;
 
 use super::locate::{BatchAt, ReadAt};
 use super::{BatchInfo, Log, Producers};
+use crate::base::defects::{Defect, has};
 use crate::base::{Offset, ProducerId};
 use crate::protocol::records::{BatchHeader, BatchView, EndTxnMarker};
 
@@ -122,6 +123,16 @@ impl Transactions {
         self.aborted.retain(|txn| txn.last_offset < end);
         self.ending.retain(|(_, marker)| *marker < end);
         self.first_unstable = log.producers().first_open_transaction();
+        if !has(Defect::StaleAbortsCount) {
+            self.forget_deleted(log);
+        }
+    }
+
+    /// Removes the transactions whose markers are before the log's first segment. Call it whenever that has changed.
+    pub(crate) fn forget_deleted(&mut self, log: &Log) {
+        let first = log.first_base();
+        self.aborted.retain(|txn| txn.last_offset >= first);
+        self.ending.retain(|(_, marker)| *marker >= first);
     }
 
     /// The outcome of a batch's transaction.

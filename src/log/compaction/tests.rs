@@ -283,6 +283,27 @@ fn two_keys() -> Memory {
     log
 }
 
+/// The marker of the producer's first abort is not in the log any more.
+#[test]
+fn a_batch_is_aborted_only_within_its_transaction() {
+    let mut log = Memory::default();
+    log.roll();
+    log.data(Some(7), Codec::None, &[(9, Some(9))]);
+    log.marker(7, false, 0);
+    log.roll();
+    log.segments.remove(0);
+    for (key, committed) in [(1, true), (2, false), (3, true)] {
+        let first = log.end;
+        log.data(Some(7), Codec::None, &[(key, Some(1))]);
+        log.marker(7, committed, first);
+    }
+    log.roll();
+    log.compact(2, 1, 100, PLENTY);
+    assert_eq!(log.records(), [(2, 1, Some(1)), (6, 3, Some(1))]);
+    let kept = log.aborted.iter().map(|txn| txn.first_offset.0);
+    assert_eq!(kept.collect::<Vec<_>>(), [4]);
+}
+
 #[test]
 fn a_tombstone_stays_for_its_time() {
     let mut log = two_keys();

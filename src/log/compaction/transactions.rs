@@ -3,9 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::base::{Offset, ProducerId};
+use crate::base::ProducerId;
+use crate::base::defects::{Defect, has};
 use crate::log::transactions::AbortedTxn;
-use crate::protocol::records::{BatchView, EndTxnMarker};
+use crate::protocol::records::{BatchHeader, BatchView, EndTxnMarker};
 
 /// Follows the transactions of a log, batch by batch.
 #[derive(Debug, Default)]
@@ -36,7 +37,7 @@ impl CleanedTransactions {
     /// without batches.
     pub fn is_void(&mut self, batch: &BatchView<'_>) -> bool {
         let header = batch.header();
-        self.reach(header.last_offset());
+        self.reach(header);
         let producer = header.producer_id;
         if header.attributes.is_control() {
             return self.is_void_marker(batch);
@@ -56,10 +57,22 @@ impl CleanedTransactions {
         }
     }
 
-    fn reach(&mut self, offset: Offset) {
-        while let Some(txn) = self.ahead.pop_front_if(|txn| txn.first_offset <= offset) {
-            let ongoing = self.aborted.entry(txn.producer_id);
-            ongoing.or_insert((txn, false));
+    /// Finds the aborted transaction that the batch is inside of. A transaction ends at its last offset even if its marker
+    /// was not read: otherwise the producer's later, committed batches would be removed.
+    fn reach(&mut self, batch: &BatchHeader) {
+        let waits_for_markers = has(Defect::StaleAbortsCount) || has(Defect::OrphansCount);
+        let has_ended =
+            |txn: &AbortedTxn| txn.last_offset < batch.base_offset && !waits_for_markers;
+        let last = batch.last_offset();
+        while let Some(txn) = self.ahead.pop_front_if(|txn| txn.first_offset <= last) {
+            let ongoing = self.aborted.entry(txn.producer_id).or_insert((txn, false));
+            if has_ended(&ongoing.0) {
+                *ongoing = (txn, false);
+            }
+        }
+        let own = self.aborted.get(&batch.producer_id);
+        if own.is_some_and(|(txn, _)| has_ended(txn)) {
+            self.aborted.remove(&batch.producer_id);
         }
     }
 
