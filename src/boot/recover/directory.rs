@@ -6,6 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::compaction;
+use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicId};
 use crate::io::files::replace;
 use crate::io::fs::remove_file;
@@ -24,6 +25,8 @@ pub struct Directory<'a> {
     pub segments: BTreeSet<Offset>,
     /// Offsets of producer snapshots.
     pub snapshots: BTreeSet<Offset>,
+    /// Base offsets of segments with an index of offsets or times.
+    indexes: BTreeSet<Offset>,
     /// Base offsets of segments with a file of aborted transactions.
     txn_indexes: BTreeSet<Offset>,
     is_half_compacted: bool,
@@ -46,6 +49,7 @@ impl<'a> Directory<'a> {
             path,
             segments: BTreeSet::new(),
             snapshots: BTreeSet::new(),
+            indexes: BTreeSet::new(),
             txn_indexes: BTreeSet::new(),
             is_half_compacted: false,
         };
@@ -65,12 +69,13 @@ impl<'a> Directory<'a> {
     }
 
     fn note(&mut self, file: FileName) {
-        match file.kind {
-            FileKind::Log => self.segments.insert(file.offset),
-            FileKind::Snapshot => self.snapshots.insert(file.offset),
-            FileKind::TxnIndex => self.txn_indexes.insert(file.offset),
-            FileKind::Index | FileKind::TimeIndex => false,
+        let offsets = match file.kind {
+            FileKind::Log => &mut self.segments,
+            FileKind::Snapshot => &mut self.snapshots,
+            FileKind::TxnIndex => &mut self.txn_indexes,
+            FileKind::Index | FileKind::TimeIndex => &mut self.indexes,
         };
+        offsets.insert(file.offset);
     }
 
     /// The path of a file of the partition.
@@ -109,9 +114,15 @@ impl<'a> Directory<'a> {
         (!entries.is_empty()).then(|| LeaderEpochs::from_entries(entries))
     }
 
+    /// The snapshots that the log continues. An earlier one lacks the markers in between, so its transactions would never end.
+    fn usable_snapshots(&self) -> impl DoubleEndedIterator<Item = &Offset> {
+        let first = self.segments.first().copied().unwrap_or(Offset::ZERO);
+        self.snapshots.range(first..)
+    }
+
     /// The newest intact producer snapshot with its offset. Without one, the state is empty, at offset 0.
     pub fn producers(&self) -> (Offset, Producers) {
-        let mut sound = self.snapshots.iter().rev().filter_map(|offset| {
+        let mut sound = self.usable_snapshots().rev().filter_map(|offset| {
             let path = self.file(*offset, FileKind::Snapshot);
             match Producers::decode_snapshot(&fs::read(&path).ok()?) {
                 Ok(producers) => Some((*offset, producers)),
@@ -131,7 +142,7 @@ impl<'a> Directory<'a> {
     /// The aborted transactions of all segments, by the offset of their marker.
     pub fn aborted(&self) -> io::Result<BTreeMap<Offset, AbortedTxn>> {
         let mut all = BTreeMap::new();
-        for base in &self.txn_indexes {
+        for base in self.txn_indexes.iter().filter(|it| !self.is_orphan(it)) {
             let bytes = fs::read(self.file(*base, FileKind::TxnIndex))?;
             all.extend(decode_aborted(&bytes).map(|txn| (txn.last_offset, txn)));
         }
@@ -156,12 +167,31 @@ impl<'a> Directory<'a> {
         }
     }
 
-    /// Removes snapshots inside segments, which earlier shutdowns have written. Keeps the newest one, and those at the
-    /// ends of segments.
-    pub fn remove_old_snapshots(&self) {
-        let older = self.snapshots.iter().rev().skip(1);
-        for offset in older.filter(|offset| !self.segments.contains(offset)) {
+    /// True if indexes with this base offset have no segment.
+    fn is_orphan(&self, base: &Offset) -> bool {
+        !self.segments.contains(base) && !has(Defect::OrphansCount)
+    }
+
+    /// Removes indexes without a segment, which a later segment with that name would take for its own. Also removes
+    /// snapshots inside segments, which earlier shutdowns have written. Keeps the newest one, and those at the ends of
+    /// segments.
+    pub fn remove_unused(&self) {
+        let newest = self.usable_snapshots().next_back();
+        let is_used = |offset: &Offset| Some(offset) == newest || self.segments.contains(offset);
+        for offset in self.snapshots.iter().filter(|offset| !is_used(offset)) {
             remove_leftover(&self.file(*offset, FileKind::Snapshot));
+        }
+        let indexed = self.indexes.union(&self.txn_indexes);
+        for base in indexed.filter(|base| self.is_orphan(base)) {
+            self.remove_indexes(*base);
+        }
+    }
+
+    fn remove_indexes(&self, base: Offset) {
+        let kinds = [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex];
+        let paths = kinds.map(|kind| self.file(base, kind));
+        for path in paths.iter().filter(|path| path.exists()) {
+            remove_leftover(path);
         }
     }
 }

@@ -133,7 +133,10 @@ pub fn recover(job: &Job, now: Now) -> Result<Found, Refusal> {
     let Some((newest, older)) = bases.split_last() else {
         // A partition with synced records must have a segment.
         return match work.synced {
-            Offset::ZERO => Ok(Found::Nothing),
+            Offset::ZERO => {
+                directory.remove_unused();
+                Ok(Found::Nothing)
+            }
             synced => Err(Refusal::Emptied {
                 path: job.directory.clone(),
                 synced,
@@ -145,7 +148,7 @@ pub fn recover(job: &Job, now: Now) -> Result<Found, Refusal> {
     }
     work.older_segments(older, *newest)?;
     let end = work.newest_segment(*newest)?;
-    directory.remove_old_snapshots();
+    directory.remove_unused();
     work.finish(end, now)
 }
 

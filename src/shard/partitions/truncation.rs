@@ -193,9 +193,12 @@ fn truncate_files(
         }
     }
     let newest = &remains.active.segment;
-    forget_aborted(directory, newest.base_offset, remains.end)?;
     let size_bytes = u64::from(newest.size_bytes);
     let path = segment_path(directory, newest.base_offset, FileKind::Log);
+    if op.segment.is_none() {
+        sync_parent(&path)?; // After a power cut, old segments would be the front of the new log.
+    }
+    forget_aborted(directory, newest.base_offset, remains.end)?;
     if truncate.is_committed && op.segment.is_some() {
         let copy = Draft::copy(&path, size_bytes)?;
         copy.sync()?;
@@ -309,7 +312,10 @@ fn producers_at(
     end: Offset,
 ) -> Result<Producers, LocateError> {
     let of_kind = |kind| names.iter().filter(move |name| name.kind == kind);
-    let snapshots = of_kind(FileKind::Snapshot).filter(|name| name.offset <= end);
+    // A snapshot before the first segment lacks the markers in between.
+    let start = of_kind(FileKind::Log).map(|name| name.offset).next();
+    let known = start.unwrap_or(end)..=end;
+    let snapshots = of_kind(FileKind::Snapshot).filter(|name| known.contains(&name.offset));
     let (from, mut producers) = snapshots
         .rev()
         .find_map(|name| {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::*;
 use crate::base::limits::COMPACTION_SMALL_STEP_BYTES;
 use crate::log::compaction::{Compacted, CompactionRules, swap_steps};
+use crate::log::transactions::{AbortedTxn, encode_aborted};
 use crate::protocol::records::Batches;
 use crate::shard::partitions::compaction::pass::{Pass, Step, Task, swap};
 
@@ -152,4 +153,43 @@ fn a_compaction_that_is_given_up_leaves_nothing_behind() {
     assert!(failure.contains("00000000000000000100.log"), "{failure}");
     drop(pass);
     assert_eq!(count(), before);
+}
+
+/// Retention has renamed the `.log` of a segment, and none of its other files.
+#[test]
+fn nothing_is_left_of_a_segment_whose_deletion_was_interrupted() {
+    let bench = Bench::keyed();
+    let aborted = AbortedTxn {
+        producer_id: ProducerId(9),
+        first_offset: Offset(5),
+        last_offset: Offset(6),
+        last_stable_offset: Offset(7),
+    };
+    bench.write(0, FileKind::TxnIndex, &encode_aborted([&aborted]));
+    let log = bench.path(0, FileKind::Log);
+    fs::rename(&log, log.with_extension("log.deleted")).unwrap();
+    let (log, tail) = bench.recover(None).unwrap();
+    assert_eq!(log.log_start_offset(), Offset(100));
+    assert_eq!(tail.transactions.aborted, []);
+    for kind in [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex] {
+        assert!(!bench.path(0, kind).exists(), "{kind:?}");
+    }
+}
+
+/// On a full disk, retention deletes a segment without the snapshot at its end. It had the marker of an open transaction.
+#[test]
+fn a_snapshot_before_the_first_segment_does_not_count() {
+    let bench = Bench::new();
+    let open = BatchBuilder::new().producer(ProducerId(9), ProducerEpoch(0), 0);
+    let mut open = open.transactional();
+    open.push(NOW.wall, None, None, &[]);
+    bench.write(0, FileKind::Log, &open.build().unwrap());
+    bench.seal(0, 1);
+    for kind in [FileKind::Log, FileKind::Index, FileKind::TimeIndex] {
+        fs::remove_file(bench.path(0, kind)).unwrap();
+    }
+    bench.write(100, FileKind::Log, &keyed(100, 110));
+    let (_, tail) = bench.recover(None).unwrap();
+    assert_eq!(tail.transactions.first_unstable, None);
+    assert!(!bench.path(1, FileKind::Snapshot).exists());
 }
