@@ -43,7 +43,15 @@ impl Log {
     /// there (Kafka's `truncateFullyAndStartAt`). All records must be in the files, and all closed segments sealed.
     pub fn plan_truncation(&self, target: Offset) -> Truncation {
         let is_inside = (self.first_base()..=self.log_end_offset).contains(&target);
-        let segment = is_inside.then(|| *self.segment_at(target).0);
+        self.plan(target, is_inside.then(|| *self.segment_at(target).0))
+    }
+
+    /// Plans the removal of all records and of all that is known of their producers. An empty log begins at `start`.
+    pub(crate) fn plan_beginning(&self, start: Offset) -> Truncation {
+        self.plan(start, None)
+    }
+
+    fn plan(&self, target: Offset, segment: Option<Segment>) -> Truncation {
         let is_active = |s: &Segment| s.base_offset == self.active.segment.base_offset;
         let is_deleted = |s: &&Segment| segment.is_none_or(|cut| s.base_offset > cut.base_offset);
         let later = self.segments().filter(is_deleted).map(|s| s.base_offset);
@@ -64,9 +72,7 @@ impl Log {
         let base = remains.active.segment.base_offset;
         let begins_anew = self.segments().all(|segment| segment.base_offset != base);
         if begins_anew {
-            self.closed.clear();
-            self.log_start_offset = base;
-            self.epochs = LeaderEpochs::default();
+            self.forget_all(base);
         }
         self.closed.retain(|segment| segment.base_offset < base);
         self.active = remains.active;
@@ -77,6 +83,18 @@ impl Log {
         if let Some(producers) = remains.producers {
             self.producers = producers;
         }
+    }
+
+    /// Replaces the state by the empty log that [`plan_beginning`](Self::plan_beginning) has planned.
+    pub(crate) fn begun_anew(&mut self, remains: Remains) {
+        self.forget_all(remains.end);
+        self.truncated(remains);
+    }
+
+    fn forget_all(&mut self, start: Offset) {
+        self.closed.clear();
+        self.log_start_offset = start;
+        self.epochs = LeaderEpochs::default();
     }
 }
 

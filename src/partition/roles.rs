@@ -19,6 +19,8 @@ pub(super) enum Role {
         high_watermark: Offset,
         /// The start of the leader's log, as far as it is known.
         log_start: Offset,
+        /// The leader of this epoch has accepted this log.
+        is_accepted: bool,
     },
 }
 
@@ -109,6 +111,7 @@ impl Partition {
         self.role = Role::Follower {
             high_watermark: self.high_watermark,
             log_start: self.log.log_start_offset(),
+            is_accepted: false,
         };
         if !has(Defect::WaitersOutliveTheRole) {
             self.release_all(ErrorCode::NotLeaderOrFollower, out);
@@ -246,12 +249,22 @@ impl Partition {
         if let Role::Follower {
             high_watermark,
             log_start: known_start,
+            is_accepted,
         } = &mut self.role
         {
+            *is_accepted = true;
             *high_watermark = leader_high_watermark.max(*high_watermark);
             *known_start = log_start;
             self.progress(out);
         }
+    }
+
+    /// True if the leader accepts this log only because it cannot compare it: the log ends just where the leader's begins,
+    /// with records of an earlier leader. See [`shares_nothing`](Self::shares_nothing).
+    pub(crate) fn is_accepted_unseen(&self, leader_start: Offset) -> bool {
+        matches!(self.role, Role::Follower { is_accepted, .. } if !is_accepted)
+            && self.shares_nothing(self.log.log_end_offset(), leader_start)
+            && self.last_epoch() < Some(self.leader_epoch)
     }
 
     /// Deletes what the leader has deleted, as far as it is committed here. A follower does that before it fetches again,

@@ -1,5 +1,6 @@
 use super::*;
 
+mod beginnings;
 mod roles;
 mod rules;
 mod transactions;

@@ -4,9 +4,10 @@
 //! replica that is elected during a truncation becomes the leader afterwards.
 
 use super::{Effect, Effects, Partition, Truncate};
+use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, Now, Offset};
 use crate::log::write_plan::{IoFailed, WriteQueue};
-use crate::log::{EpochEnd, Remains};
+use crate::log::{EpochEnd, Remains, Truncation};
 use crate::replication;
 
 /// A truncation that has not ended.
@@ -15,6 +16,8 @@ pub(super) struct Truncating {
     target: Offset,
     /// The records below it stay. If the target is inside a batch, the whole batch is removed.
     stays_below: Offset,
+    /// The records below the target are removed, too.
+    begins_anew: bool,
     /// The driver is changing the files.
     pub is_under_way: bool,
     /// The epoch in which the replica is to lead afterwards.
@@ -34,18 +37,47 @@ impl Partition {
     /// because the leader no longer has the records in between. Only followers truncate.
     pub fn truncate(&mut self, target: Offset, out: &mut Effects) {
         let target = target.max(Offset::ZERO);
-        let is_end = target == self.log.log_end_offset();
-        if self.leads() || self.unavailable().is_some() || self.truncating.is_some() || is_end {
+        if target != self.log.log_end_offset() {
+            self.remove(target, false, out);
+        }
+    }
+
+    /// Removes all records, with their producers, transactions and epochs. The log continues at `start`, as that of a new
+    /// replica. Only followers do that.
+    pub(crate) fn begin_anew(&mut self, start: Offset, out: &mut Effects) {
+        self.remove(start, true, out);
+    }
+
+    /// True if a follower has to begin anew at `leader_start`, because the leader shares its log at most up to `end`. The
+    /// leader has forgotten its epochs below its start, so nothing shows that this log had the same records there. If it had
+    /// others, their transactions would stay open for ever.
+    pub(crate) fn shares_nothing(&self, end: Offset, leader_start: Offset) -> bool {
+        let open = self.transactions.first_unstable;
+        let has_own = self.log.log_start_offset() < leader_start
+            || open.is_some_and(|first| first < leader_start);
+        has_own && end <= leader_start && !has(Defect::CutKeepsProducers)
+    }
+
+    fn remove(&mut self, target: Offset, begins_anew: bool, out: &mut Effects) {
+        if self.leads() || self.unavailable().is_some() || self.truncating.is_some() {
             return;
         }
-        let cut = self.log.plan_truncation(target).segment;
+        let cut = self.plan(target, begins_anew).segment;
         self.truncating = Some(Truncating {
             target,
             stays_below: cut.map_or(Offset::ZERO, |segment| segment.base_offset),
+            begins_anew,
             is_under_way: false,
             leads_next: None,
         });
         self.pump(out);
+    }
+
+    fn plan(&self, target: Offset, begins_anew: bool) -> Truncation {
+        match begins_anew {
+            true => self.log.plan_beginning(target),
+            false => self.log.plan_truncation(target),
+        }
     }
 
     /// True while a truncation waits for I/O or changes the files. The follower does not fetch meanwhile.
@@ -67,15 +99,18 @@ impl Partition {
         let Some(truncating) = &mut self.truncating else {
             return false;
         };
-        if !truncating.is_under_way && may_begin {
-            truncating.is_under_way = true;
-            out.push(Effect::Truncate(Box::new(Truncate {
-                op: self.log.plan_truncation(truncating.target),
-                // After a crash, the high watermark may not be known.
-                is_committed: truncating.target < self.high_watermark.max(Offset(1)),
-            })));
+        if truncating.is_under_way || !may_begin {
+            return truncating.is_under_way;
         }
-        truncating.is_under_way
+        truncating.is_under_way = true;
+        let (target, begins_anew) = (truncating.target, truncating.begins_anew);
+        // After a crash, the high watermark may not be known.
+        let is_all = target <= self.log.log_start_offset() && target < self.log.log_end_offset();
+        out.push(Effect::Truncate(Box::new(Truncate {
+            op: self.plan(target, begins_anew),
+            is_committed: target < self.high_watermark || is_all,
+        })));
+        true
     }
 
     /// The files are changed and synced.
@@ -89,7 +124,10 @@ impl Partition {
         if self.unavailable().is_some() {
             return;
         }
-        self.log.truncated(remains);
+        match truncating.begins_anew {
+            true => self.log.begun_anew(remains),
+            false => self.log.truncated(remains),
+        }
         self.transactions.truncated(&self.log);
         let (end, active) = (self.log.log_end_offset(), self.log.active().segment);
         let place = (active.base_offset, active.size_bytes);

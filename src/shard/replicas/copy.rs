@@ -30,7 +30,12 @@ impl Hosted {
     ) -> Result<Receiver<Result<(), ErrorCode>>, AppendError> {
         let mut effects = Effects::new();
         let mut copied = Ok(());
-        for batch in Batches::new(fetched.records) {
+        let mut records = fetched.records;
+        if self.state.borrow().is_accepted_unseen(fetched.log_start) {
+            self.begin_anew(partitions, fetched.log_start);
+            records = &[]; // The next fetch brings them again.
+        }
+        for batch in Batches::new(records) {
             copied = match batch {
                 Ok(batch) if batch.verify_checksum().is_ok() => {
                     self.copy_batch(partitions, &batch, &mut effects)
@@ -81,6 +86,17 @@ impl Hosted {
             "removing records that the leader does not have"
         );
         self.cut(partitions, |state, effects| state.diverged(end, effects));
+    }
+
+    /// Removes all records, because the leader cannot tell if it had them.
+    fn begin_anew(self: &Rc<Self>, partitions: &Rc<Partitions>, start: Offset) {
+        tracing::info!(
+            partition = %self.name(), offset = start.get(),
+            "the leader has deleted all records that it may share with this log: continuing with those that it has"
+        );
+        self.cut(partitions, |state, effects| {
+            state.begin_anew(start, effects)
+        });
     }
 
     /// Continues at an offset that the leader has. The log then begins there, if this one does not reach it.

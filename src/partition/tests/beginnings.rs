@@ -1,0 +1,102 @@
+//! Followers whose logs begin anew.
+
+use super::rules::{Bench, now};
+use super::*;
+use crate::base::defects::is_found;
+use crate::base::{ProducerEpoch, ProducerId};
+use crate::log::Remains;
+use crate::protocol::records::{BatchBuilder, BatchView, EndTxnMarker};
+
+const PRODUCER: (ProducerId, ProducerEpoch) = (ProducerId(7), ProducerEpoch(0));
+
+impl Bench {
+    /// A follower in epoch 5 with records of epoch 3: an aborted transaction at 0 and 1, and an open one at 2.
+    fn with_old_transactions() -> Bench {
+        let mut bench = Bench::new(LogConfig::default());
+        bench.partition.follow(LeaderEpoch(5), &mut bench.out);
+        let ((id, epoch), time) = (PRODUCER, now().wall);
+        let data = |sequence| {
+            let batch = BatchBuilder::new().producer(id, epoch, sequence);
+            let mut batch = batch.transactional();
+            batch.push(time, None, None, &[]);
+            batch.build().unwrap()
+        };
+        let abort = EndTxnMarker {
+            committed: false,
+            coordinator_epoch: 0,
+        };
+        let all = [data(0), abort.batch(time, id, epoch).unwrap(), data(1)];
+        for (offset, mut bytes) in (0_i64..).zip(all) {
+            bytes[..8].copy_from_slice(&offset.to_be_bytes());
+            bytes[12..16].copy_from_slice(&3_i32.to_be_bytes());
+            let (batch, out) = (BatchView::first(&bytes).unwrap(), &mut bench.out);
+            bench.partition.replicate(now(), &batch, out).unwrap();
+        }
+        bench.partition.pump(&mut bench.out);
+        bench.reserved();
+        bench.written();
+        bench.answers();
+        let transactions = bench.partition.transactions();
+        assert_eq!(transactions.aborted.len(), 1);
+        assert_eq!(transactions.first_unstable, Some(Offset(2)));
+        bench
+    }
+
+    /// Completes the truncation, which must leave nothing of the old log.
+    fn check_new_beginning(&mut self, start: Offset) {
+        let begun = self.out.drain().find_map(|effect| match effect {
+            Effect::Truncate(truncate) => Some(truncate.op),
+            _ => None,
+        });
+        let op = begun.expect("a truncation");
+        assert_eq!((op.target, op.segment), (start, None));
+        assert_eq!(op.deleted, [Offset(0)]);
+        let remains = Ok(Remains::nothing(start, now().wall));
+        self.partition.on_truncated(now(), remains, &mut self.out);
+        self.partition.invariants();
+        assert_eq!(*self.partition.transactions(), Transactions::default());
+        let log = self.partition.log();
+        assert!(log.producers().is_empty() && log.epochs().entries().is_empty());
+        assert_eq!((log.log_start_offset(), log.size_bytes()), (start, 0));
+    }
+}
+
+#[test]
+fn transactions_do_not_outlive_their_log() {
+    let mut bench = Bench::with_old_transactions();
+    bench.partition.truncate(Offset(50), &mut bench.out);
+    bench.check_new_beginning(Offset(50));
+}
+
+#[test]
+fn a_log_can_begin_anew_at_any_of_its_offsets() {
+    for start in [0, 2, 3].map(Offset) {
+        let mut bench = Bench::with_old_transactions();
+        bench.partition.begin_anew(start, &mut bench.out);
+        bench.check_new_beginning(start);
+    }
+}
+
+#[test]
+fn a_follower_keeps_nothing_that_its_leader_cannot_compare() {
+    let mut bench = Bench::with_old_transactions();
+    let partition = &mut bench.partition;
+    // The end of the shared part, and the leader's start.
+    for (end, start, expected) in [(2, 2, true), (1, 2, true), (2, 1, false), (0, 0, false)] {
+        let found = partition.shares_nothing(Offset(end), Offset(start));
+        assert_eq!(found, expected, "{end} {start}");
+    }
+    assert!(partition.is_accepted_unseen(Offset(3)));
+    assert!(!partition.is_accepted_unseen(Offset(2)));
+    // DeleteRecords removes everything after the leader has compared the logs.
+    partition.take_over(Offset(0), Offset(0), &mut bench.out);
+    assert!(!partition.is_accepted_unseen(Offset(3)));
+}
+
+#[test]
+fn these_tests_find_the_defects_of_beginnings() {
+    let stale = transactions_do_not_outlive_their_log;
+    assert!(is_found(Defect::StaleAbortsCount, stale));
+    let kept = a_follower_keeps_nothing_that_its_leader_cannot_compare;
+    assert!(is_found(Defect::CutKeepsProducers, kept));
+}
