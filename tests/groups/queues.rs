@@ -314,6 +314,23 @@ fn a_reset_counts_although_an_old_session_is_open() {
 }
 
 #[test]
+fn a_group_that_has_seen_no_record_keeps_its_start_across_a_kill() {
+    for reset in ["latest", "by_duration:PT1S"] {
+        let mut queue = Queue::start(SMALL_BATCHES);
+        queue.set("share.auto.offset.reset", reset);
+        queue.produce_at(&[(now_ms() - HOUR_MS, None); 2]);
+        queue.reset(-1);
+        let mut member = queue.member("a");
+        member.request.min_bytes = 0;
+        assert_eq!(member.send(500), []);
+        queue.kill_and_restart();
+        assert_eq!(queue.start_offset(), 2, "{reset}");
+        queue.produce_at(&[(now_ms() - HOUR_MS, None); 3]);
+        assert_eq!(queue.member("a").fetch(), [2, 3, 4], "{reset}");
+    }
+}
+
+#[test]
 fn delayed_records_wait_and_others_overtake_them() {
     let mut queue = Queue::start(SMALL_BATCHES);
     queue.set("ringlog.delivery.delay.max.ms", "86400000");

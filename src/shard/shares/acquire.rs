@@ -48,10 +48,11 @@ pub fn acquire(shard: &Rc<Shard>, job: AcquireJob) -> Pin<Box<dyn Future<Output 
     })
 }
 
-/// Waits until these share-partitions are compared with their stored states, if that is due.
+/// Waits until these share-partitions are loaded, and compared with their stored states if that is due. So even an empty
+/// response tells a new group that it will get all later records.
 pub(super) async fn await_checks(shard: &Shard, all: impl Iterator<Item = &Rc<Served>>) {
     let mut deadline = None;
-    for served in all.filter(|served| served.is_check_due()) {
+    for served in all.filter(|served| served.is_loading() || served.is_check_due()) {
         let now = shard.now().mono;
         let deadline = deadline.get_or_insert(now.plus_ms(SHARE_CHECK_WAIT_MS_MAX));
         served.checked(deadline.0.saturating_sub(now.0)).await;
@@ -146,11 +147,6 @@ pub(super) fn look(
             state.skip_to(offsets.log_start);
         }
         let from = state.next_offset_from(from, &settings.rules)?;
-        if from < readable_end && !state.is_start_safe() {
-            state.secure_start();
-            served.keeper.ring();
-            return None;
-        }
         seen.high_watermark = Some(offsets.high_watermark);
         (from < readable_end).then(|| (from, state.end().min(readable_end)))
     });

@@ -46,10 +46,6 @@ pub async fn keep(shard: Rc<Shard>, served: Rc<Served>) {
             served.begin_edition(shard.shares.number());
         }
         let due = served.with(|state| {
-            if served.is_unused() {
-                // The next member must not begin at a later end of the log.
-                state.secure_start();
-            }
             if rules.has_delays() {
                 state.merge_finished();
             }
@@ -97,12 +93,37 @@ async fn load(
         stored.start_offset = first_offset(shard, served.key.partition, reset).await?;
     }
     let is_start_safe = !is_new || reset == ShareOffsetReset::Earliest;
-    let state = SharePartition::new(&stored, is_start_safe, &settings.rules);
+    let mut state = SharePartition::new(&stored, is_start_safe, &settings.rules);
+    store_start(shard, served, &mut state, digest).await?;
     // An earlier leader may have written the letters of these records.
     let is_in_doubt = state.undeliverable().next().is_some();
     let producer = producer_id(&served.key, stored.state_epoch);
     served.outbox.set(Some(Outbox::new(producer, is_in_doubt)));
     Ok(state)
+}
+
+/// Stores a start offset that depends on the time of the load. Otherwise the next load would choose a later one, and nobody
+/// would get the records in between.
+async fn store_start(
+    shard: &Rc<Shard>,
+    served: &Served,
+    state: &mut SharePartition,
+    digest: &mut Digest,
+) -> Result<(), ErrorCode> {
+    state.secure_start();
+    let Some(start) = state.next_write() else {
+        return Ok(());
+    };
+    while let Err(error) = share_state::write(shard, &served.key, start.clone()).await {
+        let error = for_member(error).code;
+        if error != ErrorCode::CoordinatorNotAvailable || served.is_closed() {
+            return Err(error);
+        }
+        sleep(Duration::from_millis(SHARE_RETRY_MS)).await;
+    }
+    digest.add(Digest::of(&start), true);
+    state.written(true);
+    Ok(())
 }
 
 /// Closes the share-partition if an administrator has reset or deleted its state. The next fetch loads it again.
@@ -160,7 +181,7 @@ async fn write(shard: &Rc<Shard>, served: &Served, changes: ShareState, digest: 
         // The search for old records may have passed available ones, and wait for room at the end.
         let is_full =
             |state: &SharePartition| state.next_offset_from(state.end(), &rules).is_none();
-        let before = state.next_offset(&rules).filter(|_| state.is_start_safe());
+        let before = state.next_offset(&rules);
         let was_full = is_full(state);
         state.written(result.is_ok());
         state.next_offset(&rules) != before || was_full != is_full(state)

@@ -40,7 +40,8 @@ pub struct Served {
 }
 
 enum Phase {
-    Loading,
+    /// With the requests that wait for the end of the load.
+    Loading(Vec<Sender<()>>),
     /// The next fetch gets the error of the load.
     Failed(ErrorCode),
     Open(SharePartition),
@@ -52,7 +53,7 @@ impl Served {
         Served {
             key,
             hosted,
-            phase: RefCell::new(Phase::Loading),
+            phase: RefCell::new(Phase::Loading(Vec::new())),
             members: RefCell::default(),
             edition: Cell::new(edition),
             watchers: RefCell::default(),
@@ -69,7 +70,7 @@ impl Served {
     pub fn with<T>(&self, work: impl FnOnce(&mut SharePartition) -> T) -> Option<T> {
         match &mut *self.phase.borrow_mut() {
             Phase::Open(state) => Some(work(state)),
-            Phase::Loading | Phase::Failed(_) | Phase::Closed => None,
+            Phase::Loading(_) | Phase::Failed(_) | Phase::Closed => None,
         }
     }
 
@@ -84,7 +85,7 @@ impl Served {
     pub fn failure(&self) -> Option<ErrorCode> {
         match *self.phase.borrow() {
             Phase::Failed(error) => Some(error),
-            Phase::Loading | Phase::Open(_) | Phase::Closed => None,
+            Phase::Loading(_) | Phase::Open(_) | Phase::Closed => None,
         }
     }
 
@@ -95,6 +96,10 @@ impl Served {
         self.checkers.take();
         self.wake_watchers();
         self.keeper.ring();
+    }
+
+    pub fn is_loading(&self) -> bool {
+        matches!(*self.phase.borrow(), Phase::Loading(_))
     }
 
     pub fn is_closed(&self) -> bool {
@@ -130,12 +135,15 @@ impl Served {
         self.checkers.borrow().is_some()
     }
 
-    /// Waits for the end of that comparison, at most for this time.
+    /// Waits for the end of that comparison, or else of the load, at most for this time.
     pub async fn checked(&self, ms: u64) {
         let (sender, receiver) = oneshot();
-        match self.checkers.borrow_mut().as_mut() {
-            Some(checkers) => checkers.push(sender),
-            None => return,
+        match (
+            &mut *self.checkers.borrow_mut(),
+            &mut *self.phase.borrow_mut(),
+        ) {
+            (Some(waiting), _) | (None, Phase::Loading(waiting)) => waiting.push(sender),
+            (None, _) => return,
         }
         in_time(ms, receiver).await;
     }
