@@ -14,6 +14,7 @@ use bytes::Bytes;
 use crate::base::{MonoMs, Now, ProducerEpoch, ProducerId, TopicId};
 use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
+use crate::quota::budget::Payer;
 
 /// The effects, which the driver applies in this order.
 pub type Effects<R> = Vec<Effect<R>>;
@@ -67,6 +68,9 @@ pub struct CoordinatorRecord {
     pub value: Option<Bytes>,
 }
 
+/// A request, and the principal that pays for the state that it adds.
+pub struct Paid<R>(pub Payer, pub R);
+
 /// Returns the id of the topic that currently has this name, if it exists.
 pub type TopicIds<'a> = &'a dyn Fn(&str) -> Option<TopicId>;
 
@@ -85,6 +89,9 @@ pub trait Machine: 'static {
 
     /// The state of the cluster. The driver passes it in before every event.
     fn on_image(&mut self, _image: &Arc<ClusterImage>) {}
+
+    /// The payer of the [`Paid`] request that follows. After that request, it is unknown again.
+    fn on_payer(&mut self, _payer: Payer) {}
 
     /// Rebuilds state from one record of the partition, in log order. A record with an error is skipped.
     fn replay(
@@ -171,6 +178,7 @@ macro_rules! requests {
         /// All requests to this coordinator.
         pub enum Request {
             $($request($request),)*
+            Paid(Box<$crate::coordinator::Paid<Request>>),
         }
 
         /// The responses, by the names of their requests.
@@ -189,7 +197,26 @@ macro_rules! requests {
             ) {
                 match request {
                     $(Request::$request(request) => self.$handle(now, request, token, out),)*
+                    Request::Paid(paid) => {
+                        let $crate::coordinator::Paid(payer, request) = *paid;
+                        $crate::coordinator::Machine::on_payer(self, payer);
+                        self.handle(now, request, token, out);
+                        $crate::coordinator::Machine::on_payer(self, Default::default());
+                    }
                 }
+            }
+        }
+
+        impl<R: $asked> $asked for $crate::coordinator::Paid<R> {
+            type Response = R::Response;
+
+            fn into_request(self) -> Request {
+                let paid = $crate::coordinator::Paid(self.0, self.1.into_request());
+                Request::Paid(Box::new(paid))
+            }
+
+            fn response(response: Response) -> Option<R::Response> {
+                R::response(response)
             }
         }
 

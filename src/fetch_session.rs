@@ -12,6 +12,7 @@ use twox_hash::XxHash3_64;
 use crate::base::limits::FETCH_SESSIONS_BYTES_MAX;
 use crate::base::{MonoMs, TopicId};
 use crate::protocol::ErrorCode;
+use crate::quota::budget::{Budget, Charge, Payer, allowance, with_reserve};
 
 /// The memory of a session, and also of each of its partitions, without the names of topics.
 const ENTRY_BYTES: usize = 256;
@@ -127,6 +128,9 @@ struct Session {
     created: MonoMs,
     last_used: MonoMs,
     held_bytes: usize,
+    /// The part of `held_bytes` that the budget has admitted.
+    memory: Charge,
+    _slot: Charge,
     next_place: u64,
     places: HashMap<PartitionKey, u64>,
     partitions: BTreeMap<u64, Cached>,
@@ -182,8 +186,9 @@ fn partition_bytes((topic, _): &PartitionKey) -> usize {
 /// not get another client's session.
 pub struct FetchSessions {
     sessions: HashMap<i32, Session>,
-    held_bytes: usize,
-    slots_max: usize,
+    pub(crate) memory: Budget,
+    /// One principal may have all slots, as in Kafka. Others then get a reserve.
+    slots: Budget,
     evict_after_ms: i64,
     ids: Range<u32>,
     /// The seed of the next id.
@@ -197,8 +202,8 @@ impl FetchSessions {
         let first = 1 + index as u32 * range;
         FetchSessions {
             sessions: HashMap::new(),
-            held_bytes: 0,
-            slots_max,
+            memory: Budget::new(FETCH_SESSIONS_BYTES_MAX),
+            slots: Budget::new(with_reserve(slots_max)),
             evict_after_ms: 120_000,
             ids: first..first + range,
             seed,
@@ -234,14 +239,12 @@ impl FetchSessions {
         if session.uses_ids != uses_ids {
             return Err(ErrorCode::FetchSessionTopicIdError);
         }
-        self.held_bytes -= session.held_bytes;
         for wanted in &asked {
             session.upsert(wanted);
         }
         for key in forgotten {
             session.forget(key);
         }
-        self.held_bytes += session.held_bytes;
         if session.partitions.is_empty() {
             self.close(id);
             return Ok((Context::Sessionless, dedup(asked)));
@@ -251,11 +254,13 @@ impl FetchSessions {
             .values()
             .map(|cached| cached.wanted.clone())
             .collect();
-        if self.held_bytes > FETCH_SESSIONS_BYTES_MAX {
+        let more = session.held_bytes.saturating_sub(session.memory.bytes());
+        if more > 0 && !self.memory.admits(session.memory.payer(), more) {
             // The session exceeds the memory limit. The response ends the client's session.
             self.close(id);
             return Ok((Context::Sessionless, all));
         }
+        session.memory.set(session.held_bytes);
         session.last_used = now;
         session.epoch = next_epoch(session.epoch);
         let context = Context::Incremental {
@@ -273,10 +278,22 @@ impl FetchSessions {
         uses_ids: bool,
         answers: &[(Wanted, FetchOutcome)],
     ) -> Result<(i32, Vec<bool>), ErrorCode> {
+        self.finish_for(Payer::default, now, context, uses_ids, answers)
+    }
+
+    /// The same for a known principal, which pays for a new session.
+    pub(crate) fn finish_for(
+        &mut self,
+        payer: impl FnOnce() -> Payer,
+        now: MonoMs,
+        context: Context,
+        uses_ids: bool,
+        answers: &[(Wanted, FetchOutcome)],
+    ) -> Result<(i32, Vec<bool>), ErrorCode> {
         match context {
             Context::Sessionless => Ok((0, vec![true; answers.len()])),
             Context::Full => {
-                let id = self.create(now, uses_ids, answers).unwrap_or(0);
+                let id = self.create(&payer(), now, uses_ids, answers).unwrap_or(0);
                 Ok((id, vec![true; answers.len()]))
             }
             Context::Incremental { id, epoch } => self
@@ -304,20 +321,27 @@ impl FetchSessions {
 
     /// Forgets the session with this id, if it exists.
     pub fn close(&mut self, id: i32) {
-        if let Some(session) = self.sessions.remove(&id) {
-            self.held_bytes -= session.held_bytes;
-        }
+        self.sessions.remove(&id);
+    }
+
+    /// The use of the slots, without their reserve in the limit.
+    #[cfg(feature = "broker")]
+    pub(crate) fn slot_usage(&self) -> crate::quota::limit::Usage {
+        let mut usage = self.slots.usage();
+        usage.max = allowance(usage.max, 0);
+        usage
     }
 
     fn create(
         &mut self,
+        payer: &Payer,
         now: MonoMs,
         uses_ids: bool,
         answers: &[(Wanted, FetchOutcome)],
     ) -> Option<i32> {
         let keys = answers.iter().map(|(wanted, _)| &wanted.key);
         let bytes = ENTRY_BYTES + keys.map(partition_bytes).sum::<usize>();
-        if !self.make_room(now, answers.len(), bytes) {
+        if !self.make_room(payer, now, answers.len(), bytes) {
             return None;
         }
         let id = self.free_id();
@@ -327,6 +351,8 @@ impl FetchSessions {
             created: now,
             last_used: now,
             held_bytes: ENTRY_BYTES,
+            memory: self.memory.charge(payer, bytes),
+            _slot: self.slots.charge(payer, 1),
             next_place: 0,
             places: HashMap::with_capacity(answers.len()),
             partitions: BTreeMap::new(),
@@ -334,31 +360,30 @@ impl FetchSessions {
         for (wanted, outcome) in answers {
             session.upsert(wanted).update(outcome);
         }
-        self.held_bytes += session.held_bytes;
         self.sessions.insert(id, session);
         Some(id)
     }
 
-    /// Makes room for a session with this number of partitions and bytes. If all slots are in use, this removes a stale
-    /// session, or else an older and smaller one, as in Kafka. If the memory is used up, it removes only stale
+    /// Makes room for a session with this number of partitions and bytes. If the payer gets no slot, this removes a stale
+    /// session, or else an older and smaller one of its own, as in Kafka. If the memory is used up, it removes only stale
     /// sessions, so a large session cannot replace others.
-    fn make_room(&mut self, now: MonoMs, size: usize, bytes: usize) -> bool {
-        if bytes > FETCH_SESSIONS_BYTES_MAX {
+    fn make_room(&mut self, payer: &Payer, now: MonoMs, size: usize, bytes: usize) -> bool {
+        let could_fit = bytes <= allowance(self.memory.ledger().max, 0);
+        while could_fit
+            && !self.memory.has_room(payer, bytes)
+            && let Some(id) = self.stale(now)
+        {
+            self.close(id);
+        }
+        if !self.memory.admits(payer, bytes) {
             return false;
         }
-        while self.held_bytes + bytes > FETCH_SESSIONS_BYTES_MAX {
-            match self.stale(now) {
-                Some(id) => self.close(id),
-                None => return false,
-            }
+        if !self.slots.has_room(payer, 1)
+            && let Some(id) = (self.stale(now)).or_else(|| self.older_and_smaller(payer, now, size))
+        {
+            self.close(id);
         }
-        if self.sessions.len() < self.slots_max {
-            return true;
-        }
-        let victim = self
-            .stale(now)
-            .or_else(|| self.older_and_smaller(now, size));
-        victim.map(|id| self.close(id)).is_some()
+        self.slots.admits(payer, 1)
     }
 
     /// The session that has not been used for the longest time, if that is long enough.
@@ -368,9 +393,10 @@ impl FetchSessions {
         self.is_long_ago(session.last_used, now).then_some(*id)
     }
 
-    fn older_and_smaller(&self, now: MonoMs, size: usize) -> Option<i32> {
+    fn older_and_smaller(&self, payer: &Payer, now: MonoMs, size: usize) -> Option<i32> {
         self.sessions
             .iter()
+            .filter(|(_, session)| session.memory.payer() == payer)
             .filter(|(_, session)| self.is_long_ago(session.created, now))
             .map(|(id, session)| (session.partitions.len(), *id))
             .min()

@@ -2,6 +2,8 @@
 #![cfg(feature = "broker")]
 
 mod common;
+#[path = "quotas/limits.rs"]
+mod limits;
 #[path = "quotas/share_fetches.rs"]
 mod share_fetches;
 

@@ -2,6 +2,7 @@
 
 mod audit;
 mod batches;
+mod budgets;
 mod cleaning;
 mod cluster;
 mod console;
@@ -16,6 +17,7 @@ mod transactions;
 
 pub use audit::*;
 pub use batches::*;
+pub use budgets::*;
 pub use cleaning::*;
 pub use cluster::*;
 pub use console::*;
@@ -214,9 +216,9 @@ pub const FAULT_LOG_CHARS_MAX: usize = 500;
 /// Characters of a client's id, and of its library's name and version, that the log shows.
 pub const CLIENT_NAME_CHARS_MAX: usize = 64;
 
-/// Memory for one shard's fetch sessions: over 100,000 partitions. A client without a session names its partitions in
-/// each request.
-pub const FETCH_SESSIONS_BYTES_MAX: usize = 32 << 20;
+/// The default memory for one shard's fetch sessions: over 200,000 partitions. A client without a session names its partitions
+/// in each request.
+pub const FETCH_SESSIONS_BYTES_MAX: usize = 64 << 20;
 
 /// Bytes of one write. One such write at a time reaches the disk's full bandwidth.
 pub const WRITE_BYTES_MAX: u64 = 4 << 20;

@@ -17,6 +17,7 @@ use super::surveyor::Findings;
 use crate::io::cpu_clock;
 use crate::metrics::{Summary, TopicFigures};
 use crate::protocol::{ApiKey, ErrorCode};
+use crate::quota::limit::Limit;
 
 /// The sums of all shards, and the findings of a survey.
 #[derive(Debug)]
@@ -33,6 +34,7 @@ impl Collector for OfBroker {
         self.counts(page)?;
         self.disks(page)?;
         self.node(page)?;
+        self.limits(page)?;
         topics(page, summary)?;
         groups(page, summary)?;
         lags(page, summary)?;
@@ -94,6 +96,22 @@ impl OfBroker {
         });
         let help = "Requests by the version of their API";
         page.counters("ringlog_requests_by_version", help, versions)
+    }
+
+    fn limits(&self, page: &mut Page<'_>) -> fmt::Result {
+        let limits = Limit::ALL.iter().map(|limit| {
+            let cells = self.shards.iter().map(|shard| shard.limits.of(*limit));
+            ([("limit", limit.label())], cells)
+        });
+        let used =
+            (limits.clone()).map(|(at, all)| (at, all.fold(0, |n, it| it.used.get().max(n))));
+        let help = "Use of a limit, on the core or in the partition that is closest to it";
+        page.gauges("ringlog_limit_used", help, used)?;
+        let max = (limits.clone()).map(|(at, all)| (at, all.fold(0, |n, it| it.max.get().max(n))));
+        page.gauges("ringlog_limit_max", "That limit, in the same unit", max)?;
+        let refusals = limits.map(|(at, all)| (at, all.map(|it| it.refusals.get()).sum::<u64>()));
+        let help = "Times that a client has met a limit";
+        page.counters("ringlog_limit_refusals", help, refusals)
     }
 
     fn disks(&self, page: &mut Page<'_>) -> fmt::Result {

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use super::mailbox::Mailbox;
 use crate::protocol::ApiKey;
 use crate::quota::Quota;
+use crate::quota::limit::Limit;
 
 /// A cell that one thread writes and any thread reads.
 ///
@@ -189,6 +190,24 @@ impl QuotaCells {
     }
 }
 
+/// The last reading of a limit.
+#[derive(Debug, Default)]
+pub(crate) struct LimitCells {
+    pub used: Cell,
+    pub max: Cell,
+    pub refusals: Cell,
+}
+
+/// The cells of each limit that clients can use up.
+#[derive(Debug, Default)]
+pub struct Limits([LimitCells; Limit::ALL.len()]);
+
+impl Limits {
+    pub(crate) fn of(&self, limit: Limit) -> &LimitCells {
+        &self.0[limit as usize]
+    }
+}
+
 /// The metrics of one shard. Only that shard writes them.
 #[derive(Debug, Default)]
 #[repr(align(128))]
@@ -283,6 +302,7 @@ pub struct ShardMetrics {
     pub throttled: QuotaCells,
     /// The sum of their throttle times.
     pub throttled_ms: QuotaCells,
+    pub limits: Limits,
 }
 
 impl ShardMetrics {

@@ -193,5 +193,21 @@ fn what_sessions_held_is_free_when_they_end() {
     let by_connection = open(&mut sessions);
     sessions.close(by_connection);
     sessions.close(by_connection);
-    assert_eq!(sessions.held_bytes, 0);
+    assert_eq!(sessions.memory.usage().used, 0);
+}
+
+#[test]
+fn one_principal_leaves_slots_and_memory_for_others() {
+    for (slots, memory, expected) in [(18, usize::MAX, 18), (1000, 100 * ENTRY_BYTES, 44)] {
+        let mut sessions = FetchSessions::new(0, 1, slots, 0);
+        sessions.memory.set_max(memory);
+        let answers = [(wanted(0, 0), outcome(0, 0))];
+        let mut gets_one = |user| {
+            let payer = || Payer::user(user);
+            let finished = sessions.finish_for(payer, NOW, Context::Full, false, &answers);
+            finished.unwrap().0 != 0
+        };
+        assert_eq!((0..100).filter(|_| gets_one("a")).count(), expected);
+        assert!(gets_one("b"));
+    }
 }

@@ -6,6 +6,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use thiserror::Error;
 
+use super::budget::{Budget, Charge, Payer, with_reserve};
+use super::limit::Usage;
+
 /// The limits of the broker, or of one listener.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
@@ -67,7 +70,7 @@ pub enum Excess {
     Address(usize),
 }
 
-/// The numbers of open connections.
+/// The numbers of open connections, and of their share sessions.
 #[derive(Debug, Default)]
 pub struct ConnectionCounts(Mutex<Counts>);
 
@@ -76,6 +79,7 @@ struct Counts {
     all: usize,
     by_listener: BTreeMap<Arc<str>, usize>,
     by_address: BTreeMap<IpAddr, usize>,
+    share_sessions: Budget,
 }
 
 /// A connection counts until this is dropped.
@@ -121,6 +125,18 @@ impl ConnectionCounts {
             listener: listener.clone(),
             address,
         })
+    }
+
+    /// Counts a share session until the result is dropped. One principal may have `max` of them, as in Kafka. Others then get
+    /// a reserve.
+    pub fn admit_share_session(&self, payer: &Payer, max: usize) -> Option<Charge> {
+        let budget = &self.lock().share_sessions;
+        budget.set_max(with_reserve(max));
+        budget.admits(payer, 1).then(|| budget.charge(payer, 1))
+    }
+
+    pub fn share_sessions(&self) -> Usage {
+        self.lock().share_sessions.usage()
     }
 
     fn lock(&self) -> MutexGuard<'_, Counts> {

@@ -1,12 +1,14 @@
 //! Client quotas: how much of the broker a client may use.
 //!
 //! [`ClientQuotas`] are the limits that administrators have set (KIP-546). A [`Bucket`] counts what a client uses, on all
-//! cores together. [`ConnectionCounts`] does the same for open connections.
+//! cores together. [`ConnectionCounts`] does the same for open connections. A `Budget` shares memory between principals.
 
 mod bucket;
 mod buckets;
+pub(crate) mod budget;
 mod connections;
 mod entity;
+pub(crate) mod limit;
 mod strangers;
 
 pub use bucket::{Bucket, Rate};

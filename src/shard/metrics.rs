@@ -87,11 +87,6 @@ impl Metrics {
         self.placed.fetch_sub(1, Relaxed);
     }
 
-    /// The share sessions of the whole broker.
-    pub fn share_sessions_of_all(&self) -> u64 {
-        self.all.iter().map(|it| it.share_sessions.get()).sum()
-    }
-
     /// Counts an appended batch.
     pub fn appended(&self, bytes: usize, records: i32) {
         self.batches_in.increment();

@@ -21,6 +21,7 @@ pub mod clients;
 pub(crate) mod coordinators;
 pub(crate) mod drain;
 pub(crate) mod images;
+pub(crate) mod limits;
 pub(crate) mod metrics;
 pub(crate) mod partitions;
 pub(crate) mod replicas;
@@ -68,6 +69,7 @@ pub struct Shard {
     pub calls: Calls,
     /// Connections to other brokers.
     pub links: Links,
+    refusals: limits::Refusals,
     applying: RefCell<Applying>,
     mesh: Sender<Message>,
     draining: Cell<bool>,
@@ -90,6 +92,7 @@ impl Shard {
             shares: Shares::default(),
             calls: Calls::default(),
             links: Links::default(),
+            refusals: Default::default(),
             applying: RefCell::default(),
             mesh,
             draining: Cell::new(false),

@@ -18,7 +18,7 @@ use crate::shard::metrics::Metrics;
 use crate::shard::partitions::{Partitions, moves};
 use crate::shard::replicas::{aside, isr};
 use crate::shard::start::{ShardListener, ShardStart};
-use crate::shard::{Shard, audit, drain, survey, timer, upkeep};
+use crate::shard::{Shard, audit, drain, limits, survey, timer, upkeep};
 
 /// The time between two looks of a starting broker whether its cluster has let it in.
 const UNFENCED_CHECK: Duration = Duration::from_millis(10);
@@ -39,6 +39,7 @@ pub async fn run(start: ShardStart) -> io::Result<()> {
     shard.partitions.start();
     shard.spawn(upkeep::run_group_timers(shard.clone()));
     shard.spawn(upkeep::run_periodic(shard.clone()));
+    shard.spawn(limits::run_limits(shard.clone()));
     shard.spawn(certificates::run_reload(shard.clone()));
     shard.spawn(isr::run_isr_changes(shard.clone()));
     shard.spawn(moves::run_moves(shard.clone()));

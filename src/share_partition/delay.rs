@@ -178,6 +178,13 @@ impl SharePartition {
         }
     }
 
+    /// The records that count for [`SHARE_UNFINISHED_MAX`].
+    #[cfg(feature = "broker")]
+    pub(crate) fn unfinished(&self) -> i64 {
+        let finished = self.runs.values().filter(|run| run.state.is_finished());
+        self.end().get() - self.start.get() - finished.map(|run| run.span.count()).sum::<i64>()
+    }
+
     /// The number of further records that may be delivered, and that may be unfinished at all.
     pub(super) fn rooms(&self, rules: &Rules) -> (i64, i64) {
         let (mut unfinished, mut waiting) = (self.end().get() - self.start.get(), 0);

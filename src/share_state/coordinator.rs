@@ -11,21 +11,25 @@ use std::sync::Arc;
 use super::operation::{Operation, Outcome, Stored};
 use super::records::{self, Record};
 use super::state::{ShareKey, ShareState};
+use crate::access::Principal;
 use crate::base::limits::{
-    GROUP_CLEANUP_INTERVAL_MS, SHARE_STATE_KEYS_BYTES_MAX, SHARE_STATE_STEP_BYTES,
+    GROUP_CLEANUP_INTERVAL_MS, SHARE_PARTITIONS_BUDGET_BYTES, SHARE_STATE_STEP_BYTES,
 };
 use crate::base::{MonoMs, Now};
 use crate::coordinator::{AppendId, Effect, Machine, ReplyToken, TopicIds};
 use crate::metadata::ClusterImage;
 use crate::protocol::{DecodeError, ErrorCode};
+use crate::quota::budget::{Budget, Payer};
 
 /// The memory of a share-partition, without its group's id and its batches.
-const STORED_BYTES: usize = 160;
+const STORED_BYTES: usize = 240;
 
 type Effects = crate::coordinator::Effects<Response>;
 
 pub enum Request {
     Operate(ShareKey, Operation),
+    /// The same for a client of this broker. Other brokers do not name their clients, so there the group itself pays.
+    OperateFor(Payer, ShareKey, Operation),
     /// Writes snapshots of some share-partitions, from this bound on. Once all have one, the log needs no older records.
     Renew(Bound<ShareKey>),
 }
@@ -50,7 +54,7 @@ pub struct Coordinator {
     image: Arc<ClusterImage>,
     updates_per_snapshot: i32,
     stored: BTreeMap<ShareKey, Stored>,
-    keys_bytes: usize,
+    budget: Budget,
     /// The share-partitions whose records differ from the memory, because an append has failed.
     unwritten: BTreeSet<ShareKey>,
     in_flight: BTreeMap<AppendId, InFlight>,
@@ -83,7 +87,7 @@ impl Machine for Coordinator {
     ) -> Result<(), DecodeError> {
         match records::decode(key, value)? {
             Some((key, Record::Snapshot(epoch, state))) => {
-                self.insert(key, state).snapshot_epoch = epoch;
+                self.insert(&Payer::UNKNOWN, key, state).snapshot_epoch = epoch;
             }
             Some((key, Record::Update(_, update))) => {
                 // If its snapshot was pruned, a later snapshot or a tombstone follows.
@@ -91,7 +95,7 @@ impl Machine for Coordinator {
                     stored.replay(&update);
                 }
             }
-            Some((key, Record::Tombstone)) => drop(self.remove(&key)),
+            Some((key, Record::Tombstone)) => drop(self.stored.remove(&key)),
             None => {}
         }
         Ok(())
@@ -103,12 +107,9 @@ impl Machine for Coordinator {
 
     fn on_request(&mut self, now: Now, request: Request, token: ReplyToken, out: &mut Effects) {
         let response = match request {
-            Request::Operate(key, operation) => {
-                let outcome = self.operate(now, &key, operation, out);
-                if self.unwritten.contains(&key) {
-                    self.write_whole(now, &key, out);
-                }
-                Response::Operated(outcome)
+            Request::Operate(key, operation) => self.serve(now, None, &key, operation, out),
+            Request::OperateFor(payer, key, operation) => {
+                self.serve(now, Some(payer), &key, operation, out)
             }
             Request::Renew(from) => {
                 let mut keys = self.step(from);
@@ -161,7 +162,7 @@ impl Machine for Coordinator {
         let mut keys = self.step(from);
         for key in &keys {
             if !key.exists_in(&self.image) {
-                self.remove(key);
+                self.stored.remove(key);
                 self.write_whole(now, key, out);
             }
         }
@@ -179,7 +180,7 @@ impl Machine for Coordinator {
             let response = Err(ErrorCode::NotCoordinator);
             out.push(Effect::Reply { token, response });
         }
-        *self = Coordinator::new(Arc::clone(&self.image));
+        *self = Coordinator::new(Arc::clone(&self.image)).within(self.budget.clone());
     }
 }
 
@@ -190,7 +191,7 @@ impl Coordinator {
             updates_per_snapshot: image.settings().share_state().updates_per_snapshot,
             image,
             stored: BTreeMap::new(),
-            keys_bytes: 0,
+            budget: Budget::new(SHARE_PARTITIONS_BUDGET_BYTES),
             unwritten: BTreeSet::new(),
             in_flight: BTreeMap::new(),
             next_append: AppendId(0),
@@ -199,9 +200,30 @@ impl Coordinator {
         }
     }
 
+    /// The same empty coordinator, with a budget that it shares with others.
+    pub fn within(self, budget: Budget) -> Coordinator {
+        Coordinator { budget, ..self }
+    }
+
+    fn serve(
+        &mut self,
+        now: Now,
+        payer: Option<Payer>,
+        key: &ShareKey,
+        operation: Operation,
+        out: &mut Effects,
+    ) -> Response {
+        let outcome = self.operate(now, payer, key, operation, out);
+        if self.unwritten.contains(key) {
+            self.write_whole(now, key, out);
+        }
+        Response::Operated(outcome)
+    }
+
     fn operate(
         &mut self,
         now: Now,
+        payer: Option<Payer>,
         key: &ShareKey,
         operation: Operation,
         out: &mut Effects,
@@ -209,19 +231,19 @@ impl Coordinator {
         let stored = self.stored.get_mut(key);
         operation.check(key, stored.as_deref(), &self.image)?;
         match (operation, stored) {
-            (Operation::Initialize { .. }, None)
-                if self.keys_bytes >= SHARE_STATE_KEYS_BYTES_MAX =>
-            {
-                return Err(ErrorCode::PolicyViolation.into());
-            }
             (
                 Operation::Initialize {
                     state_epoch,
                     start_offset,
                 },
-                _,
+                stored,
             ) => {
-                self.insert(key.clone(), ShareState::initial(state_epoch, start_offset));
+                let payer = payer.unwrap_or_else(|| group_as_payer(key));
+                if stored.is_none() && !self.budget.admits(&payer, key_bytes(key)) {
+                    return Err(ErrorCode::PolicyViolation.into());
+                }
+                let state = ShareState::initial(state_epoch, start_offset);
+                self.insert(&payer, key.clone(), state);
                 self.write_whole(now, key, out);
             }
             (Operation::Read(leader_epoch), Some(stored)) => {
@@ -245,7 +267,7 @@ impl Coordinator {
                 }
             }
             (Operation::Delete, Some(_)) => {
-                self.remove(key);
+                self.stored.remove(key);
                 self.write_whole(now, key, out);
             }
             (Operation::Summary, Some(stored)) => return Ok(stored.state.summary()),
@@ -255,26 +277,18 @@ impl Coordinator {
     }
 
     /// Replaces the state of a share-partition, or adds it.
-    fn insert(&mut self, key: ShareKey, state: ShareState) -> &mut Stored {
-        let stored = self.stored.entry(key).or_insert_with_key(|key| {
-            self.keys_bytes += key_bytes(key);
-            Stored {
-                state: ShareState::NONE,
-                fence: state.leader_epoch,
-                snapshot_epoch: -1,
-                updates: 0,
-            }
+    fn insert(&mut self, payer: &Payer, key: ShareKey, state: ShareState) -> &mut Stored {
+        let stored = self.stored.entry(key).or_insert_with_key(|key| Stored {
+            state: ShareState::NONE,
+            fence: state.leader_epoch,
+            snapshot_epoch: -1,
+            updates: 0,
+            _charge: self.budget.charge(payer, key_bytes(key)),
         });
         stored.fence = stored.fence.max(state.leader_epoch);
         stored.state = state;
         stored.updates = 0;
         stored
-    }
-
-    fn remove(&mut self, key: &ShareKey) -> Option<Stored> {
-        let removed = self.stored.remove(key)?;
-        self.keys_bytes -= key_bytes(key);
-        Some(removed)
     }
 
     /// The share-partitions of one step through all of them.
@@ -317,6 +331,13 @@ impl Coordinator {
 
 fn key_bytes(key: &ShareKey) -> usize {
     STORED_BYTES + key.group.len()
+}
+
+fn group_as_payer(key: &ShareKey) -> Payer {
+    Payer::from(Arc::new(Principal {
+        kind: "ShareGroup".to_owned(),
+        ..Principal::user(&key.group)
+    }))
 }
 
 /// The error for callers if the log refuses a record.

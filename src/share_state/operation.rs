@@ -6,6 +6,7 @@ use crate::base::limits::SHARE_STATE_BATCHES_MAX;
 use crate::base::{LeaderEpoch, Offset};
 use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
+use crate::quota::budget::Charge;
 
 /// One partition of a request to the share coordinator.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,6 +37,7 @@ pub(super) struct Stored {
     pub(super) snapshot_epoch: i32,
     /// The number of updates since the last snapshot.
     pub(super) updates: i32,
+    pub(super) _charge: Charge,
 }
 
 impl Operation {

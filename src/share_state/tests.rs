@@ -14,6 +14,7 @@ use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Effects, Machine, 
 use crate::metadata::ClusterImage;
 use crate::metadata::testing::{empty_image, partition, remove_topic, topic};
 use crate::protocol::ErrorCode;
+use crate::quota::budget::{Budget, Payer};
 
 const JOBS: TopicId = TopicId([7; 16]);
 const NOW: Now = Now {
@@ -237,4 +238,29 @@ proptest! {
         let again = Desk::loaded(&desk.log).operate("g", Operation::Read(LeaderEpoch(0)));
         prop_assert_eq!(again, read);
     }
+}
+
+#[test]
+fn a_principal_with_many_groups_leaves_room_for_others() {
+    let (mut desk, budget) = (Desk::loaded(&[]), Budget::new(100_000));
+    desk.coordinator = desk.coordinator.within(budget.clone());
+    let mut create = |user, number: usize| {
+        let operation = Operation::Initialize {
+            state_epoch: 1,
+            start_offset: Offset(0),
+        };
+        let key = key(&format!("{number:x>5000}"));
+        let response = desk.ask(Request::OperateFor(Payer::user(user), key, operation));
+        response != Response::Operated(Err(ErrorCode::PolicyViolation.into()))
+    };
+    assert!((0..17).all(|number| create("a", number)));
+    assert!(!create("a", 17));
+    assert!(create("a", 0) && create("b", 17));
+
+    let used = budget.usage().used;
+    let deleted = desk.operate(&format!("{:x>5000}", 0), Operation::Delete);
+    assert!(deleted.is_ok());
+    assert_eq!(budget.usage().used, used / 18 * 17);
+    desk.run(|c, out| c.on_unloaded(out));
+    assert_eq!(budget.usage().used, 0);
 }

@@ -8,9 +8,14 @@ use super::records::{self, ReplayError};
 use super::state::{NO_EPOCH, Transaction};
 use super::waiting::Waiting;
 use super::{Effects, Request, Response};
+use crate::base::limits::TRANSACTIONAL_IDS_BUDGET_BYTES;
 use crate::base::{MonoMs, Now, TimestampMs};
 use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Machine, ReplyToken, TopicIds};
 use crate::protocol::ErrorCode;
+use crate::quota::budget::{Budget, Charge, Payer};
+
+/// The memory of a transactional id without its text. The nodes of the tree may be only half full.
+const ID_BYTES: usize = 320;
 
 /// The settings of a coordinator, with Kafka's defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,6 +53,7 @@ pub(super) struct Entry {
     pub(super) now: Transaction,
     /// True while a new state is being written, and until the markers of an ended transaction are written.
     pub(super) is_changing: bool,
+    charge: Charge,
 }
 
 /// The step that follows an append.
@@ -76,8 +82,9 @@ pub struct Coordinator {
     /// The cluster's `transaction.version`.
     pub(super) version: i16,
     pub(super) ids: BTreeMap<Arc<str>, Entry>,
-    /// The length of all these ids.
-    pub(super) id_bytes: usize,
+    budget: Budget,
+    /// The payer of the current request.
+    payer: Payer,
     /// The ongoing transactions, by the time at which they are aborted.
     pub(super) ongoing: BTreeSet<(TimestampMs, Arc<str>)>,
     /// The ended transactions whose markers nobody writes yet.
@@ -97,6 +104,10 @@ impl Machine for Coordinator {
     type ReplayError = ReplayError;
 
     const SERVES: &'static str = "transactions";
+
+    fn on_payer(&mut self, payer: Payer) {
+        self.payer = payer;
+    }
 
     fn replay(
         &mut self,
@@ -176,7 +187,7 @@ impl Machine for Coordinator {
         });
         let waiting = waiting.chain(self.taker).chain(self.waiting.tokens());
         out.extend(waiting.map(|token| refuse(token, error)));
-        *self = Coordinator::new(self.config.clone(), self.version);
+        *self = Coordinator::new(self.config.clone(), self.version).within(self.budget.clone());
     }
 }
 
@@ -187,7 +198,8 @@ impl Coordinator {
             config,
             version,
             ids: BTreeMap::new(),
-            id_bytes: 0,
+            budget: Budget::new(TRANSACTIONAL_IDS_BUDGET_BYTES),
+            payer: Payer::UNKNOWN,
             ongoing: BTreeSet::new(),
             to_end: VecDeque::new(),
             taker: None,
@@ -197,6 +209,16 @@ impl Coordinator {
             next_append: 0,
             in_flight: BTreeMap::new(),
         }
+    }
+
+    /// The same empty coordinator, with a budget that it shares with others.
+    pub fn within(self, budget: Budget) -> Coordinator {
+        Coordinator { budget, ..self }
+    }
+
+    /// True if the payer of the current request may have this further id.
+    pub(super) fn admits(&self, id: &str) -> bool {
+        self.budget.admits(&self.payer, ID_BYTES + id.len())
     }
 
     /// The next search for unused ids comes later.
@@ -285,20 +307,21 @@ impl Coordinator {
         if let Some(deadline) = next.deadline() {
             self.ongoing.insert((deadline, Arc::clone(id)));
         }
+        if let Some(entry) = self.ids.get_mut(id) {
+            (entry.now, entry.is_changing) = (next, false);
+            return;
+        }
         let entry = Entry {
             now: next,
             is_changing: false,
+            charge: self.budget.charge(&self.payer, ID_BYTES + id.len()),
         };
-        if self.ids.insert(Arc::clone(id), entry).is_none() {
-            self.id_bytes += id.len();
-        }
+        self.ids.insert(Arc::clone(id), entry);
     }
 
     pub(super) fn remove(&mut self, id: &str) {
         self.forget_deadline(id);
-        if self.ids.remove(id).is_some() {
-            self.id_bytes -= id.len();
-        }
+        self.ids.remove(id);
     }
 
     fn forget_deadline(&mut self, id: &str) {
@@ -314,8 +337,9 @@ impl Coordinator {
         let ongoing = self.ids.iter();
         let ongoing = ongoing.filter_map(|(id, it)| Some((it.now.deadline()?, Arc::clone(id))));
         assert_eq!(self.ongoing, ongoing.collect::<BTreeSet<_>>());
-        let id_bytes: usize = self.ids.keys().map(|id| id.len()).sum();
-        assert_eq!(self.id_bytes, id_bytes);
+        for (id, entry) in &self.ids {
+            assert_eq!(entry.charge.bytes(), ID_BYTES + id.len());
+        }
         for id in &self.to_end {
             let entry = &self.ids[id];
             assert!(entry.is_changing && entry.now.state.is_ending());

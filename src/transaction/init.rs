@@ -4,13 +4,14 @@
 //! - An ongoing transaction is aborted first. Until then, the answer is CONCURRENT_TRANSACTIONS.
 //! - A producer that goes on after an error names its id and epoch (KIP-360). If another one has taken over, the answer is
 //!   PRODUCER_FENCED.
+//! - A new id is POLICY_VIOLATION if its principal has used up its part of the budget.
 
 use std::sync::Arc;
 
 use super::coordinator::{Coordinator, Then, refuse};
 use super::state::{Assigned, LAST_EPOCH, NO_EPOCH, State, Transaction, epoch_after};
 use super::{Effects, Response};
-use crate::base::{Now, ProducerEpoch, ProducerId, limits};
+use crate::base::{Now, ProducerEpoch, ProducerId};
 use crate::coordinator::{Effect, ReplyToken};
 use crate::protocol::ErrorCode;
 
@@ -34,9 +35,7 @@ impl Coordinator {
     ) {
         let id: Arc<str> = Arc::from(&*request.transactional_id);
         if !self.ids.contains_key(&id) {
-            if self.ids.len() >= limits::TRANSACTIONAL_IDS_MAX
-                || self.id_bytes >= limits::TRANSACTIONAL_IDS_BYTES_MAX
-            {
+            if !self.admits(&id) {
                 return out.push(refuse(token, ErrorCode::PolicyViolation));
             }
             let Some(fresh) = request.fresh else {

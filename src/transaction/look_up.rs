@@ -1,12 +1,13 @@
 //! DescribeTransactions and ListTransactions (KIP-664).
 
 use std::collections::HashSet;
+use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
 
 use super::coordinator::{Coordinator, refuse};
 use super::state::{State, Transaction};
 use super::{Effects, Response};
-use crate::base::{Now, ProducerId};
+use crate::base::{Now, ProducerId, limits};
 use crate::coordinator::{Effect, ReplyToken};
 use crate::protocol::ErrorCode;
 
@@ -25,6 +26,16 @@ pub struct ListTransactions {
     /// Only transactions that have lasted longer than this, unless it is negative.
     pub duration_ms: i64,
 }
+
+/// One step of a listing. A coordinator can have millions of ids, and must serve other requests meanwhile.
+#[derive(Clone, Debug)]
+pub struct ListSome {
+    pub filter: ListTransactions,
+    pub after: Option<Arc<str>>,
+}
+
+/// The transactions of one step, and the id after which the next step begins.
+pub type ListedPart = (Vec<Listed>, Option<Arc<str>>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listed {
@@ -57,6 +68,29 @@ impl Coordinator {
         token: ReplyToken,
         out: &mut Effects,
     ) {
+        let (listed, _) = self.listed(now, &request, None, usize::MAX);
+        out.push(Effect::reply(token, Response::ListTransactions(listed)));
+    }
+
+    pub(super) fn list_some(
+        &mut self,
+        now: Now,
+        request: ListSome,
+        token: ReplyToken,
+        out: &mut Effects,
+    ) {
+        let (after, step) = (request.after.as_deref(), limits::TRANSACTIONAL_IDS_PER_STEP);
+        let part = self.listed(now, &request.filter, after, step);
+        out.push(Effect::reply(token, Response::ListSome(part)));
+    }
+
+    fn listed(
+        &self,
+        now: Now,
+        request: &ListTransactions,
+        after: Option<&str>,
+        visited_max: usize,
+    ) -> ListedPart {
         let passes = |it: &Transaction| {
             let lasted_ms = now.wall.0.saturating_sub(it.started.0);
             request
@@ -67,13 +101,19 @@ impl Coordinator {
                     || request.producer_ids.contains(&it.producer_id))
                 && (request.duration_ms < 0 || lasted_ms > request.duration_ms)
         };
-        let listed = self.ids.iter().filter(|(_, entry)| passes(&entry.now));
+        let ids = (self.ids).range::<str, _>((after.map_or(Unbounded, Excluded), Unbounded));
+        let last = ids
+            .clone()
+            .nth(visited_max - 1)
+            .map(|(id, _)| Arc::clone(id));
+        let listed = ids
+            .take(visited_max)
+            .filter(|(_, entry)| passes(&entry.now));
         let listed = listed.map(|(id, entry)| Listed {
             transactional_id: Arc::clone(id),
             producer_id: entry.now.producer_id,
             state: entry.now.state,
         });
-        let response = Response::ListTransactions(listed.collect());
-        out.push(Effect::reply(token, response));
+        (listed.collect(), last)
     }
 }

@@ -20,7 +20,7 @@ mod tests;
 pub use coordinator::{Coordinator, TransactionConfig};
 pub use end::{Complete, EndTransaction, Ending, TakeEnding};
 pub use init::InitProducerId;
-pub use look_up::{DescribeTransaction, Described, ListTransactions, Listed};
+pub use look_up::{DescribeTransaction, Described, ListSome, ListTransactions, Listed, ListedPart};
 pub use partitions::{AddPartitions, VerifyPartitions};
 pub use records::ReplayError;
 pub use state::{Assigned, EPOCH_PER_TRANSACTION, NO_TIMEOUT, Named, State, Transaction};
@@ -41,4 +41,5 @@ requests! {
     Complete => complete -> ();
     DescribeTransaction => describe -> Described;
     ListTransactions => list -> Vec<Listed>;
+    ListSome => list_some -> ListedPart;
 }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use super::*;
 use crate::base::{MonoMs, PartitionIndex, ProducerEpoch, ProducerId, TimestampMs, limits};
-use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Machine};
+use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Machine, Paid};
+use crate::quota::budget::{Budget, Payer};
 
 type Answer = Result<Response, ErrorCode>;
 
@@ -489,21 +490,63 @@ fn a_transaction_in_two_phases_never_times_out() {
     assert!(desk.end(P, true, EPOCH_PER_TRANSACTION).is_ok());
 }
 
+fn first_use(transactional_id: String) -> InitProducerId {
+    InitProducerId {
+        transactional_id,
+        timeout_ms: 60_000,
+        known: None,
+        fresh: Some(P.0),
+    }
+}
+
 #[test]
-fn long_ids_fill_a_partition_sooner() {
-    const ID_BYTES: usize = 16 << 10;
-    let mut desk = Desk::new();
-    let mut init = |number: usize| {
-        let request = InitProducerId {
-            transactional_id: format!("{number:x>ID_BYTES$}"),
-            timeout_ms: 60_000,
-            known: None,
-            fresh: Some(ProducerId(number as i64)),
-        };
-        desk.ask(request).err()
+fn a_principal_with_long_ids_leaves_room_for_others() {
+    let (mut desk, budget) = (Desk::new(), Budget::new(1 << 20));
+    desk.coordinator = desk.coordinator.within(budget.clone());
+    let mut init = |user, number: usize| {
+        let request = first_use(format!("{number:x>16384}"));
+        desk.ask(Paid(Payer::user(user), request)).err()
     };
-    let fitting = limits::TRANSACTIONAL_IDS_BYTES_MAX / ID_BYTES;
-    assert_eq!((0..fitting).find_map(&mut init), None);
-    assert_eq!(init(fitting), Some(ErrorCode::PolicyViolation));
-    assert_eq!(init(0), None);
+    assert_eq!((0..56).find_map(|number| init("a", number)), None);
+    assert_eq!(init("a", 56), Some(ErrorCode::PolicyViolation));
+    assert_eq!(init("a", 0), None);
+    assert_eq!(init("b", 56), None);
+
+    desk.pass(2 * TransactionConfig::default().id_expiration_ms);
+    desk.pass(TransactionConfig::default().expiry_check_interval_ms);
+    assert_eq!(budget.usage().used, 0);
+}
+
+#[test]
+fn a_partition_takes_more_ids_than_a_week_of_flink_needs() {
+    let mut desk = Desk::new();
+    for number in 0..120_000 {
+        let id = Arc::from(format!("{number:x>200}"));
+        let transaction = Transaction::new(P.0, 60_000, desk.now.wall);
+        desk.coordinator.set(&id, transaction);
+    }
+    assert_eq!(desk.ask(first_use("new".into())).map(producer), Ok(P));
+}
+
+#[test]
+fn many_ids_are_listed_in_steps() {
+    let mut desk = Desk::new();
+    for number in 0..=limits::TRANSACTIONAL_IDS_PER_STEP {
+        let transaction = Transaction::new(P.0, 60_000, desk.now.wall);
+        desk.coordinator
+            .set(&number.to_string().into(), transaction);
+    }
+    let filter = ListTransactions {
+        duration_ms: -1,
+        ..Default::default()
+    };
+    let all = desk.ask(filter.clone()).unwrap();
+    let mut step = |after| {
+        let filter = filter.clone();
+        desk.ask(ListSome { filter, after }).unwrap()
+    };
+    let (first, after) = step(None);
+    let (second, after) = step(after);
+    assert_eq!((second.len(), after), (1, None));
+    assert_eq!([first, second].concat(), all);
 }

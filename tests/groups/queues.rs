@@ -331,6 +331,24 @@ fn a_group_that_has_seen_no_record_keeps_its_start_across_a_kill() {
 }
 
 #[test]
+fn the_log_names_a_partition_whose_delayed_records_hold_others_back() {
+    let mut queue = Queue::start(SMALL_BATCHES);
+    queue.set("ringlog.delivery.delay.max.ms", "86400000");
+    queue.reset(0);
+    let now = now_ms();
+    queue.produce(1);
+    queue.produce_at(&vec![(now, Some(now + HOUR_MS)); 10_001]);
+    let mut member = queue.member("a");
+    assert_eq!(member.fetch(), [0]);
+    wait_for("the warning", LIMIT, || {
+        let log = queue.broker.log();
+        let mut lines = log.lines().filter(|it| it.contains("workers in jobs-0"));
+        let is_it = |it: &str| it.contains("a limit is reached, so later records");
+        lines.any(is_it).then_some(())
+    });
+}
+
+#[test]
 fn delayed_records_wait_and_others_overtake_them() {
     let mut queue = Queue::start(SMALL_BATCHES);
     queue.set("ringlog.delivery.delay.max.ms", "86400000");

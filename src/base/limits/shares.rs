@@ -67,7 +67,8 @@ pub const OVERDUE_COMMIT_PARTITIONS_MAX: usize = 500;
 /// (1 MiB by default). A leader has at most 10,000 records in flight, and [`SHARE_BATCH_EXCESS_MAX`] more.
 pub const SHARE_STATE_BATCHES_MAX: usize = 40_000;
 
-/// The memory for the share-partitions of one share coordinator, without their batches: about 100,000 of them.
+/// The memory for the share-partitions of one share coordinator that earlier releases allowed.
+/// [`SHARE_PARTITIONS_BUDGET_BYTES`](super::SHARE_PARTITIONS_BUDGET_BYTES) has replaced it.
 pub const SHARE_STATE_KEYS_BYTES_MAX: usize = 16 << 20;
 
 /// The state that one step of a share coordinator's clean-up or pruning visits: a few hundred share-partitions.

@@ -1,8 +1,8 @@
 //! The bounds of delegation tokens.
 
-/// The delegation tokens of a node of its own. Every user may create tokens, and each change copies their index.
-pub const DELEGATION_TOKENS_MAX: usize = 20_000;
-/// Those of one owner, who must not use up the tokens of all others.
+/// The default of `ringlog.delegation.tokens.max`. Every user may create tokens, and each change copies their index.
+pub const DELEGATION_TOKENS_MAX: usize = 100_000;
+/// The tokens of one owner that earlier releases allowed. Owners now share the tokens like any other budget.
 pub const OWNER_TOKENS_MAX: usize = 4_000;
 
 /// The renewers of one token. Tools name one or two.

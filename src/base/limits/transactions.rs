@@ -4,9 +4,9 @@
 /// get Kafka's answers.
 pub const POSTPONED_PRODUCERS_MAX: usize = 256;
 
-/// Transactional ids in one partition of `__transaction_state`. They stay for a week, and take about 500 bytes each.
+/// The number of transactional ids in one partition of `__transaction_state` that earlier releases allowed, and their length.
+/// [`TRANSACTIONAL_IDS_BUDGET_BYTES`](super::TRANSACTIONAL_IDS_BUDGET_BYTES) has replaced both.
 pub const TRANSACTIONAL_IDS_MAX: usize = 100_000;
-/// The length of all of them. One id may have 32 KiB, so their number alone would allow 3 GB.
 pub const TRANSACTIONAL_IDS_BYTES_MAX: usize = 16 << 20;
 
 /// Transactional ids that one step of the search for unused ones visits. It takes less than a millisecond.

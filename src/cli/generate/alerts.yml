@@ -118,6 +118,21 @@ groups:
           summary: "{{ $labels.instance }} answers {{ $labels.api }} with {{ $labels.error }}"
           description: Read the log of the broker.
 
+      - alert: RinglogLimitNear
+        expr: ringlog_limit_used / ringlog_limit_max >= 0.7
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}"
+          description: The log of the broker names the largest user, and the setting to raise.
+
+      - alert: RinglogLimitReached
+        expr: increase(ringlog_limit_refusals_total[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Clients of {{ $labels.instance }} meet its limit {{ $labels.limit }}"
+          description: The log of the broker names the client, the effect, and the setting to raise.
+
       - alert: RinglogGroupLags
         # The groups that hold the progress of dead letters and redrives lag by design.
         expr: ringlog_group_lag_seconds{group!~"ringlog-(dead-letters|redrive) .*"} > 300 and ringlog_group_lag_records > 100

@@ -1,5 +1,7 @@
 //! The values of all the broker's settings, given or default, by name.
 
+mod limits;
+
 use std::collections::BTreeMap;
 
 use super::broker_table::IN_EFFECT;
@@ -11,7 +13,7 @@ use crate::base::NodeId;
 
 /// Every setting of the broker that Kafka or Ringlog knows.
 pub(super) fn all_defs() -> impl Iterator<Item = &'static ConfigDef> {
-    IN_EFFECT.iter().chain(NOT_YET)
+    IN_EFFECT.iter().chain(limits::LIMITS).chain(NOT_YET)
 }
 
 /// Every setting's value, given or default.

@@ -2,10 +2,7 @@
 
 use super::{ApiError, Outcome};
 use crate::base::TimestampMs;
-use crate::base::limits::{
-    DELEGATION_TOKENS_MAX, OWNER_TOKENS_MAX, TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX,
-    TOKENS_REMOVED_TOGETHER_MAX,
-};
+use crate::base::limits::{TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX, TOKENS_REMOVED_TOGETHER_MAX};
 use crate::kraft::Record;
 use crate::metadata::config::TokenSettings;
 use crate::metadata::{ClusterImage, Token};
@@ -13,6 +10,8 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::metadata_records::{
     DelegationTokenRecord, RemoveDelegationTokenRecord,
 };
+use crate::quota::budget::allowance;
+use crate::quota::limit::Limit;
 
 /// The first `metadata.version` with the records of tokens: 3.6-IV2.
 const WITH_TOKENS: i16 = 14;
@@ -94,10 +93,7 @@ fn create(image: &ClusterImage, new: NewToken, now: TimestampMs) -> Decided<Toke
     let settings = settings(image)?;
     let names = [&new.owner, &new.requester].into_iter();
     let names_bytes: usize = names.chain(&new.renewers).map(String::len).sum();
-    let tokens = image.tokens();
-    let owned = tokens.iter().filter(|it| it.record.owner == new.owner);
-    if tokens.iter().len() >= DELEGATION_TOKENS_MAX
-        || owned.count() >= OWNER_TOKENS_MAX
+    if !image.has_room_for_token(&new.owner, &new.requester)
         || new.renewers.len() > TOKEN_RENEWERS_MAX
         || names_bytes > TOKEN_NAMES_BYTES_MAX
     {
@@ -116,6 +112,17 @@ fn create(image: &ClusterImage, new: NewToken, now: TimestampMs) -> Decided<Toke
     };
     let token = Token::new(record.clone(), image.settings());
     Ok((token, Record::DelegationToken(record)))
+}
+
+impl ClusterImage {
+    /// True unless the owner or the requester has its part of all tokens. A requester may be allowed to name any owner.
+    pub(crate) fn has_room_for_token(&self, owner: &str, requester: &str) -> bool {
+        let max = self.settings().limit(Limit::DelegationTokens);
+        let all = self.tokens().iter().len();
+        let is_theirs = |it: &&Token| it.record.owner == owner || it.record.requester == requester;
+        let fits = |own: usize| own < allowance(max, all - own);
+        fits(all) || fits(self.tokens().iter().filter(is_theirs).count())
+    }
 }
 
 fn renew(image: &ClusterImage, change: TokenChange<'_>, now: TimestampMs) -> Decided<TimestampMs> {

@@ -11,20 +11,21 @@ use std::rc::Rc;
 use crate::access::{Operation, ResourceType};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
+use crate::quota::limit::Limit;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::api::to_control;
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    match refusal(&request) {
+    match refusal(&shard, &request) {
         Some(response) => response,
         None => to_control::handle(shard, request).await,
     }
 }
 
 /// The response, unless the request is for the controller.
-fn refusal(request: &Request) -> Option<Response> {
+fn refusal(shard: &Shard, request: &Request) -> Option<Response> {
     let asked = match request.decode::<CreateDelegationTokenRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Some(Response::malformed(error)),
@@ -49,8 +50,16 @@ fn refusal(request: &Request) -> Option<Response> {
             false => Err(ErrorCode::InvalidPrincipalType),
         }
     };
+    let Err(error) = check() else {
+        // The controller refuses it, but only shards have metrics.
+        let (image, owner) = (shard.image(), format!("{}:{}", owner.0, owner.1));
+        if image.is_alone() && !image.has_room_for_token(&owner, &requester.to_string()) {
+            shard.refusals.count(Limit::DelegationTokens, owner);
+        }
+        return None;
+    };
     let response = CreateDelegationTokenResponse {
-        error_code: check().err()?.code(),
+        error_code: error.code(),
         principal_type: owner.0,
         principal_name: owner.1,
         token_requester_principal_type: own.0,

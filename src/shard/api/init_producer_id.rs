@@ -12,10 +12,12 @@
 
 use std::rc::Rc;
 
-use crate::access::{Access, Operation};
+use crate::access::Operation;
 use crate::base::{ProducerEpoch, ProducerId};
+use crate::coordinator::Paid;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
+use crate::quota::budget::Payer;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
@@ -31,7 +33,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Ok(init) => init,
         Err(error) => return Response::malformed(error),
     };
-    let result = assign(&shard, &request.access, &init).await;
+    let result = assign(&shard, &request, &init).await;
     let response = match result {
         Ok((id, epoch)) => InitProducerIdResponse {
             producer_id: id.get(),
@@ -50,9 +52,10 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
 
 async fn assign(
     shard: &Rc<Shard>,
-    access: &Access,
+    request: &Request,
     init: &InitProducerIdRequest<'_>,
 ) -> Result<(ProducerId, ProducerEpoch), ErrorCode> {
+    let (access, payer) = (&request.access, Payer::from(request.peer.principal()));
     match init.transactional_id {
         Some(id) => access.transactional_id(Operation::Write, id)?,
         None => access.idempotent_write()?,
@@ -77,7 +80,7 @@ async fn assign(
         {
             Err(ErrorCode::InvalidTransactionTimeout)
         }
-        Some(transactional_id) => begin(shard, transactional_id, init).await,
+        Some(transactional_id) => begin(shard, &payer, transactional_id, init).await,
         None => Ok((next_id(shard).await?, ProducerEpoch(0))),
     }
 }
@@ -85,6 +88,7 @@ async fn assign(
 /// Asks the coordinator of a transactional id, with a new producer id if it needs one.
 async fn begin(
     shard: &Rc<Shard>,
+    payer: &Payer,
     transactional_id: &str,
     init: &InitProducerIdRequest<'_>,
 ) -> Result<(ProducerId, ProducerEpoch), ErrorCode> {
@@ -102,7 +106,7 @@ async fn begin(
             known: (known.0 != ProducerId::NONE).then_some(known),
             fresh,
         };
-        ask_transaction(shard, transactional_id, request).await
+        ask_transaction(shard, transactional_id, Paid(payer.clone(), request)).await
     };
     with_new_id(shard, ask).await
 }

@@ -11,6 +11,7 @@ use crate::access::{Operation, ResourceType};
 use crate::base::limits::{PATTERN_STEPS_MAX, PATTERN_STEPS_PER_TURN};
 use crate::base::{PartitionIndex, ProducerId};
 use crate::io::executor::yield_to_io;
+use crate::metadata::Route;
 use crate::metadata::topic_name::TRANSACTION_STATE;
 use crate::pattern::Pattern;
 use crate::protocol::ErrorCode;
@@ -23,7 +24,7 @@ use crate::shard::api::response::Response;
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::clients::peer::Port;
 use crate::shard::coordinators::route::ask_transactions_at;
-use crate::transaction::{ListTransactions, Listed, State};
+use crate::transaction::{ListSome, ListTransactions, Listed, State};
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<ListTransactionsRequest<'_>>() {
@@ -77,20 +78,35 @@ async fn list(
     let partitions = (0..).map(PartitionIndex).take(topic.partitions.len());
     let routes = partitions.filter_map(|partition| image.route(topic, partition).ok());
     let meant = routes.filter(|route| !of_this_core || route.owner == shard.id);
-    let calls = meant.map(|coordinator| async move {
-        match ask_transactions_at(shard, coordinator, filter.clone()).await {
-            Err(ErrorCode::NotCoordinator) => Ok(Vec::new()),
-            listed => listed,
-        }
-    });
     let mut all = Vec::new();
-    for listed in join_all(calls).await {
+    for listed in join_all(meant.map(|coordinator| list_at(shard, coordinator, filter))).await {
         all.extend(listed?);
     }
     if let Some(pattern) = pattern {
         all = matching(all, pattern).await;
     }
     Ok(all)
+}
+
+async fn list_at(
+    shard: &Rc<Shard>,
+    coordinator: Route,
+    filter: &ListTransactions,
+) -> Result<Vec<Listed>, ErrorCode> {
+    let (mut all, mut after) = (Vec::new(), None);
+    loop {
+        let filter = filter.clone();
+        let part = match ask_transactions_at(shard, coordinator, ListSome { filter, after }).await {
+            Err(ErrorCode::NotCoordinator) => return Ok(Vec::new()),
+            part => part?,
+        };
+        all.extend(part.0);
+        after = part.1;
+        if after.is_none() {
+            return Ok(all);
+        }
+        yield_to_io().await;
+    }
 }
 
 async fn matching(all: Vec<Listed>, pattern: &Pattern) -> Vec<Listed> {

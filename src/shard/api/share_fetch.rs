@@ -118,7 +118,7 @@ impl Fetch {
         let (sessions, epoch) = (&request.peer.share_sessions, asked.share_session_epoch);
         let session = match epoch {
             OPENING_EPOCH if acknowledges => return Err(ErrorCode::InvalidRequest),
-            OPENING_EPOCH => sessions.open(shard, &key)?,
+            OPENING_EPOCH => sessions.open_for(&request.peer.principal().into(), shard, &key)?,
             _ => sessions.get(&key)?,
         };
         if epoch != CLOSING_EPOCH {

@@ -23,6 +23,7 @@ use crate::base::limits::{REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS};
 use crate::control::audit::Audit;
 use crate::fetch_session::FetchSessions;
 use crate::io::random;
+use crate::quota::ConnectionCounts;
 use crate::shard::start::ShardStart;
 use crate::shard::timer::TaskBell;
 use crate::telemetry::Telemetry;
@@ -36,7 +37,9 @@ pub struct Clients {
     pub settings_bell: TaskBell,
     pub audit: Option<Arc<Audit>>,
     /// The number of connections for which this shard has descriptors.
-    descriptors: usize,
+    pub(crate) descriptors: usize,
+    /// The connections and share sessions of all shards.
+    pub(crate) counts: Arc<ConnectionCounts>,
     pub admission: admission::Admission,
     pub sessions: RefCell<FetchSessions>,
     /// The limits on memory, which stop the reading of requests.
@@ -66,6 +69,7 @@ impl Clients {
             settings_bell: TaskBell::default(),
             audit: start.audit.clone(),
             descriptors: start.descriptors.connections,
+            counts: start.connection_counts.clone(),
             admission: admission::Admission::new(start.connection_counts.clone()),
             sessions: RefCell::new(sessions),
             pressure: pressure::Pressure::new(shards),

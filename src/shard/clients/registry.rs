@@ -10,6 +10,7 @@ use crate::base::limits::{FAULT_LOG_CHARS_MAX, FAULT_LOG_LINES_PER_SECOND, STRAN
 use crate::base::{LogLimit, MonoMs};
 use crate::metrics::{Cause, Identity, Refusal, Refusals, Repeats};
 use crate::quota::Strangers;
+use crate::quota::limit::Limit;
 use crate::shard::Shard;
 use crate::shard::clients::peer::Peer;
 
@@ -137,6 +138,7 @@ impl Connections {
     /// Registers a connection, unless the shard has no descriptor for it.
     pub fn register(&self, shard: &Rc<Shard>) -> Option<Registered> {
         if self.len() >= shard.clients.descriptors {
+            shard.refusals.count(Limit::Connections, String::new());
             self.turn_away(
                 "",
                 "too many connections: raise the limit of open files",

@@ -10,6 +10,7 @@ use crate::base::{ShardId, TopicPartition};
 use crate::calls::share::{Leave, Member};
 use crate::metadata::{ClusterImage, Route};
 use crate::protocol::ErrorCode;
+use crate::quota::budget::{Charge, Payer};
 use crate::shard::Shard;
 use crate::share_partition::session::Session;
 
@@ -24,6 +25,8 @@ pub struct ShareSession {
     pub state: RefCell<Session>,
     /// The partitions in which the member may have locks, even if it no longer fetches them, and their shards.
     visited: RefCell<BTreeMap<TopicPartition, ShardId>>,
+    /// Its place among the sessions of the broker. A fetch that still waits does not keep it.
+    place: RefCell<Option<Charge>>,
 }
 
 impl ShareSessions {
@@ -34,13 +37,23 @@ impl ShareSessions {
 
     /// Opens a session without partitions. If it replaces one, the member keeps its locks.
     pub fn open(&self, shard: &Shard, key: &SessionKey) -> Result<Rc<ShareSession>, ErrorCode> {
+        self.open_for(&Payer::UNKNOWN, shard, key)
+    }
+
+    /// The same for a known principal.
+    pub(crate) fn open_for(
+        &self,
+        payer: &Payer,
+        shard: &Shard,
+        key: &SessionKey,
+    ) -> Result<Rc<ShareSession>, ErrorCode> {
         if let Ok(session) = self.get(key) {
             session.state.take();
             return Ok(session);
         }
-        if shard.metrics.share_sessions_of_all() >= shard.config().share_sessions_max() as u64 {
-            return Err(ErrorCode::ShareSessionLimitReached);
-        }
+        let (counts, max) = (&shard.clients.counts, shard.config().share_sessions_max());
+        let place = counts.admit_share_session(payer, max);
+        let place = place.ok_or(ErrorCode::ShareSessionLimitReached)?;
         shard.metrics.share_sessions.increment();
         let session = Rc::new(ShareSession {
             member: Arc::new(Member {
@@ -50,6 +63,7 @@ impl ShareSessions {
             }),
             state: RefCell::default(),
             visited: RefCell::default(),
+            place: RefCell::new(Some(place)),
         });
         self.0.borrow_mut().insert(key.clone(), session.clone());
         Ok(session)
@@ -84,6 +98,7 @@ impl ShareSession {
     /// Tells the owners of all visited partitions, even if the future is dropped.
     fn end(&self, shard: &Rc<Shard>) -> impl Future<Output = ()> + use<> {
         shard.metrics.share_sessions.decrement();
+        self.place.take();
         let mut by_owner: BTreeMap<ShardId, Vec<Leave>> = BTreeMap::new();
         for (partition, owner) in self.visited.take() {
             let member = self.member.clone();

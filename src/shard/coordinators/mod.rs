@@ -28,6 +28,7 @@ use crate::coordinator::Machine;
 use crate::group::{self, EndOffsets, GroupRequest, Memory};
 use crate::metadata::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use crate::protocol::ErrorCode;
+use crate::quota::budget::Budget;
 use crate::shard::Shard;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::settings::{group_config, transaction_config};
@@ -39,6 +40,15 @@ use producer_ids::ProducerIds;
 
 type Hosts<M> = RefCell<HashMap<TopicPartition, Rc<Host<M>>>>;
 
+/// The memory that all coordinators of a shard share. `shard::limits` sets the sizes.
+#[derive(Default)]
+pub(crate) struct Budgets {
+    pub transactional_ids: Budget,
+    pub members: Budget,
+    pub offsets: Budget,
+    pub share_partitions: Budget,
+}
+
 /// The coordinators of a shard.
 #[derive(Default)]
 pub struct Coordinators {
@@ -46,6 +56,7 @@ pub struct Coordinators {
     transactions: Hosts<transaction::Coordinator>,
     shares: Hosts<shares::Coordinator>,
     group_memory: Memory,
+    pub(crate) budgets: Budgets,
     timers: TaskBell,
     /// The time until which the task of the timers sleeps.
     next_check: Cell<Option<MonoMs>>,
@@ -118,7 +129,8 @@ impl Coordinators {
             TRANSACTION_STATE if !self.transactions.borrow().contains_key(&partition.id) => {
                 let config = transaction_config(&shard.config());
                 let version = shard.image().transaction_version();
-                let machine = transaction::Coordinator::new(config, version);
+                let budget = self.budgets.transactional_ids.clone();
+                let machine = transaction::Coordinator::new(config, version).within(budget);
                 let host = begin(&self.transactions, partition, machine);
                 let shard_then = shard.clone();
                 shard.spawn(async move {
@@ -127,7 +139,8 @@ impl Coordinators {
                 });
             }
             SHARE_GROUP_STATE if !self.shares.borrow().contains_key(&partition.id) => {
-                let machine = shares::Coordinator::new(shard.image());
+                let budget = self.budgets.share_partitions.clone();
+                let machine = shares::Coordinator::new(shard.image()).within(budget);
                 let host = begin(&self.shares, partition, machine);
                 shard.spawn(pruning::run(shard.clone(), Rc::downgrade(&host)));
                 shard.spawn(host.load(shard.clone()));

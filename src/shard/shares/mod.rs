@@ -77,6 +77,14 @@ impl Shares {
         }
     }
 
+    /// The share-partitions in which records wait for their time.
+    pub(crate) fn with_delays(&self) -> Vec<Rc<Served>> {
+        let all = self.served.borrow();
+        let waits = |it: &&Rc<Served>| it.with(|state| state.next_due()).flatten().is_some();
+        let served = all.values().flat_map(BTreeMap::values);
+        served.filter(waits).cloned().collect()
+    }
+
     fn get(&self, group: &str, partition: TopicPartition) -> Option<Rc<Served>> {
         self.served.borrow().get(&partition)?.get(group).cloned()
     }

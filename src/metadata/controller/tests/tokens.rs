@@ -1,10 +1,7 @@
 use std::sync::Arc;
 
 use crate::base::TimestampMs;
-use crate::base::limits::{
-    DELEGATION_TOKENS_MAX, OWNER_TOKENS_MAX, TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX,
-    TOKENS_REMOVED_TOGETHER_MAX,
-};
+use crate::base::limits::{TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX, TOKENS_REMOVED_TOGETHER_MAX};
 use crate::kraft::{METADATA_VERSION, Record};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::{
@@ -19,12 +16,15 @@ use crate::protocol::ErrorCode::{
 };
 use crate::protocol::messages::metadata_records::DelegationTokenRecord;
 
+const TOKENS_MAX: usize = 2000;
+
 /// Tokens are valid for 100 ms, and can be renewed for 250 ms.
 fn image(key: &str) -> ClusterImage {
     let settings = [
         ("delegation.token.secret.key", key),
         ("delegation.token.expiry.time.ms", "100"),
         ("delegation.token.max.lifetime.ms", "250"),
+        ("ringlog.delegation.tokens.max", &TOKENS_MAX.to_string()),
     ];
     ClusterImage::empty(Arc::new(BrokerConfig::parse(&settings).unwrap().0))
 }
@@ -148,23 +148,30 @@ fn snapshots_keep_tokens_even_while_they_are_off() {
 }
 
 #[test]
-fn one_owner_cannot_use_up_all_tokens() {
+fn one_principal_cannot_use_up_all_tokens() {
     let token = |at: usize| {
         Record::DelegationToken(DelegationTokenRecord {
             token_id: at.to_string(),
             owner: new_token("a").owner,
+            requester: new_token("a").requester,
             ..Default::default()
         })
     };
-    let all: Vec<Record> = (0..OWNER_TOKENS_MAX).map(token).collect();
+    let all: Vec<Record> = (1..TOKENS_MAX / 10 * 9).map(token).collect();
     let mut image = image("key").apply(&all).unwrap();
-    let refused = create(&mut image, new_token("a"));
-    assert_eq!(refused.unwrap_err(), PolicyViolation);
-    let of_other = NewToken {
-        owner: "User:other".to_owned(),
-        ..new_token("a")
-    };
-    assert!(create(&mut image, of_other).is_ok());
+    for (owner, requester, expected) in [
+        ("User:owner", "User:requester", None),
+        ("User:owner", "User:other", Some(PolicyViolation)),
+        ("User:other", "User:requester", Some(PolicyViolation)),
+        ("User:other", "User:other", None),
+    ] {
+        let new = NewToken {
+            owner: owner.to_owned(),
+            requester: requester.to_owned(),
+            ..new_token(owner)
+        };
+        assert_eq!(create(&mut image, new).err(), expected);
+    }
 }
 
 #[test]
@@ -192,7 +199,7 @@ fn tokens_are_bounded_and_expired_ones_make_room() {
             ..Default::default()
         })
     };
-    let all: Vec<Record> = (0..DELEGATION_TOKENS_MAX).map(token).collect();
+    let all: Vec<Record> = (0..TOKENS_MAX).map(token).collect();
     image = image.apply(&all).unwrap();
     assert_eq!(
         create(&mut image, new_token("a")).unwrap_err(),

@@ -1,0 +1,281 @@
+//! Memory that clients can use up, counted by principal.
+//!
+//! A principal may have nine tenths of what the others leave. So the only principal of a broker without logins gets nearly all,
+//! and a principal that takes all it can leaves a tenth for the others.
+//!
+//! The logs of coordinators do not store principals. All loaded state therefore belongs to one unknown payer, and counts for no
+//! more than a principal could have. Otherwise a greedy client would get most of the last tenth after each restart.
+
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use super::limit::Usage;
+use crate::access::Principal;
+use crate::base::limits::{BUDGET_OVERDRAFT_FACTOR, BUDGET_RESERVE_DIVISOR};
+
+/// The most that one principal may have of `max`, beside what others have.
+pub(crate) fn allowance(max: usize, of_others: usize) -> usize {
+    let left = max.saturating_sub(of_others);
+    left - left / BUDGET_RESERVE_DIVISOR
+}
+
+/// The size of a budget of which a single principal gets exactly `promised`.
+pub(crate) fn with_reserve(promised: usize) -> usize {
+    promised.saturating_add(promised / (BUDGET_RESERVE_DIVISOR - 1))
+}
+
+/// The principal whose use is counted. The default is [`Payer::UNKNOWN`].
+#[derive(Clone, Debug, Default)]
+pub struct Payer(Option<Arc<Principal>>);
+
+impl Payer {
+    /// The payer of state that was loaded from a log.
+    pub(crate) const UNKNOWN: Payer = Payer(None);
+
+    /// The groups of a principal can differ between its logins, so they do not count.
+    fn name(&self) -> Option<(&str, &str)> {
+        self.0.as_ref().map(|it| (&*it.name, &*it.kind))
+    }
+}
+
+impl From<Arc<Principal>> for Payer {
+    fn from(principal: Arc<Principal>) -> Payer {
+        Payer(Some(principal))
+    }
+}
+
+impl Ord for Payer {
+    fn cmp(&self, other: &Payer) -> Ordering {
+        self.name().cmp(&other.name())
+    }
+}
+
+impl PartialOrd for Payer {
+    fn partial_cmp(&self, other: &Payer) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for Payer {
+    fn eq(&self, other: &Payer) -> bool {
+        self.name() == other.name()
+    }
+}
+
+impl Eq for Payer {}
+
+impl fmt::Display for Payer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.0 {
+            Some(principal) => principal.fmt(f),
+            None => f.write_str("unknown"),
+        }
+    }
+}
+
+/// The room for one kind of state, mostly in bytes. Its clones share the counts. The default has no limit.
+///
+/// Most budgets belong to one core, so nobody waits for their lock.
+#[derive(Clone, Debug)]
+pub struct Budget(Arc<Mutex<Ledger>>);
+
+impl Default for Budget {
+    fn default() -> Budget {
+        Budget::new(usize::MAX)
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Ledger {
+    pub(crate) max: usize,
+    pub(crate) used: usize,
+    /// Only payers that have something.
+    by_payer: BTreeMap<Payer, usize>,
+    pub(crate) refusals: u64,
+    last_refused: Payer,
+}
+
+impl Ledger {
+    fn of(&self, payer: &Payer) -> usize {
+        self.by_payer.get(payer).copied().unwrap_or(0)
+    }
+
+    fn has_room(&self, payer: &Payer, more: usize) -> bool {
+        let own = self.of(payer);
+        let uncounted = match *payer == Payer::UNKNOWN {
+            true => 0,
+            false => (self.of(&Payer::UNKNOWN)).saturating_sub(allowance(self.max, 0)),
+        };
+        own + more <= allowance(self.max, self.used - own - uncounted)
+            && self.used + more <= self.max.saturating_mul(BUDGET_OVERDRAFT_FACTOR)
+    }
+}
+
+impl Budget {
+    pub fn new(max: usize) -> Budget {
+        let ledger = Ledger {
+            max,
+            ..Ledger::default()
+        };
+        Budget(Arc::new(Mutex::new(ledger)))
+    }
+
+    pub(crate) fn ledger(&self) -> MutexGuard<'_, Ledger> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Existing charges stay, even if they exceed the new size.
+    pub fn set_max(&self, max: usize) {
+        self.ledger().max = max;
+    }
+
+    pub fn usage(&self) -> Usage {
+        let ledger = self.ledger();
+        let largest = ledger.by_payer.iter().max_by_key(|(_, own)| **own);
+        Usage {
+            used: ledger.used,
+            max: ledger.max,
+            largest: largest.map_or_else(String::new, |(payer, _)| payer.to_string()),
+            refusals: ledger.refusals,
+            refused: ledger.last_refused.to_string(),
+        }
+    }
+
+    /// True if the payer may have these further bytes.
+    pub fn has_room(&self, payer: &Payer, more: usize) -> bool {
+        self.ledger().has_room(payer, more)
+    }
+
+    /// The same, but it counts a refusal.
+    pub fn admits(&self, payer: &Payer, more: usize) -> bool {
+        let mut ledger = self.ledger();
+        let is_admitted = more == 0 || ledger.has_room(payer, more);
+        if !is_admitted {
+            ledger.refusals += 1;
+            ledger.last_refused = payer.clone();
+        }
+        is_admitted
+    }
+
+    /// Counts these bytes until the result is dropped. It checks nothing, because stored state must always load.
+    pub fn charge(&self, payer: &Payer, bytes: usize) -> Charge {
+        // All charges of a principal share one copy of its name.
+        let known = (self.ledger().by_payer.get_key_value(payer)).map(|(it, _)| it.clone());
+        let mut charge = Charge {
+            budget: self.clone(),
+            payer: known.unwrap_or_else(|| payer.clone()),
+            bytes: 0,
+        };
+        charge.set(bytes);
+        charge
+    }
+}
+
+/// Bytes that count for a payer until this is dropped.
+pub struct Charge {
+    budget: Budget,
+    payer: Payer,
+    bytes: usize,
+}
+
+impl Charge {
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    pub fn payer(&self) -> &Payer {
+        &self.payer
+    }
+
+    /// Counts these bytes from now on. Ask [`Budget::admits`] before a client makes them grow.
+    pub fn set(&mut self, bytes: usize) {
+        if bytes == self.bytes {
+            return;
+        }
+        let mut ledger = self.budget.ledger();
+        ledger.used = ledger.used - self.bytes + bytes;
+        match ledger.of(&self.payer) - self.bytes + bytes {
+            0 => ledger.by_payer.remove(&self.payer),
+            own => ledger.by_payer.insert(self.payer.clone(), own),
+        };
+        self.bytes = bytes;
+    }
+}
+
+impl Drop for Charge {
+    fn drop(&mut self) {
+        self.set(0);
+    }
+}
+
+impl fmt::Debug for Charge {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} bytes of {}", self.bytes, self.payer)
+    }
+}
+
+#[cfg(test)]
+impl Payer {
+    pub(crate) fn user(name: &str) -> Payer {
+        Payer::from(Arc::new(Principal::user(name)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Takes bytes one by one, until the budget refuses.
+    fn take_all(budget: &Budget, payer: &Payer) -> Charge {
+        let mut charge = budget.charge(payer, 0);
+        while budget.admits(payer, 1) {
+            charge.set(charge.bytes + 1);
+        }
+        charge
+    }
+
+    #[test]
+    fn a_principal_gets_nine_tenths_of_what_the_others_leave() {
+        let budget = Budget::new(10_000);
+        let charges = ["a", "b", "c"].map(|name| take_all(&budget, &Payer::user(name)));
+        assert_eq!(charges.each_ref().map(|it| it.bytes), [9_000, 900, 90]);
+        assert_eq!(budget.ledger().refusals, 3);
+        assert_eq!(budget.ledger().last_refused, Payer::user("c"));
+        assert!(budget.admits(&Payer::user("a"), 0));
+
+        drop(charges);
+        let ledger = budget.ledger();
+        assert_eq!((ledger.used, ledger.by_payer.len()), (0, 0));
+    }
+
+    #[test]
+    fn a_reserve_comes_on_top_of_a_promise() {
+        for promised in 0..100 {
+            assert_eq!(allowance(with_reserve(promised), 0), promised);
+        }
+    }
+
+    #[test]
+    fn other_groups_do_not_make_another_payer() {
+        let budget = Budget::new(100);
+        let _all = take_all(&budget, &Payer::user("a"));
+        let in_group = Principal::user("a").in_groups(vec!["Group:ops".to_owned()]);
+        assert!(!budget.admits(&Payer::from(Arc::new(in_group)), 1));
+    }
+
+    #[test]
+    fn restarts_leave_room_for_others_within_a_bound() {
+        let mut stored = 0;
+        for restarts in 0..30 {
+            let budget = Budget::new(10_000);
+            let _loaded = budget.charge(&Payer::UNKNOWN, stored);
+            let greedy = take_all(&budget, &Payer::user("greedy"));
+            stored += greedy.bytes;
+            let has_room = budget.admits(&Payer::user("other"), 90);
+            assert_eq!(has_room, restarts <= 12, "after {restarts} restarts");
+        }
+        assert_eq!(stored, 20_000);
+    }
+}

@@ -1,0 +1,71 @@
+//! The limits that clients can use up. Each has metrics and a warning.
+
+macro_rules! limits {
+    ($($limit:ident $label:literal, $setting:expr, $effect:literal;)*) => {
+        #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+        pub enum Limit {
+            $($limit,)*
+        }
+
+        impl Limit {
+            pub const ALL: &'static [Limit] = &[$(Limit::$limit,)*];
+
+            /// Its name in metrics and in the log.
+            pub fn label(self) -> &'static str {
+                match self {
+                    $(Limit::$limit => $label,)*
+                }
+            }
+
+            /// The setting that raises it.
+            pub fn setting(self) -> Option<&'static str> {
+                match self {
+                    $(Limit::$limit => $setting,)*
+                }
+            }
+
+            /// The consequence for clients once it is reached.
+            pub fn effect(self) -> &'static str {
+                match self {
+                    $(Limit::$limit => $effect,)*
+                }
+            }
+        }
+    };
+}
+
+limits! {
+    TransactionalIds "transactional_ids", Some("ringlog.transactional.ids.max.bytes"),
+        "new transactional ids are refused";
+    GroupMembers "group_members", Some("ringlog.group.members.max.bytes"),
+        "new members of groups are refused";
+    GroupOffsets "group_offsets", Some("ringlog.group.offsets.max.bytes"),
+        "commits for further partitions are refused";
+    SharePartitions "share_partitions", Some("ringlog.share.partitions.max.bytes"),
+        "share groups get no further partitions";
+    ShareSessions "share_sessions", Some("group.share.max.share.sessions"),
+        "new share consumers get no records";
+    FetchSessions "fetch_sessions", Some("max.incremental.fetch.session.cache.slots"),
+        "new consumers must name all their partitions in each fetch";
+    FetchSessionMemory "fetch_session_memory", Some("ringlog.fetch.sessions.max.bytes"),
+        "new consumers must name all their partitions in each fetch";
+    Connections "connections", None,
+        "new connections are closed";
+    DelayedRecords "delayed_records", None,
+        "later records are not delivered until delayed ones are finished";
+    DelegationTokens "delegation_tokens", Some("ringlog.delegation.tokens.max"),
+        "new delegation tokens are refused";
+}
+
+/// One reading of a limit.
+#[derive(Clone, Default, PartialEq, Eq, Debug)]
+pub struct Usage {
+    pub used: usize,
+    pub max: usize,
+    /// The principal or the partition that uses most.
+    pub largest: String,
+    /// The refusals since the start.
+    pub refusals: u64,
+    /// The principal or the partition that was refused last.
+    pub refused: String,
+}
