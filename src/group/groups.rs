@@ -151,10 +151,7 @@ impl Group {
             Group::Classic(_) => {}
             Group::Consumer(group) => group.unwritten.extend(keys),
             Group::Share(group) => group.unwritten.extend(keys),
-            Group::Streams(group) => {
-                group.unwritten.extend(keys);
-                group.uninformed = group.members.keys().cloned().collect();
-            }
+            Group::Streams(group) => group.unwritten.extend(keys),
         }
     }
 

@@ -25,6 +25,7 @@ mod offset_fetch;
 mod offsets;
 mod pending;
 pub mod records;
+mod repeat;
 mod replay;
 mod share;
 mod story;

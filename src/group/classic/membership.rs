@@ -21,7 +21,7 @@ impl Coordinator {
         token: ReplyToken,
         out: &mut Effects,
     ) {
-        let error = match self.check_heartbeat(now, &request) {
+        let error = match self.check_heartbeat(now, &request, out) {
             Ok(()) => ErrorCode::None,
             Err(error) => error,
         };
@@ -29,15 +29,19 @@ impl Coordinator {
         out.push(Effect::reply(token, response));
     }
 
-    fn check_heartbeat(&mut self, now: Now, request: &Heartbeat) -> Result<(), ErrorCode> {
+    fn check_heartbeat(
+        &mut self,
+        now: Now,
+        request: &Heartbeat,
+        out: &mut Effects,
+    ) -> Result<(), ErrorCode> {
         if request.group_id.is_empty() {
             return Err(ErrorCode::InvalidGroupId);
         }
-        let mut no_effects = Effects::new();
-        let (groups, mut cx) = self.split(now, &mut no_effects);
+        let (groups, mut cx) = self.split(now, out);
         let group = match groups.get(request.group_id.as_str()) {
             Some(Group::Classic(group)) => group,
-            Some(Group::Consumer(group)) => return group.beat_classic(request, &mut cx),
+            Some(Group::Consumer(_)) => return self.beat_consumer_group(now, request, out),
             Some(Group::Streams(_) | Group::Share(_)) | None => {
                 return Err(ErrorCode::UnknownMemberId);
             }

@@ -67,6 +67,22 @@ impl Coordinator {
         }
     }
 
+    /// Handles Heartbeat for a consumer group. The reply does not wait for new targets to be durable, because it has none.
+    pub(crate) fn beat_consumer_group(
+        &mut self,
+        now: Now,
+        request: &Heartbeat,
+        out: &mut Effects,
+    ) -> Result<(), ErrorCode> {
+        let (groups, mut cx) = self.split(now, out);
+        let heard = match groups.get_mut(request.group_id.as_str()) {
+            Some(Group::Consumer(group)) => group.beat_classic(request, &mut cx),
+            _ => Err(ErrorCode::UnknownMemberId),
+        };
+        self.write_group(&request.group_id, None, out);
+        heard
+    }
+
     /// Handles SyncGroup for a consumer group.
     pub(crate) fn sync_consumer_group(
         &mut self,
@@ -234,14 +250,18 @@ impl ConsumerGroup {
         })
     }
 
-    /// Handles Heartbeat.
-    pub(crate) fn beat_classic(
-        &self,
-        request: &Heartbeat,
-        cx: &mut Context<'_>,
-    ) -> Result<(), ErrorCode> {
+    /// Brings the targets up to date, as a heartbeat of the consumer protocol does. The group may have no member that sends
+    /// those.
+    fn beat_classic(&mut self, request: &Heartbeat, cx: &mut Context<'_>) -> Result<(), ErrorCode> {
         let instance_id = request.group_instance_id.as_deref();
-        let member = self.find_classic(&request.member_id, instance_id, request.generation_id)?;
+        let sender = self.find_classic(&request.member_id, instance_id, request.generation_id)?;
+        let id = Arc::clone(&sender.id);
+        self.follow(cx.image);
+        if self.has_old_hash {
+            self.update_epoch(None, cx);
+        }
+        self.update_targets(cx);
+        let member = self.members.get(&id).ok_or(ErrorCode::UnknownMemberId)?;
         if let Some(classic) = &member.details.classic {
             cx.schedule(self.session_timer(&member.id), classic.session_timeout_ms);
         }

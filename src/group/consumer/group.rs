@@ -14,7 +14,7 @@ use crate::group::timers::{Timer, Timers};
 use crate::metadata::ConsumerGroupSettings;
 
 /// The epoch of a new group, and of its empty assignment.
-const FIRST_EPOCH: i32 = 1;
+pub(super) const FIRST_EPOCH: i32 = 1;
 /// The assignment epoch after the record of it was deleted.
 const NO_ASSIGNMENT_EPOCH: i32 = -1;
 
@@ -235,15 +235,24 @@ impl ConsumerGroup {
         }
         if let Some(pattern) = &details.pattern {
             count_one(&mut self.patterns, pattern, is_added);
-            if !self.patterns.contains_key(pattern) {
-                self.set_resolved(pattern, None);
-            }
         }
         if let Some(assignor) = &details.assignor {
             count_one(&mut self.assignors, assignor, is_added);
         }
         if let Some(instance_id) = details.instance_id.as_ref().filter(|_| !is_added) {
             self.static_members.remove(instance_id);
+        }
+    }
+
+    /// Forgets the topics of patterns that no member has any more. The removal of a member does not do that, because a
+    /// static member may take its place, also while the log is replayed.
+    pub(crate) fn forget_unused_patterns(&mut self) {
+        let unused = self
+            .resolved
+            .keys()
+            .filter(|it| !self.patterns.contains_key(*it));
+        for pattern in unused.cloned().collect::<Vec<_>>() {
+            self.set_resolved(&pattern, None);
         }
     }
 

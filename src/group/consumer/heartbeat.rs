@@ -9,7 +9,6 @@ use super::member::{
     Assignment, Current, Details, EPOCH_LEFT, EPOCH_LEFT_FOR_A_MOMENT, Member, MemberState, Owned,
 };
 use super::requests::{ConsumerHeartbeat, Heard, Refusal, check_instance, unknown_instance};
-use crate::base::limits::ASSIGNMENT_REPEAT_HEARTBEATS;
 use crate::base::{Now, PartitionIndex, TopicId};
 use crate::coordinator::{Effect, ReplyToken};
 use crate::group::context::Context;
@@ -17,6 +16,7 @@ use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
 use crate::group::story::Reason;
 use crate::group::{Effects, Response};
+use crate::metadata::ClusterImage;
 use crate::pattern::Pattern;
 use crate::protocol::ErrorCode;
 
@@ -135,7 +135,13 @@ impl ConsumerGroup {
         let is_full = request.rebalance_timeout_ms.is_some()
             && (request.topics.is_some() || request.pattern.is_some())
             && request.owned.is_some();
-        let is_due = self.is_assignment_due(&sender.id, reported, has_changed, cx);
+        let is_due = self.members.get_mut(&sender.id).is_some_and(|member| {
+            let is_reported = reported.map(|_| has_exactly(reported, &member.current.assigned));
+            let (now, interval_ms) = (cx.now.mono, settings.heartbeat_interval_ms);
+            member
+                .repeat
+                .is_due(has_changed, is_reported, now, interval_ms)
+        });
         let wants_assignment = request.member_epoch == 0 || is_full || is_due;
         let current = self.members.get(&sender.id).map(|member| &member.current);
         Ok(Heard {
@@ -146,31 +152,6 @@ impl ConsumerGroup {
                 .map(|current| without_epochs(&current.assigned)),
             member_id: sender.id,
         })
-    }
-
-    /// True if the member's partitions have changed, or if it has not reported them for too long. Then it may have missed the
-    /// response: librdkafka drops one that comes late, and does not ask again.
-    fn is_assignment_due(
-        &mut self,
-        member_id: &str,
-        reported: Option<&[(TopicId, Vec<PartitionIndex>)]>,
-        has_changed: bool,
-        cx: &Context<'_>,
-    ) -> bool {
-        let interval_ms = i64::from(self.settings(cx.image).heartbeat_interval_ms);
-        let Some(member) = self.members.get_mut(member_id) else {
-            return false;
-        };
-        if has_exactly(reported, &member.current.assigned) {
-            member.repeat_at = None;
-            return has_changed;
-        }
-        let is_due = has_changed || member.repeat_at.is_some_and(|at| at <= cx.now.mono);
-        if is_due {
-            let wait_ms = ASSIGNMENT_REPEAT_HEARTBEATS * interval_ms;
-            member.repeat_at = Some(cx.now.mono.plus_ms(wait_ms));
-        }
-        is_due
     }
 
     /// Takes over a member's new details, and then brings the member closer to its target. Returns true if its partitions have
@@ -324,17 +305,34 @@ impl ConsumerGroup {
         let assignor = self.assignor(cx.image);
         let has_new_topics = before.topics != details.topics;
         let has_new_pattern = before.pattern != details.pattern;
-        // The topics of a new pattern are not known yet. The group gets a new epoch when they are.
+        // The topics of a new pattern are not known yet. The group gets a new epoch when they are, unless partitions
+        // of the old pattern need another member now.
         let is_resolved = match &details.pattern {
             Some(pattern) => self.resolved.contains_key(pattern),
             None => true,
         };
         self.set_details(member_id, details);
+        self.forget_unused_patterns();
         let has_new_assignor = assignor != self.assignor(cx.image);
+        let needs_targets =
+            has_new_pattern && (is_resolved || self.leaves_to_others(member_id, cx.image));
         Change {
             is_of_topics: has_new_topics || has_new_pattern,
-            needs_epoch: has_new_topics || (has_new_pattern && is_resolved) || has_new_assignor,
+            needs_epoch: has_new_topics || needs_targets || has_new_assignor,
         }
+    }
+
+    /// True if a member's target has a topic that only other members subscribe to.
+    fn leaves_to_others(&self, member_id: &str, image: &ClusterImage) -> bool {
+        let (Some(member), Some(target)) =
+            (self.members.get(member_id), self.targets.get(member_id))
+        else {
+            return false;
+        };
+        let mut topics = target.keys().filter_map(|id| image.topic_by_id(*id));
+        topics.any(|topic| {
+            self.is_subscribed_to(&topic.name) && !self.subscribes(&member.details, topic.id, image)
+        })
     }
 }
 

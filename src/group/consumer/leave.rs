@@ -56,6 +56,7 @@ impl ConsumerGroup {
     /// The sessions of all members begin, because the coordinator has loaded.
     pub(crate) fn on_loaded(&mut self, cx: &mut Context<'_>) {
         self.unwritten.clear();
+        self.forget_unused_patterns();
         self.begin_sessions(cx);
     }
 
@@ -112,6 +113,7 @@ impl ConsumerGroup {
         let client = member.details.client_id.clone();
         self.cancel_timers_of(member_id, cx.timers);
         self.remove(member_id);
+        self.forget_unused_patterns();
         self.update_epoch(Some(reason.by(member_id).of_client(&client)), cx);
         if self.members.is_empty() {
             self.set_assigned(self.epoch, TimestampMs(0));

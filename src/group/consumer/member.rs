@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::base::{MonoMs, PartitionIndex, TopicId};
+use crate::base::{PartitionIndex, TopicId};
 use crate::group::Protocol;
 use crate::group::memory::{CountedBytes, Memory};
+use crate::group::repeat::Repeat;
 
 /// The epoch of a static member that left for a moment.
 pub(crate) const EPOCH_LEFT_FOR_A_MOMENT: i32 = -2;
@@ -100,8 +101,7 @@ pub(crate) struct Member {
     pub(crate) id: Arc<str>,
     pub(crate) details: Details,
     pub(crate) current: Current,
-    /// The time when the member gets its partitions again, unless it has reported them by then.
-    pub(crate) repeat_at: Option<MonoMs>,
+    pub(crate) repeat: Repeat,
     held: CountedBytes,
 }
 
@@ -169,7 +169,7 @@ impl Member {
             id,
             details: Details::default(),
             current: Current::joining(),
-            repeat_at: None,
+            repeat: Repeat::default(),
             held: memory.hold(0),
         };
         member.count_memory();

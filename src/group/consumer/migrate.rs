@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::classic::{encode_assignment, read_subscription};
-use super::group::{ConsumerGroup, State as ConsumerState};
+use super::group::{ConsumerGroup, FIRST_EPOCH, State as ConsumerState};
 use super::key::Key;
 use super::member::{Assignment, Classic, Current, Details, Owned};
 use super::requests::Refusal;
@@ -50,10 +50,12 @@ impl ConsumerGroup {
             return refuse("the group size exceeds the consumer group maximum size");
         }
         let mut group = ConsumerGroup::new(Arc::clone(&self.id), &self.memory);
-        let epoch = classic.generation_id.get();
+        // A group in its first rebalance has the generation 0, but that epoch is for members that join.
+        let epoch = classic.generation_id.get().max(FIRST_EPOCH);
         for member in classic.members.values() {
-            let metadata = member.metadata(classic.protocol_name.as_deref());
-            let Some(subscription) = read_subscription(&metadata) else {
+            // During a rebalance, the group may have no protocol yet, or one that a new member does not know.
+            let metadata = member.protocols.first().map(|it| &*it.metadata);
+            let Some(subscription) = metadata.and_then(read_subscription) else {
                 return refuse("the embedded consumer protocol is malformed");
             };
             let Some((assigned, has_user_data)) = read_assignment(&member.assignment, epoch, image)
@@ -97,7 +99,9 @@ impl ConsumerGroup {
             group.set_current(&member.id, current);
         }
         group.set_assigned(epoch, TimestampMs(0));
-        group.set_epoch(epoch, group.hash_topics(image));
+        // During a rebalance, the assignments are incomplete. Without the hash, the next heartbeat begins a new epoch.
+        let hash = (classic.state == State::Stable).then(|| group.hash_topics(image));
+        group.set_epoch(epoch, hash.unwrap_or(0));
         group.unwritten.insert(Key::Classic);
         Ok(group)
     }
@@ -208,9 +212,6 @@ impl Coordinator {
         // A failed append may be in the log all the same.
         group.unwritten = group.keys();
         group.unwritten.insert(Key::Classic);
-        // Members with the classic protocol join again only for new targets, so these must not wait.
-        group.assigned_at = TimestampMs(0);
-        group.update_targets(&cx);
         group.begin_sessions(&mut cx);
         *classic = Group::Consumer(group);
     }

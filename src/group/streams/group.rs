@@ -100,8 +100,6 @@ pub(crate) struct StreamsGroup {
     pub(crate) settings: Option<(i64, StreamsGroupSettings)>,
     /// The records that differ from the log.
     pub(crate) unwritten: BTreeSet<Key>,
-    /// The members that may have got an error instead of their new tasks. Unlike consumers, they do not ask again.
-    pub(crate) uninformed: BTreeSet<Arc<str>>,
     /// The last append of this group.
     pub(crate) last_append: Option<AppendId>,
     pub(crate) memory: Memory,
@@ -136,7 +134,6 @@ impl StreamsGroup {
             shut_down_by: None,
             settings: None,
             unwritten: BTreeSet::new(),
-            uninformed: BTreeSet::new(),
             last_append: None,
             memory,
         }
@@ -227,7 +224,6 @@ impl StreamsGroup {
             self.static_members.remove(instance_id);
         }
         self.index(member_id, &member.current, false);
-        self.uninformed.remove(member_id);
         self.set_target(member_id, None);
         let id = || Arc::clone(member_id);
         self.unwritten

@@ -121,6 +121,7 @@ impl StreamsGroup {
         let known = self
             .members
             .get(sender.replaces.as_ref().unwrap_or(&sender.id));
+        let is_behind = known.is_none_or(|member| member.current.epoch != request.member_epoch);
         let before = known.map(|member| member.details.clone());
         let details = updated(before.clone(), request);
         let new_topology = self.check_topology(request.topology.as_ref())?;
@@ -166,12 +167,21 @@ impl StreamsGroup {
         let member = self.members.get(&sender.id);
         let has_endpoint = member.is_some_and(|member| member.details.endpoint.is_some());
         self.endpoint_epoch += i32::from(has_new_endpoint || (has_changed && has_endpoint));
+        let wants_tasks = self.members.get_mut(&sender.id).is_some_and(|member| {
+            let assigned = &member.current.assigned;
+            let is_reported = request.owned.as_ref().map(|owned| {
+                assigned.includes(owned) && owned[0].len() + owned[1].len() == assigned.len()
+            });
+            let has_missed = is_behind || is_reported == Some(false);
+            let (now, interval_ms) = (cx.now.mono, settings.heartbeat_interval_ms);
+            member
+                .repeat
+                .is_due(has_changed || has_missed, is_reported, now, interval_ms)
+        });
         let member = self
             .members
             .get(&sender.id)
             .ok_or_else(|| self.unknown_member(&sender.id))?;
-        let is_uninformed = self.uninformed.remove(&sender.id);
-        let wants_tasks = request.member_epoch == 0 || has_changed || is_uninformed;
         let mut status: Vec<Status> = self.stale_topology(&member.details).into_iter().collect();
         let can_describe = request.can_describe && self.stale_topology(&member.details).is_none();
         status.extend(delayed);
@@ -463,14 +473,7 @@ fn check_epoch(member: &Member, request: &StreamsHeartbeat) -> Result<(), Refusa
         let message = "The streams group member is in a unknown state. The member must abandon all its tasks and rejoin.";
         return fenced(message.to_owned());
     }
-    let has_only = |[active, standby]: &[Vec<Task>; 2]| {
-        active
-            .iter()
-            .all(|task| current.assigned.active.contains_key(task))
-            && standby
-                .iter()
-                .all(|task| current.assigned.standby.contains(task))
-    };
+    let has_only = |reported| current.assigned.includes(reported);
     let how = match theirs.cmp(&current.epoch) {
         _ if theirs == 0 => return Ok(()),
         std::cmp::Ordering::Equal => return Ok(()),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::group::consumer::member::MemberState;
 use crate::group::memory::{CountedBytes, Memory};
+use crate::group::repeat::Repeat;
 
 /// The memory of a member, without its texts and tasks.
 const MEMBER_BYTES: usize = 768;
@@ -42,6 +43,12 @@ impl Owned {
 
     pub(crate) fn len(&self) -> usize {
         self.active.len() + self.standby.len()
+    }
+
+    /// True if it has all of these active tasks and standby tasks.
+    pub(crate) fn includes(&self, [active, standby]: &[Vec<Task>; 2]) -> bool {
+        active.iter().all(|task| self.active.contains_key(task))
+            && standby.iter().all(|task| self.standby.contains(task))
     }
 }
 
@@ -129,6 +136,7 @@ pub(crate) struct Member {
     pub(crate) current: Current,
     /// The offsets and the end offsets that it has reported last. No record has them.
     pub(crate) offsets: [TaskOffsets; 2],
+    pub(crate) repeat: Repeat,
     held: CountedBytes,
 }
 
@@ -139,6 +147,7 @@ impl Member {
             details: Details::default(),
             current: Current::joining(),
             offsets: Default::default(),
+            repeat: Repeat::default(),
             held: memory.hold(0),
         };
         member.count_memory();

@@ -365,6 +365,52 @@ fn patterns_find_topics_that_exist_and_those_that_come() {
     );
 }
 
+/// The first heartbeat of a member with a pattern.
+pub(super) fn matching(member: &str, pattern: &str) -> ConsumerHeartbeat {
+    ConsumerHeartbeat {
+        pattern: Some(pattern.into()),
+        ..joining(member, &[])
+    }
+}
+
+#[test]
+fn others_get_the_partitions_of_a_member_whose_new_pattern_matches_nothing() {
+    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    desk.check(matching("a", "ord.*"), 1, Some(""));
+    desk.wait(1);
+    desk.check(steady("a", 1), 2, Some("0 1"));
+    desk.wait(ASSIGNMENT_MS);
+    desk.check(joining("b", &["orders"]), 3, Some(""));
+    desk.check(with("a", 2, &[0]), 3, Some("0"));
+    desk.wait(ASSIGNMENT_MS);
+    let nothing = ConsumerHeartbeat {
+        pattern: Some("none".into()),
+        ..with("a", 3, &[])
+    };
+    desk.check(nothing, 4, Some(""));
+    desk.check(steady("b", 3), 4, Some("0 1"));
+}
+
+#[test]
+fn a_static_member_that_alone_has_a_pattern_returns_to_its_partitions() {
+    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    let of = |request: ConsumerHeartbeat| ConsumerHeartbeat {
+        instance_id: Some("i".into()),
+        ..request
+    };
+    desk.check(of(matching("a", "ord.*")), 1, Some(""));
+    desk.wait(1);
+    desk.check(of(steady("a", 1)), 2, Some("0 1"));
+    for (old, new) in [("a", "b"), ("b", "b")] {
+        desk.check(of(steady(old, -2)), -2, None);
+        desk.check(of(matching(new, "ord.*")), 2, Some("0 1"));
+        desk.wait(15_000);
+        desk = desk.restarted(GroupConfig::default());
+        let group = desk.consumer_group();
+        assert_eq!((group.epoch, group.members.len()), (2, 1));
+    }
+}
+
 #[test]
 fn patterns_find_a_topic_that_a_snapshot_brings() {
     let mut desk = Desk::new();

@@ -1,7 +1,28 @@
 //! Groups that change between the classic and the consumer protocol.
 
-use super::consumer::{ORDERS, joining, steady};
+use super::consumer::{ORDERS, joining, matching, steady};
 use super::*;
+use crate::metadata::config::BrokerConfig;
+use crate::metadata::testing::{broker, partition};
+
+impl Desk {
+    /// A coordinator on a broker with these settings.
+    pub(super) fn configured(settings: &[(&str, &str)]) -> Desk {
+        let (config, _) = BrokerConfig::parse(settings).unwrap();
+        let mut desk = Desk::new();
+        let empty = ClusterImage::empty(Arc::new(config));
+        desk.image = Arc::new(empty.on_node("cluster", broker("localhost"), TopicId([1; 16]), 1));
+        desk
+    }
+
+    /// A classic member of a consumer group joins without partitions. Returns its generation and its assignment.
+    fn rejoin(&mut self, member: &str) -> (i32, Vec<u8>) {
+        let token = self.join(join(member, &[("range", &subscription("orders", &[]))]));
+        let generation = self.joined(token).generation_id.get();
+        let token = self.sync(sync(member, generation));
+        (generation, self.synced(token).assignment.to_vec())
+    }
+}
 
 #[test]
 fn an_empty_group_changes_its_protocol() {
@@ -23,7 +44,7 @@ fn an_empty_group_changes_its_protocol() {
 }
 
 /// The metadata of a consumer with the classic protocol, version 1, that has these partitions.
-fn subscription(topic: &str, owned: &[i32]) -> Vec<u8> {
+pub(super) fn subscription(topic: &str, owned: &[i32]) -> Vec<u8> {
     let mut bytes = vec![0, 1, 0, 0, 0, 1, 0, topic.len() as u8];
     bytes.extend(topic.as_bytes());
     bytes.extend((-1i32).to_be_bytes());
@@ -38,7 +59,7 @@ fn subscription(topic: &str, owned: &[i32]) -> Vec<u8> {
 }
 
 /// The assignment of a consumer with the classic protocol, version 1.
-fn assignment(topic: &str, partitions: &[i32]) -> Vec<u8> {
+pub(super) fn assignment(topic: &str, partitions: &[i32]) -> Vec<u8> {
     let mut bytes = vec![0, 1, 0, 0, 0, 1, 0, topic.len() as u8];
     bytes.extend(topic.as_bytes());
     bytes.extend((partitions.len() as i32).to_be_bytes());
@@ -142,6 +163,7 @@ fn a_group_stays_a_consumer_group_if_its_change_cannot_be_written() {
     desk.fail(ErrorCode::NotEnoughReplicas);
     assert_eq!(*desk.reply(token), Err(ErrorCode::CoordinatorNotAvailable));
     desk.is_prompt = true;
+    desk.wait(1_000);
     assert_eq!(desk.heartbeat("old", 2), ErrorCode::RebalanceInProgress);
     let token = desk.join(join("old", &[("range", &nothing)]));
     assert_eq!(desk.joined(token).generation_id, GenerationId(4));
@@ -149,4 +171,38 @@ fn a_group_stays_a_consumer_group_if_its_change_cannot_be_written() {
     assert_eq!(desk.consumer_group().members.len(), 1);
     let token = desk.sync(sync("old", 4));
     assert_eq!(desk.synced(token).assignment, assignment("orders", &[0, 1]));
+}
+
+#[test]
+fn classic_members_get_all_partitions_of_a_group_that_may_not_change_back() {
+    let mut desk = Desk::configured(&[("group.consumer.migration.policy", "upgrade")]);
+    desk.create("orders", ORDERS, 2);
+    desk.check(joining("new", &["orders"]), 2, Some("0 1"));
+    assert_eq!(desk.rejoin("old").0, 2);
+    desk.check(steady("new", -1), -1, None);
+    desk.wait(1_000);
+    assert_eq!(desk.heartbeat("old", 2), ErrorCode::RebalanceInProgress);
+    assert_eq!(desk.rejoin("old"), (4, assignment("orders", &[0, 1])));
+    assert_eq!(desk.heartbeat("old", 4), ErrorCode::None);
+
+    desk.image = Arc::new(desk.image.apply(&[partition(ORDERS, 2, 0)]).unwrap());
+    desk.wait(1_000);
+    assert_eq!(desk.heartbeat("old", 4), ErrorCode::RebalanceInProgress);
+    let mut desk = desk.restarted(GroupConfig::default());
+    assert_eq!(desk.consumer_group().assignment_epoch, 5);
+    assert_eq!(desk.rejoin("old"), (5, assignment("orders", &[0, 1, 2])));
+}
+
+#[test]
+fn a_new_consumer_joins_a_classic_group_in_its_initial_delay() {
+    for (request, theirs, ours) in [
+        (joining("new", &["orders"]), "1", &[0][..]),
+        (matching("new", "none"), "", &[0, 1]),
+    ] {
+        let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+        let (old, token) = desk.enter(&[("range", &subscription("orders", &[]))]);
+        desk.check(request, 2, Some(theirs));
+        assert_eq!(desk.joined(token).error, ErrorCode::RebalanceInProgress);
+        assert_eq!(desk.rejoin(&old), (2, assignment("orders", ours)));
+    }
 }

@@ -10,6 +10,7 @@ mod migration;
 mod offsets;
 mod random;
 mod rebalancing;
+mod settling;
 mod share;
 mod static_members;
 mod streams;

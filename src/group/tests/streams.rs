@@ -11,7 +11,7 @@ const WORDS: TopicId = TopicId([8; 16]);
 const COUNTS: TopicId = TopicId([9; 16]);
 
 impl Desk {
-    fn streams_beat(&mut self, request: StreamsHeartbeat) -> StreamsHeartbeatResponse {
+    pub(super) fn streams_beat(&mut self, request: StreamsHeartbeat) -> StreamsHeartbeatResponse {
         let token = self.ask(|c, now, token, out| c.streams_heartbeat(now, request, token, out));
         match self.reply(token) {
             Ok(Response::StreamsHeartbeat(response)) => response.clone(),
@@ -66,7 +66,7 @@ impl Desk {
     }
 
     /// All topics of the application exist, with two partitions.
-    fn with_word_count() -> Desk {
+    pub(super) fn with_word_count() -> Desk {
         let mut desk = Desk::new();
         for (name, id) in [("lines", LINES), ("words", WORDS), ("counts", COUNTS)] {
             desk.create(name, id, 2);
@@ -98,7 +98,7 @@ fn word_count() -> Topology {
 }
 
 /// The first heartbeat of a member, which is a process of its own.
-fn entering(member: &str) -> StreamsHeartbeat {
+pub(super) fn entering(member: &str) -> StreamsHeartbeat {
     StreamsHeartbeat {
         group_id: "g".into(),
         member_id: member.into(),
@@ -113,7 +113,7 @@ fn entering(member: &str) -> StreamsHeartbeat {
 }
 
 /// A later heartbeat from a member with these active tasks.
-fn running(member: &str, member_epoch: i32, tasks: &[(&str, i32)]) -> StreamsHeartbeat {
+pub(super) fn running(member: &str, member_epoch: i32, tasks: &[(&str, i32)]) -> StreamsHeartbeat {
     let tasks = tasks.iter().map(|(id, index)| (Arc::from(*id), *index));
     StreamsHeartbeat {
         member_epoch,
@@ -186,6 +186,28 @@ fn tasks_are_sent_again_after_a_failed_append() {
     desk.is_prompt = true;
     desk.hears(running("a", 1, &[]), (2, &[], Some("0_0 0_1 1_0 1_1")));
     desk.hears(running("a", 2, &ALL), (2, &[], None));
+}
+
+#[test]
+fn a_member_that_misses_a_response_gets_its_tasks_again() {
+    let mut desk = Desk::with_word_count();
+    desk.streams_beat(entering("a")).unwrap();
+    desk.wait(DELAY_MS);
+    let all = Some("0_0 0_1 1_0 1_1");
+    // It repeats the request, or sends the new epoch with its old tasks.
+    for epoch in [1, 1, 2] {
+        desk.hears(running("a", epoch, &[]), (2, &[], all));
+    }
+    let silent = StreamsHeartbeat {
+        owned: None,
+        ..running("a", 2, &[])
+    };
+    desk.hears(silent.clone(), (2, &[], None));
+    desk.wait(10_000);
+    desk.hears(silent.clone(), (2, &[], all));
+    desk.hears(running("a", 2, &ALL), (2, &[], None));
+    desk.wait(10_000);
+    desk.hears(silent, (2, &[], None));
 }
 
 #[test]
