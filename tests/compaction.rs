@@ -225,7 +225,55 @@ fn a_damaged_segment_stops_only_the_compaction_of_its_own_log() {
     assert_eq!(logs(&broker, "damaged").len(), 4);
     let (error, records) = connection.fetch("damaged", 0, 0);
     assert_eq!((error, records[0].offset), (0, 0));
+    wait_for("the check of the place", LIMIT, || {
+        (metric(&broker, "ringlog_damaged_partitions") == 1).then_some(())
+    });
+    let topic = "damaged";
+    connection.configure(
+        TOPIC_RESOURCE,
+        topic,
+        "cleanup.policy",
+        Some("compact,delete"),
+    );
+    assert_eq!(
+        common::topics::delete_records(&mut connection, topic, 30),
+        (0, 30)
+    );
+    wait_for("the compaction without the damage", LIMIT, || {
+        compacted(&broker, topic)
+    });
     broker.assert_alive();
+}
+
+#[test]
+fn a_missing_segment_is_not_skipped_in_silence() {
+    const CORRUPT_MESSAGE: i16 = 2;
+    let mut broker = Broker::start(eager());
+    if broker.kind() == Kind::Kafka {
+        return;
+    }
+    let mut connection = Connection::open(broker.address());
+    connection.create_topic("t", 1, &[("segment.bytes", "1048576")]);
+    fill(&mut connection, "t", now_ms());
+    broker.terminate("TERM");
+    // Each segment has 15 records.
+    let segments = logs(&broker, "t");
+    for segment in [0, 2] {
+        fs::remove_file(&segments[segment]).expect("a segment");
+    }
+    broker.restart();
+    let mut connection = Connection::open(broker.address());
+    assert_eq!(connection.list_offset("t", 0, EARLIEST), 15);
+    for (offset, expected) in [
+        (15, 0),
+        (30, CORRUPT_MESSAGE),
+        (44, CORRUPT_MESSAGE),
+        (45, 0),
+    ] {
+        assert_eq!(connection.fetch("t", 0, offset).0, expected, "{offset}");
+    }
+    let log = broker.log();
+    assert!(log.contains("a segment is missing"), "{log}");
 }
 
 /// Appends records of 256 KiB with these keys.

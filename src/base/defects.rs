@@ -69,6 +69,8 @@ impl Defect {
         Defect::WaitersOutliveTheRole,
         Defect::StaleAbortsCount,
         Defect::CutKeepsProducers,
+        Defect::RepairKeepsPrefix,
+        Defect::AbsenceKeepsPrefix,
     ];
 }
 

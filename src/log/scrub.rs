@@ -1,7 +1,7 @@
-//! Looks for damage in closed segments, part by part, and keeps reads away from it.
+//! Looks for damage in segments, part by part, and keeps reads away from it.
 
 use super::locate::{Extent, ReadAt, Scan};
-use super::{ReadStep, Segment};
+use super::{OffsetEntry, ReadStep, Segment};
 use crate::base::Offset;
 
 /// A place in a segment where a batch begins.
@@ -24,11 +24,25 @@ pub struct Damage {
     pub to: Place,
 }
 
+impl Damage {
+    /// All records of a segment, because its file is missing.
+    pub(crate) fn of_whole(segment: &Segment, next_base: Offset) -> Damage {
+        Damage {
+            segment: segment.base_offset,
+            from: start_of(segment),
+            to: Place {
+                position: segment.size_bytes,
+                offset: next_base,
+            },
+        }
+    }
+}
+
 /// The offset is in a damaged part of the log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Damaged;
 
-/// A closed segment whose batches are checked.
+/// A closed segment, or the written part of another one, whose batches are checked.
 pub struct Closed<'f, R> {
     pub file: &'f R,
     pub segment: Segment,
@@ -81,6 +95,18 @@ impl<R: ReadAt> Closed<'_, R> {
             from,
             to: to.unwrap_or(self.end()),
         }
+    }
+
+    /// The place from which to check the batch with `offset`: the last intact batch before it that is in the index.
+    pub(crate) fn place_before(&self, offset: Offset, index: &[OffsetEntry]) -> Place {
+        let base = self.segment.base_offset;
+        let is_before = |entry: &&OffsetEntry| base.plus(entry.relative_offset.into()) < offset;
+        let mut before = index.iter().rev().filter(is_before);
+        let found = before.find_map(|entry| {
+            let place = self.intact_at(entry.position, base);
+            place.filter(|place| place.offset < offset)
+        });
+        found.unwrap_or(self.start())
     }
 
     fn intact_at(&self, position: u32, after: Offset) -> Option<Place> {
@@ -209,6 +235,25 @@ mod tests {
             next_base: Offset(20),
         };
         assert_eq!(closed.intact_from(place(1), 1), place(2));
+    }
+
+    #[test]
+    fn a_check_begins_at_an_intact_batch_before_its_offset() {
+        let (mut file, segment, size) = segment();
+        file[3 * size as usize + 70] ^= 1;
+        let closed = Closed {
+            file: &file,
+            segment,
+            next_base: Offset(20),
+        };
+        let index = [1, 3].map(|batch| OffsetEntry {
+            relative_offset: 2 * batch + 1,
+            position: batch * size,
+        });
+        for (offset, batch) in [(10, 0), (13, 0), (14, 1), (17, 1), (19, 1)] {
+            let place = closed.place_before(Offset(offset), &index);
+            assert_eq!(place.position, batch * size, "{offset}");
+        }
     }
 
     #[test]

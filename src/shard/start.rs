@@ -9,6 +9,7 @@ use crate::control::audit::Audit;
 use crate::control::log_dirs::LogDirs;
 use crate::control::metrics::ShardMetrics;
 use crate::io::listener::BoundListener;
+use crate::log::scrub::Damage;
 use crate::mesh::Endpoint;
 use crate::metadata::ClusterImage;
 use crate::partition::Partition;
@@ -93,6 +94,8 @@ pub struct RecoveredPartition {
     pub was_scanned: bool,
     /// The data directory that it was moving to.
     pub moves_to: Option<TopicId>,
+    /// The records of segments whose files are missing.
+    pub(crate) damages: Vec<Damage>,
 }
 
 #[cfg(test)]

@@ -172,7 +172,9 @@ async fn look_after_partitions(shard: &Shard, tasks: Tasks) {
             hosted.count_unwritten(partitions); // The partition may be offline after a disk error.
             hosted.free_if_ended();
             let log_start = hosted.state.borrow().log().log_start_offset();
-            hosted.damages.forget_below(log_start);
+            if hosted.damages.forget_below(log_start) {
+                hosted.compact_again();
+            }
             census.count(hosted);
         }
         yield_to_io().await;

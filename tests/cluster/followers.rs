@@ -12,7 +12,7 @@ use super::*;
 use crate::common::mount::{self, Mount};
 use crate::common::wire::{Heard, LATEST, batch, decode_answer, decode_records, produce_request};
 
-const SETTINGS: &str = "log.cleaner.backoff.ms=100\n\
+pub const SETTINGS: &str = "log.cleaner.backoff.ms=100\n\
                         log.initial.task.delay.ms=0\n\
                         log.retention.check.interval.ms=100\n\
                         log.segment.delete.delay.ms=0\n\
@@ -188,7 +188,13 @@ fn deleted_records_free_a_full_follower(cluster: &Cluster) {
 }
 
 /// Creates a topic with small segments, whose partitions are on broker 1 and one follower.
-fn create(cluster: &Cluster, topic: &str, count: i32, follower: i32, settings: &[(&str, &str)]) {
+pub fn create(
+    cluster: &Cluster,
+    topic: &str,
+    count: i32,
+    follower: i32,
+    settings: &[(&str, &str)],
+) {
     let settings = settings.iter().chain(&[("segment.bytes", "1048576")]);
     let configs = settings.map(|(name, value)| {
         let config = CreatableTopicConfig::default().with_name(text(name));

@@ -12,6 +12,7 @@ mod oauth;
 #[path = "../logins/provider.rs"]
 #[expect(dead_code, reason = "the tests of logins use the rest")]
 mod provider;
+mod repairs;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};

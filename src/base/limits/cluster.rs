@@ -43,6 +43,29 @@ pub const ASIDE_CHECK_MS: u64 = 750;
 
 const _: () = assert!(ASIDE_CHECK_MS > FOLLOWER_WAIT_MS_MAX as u64);
 
+/// The pause between two checks of a log that failures have asked for. A failure that no damage explains may repeat with each
+/// request.
+pub(crate) const SUSPICION_PAUSE_MS: u64 = 2_000;
+
+/// A follower that gets the same records for longer cannot take them. It is longer than a fetch waits by default, because a fetch
+/// may read them again while it waits for more.
+pub(crate) const FOLLOWER_STUCK_MS: i64 = 1_000;
+
+/// The replicas of a shard that read from their leaders for a repair at once. Each has a connection of its own.
+pub(crate) const REPAIRS_MAX: usize = 4;
+
+/// The largest damaged part that is replaced in its file. It is in memory until it has proved to fit.
+pub(crate) const PATCH_BYTES_MAX: u32 = 16 << 20;
+
+/// How long a repair asks its leader for a damaged batch. The leader then checks its own copy.
+pub(crate) const REPAIR_STUCK_MS: i64 = 3 * FOLLOWER_STUCK_MS;
+
+/// The shortest pause after a failed repair, unless another broker leads.
+pub(crate) const REPAIR_PAUSE_MS_MIN: i64 = 5_000;
+
+/// The pause is also this many times as long as the attempt, which may have read a large log.
+pub(crate) const REPAIR_PAUSE_FACTOR: i64 = 4;
+
 /// The free part of a disk from which on its replicas return. With less, they would soon fill it again, and each return is a
 /// change of the cluster's metadata.
 pub const ROOM_TO_RETURN_SHARE: u64 = 20;

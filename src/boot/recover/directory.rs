@@ -15,7 +15,7 @@ use crate::log::files::{
     format_partition_metadata, parse_leader_epochs, parse_partition_metadata, parse_recovery_point,
 };
 use crate::log::transactions::{AbortedTxn, decode_aborted, encode_aborted};
-use crate::log::{LeaderEpochs, Producers};
+use crate::log::{LeaderEpochs, Producers, Segment};
 
 /// The names of the files in a partition's directory.
 #[derive(Debug)]
@@ -26,7 +26,9 @@ pub struct Directory<'a> {
     /// Offsets of producer snapshots.
     pub snapshots: BTreeSet<Offset>,
     /// Base offsets of segments with an index of offsets or times.
-    indexes: BTreeSet<Offset>,
+    pub indexes: BTreeSet<Offset>,
+    /// The segments that are part of the log although their file is [missing](super::lost).
+    pub lost: BTreeMap<Offset, Segment>,
     /// Base offsets of segments with a file of aborted transactions.
     txn_indexes: BTreeSet<Offset>,
     is_half_compacted: bool,
@@ -50,20 +52,31 @@ impl<'a> Directory<'a> {
             segments: BTreeSet::new(),
             snapshots: BTreeSet::new(),
             indexes: BTreeSet::new(),
+            lost: BTreeMap::new(),
             txn_indexes: BTreeSet::new(),
             is_half_compacted: false,
         };
+        let mut deleted = Vec::new();
         for entry in fs::read_dir(path)? {
             let entry = entry?;
             let Ok(name) = entry.file_name().into_string() else {
                 continue;
             };
             match FileName::parse(&name) {
-                Some(file) if file.deleted => remove_leftover(&entry.path()),
+                Some(file) if file.deleted => deleted.push(file),
                 Some(file) => directory.note(file),
                 None if name.ends_with(FRESH_SUFFIX) => remove_leftover(&entry.path()),
                 None => directory.is_half_compacted |= compaction::is_interrupted(&name),
             }
+        }
+        for file in deleted {
+            // A deletion renames the `.log` first. Without that file, the indexes would be those of a lost segment.
+            if file.kind == FileKind::Log && directory.is_orphan(&file.offset) {
+                directory.remove_indexes(file.offset);
+                directory.indexes.remove(&file.offset);
+                directory.txn_indexes.remove(&file.offset);
+            }
+            remove_leftover(&path.join(file.to_string()));
         }
         Ok(directory)
     }
@@ -169,7 +182,8 @@ impl<'a> Directory<'a> {
 
     /// True if indexes with this base offset have no segment.
     fn is_orphan(&self, base: &Offset) -> bool {
-        !self.segments.contains(base) && !has(Defect::OrphansCount)
+        let has_segment = self.segments.contains(base) || self.lost.contains_key(base);
+        !has_segment && !has(Defect::OrphansCount)
     }
 
     /// Removes indexes without a segment, which a later segment with that name would take for its own. Also removes

@@ -24,6 +24,7 @@ mod aside;
 mod compaction;
 mod directory;
 pub mod groups;
+mod lost;
 mod partition;
 pub mod places;
 mod segment;
@@ -90,6 +91,8 @@ struct Job {
     compacted: Option<Offset>,
     /// The data directory that the partition was moving to.
     moves_to: Option<TopicId>,
+    /// The partition has replicas on other brokers.
+    has_others: bool,
 }
 
 /// A partition after its recovery.
@@ -300,6 +303,7 @@ impl Recovery<'_> {
             log_start: log_start.unwrap_or(Offset::ZERO),
             compacted: log_dir.checkpoints.compacted(&topic.name, index),
             moves_to: None,
+            has_others: info.replicas.len() > 1,
         })
     }
 
@@ -344,6 +348,10 @@ impl Recovery<'_> {
                 let mut state =
                     Partition::recovered(self.now, *log, job.leader_epoch, tail.reserved);
                 state.set_transactions(tail.transactions);
+                // If no other replica can lead, this one has to: it may have the only copy of the newest records.
+                if !tail.damages.is_empty() && self.may_another_lead(job) {
+                    self.note_incomplete(job);
+                }
                 let partition = RecoveredPartition {
                     id: job.id,
                     state,
@@ -351,6 +359,7 @@ impl Recovery<'_> {
                     is_closed: tail.is_closed,
                     was_scanned: !tail.unsynced.is_empty(),
                     moves_to: job.moves_to,
+                    damages: tail.damages,
                 };
                 return Some(Done {
                     shard: job.shard,
@@ -394,6 +403,17 @@ impl Recovery<'_> {
         })
     }
 
+    /// True if a replica on another broker has all committed records.
+    fn may_another_lead(&self, job: &Job) -> bool {
+        let me = self.image.settings().node_id.get();
+        let info = self.image.partition(job.id.topic, job.id.partition);
+        info.is_some_and(|info| {
+            let eligible = info.standing.iter().flat_map(|it| &it.eligible).copied();
+            let in_sync = info.isr.iter().map(|node| node.get());
+            in_sync.chain(eligible).any(|node| node != me)
+        })
+    }
+
     /// Keeps a replica from being elected before it has copied the records. `None` if the partition has no other replica.
     fn note_incomplete(&self, job: &Job) -> Option<&PartitionInfo> {
         let info = self.image.partition(job.id.topic, job.id.partition);
@@ -418,6 +438,7 @@ impl Recovery<'_> {
             is_closed: false,
             was_scanned: false,
             moves_to: None,
+            damages: Vec::new(),
         };
         Done {
             shard: job.shard,

@@ -6,10 +6,9 @@ use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
-use super::Job;
-use super::aside;
 use super::directory::Directory;
 use super::segment::{Opened, write_indexes};
+use super::{Job, aside, lost};
 use crate::base::defects::{Defect, has};
 use crate::base::{Now, Offset};
 use crate::io::files::is_full;
@@ -17,6 +16,7 @@ use crate::io::segment_file::SegmentFile;
 use crate::log::files::{CLEAN_SHUTDOWN, FileKind, PARTITION_METADATA, RECOVERY_POINT};
 use crate::log::locate::{Extent, LocateError, Scan};
 use crate::log::recovery::Cut;
+use crate::log::scrub::Damage;
 use crate::log::transactions::{AbortedTxn, Transactions, marker_bytes};
 use crate::log::{
     ActiveSegment, DisorderedSegments, LeaderEpochs, Log, Producers, RecoveredLog, Segment,
@@ -47,6 +47,8 @@ pub struct Tail {
     /// The segments that were read or cut. They must be synced, because after a crash they may be only in the page
     /// cache.
     pub unsynced: Vec<PathBuf>,
+    /// The records of lost segments.
+    pub damages: Vec<Damage>,
 }
 
 /// The reasons why a partition stays offline. Its files stay unchanged.
@@ -58,7 +60,7 @@ pub enum Refusal {
     /// Intact batches follow damaged ones.
     #[error(
         "{} is damaged at byte {position} ({reason}), and intact records follow: restore the file, or \
-         accept the loss with `truncate -s {position}`",
+         keep a copy and accept the loss with `truncate -s {position}`",
         path.display()
     )]
     Damaged {
@@ -70,8 +72,8 @@ pub enum Refusal {
     /// Synced records are missing.
     #[error(
         "{} is intact only up to offset {end} (byte {position}: {reason}), but records up to {synced} were synced: \
-         restore the file. To accept the loss, run `truncate -s {position}` on it, remove {RECOVERY_POINT} and newer .log \
-         and .snapshot files beside it, and remove {CLEAN_SHUTDOWN} from the data directory",
+         restore the file. To accept the loss, keep a copy of the directory, run `truncate -s {position}` on the file, \
+         move {RECOVERY_POINT} and newer .log and .snapshot files away from it, and remove {CLEAN_SHUTDOWN} from the data directory",
         path.display()
     )]
     Missing {
@@ -123,12 +125,15 @@ impl Refusal {
 /// Recovers the partition.
 pub fn recover(job: &Job, now: Now) -> Result<Found, Refusal> {
     let in_directory = |why| Refusal::io(&job.directory, why);
-    let directory = Directory::read(&job.directory).map_err(in_directory)?;
+    let mut directory = Directory::read(&job.directory).map_err(in_directory)?;
     let topic = directory.topic().map_err(in_directory)?;
     if topic.is_some_and(|topic| topic != job.id.topic) {
         return Ok(Found::OtherTopic);
     }
-    let bases: Vec<Offset> = directory.segments.iter().copied().collect();
+    directory.lost = lost::find(&directory, job.has_others).map_err(in_directory)?;
+    let bases = directory.segments.iter().chain(directory.lost.keys());
+    let mut bases: Vec<Offset> = bases.copied().collect();
+    bases.sort_unstable();
     let mut work = Work::begin(job, &directory).map_err(in_directory)?;
     let Some((newest, older)) = bases.split_last() else {
         // A partition with synced records must have a segment.
@@ -176,6 +181,7 @@ struct Work<'a> {
     trusted: Offset,
     /// The segments that were scanned. Newer ones cannot have been sealed.
     scanned: Vec<PathBuf>,
+    damages: Vec<Damage>,
 }
 
 /// The state that spans segments: leader epochs and producers.
@@ -238,6 +244,7 @@ impl<'a> Work<'a> {
             synced: synced_end(job, directory),
             trusted: trusted_end(job, directory),
             scanned: Vec::new(),
+            damages: Vec::new(),
         })
     }
 
@@ -246,6 +253,11 @@ impl<'a> Work<'a> {
     fn older_segments(&mut self, bases: &[Offset], newest: Offset) -> Result<(), Refusal> {
         let next_bases = bases.iter().skip(1).chain([&newest]);
         for (base, next_base) in bases.iter().zip(next_bases) {
+            if let Some(lost) = self.directory.lost.get(base) {
+                self.closed.push(*lost);
+                self.damages.push(Damage::of_whole(lost, *next_base));
+                continue;
+            }
             let opened = self.open(*base)?;
             if let Some(segment) = self.sealed(&opened, *base, *next_base) {
                 if self.history.lacks(*next_base) {
@@ -395,7 +407,10 @@ impl<'a> Work<'a> {
             first_unstable: log.producers().first_open_transaction(),
             ending: Vec::new(),
         };
+        let mut damages = self.damages;
+        damages.retain(|it| it.to.offset > log.log_start_offset());
         let tail = Tail {
+            damages,
             page,
             reserved,
             transactions,

@@ -29,12 +29,10 @@ impl Opened {
     pub fn open(directory: &Directory<'_>, base: Offset) -> io::Result<Opened> {
         let path = directory.file(base, FileKind::Log);
         let metadata = fs::metadata(&path)?;
-        let since = metadata.modified()?.duration_since(UNIX_EPOCH);
-        let since_ms = since.unwrap_or_default().as_millis();
         Ok(Opened {
             file: SegmentFile::open(&path)?,
             len: metadata.len(),
-            modified: TimestampMs(i64::try_from(since_ms).unwrap_or(i64::MAX)),
+            modified: modified(&metadata)?,
         })
     }
 
@@ -111,6 +109,11 @@ impl Opened {
         (last? == (end, self.len)).then_some(active)
     }
 
+    /// The offset after the last batch, by the headers of all. `None` if it has no batch, or a damaged one.
+    pub fn end(&self) -> Option<Offset> {
+        self.ending_behind(0).map(|(end, _)| end)
+    }
+
     /// The offset and the position after the last batch that begins at or after `from`.
     fn ending_behind(&self, from: u64) -> Option<(Offset, u64)> {
         let end = self.len;
@@ -129,6 +132,13 @@ impl Opened {
         let header = BatchHeader::parse(bytes.get(..read)?).ok()?;
         Some(header.max_timestamp)
     }
+}
+
+/// The time of a file's last change.
+pub fn modified(file: &fs::Metadata) -> io::Result<TimestampMs> {
+    let since = file.modified()?.duration_since(UNIX_EPOCH);
+    let since_ms = since.unwrap_or_default().as_millis();
+    Ok(TimestampMs(i64::try_from(since_ms).unwrap_or(i64::MAX)))
 }
 
 fn open_index(path: PathBuf) -> Option<(SegmentFile, u64)> {

@@ -1,6 +1,7 @@
 mod compaction;
 mod crashes;
 mod kafka;
+mod lost;
 
 use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
@@ -85,6 +86,7 @@ impl Bench {
             log_start: Offset::ZERO,
             compacted: None,
             moves_to: None,
+            has_others: false,
         }
     }
 

@@ -9,6 +9,7 @@
 //! Offsets never change. The last batch of each segment and of each producer stays, even without records. Recovery
 //! needs them to find the end of the log and the sequence numbers of the producers.
 
+mod absence;
 mod choice;
 mod key_map;
 mod pace;

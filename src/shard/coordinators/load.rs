@@ -71,6 +71,9 @@ impl<M: Machine> Host<M> {
                 Ok(false) => yield_to_io().await,
                 Err(error) => {
                     self.note_unreadable(&shard, progress.next, &error, pause);
+                    shard
+                        .partitions
+                        .suspect(&self.partition, progress.next, STEP_BYTES as u64);
                     sleep(pause).await;
                     pause = (pause * 2).min(PAUSE_MAX);
                 }

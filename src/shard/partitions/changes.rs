@@ -49,6 +49,10 @@ impl Partitions {
             // Its batches may have epochs that are missing in the file.
             hosted.epochs_stale.set(true);
         }
+        for damage in recovered.damages {
+            hosted.damages.add(damage);
+            self.note_unfit(&hosted);
+        }
         self.insert(hosted.clone());
         if let Some(to) = recovered.moves_to {
             self.move_to(&hosted, self.log_dirs.get(to));

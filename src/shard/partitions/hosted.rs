@@ -28,9 +28,10 @@ use crate::protocol::ErrorCode;
 use crate::protocol::records::BatchHeader;
 use crate::shard::metrics::Meter;
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::damages::Damages;
+use crate::shard::partitions::damages::{Damages, Suspects};
 use crate::shard::partitions::moves::Move;
 use crate::shard::partitions::moves::copy::Written;
+use crate::shard::replicas::repair::Repair;
 use crate::shard::timer::sleep;
 
 /// The interval at which a job checks if the files have changed their place.
@@ -80,6 +81,8 @@ pub struct Hosted {
     /// Its log cannot be compacted, because a segment is damaged.
     pub is_uncleanable: Cell<bool>,
     pub damages: Damages,
+    pub(super) suspects: Suspects,
+    pub repair: Repair,
     pub meter: Meter,
     /// It copies nothing from its leader, because its disk is full or damaged.
     pub is_resting: Cell<bool>,
@@ -164,6 +167,8 @@ impl Hosted {
             new_bytes: Cell::default(),
             is_uncleanable: Cell::default(),
             damages: Damages::default(),
+            suspects: Suspects::default(),
+            repair: Repair::default(),
             meter: Meter::default(),
             is_resting: Cell::default(),
             is_refilling: Cell::default(),

@@ -209,7 +209,10 @@ async fn by_time(
         }
         let found = searched(partitions, hosted, search).await;
         if hosted.changes() == changes {
-            break found.map_err(|error| hosted.read_failed(&error))?;
+            break found.map_err(|error| {
+                partitions.suspect(hosted, search.segment, search.end_position.into());
+                hosted.read_failed(&error)
+            })?;
         }
     };
     let answer = |found: RecordAt| OffsetAnswer {

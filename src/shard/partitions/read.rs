@@ -159,6 +159,9 @@ async fn read_one(
         Rest::BeyondLimit => part.record_bytes.max(max_bytes),
         Rest::InLaterSegments => usize::MAX,
     };
+    if let Some(follower) = job.follower {
+        partitions.note_sent(&hosted, follower.node, item.offset, part.record_bytes);
+    }
     let is_copied = job.follower.is_some() && part.record_bytes > 0;
     if is_copied && partitions.is_limited(&hosted, Copies::ToFollowers) {
         partitions.count_copied(&hosted, Copies::ToFollowers, part.record_bytes as u64);
@@ -311,7 +314,10 @@ async fn read_pieces(
         let rest_after = |end| Rest::after(&hosted.state.borrow(), at, end, bound.isolation);
         let damages = hosted.damages.get();
         let step = around(&damages, at, step).map_err(|Damaged| ErrorCode::CorruptMessage)?;
-        let failed = |error: io::Error| hosted.read_failed(&error);
+        let failed = move |error: io::Error| {
+            partitions.suspect(hosted, at, bound.max_bytes.into());
+            hosted.read_failed(&error)
+        };
         match step {
             ReadStep::Empty => return Ok(read(Vec::new(), at, rest_after(at))),
             ReadStep::Plan(plan) => {

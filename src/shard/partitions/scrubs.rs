@@ -1,7 +1,10 @@
-//! Looks for damage at rest: reads all closed segments again and again, slowly, and checks their batches.
+//! Looks for damage at rest: reads all segments again and again, slowly, and checks their batches. A place that a failure
+//! [points to](suspects) is checked at once.
 //!
 //! Damaged records are never sent. Requests for them get CORRUPT_MESSAGE, and all other records can be read. In a cluster, the
 //! replica then [steps aside](crate::shard::replicas::aside) and copies the records again.
+
+mod suspects;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,10 +16,10 @@ use crate::base::{MonoMs, Offset, PartitionIndex, TopicId, TopicPartition};
 use crate::io::direct_read::DirectFile;
 use crate::io::files::{remove_file, replace};
 use crate::io::{blocking, random};
-use crate::log::Segment;
 use crate::log::files::{DAMAGED, FileKind, format_damage, parse_damage};
 use crate::log::index::OffsetIndexFile;
 use crate::log::scrub::{Closed, Damage, Place, start_of};
+use crate::log::{OffsetEntry, Segment};
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::open_files::segment_path;
@@ -52,12 +55,12 @@ impl Partitions {
             place: None,
         };
         self.look_again().await;
-        let mut last = self.now().mono;
+        let (mut last, mut bytes) = (self.now().mono, SCRUB_STEP_BYTES);
         loop {
-            match self.rest_ms(last) {
+            match self.rest_ms(last, bytes) {
                 0 => {
                     last = self.now().mono;
-                    next = self.scrub(next).await;
+                    (next, bytes) = self.scrub(next).await;
                 }
                 rest_ms => sleep(Duration::from_millis(rest_ms.min(SCRUB_CHECK_MS_MAX))).await,
             }
@@ -85,8 +88,7 @@ impl Partitions {
 
     /// Checks a segment from its start to a position.
     async fn look_through(self: &Rc<Self>, hosted: &Rc<Hosted>, base: Offset, last: u32) {
-        let found = hosted.closed_segment(base);
-        let found = found.filter(|(it, _)| it.base_offset == base && !hosted.is_swapping());
+        let found = hosted.written_segment(|it, _| it == base);
         let Some((segment, next_base)) = found else {
             return;
         };
@@ -99,8 +101,8 @@ impl Partitions {
         }
     }
 
-    /// The time until the next step. All segments have their turn in `ringlog.scrub.interval.ms`.
-    fn rest_ms(&self, last: MonoMs) -> u64 {
+    /// The time until the next step, after one of `checked` bytes. All segments have their turn in `ringlog.scrub.interval.ms`.
+    fn rest_ms(&self, last: MonoMs, checked: u32) -> u64 {
         let hosted = self.hosted.borrow();
         let sizes = hosted
             .values()
@@ -111,17 +113,17 @@ impl Partitions {
             return SCRUB_CHECK_MS_MAX;
         }
         let step = f64::from(SCRUB_STEP_BYTES);
-        let by_interval = step * config.scrub_interval_ms as f64 / bytes;
+        let by_interval = f64::from(checked) * config.scrub_interval_ms as f64 / bytes;
         let by_rate = step * 1000.0 / config.scrub_max_bytes_per_second as f64;
         let due = last.plus_ms(by_interval.max(by_rate).max(1.0) as i64);
         due.0.saturating_sub(self.now().mono.0)
     }
 
-    /// Checks one part, and returns the next one.
-    async fn scrub(self: &Rc<Self>, next: Next) -> Next {
-        let found = self.closed_from(next);
+    /// Checks one part. Returns the next one, and the number of bytes.
+    async fn scrub(self: &Rc<Self>, next: Next) -> (Next, u32) {
+        let found = self.written_from(next);
         let Some((hosted, segment, next_base)) = found else {
-            return Next {
+            let first = Next {
                 partition: TopicPartition {
                     topic: TopicId::ZERO,
                     partition: PartitionIndex(0),
@@ -129,25 +131,28 @@ impl Partitions {
                 segment: Offset::ZERO,
                 place: None,
             };
+            return (first, SCRUB_STEP_BYTES);
         };
         let is_same = (hosted.id, segment.base_offset) == (next.partition, next.segment);
         let changes = hosted.changes();
         let place = next.place.filter(|(_, then)| is_same && *then == changes);
         let place = place.map_or(start_of(&segment), |(place, _)| place);
         let end = self.scrub_part(&hosted, segment, next_base, place).await;
+        let bytes = end.map_or(0, |end| end.position.saturating_sub(place.position));
         let end = end.filter(|end| end.position < segment.size_bytes);
-        Next {
+        let next = Next {
             partition: hosted.id,
             segment: match end {
                 Some(_) => segment.base_offset,
                 None => segment.base_offset.next(),
             },
             place: end.map(|end| (end, changes)),
-        }
+        };
+        (next, bytes)
     }
 
-    /// The next closed segment, with the base offset of the one after it.
-    fn closed_from(&self, next: Next) -> Option<(Rc<Hosted>, Segment, Offset)> {
+    /// The written part of the next segment, with the offset after it.
+    fn written_from(&self, next: Next) -> Option<(Rc<Hosted>, Segment, Offset)> {
         let hosted = self.hosted.borrow();
         let mut found: Option<(Rc<Hosted>, Segment, Offset)> = None;
         for (id, hosted) in hosted.iter() {
@@ -160,7 +165,7 @@ impl Partitions {
                 true => next.segment,
                 false => Offset::ZERO,
             };
-            if let Some((segment, next_base)) = hosted.closed_segment(from) {
+            if let Some((segment, next_base)) = hosted.written_segment(|base, _| base >= from) {
                 found = Some((hosted.clone(), segment, next_base));
             }
         }
@@ -175,28 +180,30 @@ impl Partitions {
         next_base: Offset,
         from: Place,
     ) -> Option<Place> {
-        let _job = hosted.begin_job()?;
         let changes = hosted.changes();
-        let directory = hosted.directory().to_owned();
-        let path = |kind| segment_path(&directory, segment.base_offset, kind);
-        let (log, index) = (path(FileKind::Log), path(FileKind::Index));
-        let checked = blocking::background(move || {
-            let read = || {
-                let file = DirectFile::open(&log)?;
-                Ok::<_, io::Error>(check_part(&file, segment, next_base, from, || {
-                    positions(&std::fs::read(&index).unwrap_or_default())
-                }))
-            };
-            match read()? {
-                // Only what a second look confirms is damaged.
+        let _job = hosted.begin_job().filter(|_| hosted.is_steady(changes))?;
+        let check = |index: Vec<OffsetEntry>| {
+            hosted.look_at(segment, next_base, move |closed| {
+                check_part(closed, from, &index)
+            })
+        };
+        let mut checked = check(Vec::new()).await;
+        // Only what a second look confirms is damaged.
+        if !matches!(checked, Ok(Part { damage: None, .. })) {
+            checked = check(hosted.index_of(segment.base_offset).await).await;
+        }
+        let part = match checked {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                let damage = Damage::of_whole(&segment, next_base);
                 Part {
-                    damage: Some(_), ..
-                } => read(),
-                sound => Ok(sound),
+                    end: damage.to,
+                    damage: Some(damage),
+                }
             }
-        });
-        let part = checked.await.ok()?;
-        if hosted.changes() != changes || !hosted.has_segment(&segment) {
+            checked => checked.ok()?,
+        };
+        let is_there = hosted.written_segment(|base, _| base == segment.base_offset);
+        if is_there.is_none() || !hosted.is_steady(changes) {
             return None;
         }
         let bytes = part.end.position.saturating_sub(from.position);
@@ -207,6 +214,9 @@ impl Partitions {
         let new = part.damage.filter(|damage| hosted.damages.add(*damage));
         if let Some(damage) = &new {
             self.damage_found(hosted, damage);
+        }
+        if is_less {
+            hosted.compact_again();
         }
         if is_less || new.is_some() {
             hosted.note_damages().await;
@@ -226,38 +236,27 @@ impl Partitions {
     }
 }
 
-/// Checks the next part of a segment, or finds the end of a damaged part. `indexed` are the positions in the segment's index.
-fn check_part(
-    file: &DirectFile,
-    segment: Segment,
-    next_base: Offset,
-    from: Place,
-    indexed: impl FnOnce() -> Vec<u32>,
-) -> Part {
-    let closed = Closed {
-        file,
-        segment,
-        next_base,
-    };
+/// Checks the next part of a segment, or finds the end of a damaged part with the segment's index.
+fn check_part(closed: &Closed<'_, DirectFile>, from: Place, index: &[OffsetEntry]) -> Part {
     let end = closed.intact_from(from, SCRUB_STEP_BYTES);
     let part = from.position.saturating_add(SCRUB_STEP_BYTES);
-    if end.position >= part.min(segment.size_bytes) {
+    if end.position >= part.min(closed.segment.size_bytes) {
         return Part { end, damage: None };
     }
-    let damage = closed.damage_at(end, indexed().into_iter());
+    let damage = closed.damage_at(end, index.iter().map(|entry| entry.position));
     Part {
         end: damage.to,
         damage: Some(damage),
     }
 }
 
-/// The positions in an index file, as far as it can be read.
-fn positions(index: &[u8]) -> Vec<u32> {
+/// The entries of an index file, as far as it can be read.
+fn entries(index: &[u8]) -> Vec<OffsetEntry> {
     let Ok(index) = OffsetIndexFile::new(index, index.len() as u64, Offset::ZERO) else {
         return Vec::new();
     };
     let entries = (0..index.entries()).map_while(|at| index.entry(at).ok());
-    entries.map(|entry| entry.position).collect()
+    entries.collect()
 }
 
 impl Hosted {
@@ -281,18 +280,59 @@ impl Hosted {
         }
     }
 
-    /// The first segment from an offset on that is complete on the disk, and the base offset of the next one.
-    fn closed_segment(&self, from: Offset) -> Option<(Segment, Offset)> {
-        let state = self.state.borrow();
-        let segments = state.log().segments();
-        let mut pairs = segments.zip(state.log().segments().skip(1));
-        let found = pairs.find(|(segment, _)| segment.base_offset >= from);
-        let found = found.filter(|(it, _)| !state.writes().is_unsealed(it.base_offset));
-        found.map(|(segment, next)| (*segment, next.base_offset))
+    /// True if its files are those of the log in memory, and have had no [changes](Hosted::changes) since.
+    fn is_steady(&self, changes: u32) -> bool {
+        let is_changing = self.is_swapping() || self.state.borrow().is_truncating();
+        self.changes() == changes && !is_changing && !self.is_closed()
     }
 
-    fn has_segment(&self, segment: &Segment) -> bool {
-        let found = self.closed_segment(segment.base_offset);
-        found.is_some_and(|(found, _)| found.base_offset == segment.base_offset)
+    /// The first segment that is wanted, as far as it is on the disk, and the offset after that part. `is_wanted` gets its base
+    /// offset and that one.
+    fn written_segment(
+        &self,
+        is_wanted: impl Fn(Offset, Offset) -> bool,
+    ) -> Option<(Segment, Offset)> {
+        let state = self.state.borrow();
+        let (log, writes) = (state.log(), state.writes());
+        let (open, size_bytes) = writes.written_place();
+        let pairs = log.segments().zip(log.segments().skip(1));
+        let sealed = pairs.take_while(|(it, _)| !writes.is_unsealed(it.base_offset));
+        let sealed = sealed.map(|(it, next)| (*it, next.base_offset));
+        let begun = log
+            .segments()
+            .filter(|it| it.base_offset == open && size_bytes > 0);
+        let begun = begun.map(|it| (Segment { size_bytes, ..*it }, writes.written_offset()));
+        let mut all = sealed.chain(begun);
+        all.find(|(it, next)| is_wanted(it.base_offset, *next))
+    }
+
+    /// The offset index of a segment. It is empty if it cannot be read.
+    async fn index_of(&self, base: Offset) -> Vec<OffsetEntry> {
+        if self.end().0 == base {
+            let state = self.state.borrow();
+            return state.log().active().index.offset_entries().to_vec();
+        }
+        let path = segment_path(&self.directory(), base, FileKind::Index);
+        let read = blocking::background(move || Ok(entries(&std::fs::read(path)?)));
+        read.await.unwrap_or_default()
+    }
+
+    /// Reads a segment from the disk itself, on the thread with the lowest priority.
+    async fn look_at<T: Send + 'static>(
+        &self,
+        segment: Segment,
+        next_base: Offset,
+        look: impl FnOnce(&Closed<'_, DirectFile>) -> T + Send + 'static,
+    ) -> io::Result<T> {
+        let path = segment_path(&self.directory(), segment.base_offset, FileKind::Log);
+        let read = move || {
+            let file = &DirectFile::open(&path)?;
+            Ok(look(&Closed {
+                file,
+                segment,
+                next_base,
+            }))
+        };
+        blocking::background(read).await
     }
 }

@@ -21,7 +21,9 @@ use crate::log::index;
 use crate::log::locate::{Extent, LocateError, Scan};
 use crate::log::transactions::{decode_aborted, encode_aborted, marker_bytes};
 use crate::log::write_plan::IoFailed;
-use crate::log::{Producers, Remains, Segment, SparseIndex, Truncation, remaining_part};
+use crate::log::{
+    ActiveSegment, Producers, Remains, Segment, SparseIndex, Truncation, remaining_part,
+};
 use crate::partition::{Effects, Truncate};
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::apply::SPACE_RETRY;
@@ -41,12 +43,19 @@ impl Partitions {
     pub(super) fn truncate(self: &Rc<Self>, hosted: &Rc<Hosted>, truncate: Truncate) {
         let (partitions, hosted) = (self.clone(), hosted.clone());
         self.spawn(async move {
+            let keeps_records = truncate.op.segment.is_some();
+            let mut was_damaged = false;
             let result = match partitions.truncated(&hosted, truncate).await {
                 Ok(truncated) => {
                     partitions.files.forget_partition(hosted.id);
                     let active = &truncated.remains.active.segment;
                     hosted.restart_tail(active, &truncated.tail_page);
                     hosted.may_have_removed.set(true);
+                    was_damaged = hosted.damages.forget_from(match keeps_records {
+                        true => truncated.remains.end,
+                        false => Offset::ZERO,
+                    });
+                    hosted.compact_again();
                     Ok(truncated.remains)
                 }
                 // It was deleted while it waited for space, so the disk has not failed.
@@ -70,6 +79,9 @@ impl Partitions {
             partitions.recovery_point_moved(&hosted);
             partitions.apply(&hosted, &mut effects);
             partitions.apply_acks();
+            if was_damaged {
+                hosted.note_damages().await;
+            }
         });
     }
 
@@ -200,6 +212,7 @@ fn truncate_files(
     }
     forget_aborted(directory, newest.base_offset, remains.end)?;
     if truncate.is_committed && op.segment.is_some() {
+        create_segment(directory, newest.base_offset)?; // It may be a lost one.
         let copy = Draft::copy(&path, size_bytes)?;
         copy.sync()?;
         copy.put_in_place()?;
@@ -280,10 +293,16 @@ fn remaining(
     op: &Truncation,
     segment: &Segment,
 ) -> Result<Remains, LocateError> {
-    let file = SegmentFile::open(&segment_path(directory, segment.base_offset, FileKind::Log))?;
-    let index = op.index.clone();
-    let index = index.unwrap_or_else(|| stored_index(directory, segment).unwrap_or_default());
-    let (active, end) = remaining_part(&file, segment, &index, op.target, &op.config)?;
+    let base = segment.base_offset;
+    // A lost segment has no file.
+    let (active, end) = if op.target == base || segment.size_bytes == 0 {
+        (ActiveSegment::empty(base, segment.last_modified), base)
+    } else {
+        let file = SegmentFile::open(&segment_path(directory, base, FileKind::Log))?;
+        let index = op.index.clone();
+        let index = index.unwrap_or_else(|| stored_index(directory, segment).unwrap_or_default());
+        remaining_part(&file, segment, &index, op.target, &op.config)?
+    };
     let producers = match op.loses_producers {
         true => Some(producers_at(directory, names, &active.segment, end)?),
         false => None,

@@ -25,6 +25,7 @@ use crate::shard::Shard;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::truncation::delete_removed;
+use crate::shard::replicas::repair::Turns;
 use crate::shard::timer::{TaskBell, sleep};
 
 /// The replicas with a full disk or damaged records, until they are well again.
@@ -34,16 +35,19 @@ pub struct Asides {
     /// The incomplete replicas that were outside of the ISR at the start.
     outsiders: RefCell<BTreeSet<TopicPartition>>,
     bell: TaskBell,
+    pub(super) repairs: Turns,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Step {
     /// Copy nothing until the next step. Otherwise the leader would soon propose this replica for the ISR again.
     Rest,
+    /// Copy again, because the damaged records are replaced or deleted.
+    Resume,
     Leave,
     /// Report that the replica is incomplete, or is about to be.
     Mark,
-    /// Remove the damaged records, and copy them again.
+    /// Take the next step of the [repair](super::repair).
     Repair,
     Return,
     Wait,
@@ -58,6 +62,7 @@ struct Watched {
     is_aside: bool,
     /// Its disk has room, and its records are intact.
     is_fit: bool,
+    /// Its records are damaged or outdated.
     is_damaged: bool,
     is_incomplete: bool,
     /// Its log is online, and does not end at offset 0.
@@ -74,6 +79,13 @@ fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
     let (follows, is_in_sync) = (info.is_led_by_another(me), info.isr.contains(&me));
     let may_repair = watched.is_damaged && watched.is_aside && follows && !is_in_sync;
     if watched.is_incomplete || may_repair {
+        match (watched.is_damaged, watched.is_resting) {
+            (false, true) => return Step::Resume,
+            (true, false) if follows => return Step::Rest,
+            // It has joined before the damage was known. Another report takes it out of the ISR.
+            (true, true) if follows && is_in_sync => return Step::Mark,
+            _ => {}
+        }
         // The mark leaves a replica in the ISR only as its last member, and then nobody leads. So a member with records has
         // copied them and joined again, even if its leader has failed since. So has a member that was outside.
         let has_joined =
@@ -121,7 +133,7 @@ impl Partitions {
         let mut reports: BTreeMap<TopicId, Vec<Rc<Hosted>>> = BTreeMap::new();
         for hosted in watched {
             let has_space = !hosted.state.borrow().writes().is_out_of_space();
-            let is_well = has_space && hosted.damages.first().is_none();
+            let is_well = has_space && hosted.redo().is_none();
             let is_fit = match is_well && hosted.is_aside.get() {
                 true => has_room(&hosted.log_dir(), &mut rooms).await,
                 false => is_well,
@@ -133,7 +145,7 @@ impl Partitions {
                 is_resting: hosted.is_resting.get(),
                 is_aside: hosted.is_aside.get(),
                 is_fit,
-                is_damaged: hosted.damages.first().is_some(),
+                is_damaged: hosted.redo().is_some(),
                 is_incomplete: self.log_dirs.incomplete().contains(&hosted.id),
                 has_records: has_records(&hosted),
                 was_outside: self.asides.outsiders.borrow().contains(&hosted.id),
@@ -148,14 +160,14 @@ impl Partitions {
                 Step::Leave => LOST,
                 Step::Mark => INCOMPLETE,
                 Step::Repair => {
-                    self.log_dirs.incomplete().insert(hosted.id);
-                    hosted.copy_again(self).await;
-                    hosted.is_resting.set(false);
+                    if let Some(info) = info {
+                        self.repair(&hosted, info.leader).await;
+                    }
                     continue;
                 }
                 Step::Return => hosted.log_dir().id,
-                Step::Rest => {
-                    hosted.is_resting.set(true);
+                step @ (Step::Rest | Step::Resume) => {
+                    hosted.is_resting.set(step == Step::Rest);
                     continue;
                 }
                 Step::Wait => continue,
@@ -183,6 +195,7 @@ pub async fn run_asides(shard: Rc<Shard>) {
             asides.outsiders.borrow_mut().insert(hosted.id);
         }
         hosted.is_aside.set(true);
+        hosted.is_resting.set(hosted.redo().is_some());
         shard.partitions.note_unfit(&hosted);
     }
     loop {
@@ -237,6 +250,7 @@ impl Shard {
 
 impl Partitions {
     async fn returned(&self, hosted: &Rc<Hosted>) {
+        hosted.repair.end();
         hosted.is_aside.set(false);
         hosted.is_resting.set(false);
         let was_incomplete = self.log_dirs.incomplete().remove(&hosted.id);
@@ -357,11 +371,28 @@ mod tests {
             is_incomplete: false,
             ..copying
         };
+        let lacking = Watched {
+            is_incomplete: true,
+            ..damaged
+        };
+        let unaware = Watched {
+            is_resting: false,
+            ..lacking
+        };
+        let patched = Watched {
+            is_resting: true,
+            ..copying
+        };
         // The leader, the ISR, which of the two replicas are marked, and the state of this one.
         for (leader, isr, marked, watched, expected) in [
             (2, &[2][..], [false, false], damaged, Step::Mark),
             (2, &[2], [true, false], damaged, Step::Repair),
             (-1, &[2], [true, false], damaged, Step::Return),
+            (2, &[1, 2], [true, false], unaware, Step::Rest),
+            (2, &[1, 2], [true, false], lacking, Step::Mark),
+            (2, &[2], [true, false], lacking, Step::Repair),
+            (-1, &[2], [true, false], lacking, Step::Wait),
+            (2, &[2], [true, false], patched, Step::Resume),
             (-1, &[1], [false, false], empty, Step::Mark),
             (-1, &[1], [true, false], empty, Step::Wait),
             (2, &[2], [true, false], copying, Step::Wait),

@@ -3,6 +3,8 @@
 use std::rc::Rc;
 
 use crate::base::Offset;
+use crate::base::TimestampMs;
+use crate::base::defects::{Defect, has};
 use crate::log::EpochEnd;
 use crate::partition::{AppendError, Effects, Partition};
 use crate::protocol::ErrorCode;
@@ -11,6 +13,7 @@ use crate::shard::calls::oneshot::{Receiver, oneshot};
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::append::AckSink;
 use crate::shard::partitions::hosted::Hosted;
+use crate::shard::replicas::repair::Redo;
 
 /// The response of a leader for one partition.
 pub struct FetchedRecords<'a> {
@@ -34,6 +37,9 @@ impl Hosted {
         if self.state.borrow().is_accepted_unseen(fetched.log_start) {
             self.begin_anew(partitions, fetched.log_start);
             records = &[]; // The next fetch brings them again.
+        } else if self.is_outdated_by(partitions, fetched) {
+            partitions.note_outdated(self);
+            records = &[];
         }
         for batch in Batches::new(records) {
             copied = match batch {
@@ -53,12 +59,34 @@ impl Hosted {
         state.when_safe(token, &mut effects);
         if state.log().log_end_offset() >= fetched.high_watermark {
             self.is_refilling.set(false);
+            self.repair.copying_whole.set(None);
         }
         drop(state);
         self.count_unwritten(partitions);
         partitions.mark_dirty(self);
         partitions.apply(self, &mut effects);
         copied.map(|()| receiver)
+    }
+
+    /// True if the leader may have compacted away deletions of records in this log, so that it must be copied whole.
+    fn is_outdated_by(&self, partitions: &Partitions, fetched: &FetchedRecords<'_>) -> bool {
+        let state = self.state.borrow();
+        let (log, config) = (state.log(), state.log().config());
+        if !config.cleanup_compact || has(Defect::AbsenceKeepsPrefix) {
+            return false;
+        }
+        let now = partitions.now();
+        let retention_ms = self.topic.borrow().config.delete_retention_ms;
+        // A copy from the start has old records and gaps, too. It goes on however long it takes, or it might never end.
+        let pause_ms = retention_ms.max(config.replica_lag_ms_max);
+        let last = self.repair.copying_whole.get();
+        let is_whole = log.log_start_offset() == log.log_end_offset()
+            || last.is_some_and(|last| now.mono <= last.plus_ms(pause_ms));
+        self.repair.copying_whole.set(is_whole.then_some(now.mono));
+        let kept_since = TimestampMs(now.wall.0.saturating_sub(retention_ms));
+        !is_whole
+            && log.may_miss_deletions(fetched.records, fetched.high_watermark, kept_since)
+            && partitions.image().names_directories()
     }
 
     fn copy_batch(
@@ -80,7 +108,19 @@ impl Hosted {
     }
 
     /// Removes the records that the leader does not have. The partition does not fetch until that is done.
-    pub fn cut_to_leader(self: &Rc<Self>, partitions: &Rc<Partitions>, end: EpochEnd) {
+    pub fn cut_to_leader(
+        self: &Rc<Self>,
+        partitions: &Rc<Partitions>,
+        end: EpochEnd,
+        leader_start: Offset,
+    ) {
+        if self
+            .state
+            .borrow()
+            .shares_nothing(end.end_offset, leader_start)
+        {
+            return self.begin_anew(partitions, leader_start);
+        }
         tracing::info!(
             partition = %self.name(), epoch = end.epoch.get(), end = end.end_offset.get(),
             "removing records that the leader does not have"
@@ -108,22 +148,19 @@ impl Hosted {
         self.cut(partitions, |state, effects| state.truncate(offset, effects));
     }
 
-    /// Removes damaged records with all that follow, so that they are copied again.
-    pub async fn copy_again(self: &Rc<Self>, partitions: &Rc<Partitions>) {
-        let Some(first) = self.damages.first() else {
-            return;
-        };
-        let is_busy = |state: &Partition| state.leads() || state.is_truncating();
-        if is_busy(&self.state.borrow()) {
-            return;
-        }
+    /// Removes records for a repair, so that they are copied again. Their segments stay under other names until then.
+    pub(super) async fn copy_again(self: &Rc<Self>, partitions: &Rc<Partitions>, part: Redo) {
+        let from = part.start(self);
         tracing::warn!(
-            partition = %self.name(), offset = first.get(),
-            "the records from this offset on are copied again, because some are damaged"
+            partition = %self.name(), offset = from.get(),
+            "the records from this offset on are copied again, because some are damaged or outdated"
         );
-        self.damages.clear();
+        self.damages.forget_from(Offset::ZERO);
         self.is_refilling.set(true);
-        self.cut(partitions, |state, effects| state.truncate(first, effects));
+        self.cut(partitions, |state, effects| match part {
+            Redo::Whole => state.begin_anew(from, effects),
+            Redo::From(_) => state.truncate(from, effects),
+        });
         self.note_damages().await;
     }
 

@@ -15,6 +15,7 @@ use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset, TopicPartition};
 use crate::io::executor::yield_to_io;
 use crate::kraft::follower_fetch_version;
 use crate::log::EpochEnd;
+use crate::metadata::ClusterImage;
 use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::{
@@ -22,6 +23,7 @@ use crate::protocol::messages::fetch::{
 };
 use crate::protocol::records::BatchView;
 use crate::quota::Copies;
+use crate::replication::last_epoch;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::replicas::copy::FetchedRecords;
@@ -327,22 +329,41 @@ fn request(
     asked: &[Asked],
 ) -> FetchRequest<'static> {
     let image = partitions.image();
-    let me = image.settings().node_id.get();
-    let limits = image.settings().follower_limits();
     let wanted = asked.iter().map(|asked| {
-        let state = asked.hosted.state.borrow();
-        let partition = FetchPartition {
-            partition: asked.id.partition.get(),
-            current_leader_epoch: asked.epoch.get(),
-            fetch_offset: asked.offset.get(),
-            last_fetched_epoch: state.last_epoch().map_or(-1, |epoch| epoch.get()),
-            log_start_offset: state.log().log_start_offset().get(),
-            partition_max_bytes: limits.partition_bytes_max,
-            ..FetchPartition::default()
-        };
+        let partition = wanted_from(&image, &asked.hosted, asked.epoch, asked.offset);
         (asked.id.topic, partition)
     });
-    let wanted = wanted.collect();
+    follower_request(&image, version, session.request(wanted.collect()))
+}
+
+/// A partition in a request, for the records from an offset on.
+pub(super) fn wanted_from(
+    image: &ClusterImage,
+    hosted: &Hosted,
+    epoch: LeaderEpoch,
+    offset: Offset,
+) -> FetchPartition {
+    let state = hosted.state.borrow();
+    let last_epoch = last_epoch(state.log().epochs(), offset);
+    FetchPartition {
+        partition: hosted.id.partition.get(),
+        current_leader_epoch: epoch.get(),
+        fetch_offset: offset.get(),
+        last_fetched_epoch: last_epoch.map_or(-1, |epoch| epoch.get()),
+        log_start_offset: state.log().log_start_offset().get(),
+        partition_max_bytes: image.settings().follower_limits().partition_bytes_max,
+        ..FetchPartition::default()
+    }
+}
+
+/// Adds this broker's id and limits to a request.
+pub(super) fn follower_request(
+    image: &ClusterImage,
+    version: i16,
+    request: FetchRequest<'static>,
+) -> FetchRequest<'static> {
+    let me = image.settings().node_id.get();
+    let limits = image.settings().follower_limits();
     let (replica_id, replica_state) = match version >= 15 {
         true => {
             let state = ReplicaState {
@@ -359,7 +380,7 @@ fn request(
         min_bytes: 1,
         max_bytes: limits.bytes_max,
         max_wait_ms: limits.wait_ms_max,
-        ..session.request(wanted)
+        ..request
     }
 }
 
@@ -414,7 +435,8 @@ impl Asked {
                 epoch: LeaderEpoch(data.diverging_epoch.epoch),
                 end_offset: Offset(data.diverging_epoch.end_offset),
             };
-            self.hosted.cut_to_leader(partitions, end);
+            self.hosted
+                .cut_to_leader(partitions, end, Offset(data.log_start_offset));
             return Ok(None);
         }
         let fetched = FetchedRecords {

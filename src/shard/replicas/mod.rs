@@ -9,6 +9,7 @@
 //! | what a follower need not repeat in its fetches | [`session`] |
 //! | limits for copying | [`throttle`] |
 //! | what a replica does while its disk is full | [`aside`] |
+//! | how it replaces damaged or outdated records | [`repair`] |
 //!
 //! The rules are in [`replication`](crate::replication).
 
@@ -19,5 +20,6 @@ pub mod isr;
 pub mod link;
 pub mod links;
 mod offsets;
+pub mod repair;
 mod session;
 mod throttle;

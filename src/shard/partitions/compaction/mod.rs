@@ -13,6 +13,7 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use crate::base::defects::{Defect, has};
 use crate::base::limits::{
     COMPACTION_CHECK_MS_MAX, COMPACTION_KEYS_BYTES_MIN, COMPACTION_PAUSE_MS_MIN,
     COMPACTION_RETRY_MS_MAX, COMPACTION_SMALL_STEP_BYTES, COMPACTION_STEP_BYTES,
@@ -236,14 +237,15 @@ impl Partitions {
         blocking::run(move || log_dir.checkpoints.note_compacted(&topic, partition, end)).await
     }
 
-    fn compaction_failed(&self, hosted: &Hosted, error: &PassError) {
+    fn compaction_failed(self: &Rc<Self>, hosted: &Rc<Hosted>, error: &PassError) {
         let is_passing = matches!(error, PassError::Io(error) if is_shortage(error));
         if !is_passing {
             hosted.is_uncleanable.set(true);
             tracing::error!(
                 partition = %hosted.name(), %error,
-                "cannot compact a log: it keeps growing until its files are repaired and the broker restarts"
+                "cannot compact a log: it keeps growing until the damaged records are repaired or deleted, or the broker restarts"
             );
+            self.suspect(hosted, Offset::ZERO, u64::MAX);
         } else if !self.compactions.lacks_space.replace(true) {
             tracing::warn!(
                 partition = %hosted.name(), %error,
@@ -382,6 +384,15 @@ impl Partitions {
                 }
                 done => return done,
             }
+        }
+    }
+}
+
+impl Hosted {
+    /// Records that may have stopped its compaction are repaired or gone.
+    pub fn compact_again(&self) {
+        if !has(Defect::RepairedStaysUncleanable) {
+            self.is_uncleanable.set(false);
         }
     }
 }

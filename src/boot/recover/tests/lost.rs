@@ -1,0 +1,82 @@
+//! Logs that lack the file of a segment.
+
+use super::*;
+
+/// The segments 0, 100, 200 and 300, without one `.log`.
+fn without(base: i64) -> Bench {
+    let bench = Bench::new();
+    for base in [0, 100, 200, 300] {
+        bench.write(base, FileKind::Log, &batches(base, base + 100));
+    }
+    for base in [0, 100, 200] {
+        bench.seal(base, base + 100);
+    }
+    bench.sync_up_to(400);
+    fs::remove_file(bench.path(base, FileKind::Log)).unwrap();
+    bench
+}
+
+/// The log start offset, and the ranges of damaged offsets.
+fn found(job: &Job) -> (i64, Vec<(i64, i64)>) {
+    let Ok(Found::Partition(log, tail)) = partition::recover(job, NOW) else {
+        panic!("no log")
+    };
+    log.invariants();
+    let damages = tail.damages.iter();
+    let damages = damages.map(|it| (it.from.offset.0, it.to.offset.0));
+    (log.log_start_offset().0, damages.collect())
+}
+
+#[test]
+fn a_missing_segment_is_damage_at_every_start() {
+    for (base, has_others, is_compacted, expected) in [
+        (100, false, false, (0, vec![(100, 200)])),
+        (100, true, true, (0, vec![(100, 200)])),
+        (200, true, false, (0, vec![(200, 300)])),
+        (0, true, false, (0, vec![(0, 100)])),
+        (0, false, false, (100, vec![])),
+    ] {
+        let mut bench = without(base);
+        bench.config.cleanup_compact = is_compacted;
+        let job = Job {
+            has_others,
+            ..bench.job(None)
+        };
+        for _ in 0..2 {
+            assert_eq!(found(&job), expected, "{base} {has_others}");
+        }
+    }
+}
+
+#[test]
+fn a_segment_that_was_deleted_on_purpose_is_no_loss() {
+    let among_others = |bench: &Bench| Job {
+        has_others: true,
+        ..bench.job(None)
+    };
+    // A crash has interrupted retention.
+    let bench = without(0);
+    let renamed = bench.path(0, FileKind::Log).with_extension("log.deleted");
+    fs::write(renamed, "").unwrap();
+    for _ in 0..2 {
+        assert_eq!(found(&among_others(&bench)), (100, vec![]));
+    }
+    // DeleteRecords has removed its records.
+    let bench = without(0);
+    let job = Job {
+        log_start: Offset(150),
+        ..among_others(&bench)
+    };
+    assert_eq!(found(&job), (150, vec![]));
+    // A compaction has joined it to the segment before it.
+    let bench = without(100);
+    bench.write(0, FileKind::Log, &batches(0, 200));
+    assert_eq!(found(&among_others(&bench)), (0, vec![]));
+    assert!(!bench.path(100, FileKind::Index).exists());
+    // The operator has accepted the loss.
+    let bench = without(100);
+    for kind in [FileKind::Index, FileKind::TimeIndex] {
+        fs::remove_file(bench.path(100, kind)).unwrap();
+    }
+    assert_eq!(found(&among_others(&bench)), (0, vec![]));
+}

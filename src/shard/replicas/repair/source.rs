@@ -1,0 +1,190 @@
+//! Reads the records for a repair from the leader, on a connection of its own.
+
+use std::io;
+use std::ops::Range;
+use std::path::Path;
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::Redo;
+use crate::base::limits::{FOLLOWER_RETRY_MS, REPAIR_STUCK_MS};
+use crate::base::{LeaderEpoch, Offset};
+use crate::io::blocking;
+use crate::io::executor::yield_to_io;
+use crate::io::files::remove_file;
+use crate::io::fs::WriteFile;
+use crate::kraft::follower_fetch_version;
+use crate::log::files::FileKind;
+use crate::log::scrub::Damage;
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::fetch::{FetchRequest, FetchResponse, FetchTopic};
+use crate::protocol::records::{BatchView, Batches};
+use crate::quota::Copies;
+use crate::shard::partitions::Partitions;
+use crate::shard::partitions::hosted::Hosted;
+use crate::shard::partitions::open_files::segment_path;
+use crate::shard::replicas::fetcher::{follower_request, wanted_from};
+use crate::shard::replicas::link::{Answer, Link};
+use crate::shard::timer::sleep;
+
+/// The leader's log, as a replica reads it for a repair.
+pub struct Source<'a> {
+    pub partitions: &'a Rc<Partitions>,
+    pub hosted: &'a Rc<Hosted>,
+    pub link: Link,
+    pub epoch: LeaderEpoch,
+}
+
+impl Source<'_> {
+    /// Replaces the damaged parts where that is possible. If the log must still be copied again, this reads the leader's records
+    /// for it, and returns that part.
+    pub async fn patch_or_prove(&mut self) -> io::Result<Option<Redo>> {
+        let hosted = self.hosted;
+        if hosted.redo() != Some(Redo::Whole) {
+            for damage in hosted.damages.get() {
+                self.patch(damage).await?;
+            }
+        }
+        let Some(redo) = hosted.redo() else {
+            return Ok(None);
+        };
+        let from = redo.start(hosted).max(Redo::Whole.start(hosted));
+        self.read(from..hosted.end().1, |_| {}).await?;
+        Ok(Some(redo))
+    }
+
+    /// Writes the leader's batches over a damaged part, if they are the ones that were there.
+    async fn patch(&mut self, damage: Damage) -> io::Result<()> {
+        let (hosted, Damage { from, to, .. }) = (self.hosted, damage);
+        if !hosted.can_patch(&damage) || from.offset.get() < hosted.log_start() {
+            return Ok(());
+        }
+        let (changes, len) = (hosted.changes(), (to.position - from.position) as usize);
+        let (mut bytes, mut end, mut fits) = (Vec::new(), from.offset, true);
+        let take = |batch: &BatchView<'_>| {
+            // Batches with the same offset and epoch are equal on all replicas.
+            let header = batch.header();
+            let epoch = hosted.state.borrow().log().epochs().epoch_for(end);
+            fits &= (header.base_offset, Some(header.leader_epoch)) == (end, epoch)
+                && bytes.len() + batch.bytes().len() <= len;
+            if fits {
+                bytes.extend_from_slice(batch.bytes());
+                end = header.next_offset();
+            }
+        };
+        self.read(from.offset..to.offset, take).await?;
+        let fits = (bytes.len(), end) == (len, to.offset) && hosted.changes() == changes;
+        let Some(job) = hosted.begin_job().filter(|_| fits) else {
+            return Ok(());
+        };
+        let path = segment_path(&hosted.directory(), damage.segment, FileKind::Log);
+        let written = blocking::run(move || overwrite(&path, &bytes, from.position)).await;
+        drop(job);
+        if let Err(error) = written {
+            // The disk may refuse these sectors. A copy gets others.
+            tracing::debug!(%error, "cannot replace damaged records in their file");
+            return Ok(());
+        }
+        tracing::warn!(
+            partition = %hosted.name(), from_offset = %from.offset, to_offset = %to.offset,
+            "replaced damaged records with those of the leader"
+        );
+        self.partitions
+            .check_records(hosted, from.offset, len as u64)
+            .await;
+        Ok(())
+    }
+
+    /// Passes the leader's batches with these offsets to `take`, as far as they are committed. Fails if one is damaged.
+    async fn read(
+        &mut self,
+        offsets: Range<Offset>,
+        mut take: impl FnMut(&BatchView<'_>),
+    ) -> io::Result<()> {
+        let (mut at, mut end, mut stuck) = (offsets.start, offsets.end, None);
+        while at < end {
+            let answer = self.fetch(at).await?;
+            let response: FetchResponse<'_> = answer.read()?;
+            let mut all = response.responses.iter().flat_map(|it| &it.partitions);
+            let data = all.next();
+            let Some(data) = data.filter(|data| data.error_code == 0) else {
+                let error = data.map_or(response.error_code, |data| data.error_code);
+                let error = ErrorCode::from_code(error).unwrap_or(ErrorCode::UnknownServerError);
+                return Err(io::Error::other(format!(
+                    "it answers {error} at offset {at}"
+                )));
+            };
+            if data.diverging_epoch.epoch >= 0 {
+                break; // The later records of this log are not committed.
+            }
+            // After its start, a leader may not know yet what is committed.
+            let own = self.hosted.state.borrow().high_watermark();
+            end = end.min(own.max(Offset(data.high_watermark)));
+            let records = data.records.map_or(&[][..], |records| records.inline());
+            let (partitions, asked) = (self.partitions, at);
+            partitions.count_copied(self.hosted, Copies::FromLeaders, records.len() as u64);
+            for batch in Batches::new(records).flatten() {
+                if at >= end || batch.verify_checksum().is_err() {
+                    break;
+                }
+                take(&batch);
+                at = at.max(batch.header().next_offset());
+            }
+            if at > asked {
+                stuck = None;
+                yield_to_io().await;
+                continue;
+            }
+            // A response without records comes from a quota.
+            let now = partitions.now().mono;
+            if !records.is_empty() && now > stuck.get_or_insert(now).plus_ms(REPAIR_STUCK_MS) {
+                return Err(io::Error::other(format!(
+                    "its batch at offset {at} is damaged"
+                )));
+            }
+            sleep(Duration::from_millis(FOLLOWER_RETRY_MS)).await;
+        }
+        Ok(())
+    }
+
+    /// Fetches as a follower, without a session.
+    async fn fetch(&mut self, offset: Offset) -> io::Result<Answer> {
+        let (partitions, hosted) = (self.partitions, self.hosted);
+        let me = partitions.config().node_id;
+        loop {
+            if hosted.is_closed() || hosted.state.borrow().leader_epoch() != self.epoch {
+                return Err(io::Error::other("it no longer leads this replica"));
+            }
+            if !partitions.is_held_up(hosted, Copies::FromLeaders, me) {
+                break;
+            }
+            sleep(Duration::from_millis(FOLLOWER_RETRY_MS)).await;
+        }
+        let image = partitions.image();
+        let version = follower_fetch_version(image.metadata_version());
+        let topic = FetchTopic {
+            topic_id: hosted.id.topic,
+            partitions: vec![wanted_from(&image, hosted, self.epoch, offset)],
+            ..FetchTopic::default()
+        };
+        let request = FetchRequest {
+            session_epoch: -1,
+            topics: vec![topic],
+            ..FetchRequest::default()
+        };
+        let request = follower_request(&image, version, request);
+        self.link.call(version, &request).await
+    }
+}
+
+/// Replaces bytes of a segment, durably.
+fn overwrite(path: &Path, bytes: &[u8], position: u32) -> io::Result<()> {
+    let file = WriteFile::open(path)?;
+    if file.len_bytes()? == 0 {
+        // The segment was lost or deleted, and this is a new file.
+        remove_file(path)?;
+        return Err(io::ErrorKind::NotFound.into());
+    }
+    file.write_all_at(bytes, position.into())?;
+    file.sync_all()
+}
