@@ -220,6 +220,15 @@ const COUNTERS: &[Row] = &[
     }),
 ];
 
+/// The names under which an earlier release served a metric. Dashboards use them, so both names are on the page.
+const FORMER_NAMES: &[(&str, &str)] = &[
+    ("ringlog_partitions_offline", "ringlog_poisoned_partitions"),
+    ("ringlog_record_cache_bytes", "ringlog_tail_bytes"),
+    ("ringlog_fetch_memory_bytes", "ringlog_fetch_tail_bytes"),
+    ("ringlog_requests_forwarded", "ringlog_hops"),
+    ("ringlog_thread_messages", "ringlog_mesh_messages"),
+];
+
 pub fn page(
     shards: &Arc<[ShardMetrics]>,
     findings: Arc<Findings>,
@@ -313,10 +322,13 @@ impl Cells {
         kind: MetricType,
         value: impl Fn(&ShardMetrics) -> M,
     ) -> fmt::Result {
-        let mut family = encoder.encode_descriptor(name, help, None, kind)?;
-        for (index, shard) in self.0.iter().enumerate() {
-            let labels = [("shard", index.to_string())];
-            value(shard).encode(family.encode_family(&labels)?)?;
+        let former = FORMER_NAMES.iter().filter(|(today, _)| *today == name);
+        for name in former.map(|(_, former)| *former).chain([name]) {
+            let mut family = encoder.encode_descriptor(name, help, None, kind)?;
+            for (index, shard) in self.0.iter().enumerate() {
+                let labels = [("shard", index.to_string())];
+                value(shard).encode(family.encode_family(&labels)?)?;
+            }
         }
         Ok(())
     }
@@ -382,6 +394,7 @@ mod tests {
             Arc::from([ShardMetrics::default(), ShardMetrics::default()]);
         shards[1].connections.set(7);
         shards[0].fetch_sendfile_bytes.add(100);
+        shards[1].hops.add(3);
         shards[0].count_request(ApiKey::Produce, 3);
         shards[0].count_request(ApiKey::Produce, 13);
         for (shard, us) in [(0, 1000), (1, 1001), (1, 99_000_000)] {
@@ -397,6 +410,8 @@ mod tests {
             "ringlog_connections{shard=\"1\"} 7",
             "ringlog_connections{shard=\"0\"} 0",
             "ringlog_fetch_sendfile_bytes_total{shard=\"0\"} 100",
+            "ringlog_requests_forwarded_total{shard=\"1\"} 3",
+            "ringlog_hops_total{shard=\"1\"} 3",
             "ringlog_requests_total{shard=\"0\",api=\"Produce\"} 2",
             "ringlog_throttled_total{shard=\"1\",quota=\"consumer_byte_rate\"} 1",
             "ringlog_throttle_seconds_total{shard=\"1\",quota=\"consumer_byte_rate\"} 0.25",
