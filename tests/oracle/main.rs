@@ -20,7 +20,7 @@ use std::time::Instant;
 
 use common::broker::Kind;
 use common::{Broker, Options, announce, deps};
-use pair::Pair;
+use pair::{NEVER_MS, Pair};
 
 /// The authorizer of both brokers, when they have one.
 const AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
@@ -35,7 +35,7 @@ fn ringlog_answers_as_apache_kafka_does() {
     }
     let subject = Kind::under_test();
     let only = std::env::var("ORACLE_ONLY").unwrap_or_default();
-    let options = Options::quick_groups()
+    let options = without_timers(Options::quick_groups())
         .set("node.id", 1)
         .set("num.partitions", 3)
         .set(
@@ -57,6 +57,23 @@ fn ringlog_answers_as_apache_kafka_does() {
     let logged_in = compare(subject, with_logins, scenarios::WITH_LOGINS, &only);
     let all = [open, controlled, logged_in].concat();
     report::judge(&all, subject, only.is_empty());
+}
+
+/// No member or lock expires, and no assignment waits. A timer fires at different steps of a scenario in the two brokers.
+fn without_timers(mut options: Options) -> Options {
+    for protocol in ["consumer", "share", "streams"] {
+        options = options
+            .set(&format!("group.{protocol}.session.timeout.ms"), NEVER_MS)
+            .set(
+                &format!("group.{protocol}.max.session.timeout.ms"),
+                NEVER_MS,
+            )
+            .set(&format!("group.{protocol}.assignment.interval.ms"), 0);
+    }
+    options
+        .set("group.consumer.max.assignment.interval.ms", NEVER_MS)
+        .set("group.share.record.lock.duration.ms", NEVER_MS)
+        .set("group.share.max.record.lock.duration.ms", NEVER_MS)
 }
 
 /// Runs scenarios on two new brokers.

@@ -4,7 +4,7 @@
 //! differ between two brokers (ports, random ids, the time) are replaced by their meaning. Elements of lists are
 //! identified by their keys, because Kafka returns many lists in the order of a hash map.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use ringlog::protocol::ErrorCode;
@@ -68,6 +68,41 @@ impl Tree {
     pub fn add_field(&mut self, name: &str, value: Tree) {
         if let Tree::Struct(fields) = self {
             fields.push((name.to_owned(), value));
+        }
+    }
+
+    /// The names of the topics, groups and transactions in an answer's lists, without the internal topics.
+    pub fn names(&self) -> Vec<String> {
+        match self {
+            Tree::Leaf(_) => Vec::new(),
+            Tree::Struct(fields) => fields.iter().flat_map(|(_, it)| it.names()).collect(),
+            Tree::List(elements) => {
+                let names = elements.iter().filter_map(Tree::name);
+                names
+                    .filter(|name| !name.starts_with("\"__"))
+                    .cloned()
+                    .collect()
+            }
+        }
+    }
+
+    /// Removes the elements with these names from all lists.
+    pub fn omit(&mut self, names: &BTreeSet<String>) {
+        match self {
+            Tree::Leaf(_) => {}
+            Tree::Struct(fields) => fields.iter_mut().for_each(|(_, it)| it.omit(names)),
+            Tree::List(elements) => {
+                elements.retain(|it| it.name().is_none_or(|name| !names.contains(name)));
+                elements.iter_mut().for_each(|it| it.omit(names));
+            }
+        }
+    }
+
+    fn name(&self) -> Option<&String> {
+        let fields = ["name", "resource_name", "group_id", "transactional_id"];
+        match fields.iter().find_map(|field| self.field(field))? {
+            Tree::Leaf(name) => Some(name),
+            Tree::List(_) | Tree::Struct(_) => None,
         }
     }
 

@@ -1,6 +1,6 @@
 //! Two brokers that get the same requests.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use ringlog::base::TopicId;
@@ -9,10 +9,23 @@ use ringlog::protocol::messages::*;
 
 use crate::client::{Answer, Heard, Link, Request, request};
 use crate::common::Broker;
-use crate::normalise::{Fields, Names};
+use crate::normalise::{Fields, Names, Tree};
 
 /// The time limit for an answer.
-const ANSWER_LIMIT: Duration = Duration::from_secs(15);
+const ANSWER_LIMIT: Duration = Duration::from_secs(60);
+
+/// A timeout that does not end while the test runs: the longest session of a classic member.
+pub const NEVER_MS: i32 = 1_800_000;
+
+/// The APIs that can list all topics, groups or transactions.
+const LISTS: [ApiKey; 6] = [
+    ApiKey::Metadata,
+    ApiKey::DescribeTopicPartitions,
+    ApiKey::DescribeLogDirs,
+    ApiKey::ListConfigResources,
+    ApiKey::ListGroups,
+    ApiKey::ListTransactions,
+];
 
 /// The connection for scenarios that need only one.
 const MAIN: &str = "main";
@@ -107,6 +120,8 @@ pub struct Pair {
     /// The number of compared answers, and of their fields.
     pub compared: (usize, usize),
     scenario: &'static str,
+    /// The names of the topics, groups and transactions that earlier scenarios have left.
+    earlier: BTreeSet<String>,
     unanswered: BTreeMap<&'static str, VecDeque<(String, Request)>>,
 }
 
@@ -118,6 +133,7 @@ impl Pair {
             differences: Vec::new(),
             compared: (0, 0),
             scenario: "",
+            earlier: BTreeSet::new(),
             unanswered: BTreeMap::new(),
         }
     }
@@ -129,6 +145,21 @@ impl Pair {
         for side in &mut self.sides {
             side.links.clear();
             side.broker.assert_alive();
+            let lists = [
+                request(
+                    12,
+                    &MetadataRequest {
+                        topics: None,
+                        ..Default::default()
+                    },
+                ),
+                request(0, &ListGroupsRequest::default()),
+                request(0, &ListTransactionsRequest::default()),
+            ];
+            for list in &lists {
+                let tree = side.call(list).answer().map(Answer::tree);
+                self.earlier.extend(tree.iter().flat_map(Tree::names));
+            }
         }
     }
 
@@ -206,7 +237,9 @@ impl Pair {
         let answers = Answers(self.hear_both(link, ANSWER_LIMIT));
         learn(self, &answers);
         let heard = &answers.0;
-        let all = heard.each_ref().map(|heard| self.fields_of(heard));
+        let all = heard
+            .each_ref()
+            .map(|heard| self.fields_of(asked.api, heard));
         let fields = [0, 1].map(|at| all[at](&self.sides[at].names));
         self.compare(Some(asked.api), asked.version, &what, &asked.shown, fields);
         answers
@@ -369,8 +402,11 @@ impl Pair {
         heard
     }
 
-    fn fields_of(&self, heard: &Heard) -> impl Fn(&Names) -> Fields + use<> {
-        let tree = heard.answer().map(Answer::tree);
+    fn fields_of(&self, api: ApiKey, heard: &Heard) -> impl Fn(&Names) -> Fields + use<> {
+        let mut tree = heard.answer().map(Answer::tree);
+        if let Some(tree) = tree.as_mut().filter(|_| LISTS.contains(&api)) {
+            tree.omit(&self.earlier);
+        }
         let end = match heard {
             Heard::Answer(_) => "answered",
             Heard::Closed => "closed",

@@ -2,8 +2,6 @@
 //!
 //! Everyone is allowed what no ACL is about, so the ACLs below decide for the names that they have.
 
-use std::time::Duration;
-
 use ringlog::protocol::ApiKey;
 use ringlog::protocol::messages::create_acls::AclCreation;
 use ringlog::protocol::messages::delete_acls::DeleteAclsFilter;
@@ -117,8 +115,7 @@ pub fn run(pair: &mut Pair) {
 fn change(pair: &mut Pair, rules: Vec<AclCreation<'static>>) {
     let asked = CreateAclsRequest { creations: rules };
     pair.ask("set up", |_| request(3, &asked));
-    // Kafka's broker and controller each learn of them a moment later.
-    std::thread::sleep(Duration::from_millis(500));
+    super::settle::settle_metadata(pair);
 }
 
 /// Sends a request in every version.

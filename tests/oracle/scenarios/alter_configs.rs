@@ -39,7 +39,7 @@ const OF_OTHERS: &[(i8, &str, Change)] = &[
     (
         GROUP,
         "ac",
-        ("consumer.session.timeout.ms", SET, Some("90000")),
+        ("consumer.session.timeout.ms", SET, Some("1800001")),
     ),
     (
         GROUP,

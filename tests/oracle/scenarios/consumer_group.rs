@@ -1,7 +1,5 @@
 //! Groups with the consumer protocol: ConsumerGroupHeartbeat, ConsumerGroupDescribe, and the APIs that all groups share.
 
-use std::time::Duration;
-
 use ringlog::protocol::ApiKey;
 use ringlog::protocol::messages::consumer_group_heartbeat::TopicPartitions;
 use ringlog::protocol::messages::offset_commit::{
@@ -11,17 +9,19 @@ use ringlog::protocol::messages::offset_fetch::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopics,
 };
 use ringlog::protocol::messages::{
-    ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, DeleteGroupsRequest,
-    DescribeGroupsRequest, ListGroupsRequest, OffsetCommitRequest, OffsetFetchRequest,
+    ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
+    DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest, OffsetCommitRequest,
+    OffsetFetchRequest,
 };
 
 use super::find_coordinator::settle_coordinators;
 use super::group_membership::Join;
+use super::settle::configure_group;
 use crate::client::{Request, request};
-use crate::pair::{Pair, Side};
+use crate::pair::{NEVER_MS, Pair, Side};
 
-/// Longer than the time between two assignments of a group.
-const NEXT_ASSIGNMENT: Duration = Duration::from_millis(1_200);
+/// The time between two assignments of a group. The brokers have none.
+const INTERVAL: &str = "consumer.assignment.interval.ms";
 
 /// A heartbeat with the partitions of the topic `cg` that the member has.
 struct Beat<'a> {
@@ -44,7 +44,7 @@ impl<'a> Beat<'a> {
 
     fn joining(group: &'a str, member: &'a str, topics: &[&'a str]) -> Beat<'a> {
         let mut beat = Beat::steady(group, member, 0);
-        beat.message.rebalance_timeout_ms = 60_000;
+        beat.message.rebalance_timeout_ms = NEVER_MS;
         beat.message.subscribed_topic_names = Some(topics.to_vec());
         beat.owned = Some(&[]);
         beat
@@ -152,6 +152,7 @@ fn refusals(pair: &mut Pair, version: i16) {
 
 fn members(pair: &mut Pair, version: i16) {
     let group = &*format!("cg-members-{version}");
+    configure_group(pair, group, INTERVAL, &NEVER_MS.to_string());
     ask(
         pair,
         version,
@@ -172,7 +173,7 @@ fn members(pair: &mut Pair, version: i16) {
         &Beat::joining(group, "m2", &["cg"]),
     );
     describe(pair, "before the assignment", &[group]);
-    std::thread::sleep(NEXT_ASSIGNMENT);
+    configure_group(pair, group, INTERVAL, "0");
     ask(
         pair,
         version,
@@ -281,7 +282,18 @@ fn patterns(pair: &mut Pair) {
     ask(pair, 1, "a malformed pattern", &join);
     join.message.subscribed_topic_regex = Some(r"(?i)\QC\E(?P<last>[[:alpha:]])\b");
     ask(pair, 1, "a pattern", &join);
-    std::thread::sleep(NEXT_ASSIGNMENT);
+    let described = ConsumerGroupDescribeRequest {
+        group_ids: vec!["cg-pattern"],
+        ..Default::default()
+    };
+    pair.until(
+        "the pattern is resolved",
+        |_| request(0, &described),
+        |answer| {
+            let answer: ConsumerGroupDescribeResponse<'_> = answer.decode();
+            answer.groups.iter().all(|group| group.group_epoch > 1)
+        },
+    );
     ask(pair, 1, "its topics", &Beat::steady("cg-pattern", "m1", 1));
     describe(pair, "a group with a pattern", &["cg-pattern"]);
 }

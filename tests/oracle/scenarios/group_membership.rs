@@ -11,7 +11,7 @@ use ringlog::protocol::{ApiKey, ErrorCode};
 
 use super::find_coordinator::settle_coordinators;
 use crate::client::{Answer, Request, request};
-use crate::pair::{Answers, Pair, Side};
+use crate::pair::{Answers, NEVER_MS, Pair, Side};
 
 /// A request to join a group, for any version.
 #[derive(Clone, Copy, Debug)]
@@ -37,7 +37,7 @@ impl<'a> Join<'a> {
             group,
             member: "",
             instance: None,
-            session_ms: 30_000,
+            session_ms: NEVER_MS,
             protocol_type: "consumer",
             protocols: &[("range", b"r"), ("roundrobin", b"rr")],
         }
@@ -54,7 +54,7 @@ impl<'a> Join<'a> {
             &JoinGroupRequest {
                 group_id: self.group,
                 session_timeout_ms: self.session_ms,
-                rebalance_timeout_ms: if version >= 1 { 60_000 } else { -1 },
+                rebalance_timeout_ms: if version >= 1 { NEVER_MS } else { -1 },
                 member_id: self.member,
                 group_instance_id: self.instance,
                 protocol_type: self.protocol_type,

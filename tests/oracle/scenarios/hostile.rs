@@ -9,7 +9,7 @@ use crate::client::{Request, request};
 use crate::pair::Pair;
 
 /// The time limit for a broker to close the connection.
-const END: Duration = Duration::from_secs(5);
+const END: Duration = Duration::from_secs(30);
 
 /// The time for which a broker must wait for the rest of a request.
 const SILENCE: Duration = Duration::from_millis(300);

@@ -1,4 +1,5 @@
-//! The requests to compare, with one module for each group of APIs. Each scenario has its own topics and groups.
+//! The requests to compare, with one module for each group of APIs. Each scenario has its own topics and groups, and
+//! lists are compared without those of earlier scenarios. No timer may fire: wait for an event, never for a time.
 
 use crate::pair::Pair;
 
@@ -24,6 +25,7 @@ mod offsets;
 mod partitions;
 mod produce;
 mod quotas;
+mod settle;
 mod share_fetch;
 mod share_group;
 mod share_state;

@@ -29,6 +29,7 @@ type Heartbeat<'a> = ShareGroupHeartbeatRequest<'a>;
 
 pub fn run(pair: &mut Pair) {
     settings(pair);
+    super::settle::settle_metadata(pair);
     settle_coordinators(pair);
     pair.create_topic("shared", 2, &[]);
     pair.create_topic("shared-other", 1, &[]);

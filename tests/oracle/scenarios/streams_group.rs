@@ -1,30 +1,19 @@
 //! Groups with the streams protocol: StreamsGroupHeartbeat, StreamsGroupDescribe, and the APIs that all groups share.
 
-use std::time::Duration;
-
 use ringlog::protocol::ApiKey;
-use ringlog::protocol::messages::describe_configs::DescribeConfigsResource;
-use ringlog::protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig,
-};
 use ringlog::protocol::messages::streams_group_heartbeat::{
     Endpoint, KeyValue, Subtopology, TaskIds, TaskOffset, TopicInfo, Topology,
 };
 use ringlog::protocol::messages::streams_group_topology_description_update as update;
 use ringlog::protocol::messages::{
-    DeleteGroupsRequest, DescribeConfigsRequest, DescribeConfigsResponse, DescribeGroupsRequest,
-    IncrementalAlterConfigsRequest, ListGroupsRequest, StreamsGroupDescribeRequest,
+    DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest, StreamsGroupDescribeRequest,
     StreamsGroupHeartbeatRequest,
 };
 
 use super::find_coordinator::settle_coordinators;
-use crate::client::{Answer, request};
-use crate::pair::Pair;
-
-/// Longer than the time between two assignments of a group.
-const NEXT_ASSIGNMENT: Duration = Duration::from_millis(1_200);
-/// The type of the settings of groups.
-const GROUP_RESOURCE: i8 = 32;
+use super::settle::{configure_group, settle_metadata};
+use crate::client::request;
+use crate::pair::{NEVER_MS, Pair};
 
 type Heartbeat<'a> = StreamsGroupHeartbeatRequest<'a>;
 
@@ -63,7 +52,7 @@ fn steady<'a>(group_id: &'a str, member_id: &'a str, member_epoch: i32) -> Heart
 
 fn joining<'a>(group_id: &'a str, member_id: &'a str, topology: Topology<'a>) -> Heartbeat<'a> {
     Heartbeat {
-        rebalance_timeout_ms: 60_000,
+        rebalance_timeout_ms: NEVER_MS,
         topology: Some(topology),
         active_tasks: Some(Vec::new()),
         standby_tasks: Some(Vec::new()),
@@ -173,43 +162,7 @@ fn descriptions(pair: &mut Pair) {
 
 /// The first assignment of the group does not wait for more members.
 fn hurry(pair: &mut Pair, group: &str) {
-    remove_delay(pair, group);
-    // Kafka shows a change before its coordinator has it, but only after the coordinator has all earlier ones.
-    remove_delay(pair, &format!("{group}-later"));
-}
-
-fn remove_delay(pair: &mut Pair, group: &str) {
-    const DELAY: &str = "streams.initial.rebalance.delay.ms";
-    let config = AlterableConfig {
-        name: DELAY,
-        value: Some("0"),
-        ..Default::default()
-    };
-    let resource = AlterConfigsResource {
-        resource_type: GROUP_RESOURCE,
-        resource_name: group,
-        configs: vec![config],
-    };
-    let asked = IncrementalAlterConfigsRequest {
-        resources: vec![resource],
-        validate_only: false,
-    };
-    pair.ask("a group's delay", |_| request(1, &asked));
-    // Kafka's controller answers before its broker has the change.
-    let shown = DescribeConfigsRequest {
-        resources: vec![DescribeConfigsResource {
-            resource_type: GROUP_RESOURCE,
-            resource_name: group,
-            configuration_keys: Some(vec![DELAY]),
-        }],
-        ..Default::default()
-    };
-    let has_no_delay = |answer: &Answer| {
-        let results = answer.decode::<DescribeConfigsResponse<'_>>().results;
-        let mut configs = results.iter().flat_map(|it| &it.configs);
-        configs.any(|it| it.value == Some("0"))
-    };
-    pair.until("the delay is gone", |_| request(4, &shown), has_no_delay);
+    configure_group(pair, group, "streams.initial.rebalance.delay.ms", "0");
 }
 
 fn refusals(pair: &mut Pair, version: i16) {
@@ -266,7 +219,9 @@ fn members(pair: &mut Pair, version: i16) {
         "the first member",
         &joining(group, "m1", topology()),
     );
-    std::thread::sleep(NEXT_ASSIGNMENT);
+    pair.await_leaders(&words, 2);
+    pair.await_leaders(&counts, 2);
+    settle_metadata(pair);
     ask(pair, version, "the topics exist", &steady(group, "m1", 2));
     describe(pair, "one member", &[group]);
     let mut second = joining(group, "m2", topology());
@@ -278,7 +233,6 @@ fn members(pair: &mut Pair, version: i16) {
         key: "zone",
         value: "a",
     }]);
-    std::thread::sleep(NEXT_ASSIGNMENT);
     ask(pair, version, "the second member", &second);
     ask(
         pair,

@@ -43,6 +43,9 @@ pub fn run(pair: &mut Pair) {
     look_ups(pair);
 }
 
+/// The longest timeout of a transaction, so that none times out on a slow machine.
+const TIMEOUT_MS: i32 = 900_000;
+
 /// Waits for the coordinator, and remembers the producer id.
 pub fn begin(pair: &mut Pair, id: &str) {
     let find = FindCoordinatorRequest {
@@ -64,10 +67,12 @@ pub fn begin(pair: &mut Pair, id: &str) {
     };
     pair.until(
         "have a coordinator",
-        |_| init(4, Some(id), 60_000, (-1, -1)),
+        |_| init(4, Some(id), TIMEOUT_MS, (-1, -1)),
         first,
     );
-    let answers = pair.ask("the next producer", |_| init(4, Some(id), 60_000, (-1, -1)));
+    let answers = pair.ask("the next producer", |_| {
+        init(4, Some(id), TIMEOUT_MS, (-1, -1))
+    });
     pair.remember("producer", &answers, |answer| {
         let answer: InitProducerIdResponse = answer.decode();
         answer.producer_id.to_string()
@@ -264,14 +269,18 @@ fn fencing(pair: &mut Pair) {
     let id = "tx-fence";
     begin(pair, id);
     pair.ask("two partitions", |side| add(side, 3, id, 1, "tx", false));
-    pair.ask("another producer", |_| init(4, Some(id), 60_000, (-1, -1)));
+    pair.ask("another producer", |_| {
+        init(4, Some(id), TIMEOUT_MS, (-1, -1))
+    });
     settle(pair, id);
-    pair.ask("after the abort", |_| init(4, Some(id), 60_000, (-1, -1)));
+    pair.ask("after the abort", |_| {
+        init(4, Some(id), TIMEOUT_MS, (-1, -1))
+    });
     pair.ask("the old producer", |side| {
-        init(4, Some(id), 60_000, (side.number("producer"), 1))
+        init(4, Some(id), TIMEOUT_MS, (side.number("producer"), 1))
     });
     pair.ask("the old producer in version 3", |side| {
-        init(3, Some(id), 60_000, (side.number("producer"), 1))
+        init(3, Some(id), TIMEOUT_MS, (side.number("producer"), 1))
     });
 }
 

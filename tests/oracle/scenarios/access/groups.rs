@@ -74,7 +74,7 @@ fn members(pair: &mut Pair) {
         pair.ask(&format!("join {group_id}"), |_| {
             let asked = JoinGroupRequest {
                 group_id,
-                session_timeout_ms: 10_000,
+                session_timeout_ms: crate::pair::NEVER_MS,
                 rebalance_timeout_ms: 10_000,
                 protocol_type: "consumer",
                 protocols: vec![JoinGroupRequestProtocol {

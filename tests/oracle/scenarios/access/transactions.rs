@@ -13,7 +13,12 @@ pub fn run(pair: &mut Pair) {
     begin(pair, "writes");
     begin(pair, "free");
     // Kafka may still be loading the other coordinators.
-    std::thread::sleep(Duration::from_secs(1));
+    super::super::settle::settle_metadata(pair);
+    pair.until(
+        "all coordinators have loaded",
+        |_| request(0, &ListTransactionsRequest::default()),
+        |answer| answer.decode::<ListTransactionsResponse<'_>>().error_code == 0,
+    );
     for id in ["reads", "hidden"] {
         each(
             pair,
