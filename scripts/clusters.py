@@ -2,6 +2,7 @@
 
 import signal
 import subprocess
+import sys
 import time
 from pathlib import Path
 
@@ -11,11 +12,11 @@ from kafka import TopicPartition as Place
 from kafka.admin import KafkaAdminClient
 from kafka.errors import KafkaError
 
-from namespaces import Network, run
+from namespaces import PORT, Network, run
+from stalls import explain
 from trials import CLIENT_LIMIT, PARTITIONS, Writer, java_command, quick, wait_for
 
 CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"
-PORT = 9092
 # The time limit for a cluster to be complete after a fault. Followers that are late leave the ISR after 30 s.
 HEAL_LIMIT = 180
 # Many small JVMs start sooner without the optimizing compiler.
@@ -100,15 +101,42 @@ class Cluster:
         self.brokers = [Node(self, number, kind) for number, kind in enumerate(kinds, 1)]
         self.nodes = [*self.controllers, *self.brokers]
         self.address = ",".join(f"{broker.host}:{PORT}" for broker in self.brokers)
-        for node in self.nodes:
-            node.start()
+        self.start()
         self.admin = AdminClient(quick(self.address))
+
+    def start(self):
+        """Brokers start after the quorum has committed its list of voters. If a broker of Kafka 4.4 has read that list from a
+        leader that is replaced before the commit, it cuts the list off and never reads it again. It then finds no controller for
+        its changes of the ISR, so no follower can return to the partitions that it leads."""
+        for node in self.controllers:
+            node.start()
+        try:
+            wait_for("an active controller", HEAL_LIMIT, self.has_active_controller)
+        except SystemExit:
+            self.kill_nodes()
+            raise
+        for node in self.brokers:
+            node.start()
+
+    def has_active_controller(self):
+        time.sleep(0.1)
+        for node in self.controllers:
+            node.check_alive()
+        return any("Becoming the active controller" in node.log.read_text(errors="replace") for node in self.controllers)
 
     def java(self, *words):
         return java_command(self.home, self.jars[0], *SMALL_JVM, *words)
 
     def kill(self):
-        for node in self.nodes:
+        """Ends all nodes. If the trial is giving up, this first says what the cluster lacks."""
+        try:
+            if isinstance(getattr(sys.exc_info()[1], "code", None), str):
+                print("", *explain(self.brokers), sep="\n", flush=True)
+        finally:
+            self.kill_nodes()
+
+    def kill_nodes(self):
+        for node in filter(lambda it: it.process, self.nodes):
             node.process.kill()
             node.process.wait()
 

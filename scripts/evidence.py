@@ -9,7 +9,7 @@ import time
 from typing import NamedTuple
 
 from brokers import call, text
-from clusters import PORT
+from namespaces import PORT
 
 # Offset, length, leader epoch, last offset delta, largest timestamp, producer id, producer epoch, first sequence number.
 HEADER = struct.Struct(">qii7xi8xqqhi4x")
@@ -28,6 +28,15 @@ class Batch(NamedTuple):
     sequence: int
 
 
+class Described(NamedTuple):
+    topic: str
+    partition: int
+    epoch: int
+    leader: int
+    replicas: tuple[int, ...]
+    in_sync: tuple[int, ...]
+
+
 def batches(directory):
     """The batch headers in a partition's directory."""
     for segment in sorted(directory.glob("*.log")):
@@ -37,8 +46,8 @@ def batches(directory):
             at += 12 + batch.length
 
 
-def leaders_in(answer):
-    """Topic, partition, leader epoch and leader of each partition in a Metadata response of version 7."""
+def partitions_in(answer):
+    """Each partition in a Metadata response of version 7."""
     at = 4
 
     def take(form):
@@ -56,9 +65,8 @@ def leaders_in(answer):
         _, topic, _ = take("h"), string(), take("b")
         for _ in range(count()):
             _, partition, leader, epoch = take("hiii")
-            for _ in ("replicas", "in sync", "offline"):
-                take(f"{count()}i")
-            yield topic, partition, epoch, leader
+            replicas, in_sync, _ = (take(f"{count()}i") for _ in ("replicas", "in sync", "offline"))
+            yield Described(topic, partition, epoch, leader, replicas, tuple(sorted(in_sync)))
 
 
 class Evidence(threading.Thread):
@@ -75,7 +83,7 @@ class Evidence(threading.Thread):
             time.sleep(0.2)
             try:
                 answer = call(f"{random.choice(self.cluster.brokers).host}:{PORT}", 3, 7, self.request, timeout=0.5)
-                for topic, partition, epoch, leader in leaders_in(answer):
+                for topic, partition, epoch, leader, *_ in partitions_in(answer):
                     if leader in nodes:
                         self.leaders.setdefault((topic, partition, epoch), str(nodes[leader]))
             except (OSError, struct.error):

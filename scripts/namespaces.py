@@ -6,6 +6,9 @@ import shutil
 import subprocess
 from pathlib import Path
 
+# The port of every node. Each has an address of its own.
+PORT = 9092
+
 
 def run(*command):
     done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
