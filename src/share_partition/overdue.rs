@@ -72,11 +72,26 @@ pub fn overdue_records(log: &[u8], aborted: &[Offset], old: Span) -> (Vec<Undeli
     (spans.into_iter().map(run).collect(), next)
 }
 
+/// The offsets of a span that have no record for a consumer, because compaction has removed it or it is the marker of a
+/// transaction. Also returns the offset up to which `log` shows that. It has batches from the first offset on.
+#[cfg(any(test, feature = "broker"))]
+pub(crate) fn gaps(log: &[u8], span: Span) -> (Vec<Span>, Offset) {
+    let (records, end) = overdue_records(log, &[], span);
+    let firsts = records.iter().map(|it| it.span.last.next());
+    let ends = records.iter().map(|it| it.span.first).chain([end]);
+    let gaps = [span.first].into_iter().chain(firsts).zip(ends);
+    let gaps = gaps.map(|(first, end)| Span::new(first, end.plus(-1)));
+    (gaps.filter(|gap| !gap.is_empty()).collect(), end)
+}
+
 /// The offsets of a batch that have a record. It is decompressed only if compaction has removed some.
 fn present(batch: &BatchView<'_>) -> Vec<Span> {
     let whole = Span::new(batch.header().base_offset, batch.header().last_offset());
     if i64::from(batch.header().record_count) == whole.count() {
         return vec![whole];
+    }
+    if batch.header().record_count == 0 {
+        return Vec::new();
     }
     let Ok(inflated) = batch.inflate(INFLATED_BATCH_BYTES_MAX) else {
         return vec![whole];
@@ -119,6 +134,25 @@ mod tests {
         assert_eq!(overdue(1, 12), (vec![(1, 3), (5, 5), (12, 12)], 13));
         assert_eq!(overdue(6, 10), (vec![], 11));
         assert_eq!(overdue(13, 99), (vec![(13, 14)], 15));
+    }
+
+    #[test]
+    fn gaps_are_the_offsets_without_a_record_for_consumers() {
+        let new = BatchBuilder::new;
+        let log = [
+            batch(new().codec(Codec::Lz4, None), 2, &[0, 3]),
+            batch(new().control(), 6, &[0]),
+            batch(new(), 9, &[0, 1]),
+        ];
+        let found = |log: &[u8], first, last| {
+            let (gaps, end) = gaps(log, Span::new(Offset(first), Offset(last)));
+            let gaps = gaps.iter().map(|it| (it.first.0, it.last.0));
+            (gaps.collect::<Vec<_>>(), end.0)
+        };
+        let all = vec![(0, 1), (3, 4), (6, 8)];
+        assert_eq!(found(&log.concat(), 0, 99), (all, 11));
+        assert_eq!(found(&log.concat(), 4, 7), (vec![(4, 4), (6, 7)], 8));
+        assert_eq!(found(&[], 4, 7), (vec![], 4));
     }
 
     #[test]

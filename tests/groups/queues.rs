@@ -21,6 +21,7 @@ const JOBS: &str = "jobs";
 const LETTERS: &str = "dlq.jobs";
 const AFTER_MS: &str = "ringlog.deadletterqueue.after.ms";
 const ACCEPT: i8 = 1;
+const RELEASE: i8 = 2;
 const REJECT: i8 = 3;
 const HOUR_MS: i64 = 3_600_000;
 /// With this size, each letter is a batch of its own.
@@ -41,6 +42,7 @@ struct Member {
 impl Queue {
     fn start(of_letters: (&str, &str)) -> Queue {
         let options = Options::quick_groups()
+            .set("log.cleaner.backoff.ms", 100)
             .set("offsets.topic.num.partitions", 2)
             .set("share.coordinator.state.topic.num.partitions", 1);
         let broker = Broker::start_kind(Kind::Ringlog, options);
@@ -434,6 +436,45 @@ fn a_consumer_group_skips_overdue_records_only_without_members() {
     assert_eq!(queue.admin.call(3, &leave).error_code, 0);
     queue.await_commit(GROUP, 4);
     assert_eq!(queue.letters(), [1, 2, 3]);
+}
+
+/// The last record of each of three keys stays, and a batch keeps its first offset. The last batch only closes the segment.
+#[test]
+fn offsets_that_compaction_has_emptied_get_no_letters() {
+    for is_by_age in [true, false] {
+        let mut queue = Queue::start(SMALL_BATCHES);
+        queue.admin.configure(2, JOBS, "segment.ms", Some("1"));
+        queue
+            .admin
+            .configure(2, JOBS, "cleanup.policy", Some("compact"));
+        for (count, timestamp) in [(100, now_ms() - HOUR_MS), (1, now_ms() - HOUR_MS / 2)] {
+            let mut records = decode_records(batch(&vec![&b"job"[..]; count]));
+            for (at, record) in records.iter_mut().enumerate() {
+                let key = if count == 1 { 2 } else { at.min(1) };
+                (record.key, record.timestamp) = (Some(key.to_string().into()), timestamp);
+            }
+            std::thread::sleep(Duration::from_millis(5));
+            assert_eq!(queue.admin.produce(JOBS, 0, encode(&records)).0, 0);
+        }
+        wait_for("the compaction", LIMIT, || {
+            (queue.admin.fetch(JOBS, 0, 0).1.len() <= 3).then_some(())
+        });
+        queue.reset(0);
+        if is_by_age {
+            queue.set(AFTER_MS, "1000");
+        } else {
+            queue.set("share.delivery.count.limit", "2");
+            let mut member = queue.member("a");
+            let mut left = 2 * 101;
+            while left > 0 {
+                let offsets = Vec::from_iter(member.send(500).into_iter().map(|it| it.0));
+                member.acknowledge(&offsets, RELEASE);
+                left -= offsets.len();
+            }
+        }
+        queue.await_start(101);
+        assert_eq!(queue.letters(), [0, 99, 100]);
+    }
 }
 
 /// A compacted topic refuses letters without a key.

@@ -26,6 +26,7 @@ use crate::shard::shares::outbox::{Outbox, Sent};
 use crate::shard::shares::served::Served;
 use crate::shard::timer::sleep;
 use crate::share_partition::dead_letter::{Origin, dead_letters};
+use crate::share_partition::overdue::gaps;
 use crate::share_partition::{Cause, Span, Undeliverable};
 
 /// All brokers with dead-letter queues have this version.
@@ -128,7 +129,7 @@ async fn store(served: &Served) {
     }
 }
 
-/// Catches up with the dead-letter partition, or writes one batch from the first waiting record on. Returns offsets that
+/// Catches up with the dead-letter partition, archives gaps, or writes one batch from the first waiting record on. Returns offsets that
 /// have their letters.
 async fn write_some(
     shard: &Rc<Shard>,
@@ -146,16 +147,23 @@ async fn write_some(
         let named = outbox.catch_up(shard, &to).await?;
         return Ok(named.into_iter().map(|it| Span::new(it, it)).collect());
     }
-    let log = match settings.group.dead_letter_copies_record {
-        true => originals(shard, served, first).await,
-        false => Vec::new(),
+    let (mut log, checked) = pass_over_gaps(shard, served, Span::new(first, last)).await?;
+    let Some(checked) = checked else {
+        return Ok(Vec::new());
     };
+    if !settings.group.dead_letter_copies_record {
+        log.clear();
+    }
     let origin = Origin {
         group: served.key.group.clone(),
         topic: served.hosted.topic.borrow().name.clone(),
         partition: served.key.partition.partition,
     };
-    let (records, bytes_max, now) = (waiting.to_vec(), to.bytes_max(), shard.now().wall);
+    let (records, bytes_max, now) = (
+        runs_up_to(waiting, checked),
+        to.bytes_max(),
+        shard.now().wall,
+    );
     let built = blocking::open(move || Ok(dead_letters(&origin, &records, &log, bytes_max, now)));
     let (batch, last) = built.await?;
     if served.is_closed() {
@@ -168,12 +176,43 @@ async fn write_some(
     }
 }
 
+/// Reads the log at the start of a span, and archives the waiting offsets that have no record: they are in flight with their
+/// neighbours, but need no letter. Returns the batches, and the last offset that was checked unless any were archived.
+///
+/// Records that retention has deleted, or that cannot be read, still get their letters.
+async fn pass_over_gaps(
+    shard: &Shard,
+    served: &Served,
+    span: Span,
+) -> io::Result<(Vec<u8>, Option<Offset>)> {
+    let log = originals(shard, served, span.first).await;
+    let kept = Span::new(span.first.max(Offset(served.hosted.log_start())), span.last);
+    if kept.first > kept.last {
+        return Ok((log, Some(span.last)));
+    }
+    let ((gaps, end), log) = blocking::open(move || Ok((gaps(&log, kept), log))).await?;
+    let archived = served.with(|state| gaps.iter().map(|gap| state.archive(*gap)).sum::<i64>());
+    let checked = match end > kept.first {
+        true => end.plus(-1),
+        false => span.last,
+    };
+    Ok((log, (archived == Some(0)).then_some(checked)))
+}
+
 /// The waiting records up to an offset.
+fn runs_up_to(waiting: &[Undeliverable], last: Offset) -> Vec<Undeliverable> {
+    let runs = waiting.iter().take_while(|run| run.span.first <= last);
+    let cut = |run: &Undeliverable| Undeliverable {
+        span: Span::new(run.span.first, run.span.last.min(last)),
+        ..*run
+    };
+    runs.map(cut).collect()
+}
+
+/// Their offsets.
 fn up_to(waiting: &[Undeliverable], last: Offset) -> Vec<Span> {
-    let spans = waiting.iter().map(|run| run.span);
-    let spans = spans.take_while(|span| span.first <= last);
-    let cut = |span: Span| Span::new(span.first, span.last.min(last));
-    spans.map(cut).collect()
+    let runs = runs_up_to(waiting, last).into_iter();
+    runs.map(|run| run.span).collect()
 }
 
 /// The topic that takes the dead letters of a group, or the reason why it has none.

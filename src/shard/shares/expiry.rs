@@ -143,9 +143,6 @@ async fn give_up_some(
     if served.is_closed() || served.failure().is_some() || !settings.rules.has_dead_letters {
         return None;
     }
-    // Otherwise the next visit would begin at the end of the log again.
-    served.with(|state| state.secure_start());
-    served.keeper.ring();
     let (seen, wanted) = look(served, old.start, &settings);
     let Some((from, end)) = wanted else {
         // The state is loading, or too many records are in flight.
