@@ -89,7 +89,7 @@ pub const PRODUCER_ID_BLOCK: i64 = 1000;
 /// Batches of one partition whose exact positions are kept in memory (32 bytes each); reads before them scan.
 pub const RECENT_BATCHES_MAX: usize = 2048;
 
-/// Producers that one partition remembers, at about 150 bytes each. Beyond that, it forgets the longest idle ones.
+/// Producers that are about to begin a transaction in one partition. Beyond that, they have to ask again.
 pub const PRODUCERS_MAX: usize = 65_536;
 
 /// The first reservation of a new segment. It is small, so that a thousand idle partitions do not fill a disk.

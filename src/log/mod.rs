@@ -205,6 +205,11 @@ impl Log {
             .expire(now.wall, self.config.producer_id_expiration_ms);
     }
 
+    #[cfg(feature = "broker")]
+    pub(crate) fn limit_producers(&mut self, max: usize) {
+        self.producers.keep_at_most(max);
+    }
+
     /// Advances the log start offset to `offset`, at most to the end of the log. Returns true if it changed. The next
     /// retention pass deletes the segments below it.
     pub fn advance_start(&mut self, offset: Offset) -> bool {

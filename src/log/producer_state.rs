@@ -8,7 +8,7 @@ use thiserror::Error;
 use super::BatchInfo;
 use super::joining::Joining;
 use super::transactions::AbortedTxn;
-use crate::base::limits::PRODUCERS_MAX;
+use crate::base::limits::PARTITION_PRODUCERS_MAX;
 use crate::base::{Offset, ProducerEpoch, ProducerId, TimestampMs};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{EndTxnMarker, NO_SEQUENCE, NO_TIMESTAMP, decrement_sequence};
@@ -388,8 +388,8 @@ impl Producers {
     }
 
     fn entry(&mut self, id: ProducerId) -> &mut ProducerEntry {
-        if self.entries.len() >= PRODUCERS_MAX && !self.entries.contains_key(&id) {
-            self.forget_longest_idle();
+        if self.entries.len() > PARTITION_PRODUCERS_MAX {
+            self.keep_at_most(PARTITION_PRODUCERS_MAX);
         }
         match self.entries.entry(id) {
             Entry::Occupied(known) => known.into_mut(),
@@ -397,22 +397,21 @@ impl Producers {
         }
     }
 
-    /// Makes room when the limit is reached. It forgets a sixteenth of the producers, so that the search is rare. Producers
-    /// with an open transaction stay if possible: their markers need the start of it.
-    fn forget_longest_idle(&mut self) {
-        let idle_since = |(id, e): (ProducerId, &ProducerEntry)| (e.last_timestamp, id);
-        let at_rest = self.iter().filter(|(_, e)| e.txn_first_offset.is_none());
-        let mut idle: Vec<(TimestampMs, ProducerId)> = at_rest.map(idle_since).collect();
-        if idle.is_empty() {
-            idle = self.iter().map(idle_since).collect();
+    /// Forgets the longest idle producers if there are too many, and a sixteenth more, so that the search is rare. Producers
+    /// with an open transaction stay: their markers need the start of it.
+    pub(super) fn keep_at_most(&mut self, max: usize) {
+        if self.entries.len() <= max {
+            return;
         }
-        let count = (idle.len() / 16).max(1);
-        idle.select_nth_unstable(count - 1);
-        for (_, id) in &idle[..count] {
-            let forgotten = self.entries.remove(id);
-            if let Some(first_offset) = forgotten.and_then(|it| it.txn_first_offset) {
-                self.open.remove(&(first_offset, *id));
-            }
+        let at_rest = self.iter().filter(|(_, e)| e.txn_first_offset.is_none());
+        let mut idle: Vec<_> = at_rest.map(|(id, e)| (e.last_timestamp, id)).collect();
+        let count = self.entries.len() - max + max / 16;
+        if count < idle.len() {
+            idle.select_nth_unstable(count);
+            idle.truncate(count);
+        }
+        for (_, id) in idle {
+            self.entries.remove(&id);
         }
     }
 
@@ -432,7 +431,6 @@ impl Producers {
     }
 
     pub(super) fn invariants(&self) {
-        assert!(self.entries.len() <= PRODUCERS_MAX);
         let open = self
             .iter()
             .filter_map(|(id, it)| Some((it.txn_first_offset?, id)));

@@ -26,6 +26,12 @@ impl Partition {
         self.log.expire_producers(now);
     }
 
+    /// Forgets the longest idle producers if there are more than `max`.
+    #[cfg(feature = "broker")]
+    pub(crate) fn limit_producers(&mut self, max: usize) {
+        self.log.limit_producers(max);
+    }
+
     /// Starts to sync all appended records. [`is_settled`](Self::is_settled) returns true once they are durable.
     pub fn flush(&mut self, out: &mut Effects) {
         if self.unavailable().is_none() {

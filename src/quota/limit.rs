@@ -49,6 +49,8 @@ limits! {
         "new consumers must name all their partitions in each fetch";
     FetchSessionMemory "fetch_session_memory", Some("ringlog.fetch.sessions.max.bytes"),
         "new consumers must name all their partitions in each fetch";
+    Producers "producers", Some("ringlog.partition.producers.max"),
+        "the partition forgets its longest idle producers, and stores their retries twice";
     Connections "connections", None,
         "new connections are closed";
     DelayedRecords "delayed_records", None,

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use crate::base::limits::{
     DELAYS_COUNTED_PER_TURN, LIMIT_REFUSAL_WINDOW_MS, LIMIT_WARNING_PERCENT,
-    LIMIT_WARNING_WINDOW_MS, SHARE_UNFINISHED_MAX, UPKEEP_INTERVAL_MS,
+    LIMIT_WARNING_WINDOW_MS, PRODUCERS_CHECK_INTERVAL_MS, SHARE_UNFINISHED_MAX, SURVEY_STEP,
+    UPKEEP_INTERVAL_MS,
 };
 use crate::base::{LogLimit, MonoMs};
 use crate::io::executor::yield_to_io;
@@ -39,8 +40,15 @@ impl Refusals {
 
 pub(crate) async fn run_limits(shard: Rc<Shard>) {
     let mut logs: [Log; Limit::ALL.len()] = Default::default();
+    let mut producers_due = shard.now().mono;
     loop {
         for (&limit, log) in Limit::ALL.iter().zip(&mut logs) {
+            if limit == Limit::Producers {
+                if shard.now().mono < producers_due {
+                    continue;
+                }
+                producers_due = shard.now().mono.plus_ms(PRODUCERS_CHECK_INTERVAL_MS);
+            }
             if let Some(usage) = read(&shard, limit).await {
                 let cells = shard.metrics.limits.of(limit);
                 cells.used.set(usage.used as u64);
@@ -68,6 +76,7 @@ async fn read(shard: &Shard, limit: Limit) -> Option<Usage> {
         }
         Limit::FetchSessions => return Some(shard.clients.sessions.borrow().slot_usage()),
         Limit::FetchSessionMemory => &shard.clients.sessions.borrow().memory.clone(),
+        Limit::Producers => return Some(producers(shard, max).await),
         Limit::Connections => {
             let (used, max) = (shard.clients.connections.len(), shard.clients.descriptors);
             return Some(shard.refusals.usage(limit, used, max, String::new()));
@@ -82,6 +91,25 @@ async fn read(shard: &Shard, limit: Limit) -> Option<Usage> {
     };
     budget.set_max(max);
     Some(budget.usage())
+}
+
+/// Makes partitions forget the producers beyond the limit, which counts as a refusal. Returns the use of the fullest one.
+async fn producers(shard: &Shard, max: usize) -> Usage {
+    let (limit, mut most) = (Limit::Producers, (0, String::new()));
+    for step in shard.partitions.all().chunks(SURVEY_STEP) {
+        for hosted in step {
+            let count = hosted.state.borrow().log().producers().len();
+            if count > most.0 {
+                most = (count, hosted.name());
+            }
+            if count > max {
+                hosted.state.borrow_mut().limit_producers(max);
+                shard.refusals.count(limit, hosted.name());
+            }
+        }
+        yield_to_io().await;
+    }
+    shard.refusals.usage(limit, most.0, max, most.1)
 }
 
 /// The share-partition with the most unfinished records. One that holds later records back counts as a refusal.

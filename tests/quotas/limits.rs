@@ -1,14 +1,17 @@
 //! The limits that clients can use up, with more than one principal.
 
+use bytes::BytesMut;
+use kafka_protocol::messages::alter_share_group_offsets_request as alter;
 use kafka_protocol::messages::{
-    FindCoordinatorRequest, GroupId, InitProducerIdRequest, SaslAuthenticateRequest,
-    SaslHandshakeRequest, ShareFetchRequest, TransactionalId,
+    AlterShareGroupOffsetsRequest, FindCoordinatorRequest, GroupId, InitProducerIdRequest,
+    SaslAuthenticateRequest, SaslHandshakeRequest, ShareFetchRequest, TopicName, TransactionalId,
 };
+use kafka_protocol::records::{Compression, RecordBatchEncoder, RecordEncodeOptions};
 
 use super::{BROKER, LIMIT};
 use crate::common::broker::Kind;
 use crate::common::metrics::get;
-use crate::common::wire::{Connection, text};
+use crate::common::wire::{Connection, batch, decode_records, fetch_request, text};
 use crate::common::{Broker, Options, wait_for};
 
 const POLICY_VIOLATION: i16 = 44;
@@ -23,6 +26,8 @@ fn with_logins(setting: &str, value: usize) -> Broker {
         .set("sasl.enabled.mechanisms", "PLAIN")
         .set("listener.name.plaintext.plain.sasl.jaas.config", users)
         .set("transaction.state.log.num.partitions", 1)
+        .set("offsets.topic.num.partitions", 1)
+        .set("share.coordinator.state.topic.num.partitions", 1)
         .set("group.share.max.size", 10);
     Broker::start_kind(Kind::Ringlog, options.set(setting, value))
 }
@@ -116,4 +121,76 @@ fn one_tenant_cannot_use_up_the_share_sessions() {
     await_metric(&broker, r#"ringlog_limit_used{limit="share_sessions"} 11"#);
     drop(ann);
     await_metric(&broker, r#"ringlog_limit_used{limit="share_sessions"} 1"#);
+}
+
+#[test]
+fn one_tenant_cannot_use_up_the_share_partitions() {
+    let broker = with_logins("ringlog.share.partitions.max.bytes", 100_000);
+    let start = |connection: &mut Connection, number: usize| {
+        let topic = alter::AlterShareGroupOffsetsRequestTopic::default()
+            .with_topic_name(TopicName(text("t")))
+            .with_partitions(vec![Default::default()]);
+        let request = AlterShareGroupOffsetsRequest::default()
+            .with_group_id(GroupId(text(&format!("{number:x>5000}"))))
+            .with_topics(vec![topic]);
+        wait_for("the coordinators", LIMIT, || {
+            connection.call(3, &FindCoordinatorRequest::default().with_key(text("any")));
+            let answer = connection.call(0, &request);
+            let error = answer.responses.first()?.partitions[0].error_code;
+            Some(error).filter(|it| !(14..=16).contains(it))
+        })
+    };
+    let (mut ann, mut admin) = (log_in(&broker, "ann"), log_in(&broker, "admin"));
+    admin.create_topic("t", 1, &[]);
+    for number in 0..17 {
+        assert_eq!(start(&mut ann, number), 0);
+    }
+    assert_eq!(start(&mut ann, 17), POLICY_VIOLATION);
+    assert_eq!(start(&mut admin, 18), 0);
+}
+
+#[test]
+fn one_tenant_cannot_use_up_the_fetch_sessions() {
+    let broker = with_logins("ringlog.fetch.sessions.max.bytes", 10_000);
+    let gets_one = |connection: &mut Connection| {
+        let request = fetch_request("t", 0, 0, 1000).with_max_wait_ms(0);
+        connection
+            .call(12, &request.with_session_epoch(0))
+            .session_id
+            != 0
+    };
+    let mut ann = log_in(&broker, "ann");
+    ann.create_topic("t", 1, &[]);
+    // A connection has one session, and each core its own memory.
+    let mut kept = Vec::from_iter((0..60).map(|_| log_in(&broker, "ann")));
+    assert!(kept.iter_mut().map(gets_one).filter(|it| *it).count() < 60);
+    assert!(gets_one(&mut log_in(&broker, "admin")));
+}
+
+#[test]
+fn a_partition_reports_that_it_forgets_producers() {
+    let broker = with_logins("ringlog.partition.producers.max", 2);
+    let mut ann = log_in(&broker, "ann");
+    ann.create_topic("t", 1, &[]);
+    let mut first_batch_of = |producer_id| {
+        let mut records = decode_records(batch(&[b"x"]));
+        let record = &mut records[0];
+        (record.producer_id, record.producer_epoch, record.sequence) = (producer_id, 0, 0);
+        let options = RecordEncodeOptions {
+            version: 2,
+            compression: Compression::None,
+        };
+        let mut bytes = BytesMut::new();
+        RecordBatchEncoder::encode(&mut bytes, &records, &options).expect("a batch");
+        ann.produce("t", 0, bytes.freeze())
+    };
+    for producer in 0..3 {
+        assert_eq!(first_batch_of(producer), (0, producer));
+    }
+    await_metric(
+        &broker,
+        r#"ringlog_limit_refusals_total{limit="producers"} 1"#,
+    );
+    assert_eq!(first_batch_of(2), (0, 2), "a duplicate");
+    assert_eq!(first_batch_of(0), (0, 3));
 }

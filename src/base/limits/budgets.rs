@@ -29,3 +29,12 @@ pub const LIMIT_REFUSAL_WINDOW_MS: u64 = 60_000;
 
 /// The share-partitions with delayed records that are counted before other tasks get their turn. Each takes up to 0.1 ms.
 pub const DELAYS_COUNTED_PER_TURN: usize = 8;
+
+/// The producers that one partition remembers, at about 300 bytes each. Beyond that, it forgets the longest idle ones.
+pub const PARTITION_PRODUCERS_DEFAULT: usize = 1_000_000;
+
+/// The highest value of that setting. It also holds during a recovery, and between two checks.
+pub const PARTITION_PRODUCERS_MAX: usize = 20_000_000;
+
+/// The time between two such checks. Each visits all partitions.
+pub const PRODUCERS_CHECK_INTERVAL_MS: i64 = 5_000;

@@ -231,7 +231,7 @@ fn no_snapshot_bytes_cause_harm() {
 #[test]
 fn producers_are_bounded() {
     let mut producers = Producers::default();
-    let max = crate::base::limits::PRODUCERS_MAX as i64;
+    let max = 70_000;
     for id in 0..=max {
         let time = TimestampMs(id);
         let one = BatchInfo {
@@ -240,7 +240,9 @@ fn producers_are_bounded() {
         };
         producers.replay(&one, Offset(id));
     }
-    assert!(producers.len() as i64 <= max);
+    assert_eq!(producers.len() as i64, max + 1);
+    producers.keep_at_most(max as usize);
+    assert_eq!(producers.len() as i64, max - max / 16);
     assert!(
         producers.get(ProducerId(0)).is_none(),
         "the longest idle is gone"

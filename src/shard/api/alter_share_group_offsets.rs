@@ -68,7 +68,8 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             StateError::from(otherwise),
         ));
     }
-    let outcomes = match change(&shard, asked.group_id, ShareChange::Start(starts)).await {
+    let payer = request.peer.principal().into();
+    let outcomes = match change(&shard, &payer, asked.group_id, ShareChange::Start(starts)).await {
         Ok(outcomes) => outcomes,
         Err(error) => return refuse(&request, &error),
     };

@@ -11,6 +11,7 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::delete_groups::{
     DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse,
 };
+use crate::quota::budget::Payer;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
@@ -71,7 +72,7 @@ async fn delete_share_groups(
 }
 
 async fn delete_share_group(shard: &Rc<Shard>, id: &str) -> Result<ErrorCode, ErrorCode> {
-    let outcomes = change(shard, id, ShareChange::DeleteAll).await;
+    let outcomes = change(shard, &Payer::UNKNOWN, id, ShareChange::DeleteAll).await;
     let mut outcomes = outcomes.map_err(|error| error.code)?.into_values();
     outcomes.try_for_each(|outcome| outcome.map(drop).map_err(|error| error.code))?;
     let deleted = ask(shard, id, DeleteGroups(vec![id.to_owned()]))

@@ -46,7 +46,8 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     });
     let ids: Vec<Result<TopicId, StateError>> = ids.collect();
     let delete = ShareChange::Delete(ids.iter().flatten().copied().collect());
-    let outcomes = match change(&shard, asked.group_id, delete).await {
+    let payer = request.peer.principal().into();
+    let outcomes = match change(&shard, &payer, asked.group_id, delete).await {
         Ok(outcomes) => outcomes,
         Err(error) => return refuse(&request, &error),
     };

@@ -137,7 +137,7 @@ async fn fill(shard: &Rc<Shard>, group: &mut Group<'_>) {
         .iter()
         .map(|id| (*id, share_state::Operation::Summary))
         .collect();
-    let outcomes = operate(shard, &Arc::from(group.group_id), &operations).await;
+    let outcomes = operate(shard, None, &Arc::from(group.group_id), &operations).await;
     let states = ids
         .iter()
         .zip(outcomes)

@@ -374,12 +374,13 @@ impl Asked {
             .map(|part| (part.wanted.clone(), outcome(part.answer.as_ref())))
             .collect();
         let now = shard.now().mono;
-        let finished =
-            shard
-                .clients
-                .sessions
-                .borrow_mut()
-                .finish(now, self.context, self.uses_ids, &outcomes);
+        let finished = shard.clients.sessions.borrow_mut().finish_for(
+            || peer.principal().into(),
+            now,
+            self.context,
+            self.uses_ids,
+            &outcomes,
+        );
         let (session_id, sent) = match (finished, self.context) {
             (Ok((id, sent)), Context::Full) => {
                 peer.fetch_session.set(id);

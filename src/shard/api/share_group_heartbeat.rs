@@ -50,7 +50,12 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     match ask(&shard, asked.group_id, heartbeat).await {
         Ok(Ok((heard, work))) => {
             if !work.is_empty() {
-                initialize(&shard, asked.group_id, work);
+                initialize(
+                    &shard,
+                    request.peer.principal().into(),
+                    asked.group_id,
+                    work,
+                );
             }
             Response::encode(&request.header, &encode(&heard))
         }

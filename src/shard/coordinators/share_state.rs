@@ -13,6 +13,7 @@ use crate::io::executor::yield_to_io;
 use crate::metadata::topic_name::SHARE_GROUP_STATE;
 use crate::metadata::{Elsewhere, Route};
 use crate::protocol::ErrorCode;
+use crate::quota::budget::Payer;
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::find_coordinator;
@@ -42,14 +43,15 @@ pub async fn write(shard: &Rc<Shard>, key: &ShareKey, state: ShareState) -> Resu
 }
 
 async fn operate_on(shard: &Rc<Shard>, key: &ShareKey, operation: Operation) -> Outcome {
-    let mut outcomes = operate(shard, &key.group, &[(key.partition, operation)]).await;
+    let mut outcomes = operate(shard, None, &key.group, &[(key.partition, operation)]).await;
     outcomes.pop().expect("an outcome for each operation")
 }
 
 /// Carries out operations of one kind on share-partitions of a group. Retries passing errors for a bounded time, and returns
-/// the outcomes in the order of the operations.
+/// the outcomes in the order of the operations. New share-partitions on this broker count for the payer.
 pub async fn operate(
     shard: &Rc<Shard>,
+    payer: Option<&Payer>,
     group: &Arc<str>,
     operations: &[(TopicPartition, Operation)],
 ) -> Vec<Outcome> {
@@ -66,7 +68,16 @@ pub async fn operate(
             if step > 0 {
                 yield_to_io().await;
             }
-            attempt(shard, group, operations, places, deadline, &mut outcomes).await;
+            attempt(
+                shard,
+                payer,
+                group,
+                operations,
+                places,
+                deadline,
+                &mut outcomes,
+            )
+            .await;
         }
         open.retain(|at| is_passing(shard, operations[*at].0, &outcomes[*at]));
         if open.is_empty() || shard.now().mono >= deadline {
@@ -81,6 +92,7 @@ pub async fn operate(
 /// Tries the operations at these places once. An outcome stays as it is if no coordinator answers.
 async fn attempt(
     shard: &Rc<Shard>,
+    payer: Option<&Payer>,
     group: &Arc<str>,
     operations: &[(TopicPartition, Operation)],
     places: &[usize],
@@ -94,7 +106,11 @@ async fn attempt(
         let key = key_of(group, *partition);
         match locate(shard, &key) {
             Ok(route) => {
-                let outcome = ask_at(shard, route, key, operation.clone());
+                let request = match payer {
+                    Some(payer) => Request::OperateFor(payer.clone(), key, operation.clone()),
+                    None => Request::Operate(key, operation.clone()),
+                };
+                let outcome = ask_at(shard, route, request);
                 here.push(async move { (at, outcome.await) });
             }
             Err(Elsewhere::LedBy(node)) => of_peers.entry(node).or_default().push(at),
@@ -151,7 +167,7 @@ pub async fn operate_here(
         let calls = step.iter().map(|(partition, operation)| async move {
             let key = key_of(group, *partition);
             let route = locate(shard, &key).map_err(|_| ErrorCode::NotCoordinator)?;
-            ask_at(shard, route, key, operation.clone()).await
+            ask_at(shard, route, Request::Operate(key, operation.clone())).await
         });
         let more = join_all(calls).await;
         let sizes = more.iter().flatten().map(|it| size_of_val(&*it.batches));
@@ -173,10 +189,10 @@ fn locate(shard: &Shard, key: &ShareKey) -> Result<Route, Elsewhere> {
     find_coordinator(&shard.image(), SHARE_GROUP_STATE, &key.to_string())
 }
 
-async fn ask_at(shard: &Rc<Shard>, route: Route, key: ShareKey, operation: Operation) -> Outcome {
+async fn ask_at(shard: &Rc<Shard>, route: Route, request: Request) -> Outcome {
     let job = Box::new(ShareStateJob {
         partition: route.partition,
-        request: Request::Operate(key, operation),
+        request,
     });
     let reply = shard.ask(route.owner, job).await;
     match reply.map_or(Err(ErrorCode::NotCoordinator), |reply| *reply)? {

@@ -1,5 +1,6 @@
 //! The settings of the limits that clients can use up. Kafka has none of them, because its heap is the limit.
 
+use crate::base::limits::PARTITION_PRODUCERS_MAX;
 use crate::metadata::config::broker::BrokerConfig;
 use crate::metadata::config::def::*;
 use crate::quota::limit::Limit;
@@ -13,6 +14,8 @@ pub(super) const LIMITS: &[ConfigDef] = defs! {
         in_effect("The memory of each core for the members of groups.");
     long "ringlog.group.offsets.max.bytes" = "2147483648", at_least(0), dynamic,
         in_effect("The memory of each core for committed offsets.");
+    int "ringlog.partition.producers.max" = "1000000", between(1, PARTITION_PRODUCERS_MAX as i64), dynamic,
+        in_effect("The most idempotent producers that a partition remembers.");
     long "ringlog.share.partitions.max.bytes" = "1073741824", at_least(0), dynamic,
         in_effect("The memory of each core for the share-partitions of its share coordinators.");
     long "ringlog.transactional.ids.max.bytes" = "2147483648", at_least(0), dynamic,
@@ -41,6 +44,7 @@ mod tests {
             (Limit::GroupOffsets, GROUP_OFFSETS_BUDGET_BYTES),
             (Limit::SharePartitions, SHARE_PARTITIONS_BUDGET_BYTES),
             (Limit::ShareSessions, config.share_sessions_max()),
+            (Limit::Producers, PARTITION_PRODUCERS_DEFAULT),
             (Limit::FetchSessionMemory, FETCH_SESSIONS_BYTES_MAX),
             (Limit::DelegationTokens, DELEGATION_TOKENS_MAX),
         ] {
