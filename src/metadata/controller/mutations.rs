@@ -51,9 +51,9 @@ impl Mutations {
         self.taken
     }
 
-    /// True if the client must wait before its next request.
+    /// True if the client must wait before its next request. A request that the quota does not count never waits for it.
     pub fn throttles(&self) -> bool {
-        self.was_refused || !self.is_strict
+        self.was_refused || (self.tokens.is_some() && !self.is_strict)
     }
 }
 
@@ -81,5 +81,6 @@ mod tests {
                 (taken, throttles)
             );
         }
+        assert!(!Mutations::unlimited().throttles());
     }
 }
