@@ -13,7 +13,7 @@ pub struct Entry {
 impl Entry {
     /// Parses the only entry of a setting. Errors name no value, because values are secrets.
     pub fn parse(text: &str) -> Result<Entry, &'static str> {
-        let mut words = Words(text)
+        let mut words = Words::of(text)
             .collect::<Option<Vec<_>>>()
             .ok_or("a quote is missing")?
             .into_iter();
@@ -64,40 +64,73 @@ enum Word {
     End,
 }
 
-/// The words of a text. A word is `None` if its closing quote is missing.
-struct Words<'a>(&'a str);
+/// The words of a text, without its comments. A word is `None` if its closing quote is missing.
+///
+/// Comments are those of Java's `StreamTokenizer`: `/* ... */`, and from any other slash to the end of the line. Unlike in
+/// Kafka, a path or a URL needs no quotes.
+struct Words<'a> {
+    rest: &'a str,
+    /// True after an equals sign.
+    is_at_value: bool,
+}
+
+impl Words<'_> {
+    fn of(text: &str) -> Words<'_> {
+        Words {
+            rest: text,
+            is_at_value: false,
+        }
+    }
+
+    fn skip_comments(&mut self) {
+        loop {
+            let text = self.rest.trim_start();
+            self.rest = if let Some(comment) = text.strip_prefix("/*") {
+                comment.split_once("*/").map_or("", |(_, rest)| rest)
+            } else if text.starts_with(if self.is_at_value { "//" } else { "/" }) {
+                text.split_once(['\n', '\r']).map_or("", |(_, rest)| rest)
+            } else {
+                self.rest = text;
+                return;
+            };
+        }
+    }
+}
 
 impl Iterator for Words<'_> {
     type Item = Option<Word>;
 
     fn next(&mut self) -> Option<Option<Word>> {
-        self.0 = self.0.trim_start();
-        let first = self.0.chars().next()?;
-        let rest = &self.0[first.len_utf8()..];
-        match first {
-            '=' | ';' => {
-                self.0 = rest;
-                Some(Some(if first == '=' {
-                    Word::Equals
-                } else {
-                    Word::End
-                }))
-            }
-            '"' | '\'' => {
-                let Some((text, rest)) = quoted(rest, first) else {
-                    self.0 = "";
-                    return Some(None);
-                };
-                self.0 = rest;
-                Some(Some(Word::Text(text)))
-            }
+        self.skip_comments();
+        let first = self.rest.chars().next()?;
+        let after = &self.rest[first.len_utf8()..];
+        let (word, rest) = match first {
+            '=' => (Some(Word::Equals), after),
+            ';' => (Some(Word::End), after),
+            '"' | '\'' => match quoted(after, first) {
+                Some((text, rest)) => (Some(Word::Text(text)), rest),
+                None => (None, ""),
+            },
             _ => {
-                let ends = |c: char| c.is_whitespace() || ['=', ';', '"', '\''].contains(&c);
-                let (text, rest) = self.0.split_at(self.0.find(ends).unwrap_or(self.0.len()));
-                self.0 = rest;
-                Some(Some(Word::Text(text.to_owned())))
+                let (text, rest) = self.rest.split_at(bare_len(self.rest));
+                (Some(Word::Text(text.to_owned())), rest)
             }
-        }
+        };
+        (self.rest, self.is_at_value) = (rest, first == '=');
+        Some(word)
+    }
+}
+
+/// The length of a word without quotes. A comment ends it only if it is a word for Java, too.
+fn bare_len(text: &str) -> usize {
+    let len_while = |is_part: fn(char) -> bool| text.find(|c| !is_part(c)).unwrap_or(text.len());
+    let for_java = len_while(|c| c.is_alphanumeric() || "-_$.".contains(c));
+    match ["//", "/*"]
+        .iter()
+        .any(|it| text[for_java..].starts_with(it))
+    {
+        true => for_java,
+        false => len_while(|c| !c.is_whitespace() && !"=;\"'".contains(c)),
     }
 }
 
@@ -138,6 +171,22 @@ mod tests {
             ("bob", "plain"),
         ];
         assert_eq!(users, expected.map(|(a, b)| (a.to_owned(), b.to_owned())));
+    }
+
+    #[test]
+    fn comments_are_skipped_as_in_java() {
+        for (text, value) in [
+            (r#"a.B required /* b="no" */ a="1"; // for tests"#, "1"),
+            ("/** é */a.B/**/required// it's\n a=/* */x/* ; */;", "x"),
+            ("a.B required / b=2\r a=x; /* open", "x"),
+            (r#"a.B required a="/* x */ // y";"#, "/* x */ // y"),
+            ("a.B required a=/etc//key;", "/etc//key"),
+            ("a.B required a=https://host/*;", "https://host/*"),
+        ] {
+            let entry = Entry::parse(text).unwrap_or_else(|why| panic!("{text}: {why}"));
+            assert_eq!(entry.module, "a.B", "{text}");
+            assert_eq!(entry.options, [("a".into(), value.into())].into(), "{text}");
+        }
     }
 
     #[test]
