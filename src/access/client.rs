@@ -231,11 +231,7 @@ impl Access {
         self.check(operation, ResourceType::Cluster, CLUSTER)
     }
 
-    /// Checks an operation on a topic. Without a name, it was asked for by an unknown id, which is another error.
     pub fn topic(&self, operation: Operation, name: &str) -> Result<(), ErrorCode> {
-        if name.is_empty() {
-            return Ok(());
-        }
         self.check(operation, ResourceType::Topic, name)
     }
 

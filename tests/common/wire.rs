@@ -6,6 +6,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
+use kafka_protocol::messages::create_acls_request::{AclCreation, CreateAclsRequest};
 use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::incremental_alter_configs_request::{
@@ -181,6 +182,20 @@ impl Connection {
         let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
         let response = self.call(1, &request);
         assert_eq!(response.responses[0].error_code, 0, "{response:?}");
+    }
+
+    /// Allows or denies an operation on the cluster, by its number in ACLs.
+    pub fn add_cluster_rule(&mut self, principal: &str, operation: i8, allows: bool) {
+        let rule = AclCreation::default()
+            .with_resource_type(4)
+            .with_resource_name(text("kafka-cluster"))
+            .with_resource_pattern_type(3)
+            .with_principal(text(principal))
+            .with_host(text("*"))
+            .with_operation(operation)
+            .with_permission_type(if allows { 3 } else { 2 });
+        let response = self.call(2, &CreateAclsRequest::default().with_creations(vec![rule]));
+        assert_eq!(response.results[0].error_code, 0, "{response:?}");
     }
 
     /// Requests the metadata of one topic, without creating it.

@@ -6,6 +6,7 @@ mod audit;
 mod clients;
 #[path = "../common/mod.rs"]
 mod common;
+mod rights;
 mod strangers;
 mod users;
 

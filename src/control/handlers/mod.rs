@@ -14,12 +14,10 @@ mod incremental_alter_configs;
 mod update_features;
 
 use super::draft::Draft;
-use crate::access::{Operation, ResourceType};
+use crate::access::ResourceType;
 use crate::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
 use crate::metadata::ApplyError;
-use crate::metadata::config::{DEAD_LETTER_AFTER_MS, DEAD_LETTER_SKIP};
 use crate::metadata::controller::ApiError;
-use crate::metadata::controller::operation::DELETE;
 use crate::metadata::controller::{AlterResource, Outcome, alter_configs};
 use crate::protocol::{
     ApiKey, DecodeError, EncodeError, Encoded, ErrorCode, LossyStrings, Message, Reader,
@@ -105,20 +103,7 @@ fn alter_allowed(
     replace: bool,
     validate_only: bool,
 ) -> Outcome<Vec<Result<(), ApiError>>> {
-    let check = |it: &AlterResource| {
-        let resource = ResourceType::with_configs(it.kind);
-        let name = resource.name(&it.name);
-        let access = &request.access;
-        let allowed = access.check(Operation::AlterConfigs, resource, name);
-        allowed.map_err(|_| refusal(resource))?;
-        // With these settings, the broker copies or skips records that no member of the group has read, or may read.
-        let mut given = it.configs.iter().filter(|it| it.operation != DELETE);
-        if given.any(|it| it.name == DEAD_LETTER_AFTER_MS || it.name == DEAD_LETTER_SKIP) {
-            let allowed = access.cluster(Operation::AlterConfigs);
-            allowed.map_err(|_| refusal(ResourceType::Cluster))?;
-        }
-        Ok(())
-    };
+    let check = |it: &AlterResource| it.check_access(&request.access);
     let checked: Vec<Result<(), ApiError>> = resources.iter().map(check).collect();
     let mut allowed = checked.iter().map(Result::is_ok);
     let mut resources = resources;

@@ -7,13 +7,14 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use super::broker_checks::check_settings;
 use super::group_configs::{check_client_metrics, check_group};
 use super::{ApiError, Outcome, batch_too_large, invalid_request, resource};
+use crate::access::{Access, Operation, ResourceType};
 use crate::base::NodeId;
 use crate::base::limits::{STRING_BYTES_MAX, SUBSCRIPTIONS_MAX};
 use crate::kraft::Record;
 use crate::metadata::config::{
-    BrokerConfig, ConfigDef, ConfigType, DynamicConfigs, InvalidValue, READ_AT_START, TopicConfig,
-    broker_config_def, is_of_store, listener_limit_def, run_time_config_def, store_def,
-    topic_config_def,
+    BrokerConfig, ConfigDef, ConfigType, DEAD_LETTER_AFTER_MS, DEAD_LETTER_SKIP, DynamicConfigs,
+    InvalidValue, READ_AT_START, TopicConfig, broker_config_def, is_of_store, listener_limit_def,
+    run_time_config_def, store_def, topic_config_def,
 };
 use crate::metadata::image::ClusterImage;
 use crate::metadata::snapshot::{broker_config, config, topic_config};
@@ -50,6 +51,32 @@ pub struct AlterConfig {
     /// The number of the operation: one of [`operation`].
     pub operation: i8,
     pub value: Option<String>,
+}
+
+impl AlterResource {
+    /// Checks that a client may make this change. This comes before the checks of values, whose messages show settings.
+    pub(crate) fn check_access(&self, access: &Access) -> Result<(), ApiError> {
+        let check = |resource: ResourceType| {
+            let allowed =
+                access.check(Operation::AlterConfigs, resource, resource.name(&self.name));
+            allowed.map_err(|code| ApiError::new(code, resource.refusal_text()))
+        };
+        check(ResourceType::with_configs(self.kind))?;
+        // With these settings, the broker copies or skips records that no member of the group has read, or may read.
+        let mut given = self
+            .configs
+            .iter()
+            .filter(|it| it.operation != operation::DELETE);
+        match given.any(|it| it.name == DEAD_LETTER_AFTER_MS || it.name == DEAD_LETTER_SKIP) {
+            true => check(ResourceType::Cluster),
+            false => Ok(()),
+        }
+    }
+
+    /// True if a cluster's controller checks the values. They depend on no settings of a broker.
+    pub(crate) fn is_checked_by_controller(&self) -> bool {
+        matches!(self.kind, resource::TOPIC | resource::CLIENT_METRICS)
+    }
 }
 
 /// The resource of a request.
@@ -130,9 +157,9 @@ pub fn check_for_controller(
     resource: &AlterResource,
     replace: bool,
 ) -> Result<(), ApiError> {
-    match resource.kind {
-        resource::TOPIC | resource::CLIENT_METRICS => check_form(resource),
-        _ => alter(image, resource, replace).map(drop),
+    match resource.is_checked_by_controller() {
+        true => check_form(resource),
+        false => alter(image, resource, replace).map(drop),
     }
 }
 

@@ -6,7 +6,9 @@ use std::rc::Rc;
 
 use crate::io::executor::yield_to_io;
 use crate::metadata::config::store_def;
-use crate::metadata::controller::{alter_resource, check_for_controller, replace_resource};
+use crate::metadata::controller::{
+    AlterResource, ApiError, alter_resource, check_for_controller, replace_resource,
+};
 use crate::protocol::frame::LENGTH_BYTES;
 use crate::protocol::messages::{alter_configs, incremental_alter_configs};
 use crate::protocol::{DecodeError, ErrorCode, Message, Reader, decode_header_for};
@@ -34,13 +36,9 @@ macro_rules! handler {
             }
             let mut checked = Vec::new();
             for it in std::mem::take(&mut asked.resources) {
-                let resource = $resource(&it);
-                let refusal = match check_for_controller(&image, &resource, $replace) {
-                    Ok(()) => renewals::check(&shard, &request, &resource, $replace)
-                        .await
-                        .err(),
-                    Err(refusal) => Some(refusal),
-                };
+                let refusal = check(&shard, &request, &$resource(&it), $replace)
+                    .await
+                    .err();
                 let key = (it.resource_type, it.resource_name);
                 if refusal.is_none() {
                     asked.resources.push(it);
@@ -89,6 +87,21 @@ handler!(
     alter, incremental_alter_configs::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse},
     alter_resource, replace: false
 );
+
+/// The checks of this broker. A client without the right learns nothing from them, such as a current value or a file.
+async fn check(
+    shard: &Rc<Shard>,
+    request: &Request,
+    resource: &AlterResource,
+    replace: bool,
+) -> Result<(), ApiError> {
+    // For the others, the controller's ACLs count. They may be newer.
+    if !resource.is_checked_by_controller() {
+        resource.check_access(&request.access)?;
+    }
+    check_for_controller(&shard.image(), resource, replace)?;
+    renewals::check(shard, resource, replace).await
+}
 
 fn read<'a, R: Message<'a>>(frame: &'a [u8], version: i16) -> Result<R, DecodeError> {
     let mut reader = Reader::new(frame.get(LENGTH_BYTES..).unwrap_or_default());

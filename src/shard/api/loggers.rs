@@ -42,7 +42,7 @@ fn answer(
     asked: &IncrementalAlterConfigsRequest<'_>,
 ) -> Response {
     let change = |resource: &AlterConfigsResource<'_>| -> Result<(), ApiError> {
-        let access = request.access.cluster(Operation::ClusterAction);
+        let access = request.access.cluster(Operation::AlterConfigs);
         access.map_err(|code| ApiError::new(code, ResourceType::Cluster.refusal_text()))?;
         let node = shard.config().node_id;
         let changes = check_loggers(node, &alter_resource(resource), &NAMES, loggers::is_level)?;

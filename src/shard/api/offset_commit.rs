@@ -125,11 +125,11 @@ fn split_topic(
         false => image.topic(asked.name),
     };
     let name: Arc<str> = topic.map_or_else(|| asked.name.into(), |topic| topic.name.clone());
-    let refusal = access.topic(Operation::Read, &name).err();
-    let unknown = match by_id && topic.is_none() {
-        true => ErrorCode::UnknownTopicId,
-        false => refusal.unwrap_or(ErrorCode::UnknownTopicOrPartition),
+    let refusal = match by_id && topic.is_none() {
+        true => Some(ErrorCode::UnknownTopicId),
+        false => access.topic(Operation::Read, &name).err(),
     };
+    let unknown = refusal.unwrap_or(ErrorCode::UnknownTopicOrPartition);
     let topic = topic.filter(|_| refusal.is_none());
     let is_known =
         |index: i32| topic.is_some_and(|topic| topic.partition(PartitionIndex(index)).is_some());

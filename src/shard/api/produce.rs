@@ -171,7 +171,11 @@ impl Plan {
     ) {
         let version = request.header.api_version;
         let name = topic.map_or_else(|| data.name.into(), |topic| topic.name.clone());
-        let access = request.access.topic(Operation::Write, &name);
+        // An unknown id has no name to check, and an error of its own.
+        let access = match topic.is_none() && version >= 13 {
+            true => Ok(()),
+            false => request.access.topic(Operation::Write, &name),
+        };
         self.opens_batches |= topic.is_some_and(|topic| opens_batches(&topic.config));
         for partition in &data.partition_data {
             let checked = access

@@ -45,6 +45,7 @@ impl Readable<'_> {
                     topic
                 }
                 None => {
+                    self.to_broker.unwrap_or(Ok(()))?;
                     wanted.name.as_ref().map_or(Ok(()), |it| self.check(it))?;
                     return Err(of_no_topic(image, wanted.name.as_deref()));
                 }

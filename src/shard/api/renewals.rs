@@ -5,30 +5,24 @@
 use std::io;
 use std::rc::Rc;
 
-use crate::access::{CLUSTER, Operation, ResourceType};
 use crate::io::blocking;
 use crate::metadata::config::store_def;
 use crate::metadata::controller::{AlterResource, ApiError, altered_settings};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
-use crate::shard::api::request::Request;
 use crate::shard::clients::certificates::check_renewal;
 
 /// Refuses a change of this broker's stores that would not work.
 pub async fn check(
     shard: &Rc<Shard>,
-    request: &Request,
     resource: &AlterResource,
     replace: bool,
 ) -> Result<(), ApiError> {
-    // The controller refuses other clients. They must not learn which files exist.
-    let access = &request.access;
-    let may_alter = access.shows(Operation::AlterConfigs, ResourceType::Cluster, CLUSTER);
     let renews = resource
         .configs
         .iter()
         .any(|it| store_def(&it.name).is_some());
-    if !(may_alter && renews) {
+    if !renews {
         return Ok(());
     }
     let image = shard.image();
