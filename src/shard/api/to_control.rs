@@ -5,34 +5,52 @@ use std::rc::Rc;
 use bytes::Bytes;
 
 use crate::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
-use crate::protocol::ApiKey;
+use crate::protocol::{ApiKey, DecodeError, messages};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::{Frame, Response};
 
-/// The APIs that the controller of a cluster answers.
-pub const FORWARDED: &[ApiKey] = &[
-    ApiKey::AlterClientQuotas,
-    ApiKey::AlterConfigs,
-    ApiKey::AlterPartitionReassignments,
-    ApiKey::AlterUserScramCredentials,
-    ApiKey::CreateAcls,
-    ApiKey::CreateDelegationToken,
-    ApiKey::CreatePartitions,
-    ApiKey::CreateTopics,
-    ApiKey::DeleteAcls,
-    ApiKey::DeleteTopics,
-    ApiKey::DescribeQuorum,
-    ApiKey::ElectLeaders,
-    ApiKey::ExpireDelegationToken,
-    ApiKey::IncrementalAlterConfigs,
-    ApiKey::ListPartitionReassignments,
-    ApiKey::RenewDelegationToken,
-    ApiKey::UnregisterBroker,
-    ApiKey::UpdateFeatures,
-];
+macro_rules! forwarded {
+    ($($api:ident: $Request:ident,)*) => {
+        /// The APIs that the controller of a cluster answers.
+        pub const FORWARDED: &[ApiKey] = &[$(ApiKey::$api),*];
+
+        /// Kafka's controllers decode larger requests than this broker. They must not carry out one that the audit log
+        /// cannot read.
+        fn check_decodes(request: &Request) -> Result<(), DecodeError> {
+            match request.header.api {
+                $(ApiKey::$api => request.decode::<messages::$Request>().map(drop),)*
+                other => unreachable!("{other:?} is not in FORWARDED"),
+            }
+        }
+    };
+}
+
+forwarded! {
+    AlterClientQuotas: AlterClientQuotasRequest,
+    AlterConfigs: AlterConfigsRequest,
+    AlterPartitionReassignments: AlterPartitionReassignmentsRequest,
+    AlterUserScramCredentials: AlterUserScramCredentialsRequest,
+    CreateAcls: CreateAclsRequest,
+    CreateDelegationToken: CreateDelegationTokenRequest,
+    CreatePartitions: CreatePartitionsRequest,
+    CreateTopics: CreateTopicsRequest,
+    DeleteAcls: DeleteAclsRequest,
+    DeleteTopics: DeleteTopicsRequest,
+    DescribeQuorum: DescribeQuorumRequest,
+    ElectLeaders: ElectLeadersRequest,
+    ExpireDelegationToken: ExpireDelegationTokenRequest,
+    IncrementalAlterConfigs: IncrementalAlterConfigsRequest,
+    ListPartitionReassignments: ListPartitionReassignmentsRequest,
+    RenewDelegationToken: RenewDelegationTokenRequest,
+    UnregisterBroker: UnregisterBrokerRequest,
+    UpdateFeatures: UpdateFeaturesRequest,
+}
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+    if let Err(error) = check_decodes(&request) {
+        return Response::malformed(error);
+    }
     match forward(&shard, &request, request.frame.slice(request.body_at..)).await {
         Ok(answer) => {
             let mut response = Frame::from(answer.frame);
@@ -43,7 +61,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     }
 }
 
-/// Forwards a request with this body.
+/// Forwards a request with this body, which the caller has decoded.
 pub async fn forward(
     shard: &Rc<Shard>,
     request: &Request,
