@@ -3,6 +3,7 @@
 //! They come from the request and its response. So they are the same whether this node or a controller of Kafka has decided.
 //! Requests with `validate_only` change nothing, and have no events. No event has a secret.
 
+mod markers;
 mod tokens;
 
 use std::collections::HashMap;
@@ -15,6 +16,7 @@ use crate::base::limits::{AUDIT_CHANGES_MAX, AUDIT_SETTINGS_MAX, AUDITED_REFUSAL
 use crate::metadata::config::{AuditKind, is_public};
 use crate::metadata::controller::operation;
 use crate::protocol::frame::LENGTH_BYTES;
+use crate::protocol::messages::create_topics::CreatableTopic;
 use crate::protocol::{ApiKey, LossyStrings, Message, Reader, decode_header_for, messages as m};
 use crate::sasl::Mechanism;
 use crate::sasl::scram::Hash;
@@ -49,6 +51,7 @@ fn describer(api: ApiKey) -> Option<Describe> {
         ApiKey::ElectLeaders => elect_leaders,
         ApiKey::UpdateFeatures => update_features,
         ApiKey::UnregisterBroker => unregister_broker,
+        ApiKey::WriteTxnMarkers => markers::write,
         _ => return None,
     })
 }
@@ -129,6 +132,19 @@ impl Changes {
             fields,
         });
     }
+
+    /// Adds the event of a topic's creation.
+    pub(crate) fn add_topic(&mut self, topic: &CreatableTopic<'_>, code: Option<i16>) {
+        self.add(("Topic", topic.name), code, || {
+            let configs = topic.configs.iter();
+            let configs = configs.map(|it| (it.name, operation::SET, it.value));
+            json!({
+                "partitions": topic.num_partitions,
+                "replicas": topic.replication_factor,
+                "settings": settings("Topic", configs),
+            })
+        });
+    }
 }
 
 struct Exchange<'b> {
@@ -187,15 +203,7 @@ fn create_topics(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
         exchange.read()?;
     let codes = codes!(told.topics, name);
     for it in asked.topics.iter().filter(|_| !asked.validate_only) {
-        changes.add(("Topic", it.name), codes.get(it.name).copied(), || {
-            let configs = it.configs.iter();
-            let configs = configs.map(|it| (it.name, operation::SET, it.value));
-            json!({
-                "partitions": it.num_partitions,
-                "replicas": it.replication_factor,
-                "settings": settings("Topic", configs),
-            })
-        });
+        changes.add_topic(it, codes.get(it.name).copied());
     }
     Some(())
 }

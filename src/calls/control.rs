@@ -59,12 +59,11 @@ questions! { ControlCall => ControlReply;
     Vec<IsrChange>: AlterIsr -> IsrAltered;
 }
 
-/// Create these missing topics, which a client has named. The shard has checked that this is allowed. The names have no
-/// duplicates.
+/// Create these missing topics with the broker's defaults, for the broker itself. The names have no duplicates.
 #[derive(Clone, Debug)]
 pub struct MissingTopics(pub Vec<String>);
 
-/// Create this topic of a coordinator, if it is missing.
+/// Create this topic of a coordinator. If it exists, the answer is TOPIC_ALREADY_EXISTS.
 #[derive(Clone, Debug)]
 pub struct CoordinatorTopic(pub &'static str);
 

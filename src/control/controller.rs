@@ -315,6 +315,9 @@ fn decide(draft: &mut Draft, request: &ControlRequest) -> ControlReply {
 
 /// Creates the topic of a coordinator, unless it exists.
 fn ensure(draft: &mut Draft, name: &str) -> Result<(), ErrorCode> {
+    if draft.image().topic(name).is_some() {
+        return Err(ErrorCode::TopicAlreadyExists);
+    }
     let Outcome { result, records } = create_internal_topic(draft.image(), name, fresh_id());
     if let Err(fault) = draft.change(records) {
         tracing::error!(%fault, topic = name, "internal error: cannot create a topic");

@@ -4,6 +4,9 @@ use kafka_protocol::messages::create_topics_request::{CreatableReplicaAssignment
 use kafka_protocol::messages::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
+use kafka_protocol::messages::write_txn_markers_request::{
+    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
+};
 use kafka_protocol::messages::{
     CreateTopicsRequest, DeleteRecordsRequest, DeleteTopicsRequest, TopicName,
 };
@@ -83,4 +86,16 @@ pub fn created(frame: &[u8]) -> i16 {
 /// The error code in the answer to [`delete_request`].
 pub fn deleted(frame: &[u8]) -> i16 {
     decode_answer::<DeleteTopicsRequest>(4, frame).responses[0].error_code
+}
+
+/// Writes an abort marker into partition 0, as an administrator does. Returns the error code.
+pub fn abort(connection: &mut Connection, topic: &str, producer: i64) -> i16 {
+    let topic = WritableTxnMarkerTopic::default()
+        .with_name(TopicName(text(topic)))
+        .with_partition_indexes(vec![0]);
+    let marker = WritableTxnMarker::default()
+        .with_producer_id(producer.into())
+        .with_topics(vec![topic]);
+    let request = WriteTxnMarkersRequest::default().with_markers(vec![marker]);
+    connection.call(1, &request).markers[0].topics[0].partitions[0].error_code
 }

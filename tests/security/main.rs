@@ -3,6 +3,7 @@
 
 mod admin_port;
 mod audit;
+mod changes;
 mod clients;
 #[path = "../common/mod.rs"]
 mod common;
@@ -10,6 +11,7 @@ mod rights;
 mod strangers;
 mod users;
 
+use std::process::Command;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -43,6 +45,16 @@ fn protected(protocol: &str) -> Options {
 /// Only Ringlog has what these tests use.
 fn start(options: Options) -> Broker {
     Broker::start_kind(common::broker::Kind::Ringlog, options)
+}
+
+/// Runs a command without a login, and returns all that it prints.
+fn run(broker: &Broker, words: &[&str]) -> String {
+    let mut command = Command::new(common::broker::ringlog_binary());
+    let command = command
+        .args(words)
+        .env("RINGLOG_SERVER", broker.bootstrap());
+    let done = command.output().expect("it starts");
+    String::from_utf8([done.stdout, done.stderr].concat()).expect("text")
 }
 
 /// Begins a login with PLAIN. Returns the request that ends it.

@@ -29,7 +29,7 @@ use crate::protocol::messages::assign_replicas_to_dirs::{
     AssignedPartition, AssignedTopic,
 };
 use crate::protocol::messages::create_topics::{
-    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
+    CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
 };
 use crate::protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use crate::protocol::{Encoded, ErrorCode, Message, Writer, encode_header};
@@ -75,7 +75,7 @@ fn work(cluster: &Cluster, jobs: &Mutex<Receiver<Arrived>>) {
                 reply_to(cluster, &request, reply);
             }
             Job::Create(request, topics) => {
-                let results = asker.create(topics.iter().map(creatable).collect());
+                let results = asker.create(topics.iter().map(CreateTopic::creatable).collect());
                 let reply = match request.call {
                     ControlCall::EnsureTopic(_) => ControlReply::EnsureTopic(ensured(&results)),
                     _ => ControlReply::AutoCreate(results),
@@ -382,26 +382,11 @@ pub fn isr_altered(response: &AlterPartitionResponse, changes: &[IsrChange]) -> 
     IsrAltered { refused, unsent }
 }
 
-fn creatable(topic: &CreateTopic) -> CreatableTopic<'_> {
-    let configs = topic.configs.iter();
-    let configs = configs.map(|(name, value)| CreatableTopicConfig {
-        name,
-        value: value.as_deref(),
-    });
-    CreatableTopic {
-        name: &topic.name,
-        num_partitions: topic.num_partitions,
-        replication_factor: topic.replication_factor,
-        configs: configs.collect(),
-        ..CreatableTopic::default()
-    }
-}
-
 /// The result for the topic of a coordinator.
 fn ensured(results: &[(String, ErrorCode)]) -> Result<(), ErrorCode> {
     static WARNED: Once = Once::new();
     match results.first() {
-        None | Some((_, ErrorCode::None | ErrorCode::TopicAlreadyExists)) => Ok(()),
+        None | Some((_, ErrorCode::None)) => Ok(()),
         Some((topic, error @ ErrorCode::InvalidReplicationFactor)) => {
             WARNED.call_once(|| {
                 tracing::warn!(

@@ -13,6 +13,7 @@ use crate::metadata::image::ClusterImage;
 use crate::metadata::snapshot::topic_config;
 use crate::metadata::topic_name;
 use crate::protocol::ErrorCode;
+use crate::protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 use crate::protocol::messages::metadata_records::TopicRecord;
 
 /// The replicas that a request names for one partition.
@@ -33,6 +34,25 @@ pub struct CreateTopic {
     /// The replicas that the request chooses. If this is empty, the controller chooses.
     pub assignments: Vec<ReplicaAssignment>,
     pub configs: Vec<(String, Option<String>)>,
+}
+
+impl CreateTopic {
+    /// The topic for a request of the broker, which leaves the replicas to the controller.
+    pub(crate) fn creatable(&self) -> CreatableTopic<'_> {
+        debug_assert!(self.assignments.is_empty());
+        let configs = self.configs.iter();
+        let configs = configs.map(|(name, value)| CreatableTopicConfig {
+            name,
+            value: value.as_deref(),
+        });
+        CreatableTopic {
+            name: &self.name,
+            num_partitions: self.num_partitions,
+            replication_factor: self.replication_factor,
+            assignments: Vec::new(),
+            configs: configs.collect(),
+        }
+    }
 }
 
 /// A created topic, for the response.

@@ -7,7 +7,7 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::access::{Access, Operation};
+use crate::access::Operation;
 use crate::base::{ProducerEpoch, ProducerId};
 use crate::group::partition_for;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
@@ -31,7 +31,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),
     };
-    let error = add(&shard, &request.access, &asked)
+    let error = add(&shard, &request, &asked)
         .await
         .err()
         .unwrap_or(ErrorCode::None);
@@ -44,15 +44,16 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
 
 async fn add(
     shard: &Rc<Shard>,
-    access: &Access,
+    request: &Request,
     asked: &AddOffsetsToTxnRequest<'_>,
 ) -> Result<(), ErrorCode> {
+    let access = &request.access;
     access.transactional_id(Operation::Write, asked.transactional_id)?;
     access.group(Operation::Read, asked.group_id)?;
     if asked.transactional_id.is_empty() {
         return Err(ErrorCode::InvalidRequest);
     }
-    let name = ensure_topic(shard, CONSUMER_OFFSETS).await?;
+    let name = ensure_topic(shard, request, CONSUMER_OFFSETS).await?;
     let image = shard.image();
     let partitions = image.topic(name).map_or(0, |topic| topic.partitions.len());
     let partition = partition_for(asked.group_id, partitions as i32);

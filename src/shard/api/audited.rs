@@ -5,13 +5,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use crate::access::{CLUSTER, Operation, ResourceType};
 use crate::audit::Actor;
 use crate::audit::changes::{Changes, is_change};
 use crate::control::audit::Audit;
 use crate::io::send_queue::Piece;
 use crate::metadata::config::AuditKind;
+use crate::protocol::ApiKey;
 use crate::protocol::messages::{ExpireDelegationTokenRequest, RenewDelegationTokenRequest};
-use crate::protocol::{ApiKey, ErrorCode};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
@@ -21,12 +22,13 @@ use crate::shard::api::{self, Answer};
 pub fn answer(shard: Rc<Shard>, request: Request) -> Answer {
     let audit = request.peer.audit.as_ref();
     let audit = audit.filter(|it| is_change(request.header.api) && it.wants(AuditKind::Change));
+    let audit = audit.filter(|_| !is_from_coordinator(&shard, &request));
     let Some(audit) = audit.cloned() else {
         return api::answer(shard, request);
     };
     let mut asked = Asked {
         audit,
-        actor: actor(&request),
+        actor: request.actor(),
         api: request.header.api,
         version: request.header.api_version,
         token: token_id(&shard, &request),
@@ -44,16 +46,15 @@ pub fn answer(shard: Rc<Shard>, request: Request) -> Answer {
     })
 }
 
-/// Records the topics that a request has created by naming them.
-pub fn created(request: &Request, topics: &[(String, ErrorCode)]) {
-    let Some(audit) = &request.peer.audit else {
-        return;
-    };
-    let mut changes = Changes::new(request.header.api);
-    for (name, error) in topics {
-        changes.add(("Topic", name), Some(error.code()), Default::default);
-    }
-    audit.record_changes(&actor(request), &changes);
+/// True for the markers of a transaction coordinator on another broker. They end every transaction, and are no
+/// administrative change. Only a client with the listener, the right and the name of a broker passes for one.
+fn is_from_coordinator(shard: &Shard, request: &Request) -> bool {
+    let (name, access) = (request.header.client_id.as_deref(), &request.access);
+    request.header.api == ApiKey::WriteTxnMarkers
+        && !shard.image().is_alone()
+        && *request.peer.listener == *shard.config().inter_broker_listener
+        && access.shows(Operation::ClusterAction, ResourceType::Cluster, CLUSTER)
+        && name.is_some_and(|name| name.starts_with("broker-"))
 }
 
 /// The id of the token that a request names by its HMAC. After the request, the token may be gone.
@@ -71,13 +72,6 @@ fn token_id(shard: &Shard, request: &Request) -> Option<String> {
     };
     let image = shard.image();
     Some(image.tokens().by_hmac(hmac)?.record.token_id.clone())
-}
-
-fn actor(request: &Request) -> Actor {
-    Actor {
-        client_id: request.header.client_id.as_deref().map(str::to_owned),
-        ..request.peer.actor()
-    }
 }
 
 /// A request in progress. It is recorded even if its client does not wait for the response.

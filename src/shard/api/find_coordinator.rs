@@ -11,7 +11,6 @@ use std::rc::Rc;
 
 use crate::access::{Operation, ResourceType};
 use crate::base::{PartitionIndex, ShardId, TopicPartition};
-use crate::calls::control::CoordinatorTopic;
 use crate::log::files::parse_uuid;
 use crate::metadata::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use crate::metadata::{ClusterImage, Elsewhere, Node};
@@ -51,10 +50,10 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let topic = match asked.key_type {
         // Nobody else needs the topic yet.
         GROUP | TRANSACTION if !keys.any(describes) => Err(resource.refusal()),
-        GROUP => ensure_topic(&shard, CONSUMER_OFFSETS).await,
-        TRANSACTION => ensure_topic(&shard, TRANSACTION_STATE).await,
+        GROUP => ensure_topic(&shard, &request, CONSUMER_OFFSETS).await,
+        TRANSACTION => ensure_topic(&shard, &request, TRANSACTION_STATE).await,
         SHARE if is_share && of_brokers.is_ok() && keys.any(|key| share_key(key).is_some()) => {
-            ensure_topic(&shard, SHARE_GROUP_STATE).await
+            ensure_topic(&shard, &request, SHARE_GROUP_STATE).await
         }
         _ => Err(ErrorCode::InvalidRequest),
     };
@@ -155,16 +154,12 @@ fn told(found: Result<Node<'_>, ErrorCode>) -> (i32, &str, i32) {
 /// Creates the topic of a coordinator if it is missing, and returns its name.
 pub async fn ensure_topic(
     shard: &Rc<Shard>,
+    request: &Request,
     name: &'static str,
 ) -> Result<&'static str, ErrorCode> {
-    if shard.image().topic(name).is_some() {
-        return Ok(name);
-    }
-    match shard
-        .briefly(shard.ask_control(CoordinatorTopic(name)))
-        .await
-    {
-        Some(Ok(())) => Ok(name),
-        Some(Err(_)) | None => Err(ErrorCode::CoordinatorNotAvailable),
+    let exists = shard.image().topic(name).is_some();
+    match exists || request.creator().ensure(shard, name).await {
+        true => Ok(name),
+        false => Err(ErrorCode::CoordinatorNotAvailable),
     }
 }

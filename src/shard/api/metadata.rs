@@ -3,7 +3,8 @@
 //! - An empty list in version 0, or null later, asks for all topics.
 //! - Unknown topics are created if the request and `auto.create.topics.enable` allow it, with `num.partitions`. The
 //!   response is UNKNOWN_TOPIC_OR_PARTITION in any case. Kafka does the same, and clients rely on it: they retry and
-//!   then find the new topic. Only an illegal name is INVALID_TOPIC_EXCEPTION.
+//!   then find the new topic. Only an illegal name is INVALID_TOPIC_EXCEPTION. The topics count for the client's
+//!   `controller_mutation_rate`.
 //! - Topics by id (KIP-516) from version 12: an unknown id is UNKNOWN_TOPIC_ID. Ids and null names in older versions
 //!   are INVALID_REQUEST.
 //! - Topics that the client may not see are omitted from a response with all topics. Asked for by name or id, they are
@@ -15,7 +16,7 @@ use std::rc::Rc;
 
 use crate::access::{Access, CLUSTER, Operation, ResourceType};
 use crate::base::TopicId;
-use crate::calls::control::MissingTopics;
+use crate::metadata::controller::missing_topics;
 use crate::metadata::{ClusterImage, Topic, topic_name};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::metadata::{
@@ -23,7 +24,6 @@ use crate::protocol::messages::metadata::{
     MetadataResponseTopic,
 };
 use crate::shard::Shard;
-use crate::shard::api::audited;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 
@@ -197,15 +197,13 @@ async fn create(
     let legal = missing
         .iter()
         .filter(|name| topic_name::validate(name).is_ok());
-    let names: Vec<String> = legal.cloned().collect();
-    if names.is_empty() {
+    let topics = missing_topics(&image, legal.map(String::as_str));
+    if topics.is_empty() {
         return missing;
     }
-    if let Some(made) = shard.briefly(shard.ask_control(MissingTopics(names))).await {
-        audited::created(request, &made);
-        for (topic, error) in made.iter().filter(|(_, error)| !error.is_none()) {
-            tracing::debug!(%topic, %error, "cannot create a topic automatically");
-        }
+    let refusals = request.creator().create(shard, topics).await;
+    for (topic, error) in refusals.unwrap_or_default() {
+        tracing::debug!(%topic, error = %error.code, "cannot create a topic automatically");
     }
     missing
 }

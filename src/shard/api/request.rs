@@ -5,7 +5,9 @@ use std::rc::Rc;
 use bytes::Bytes;
 
 use crate::access::Access;
+use crate::audit::Actor;
 use crate::protocol::{ApiKey, DecodeError, LossyStrings, Message, Reader};
+use crate::shard::api::creation::Creator;
 use crate::shard::clients::peer::{Introduced, Peer};
 use crate::shard::clients::pressure::Held;
 use crate::telemetry::{Client, InstanceId};
@@ -41,6 +43,24 @@ impl Request {
         let body = self.frame.get(self.body_at..).unwrap_or_default();
         let mut reader = Reader::of_request(body, &self.lossy);
         M::decode(&mut reader, self.header.api_version)
+    }
+
+    /// The client as the audit log names it.
+    pub(crate) fn actor(&self) -> Actor {
+        Actor {
+            client_id: self.header.client_id.as_deref().map(str::to_owned),
+            ..self.peer.actor()
+        }
+    }
+
+    /// The client as the creator of topics that this request needs.
+    pub(crate) fn creator(&self) -> Creator {
+        Creator {
+            api: self.header.api,
+            actor: self.actor(),
+            address: self.peer.address(),
+            access: self.access.clone(),
+        }
     }
 
     /// The client as telemetry subscriptions see it. Its connection belongs to this instance from now on.

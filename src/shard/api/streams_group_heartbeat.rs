@@ -2,8 +2,8 @@
 //!
 //! - A member of a Kafka Streams application joins with its topology, leaves, or reports that it is alive. The response has its
 //!   tasks, if they have changed (KIP-1071).
-//! - The broker creates the internal topics of the application. Until they exist, the response has a status instead of tasks.
-//!   If a topic cannot be created, the status has the reason.
+//! - The broker creates the internal topics of the application, with the rights and the quota of the client. Until they
+//!   exist, the response has a status instead of tasks. If a topic cannot be created, the status has the reason.
 //! - From version 1, the response asks one member for the description of the topology, if that is missing (KIP-1331).
 //! - If the cluster has not finalized `streams.version` 1, every response is UNSUPPORTED_VERSION.
 
@@ -11,30 +11,20 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use bytes::Bytes;
-
 use crate::access::{Access, Operation};
 use crate::base::limits::STREAMS_TASKS_MAX;
-use crate::calls::control::{ForwardError, ForwardedRequest};
 use crate::group::{
     InternalTopic, Refusal, StreamsEndpoint, StreamsHeard, StreamsHeartbeat, Subtopology, Topology,
 };
-use crate::metadata::controller::Mutations;
+use crate::metadata::controller::CreateTopic;
 use crate::metadata::topic_name;
-use crate::protocol::messages::create_topics::{
-    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
-};
+use crate::protocol::ErrorCode;
 use crate::protocol::messages::streams_group_heartbeat as wire;
-use crate::protocol::{ApiKey, Encoded, ErrorCode, Message, Reader, decode_response_header};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::coordinators::route::{ask, owned};
 
-/// The version of CreateTopics for internal topics.
-const CREATE_TOPICS: i16 = 7;
-/// The time for the creation of internal topics.
-const CREATE_TIMEOUT_MS: i32 = 30_000;
 /// The epoch of a static member that leaves for a moment.
 const LEAVES_FOR_A_MOMENT: i32 = -2;
 
@@ -59,8 +49,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     match ask(&shard, asked.group_id, heartbeat).await {
         Ok(Ok(mut heard)) => {
             if !heard.missing.is_empty()
-                && let Some(answer) = create(&shard, &request, &heard.missing).await
-                && let Some(failure) = first_failure(&answer)
+                && let Some(failure) = create(&shard, &request, &heard.missing).await
             {
                 heard.explain_missing(&failure);
             }
@@ -102,64 +91,27 @@ fn refuse(request: &Request, error: ErrorCode, message: Option<&str>) -> Respons
     Response::encode(&request.header, &response)
 }
 
-/// Creates the internal topics that are missing, and returns the response. If that fails, the next heartbeat tries again.
-async fn create(
-    shard: &Rc<Shard>,
-    request: &Request,
-    missing: &[InternalTopic],
-) -> Option<Encoded> {
-    let topics = missing.iter().map(|topic| CreatableTopic {
-        name: &topic.name,
+/// Creates the internal topics that are missing. Returns the first one that was refused, with the reason. The next heartbeat
+/// tries again.
+async fn create(shard: &Rc<Shard>, request: &Request, missing: &[InternalTopic]) -> Option<String> {
+    let topics = missing.iter().map(|topic| CreateTopic {
+        name: topic.name.to_string(),
         num_partitions: topic.partitions,
         replication_factor: match topic.replication_factor {
             0 => -1,
             factor => factor,
         },
+        assignments: Vec::new(),
         configs: topic
             .configs
             .iter()
-            .map(|(name, value)| CreatableTopicConfig {
-                name,
-                value: Some(value),
-            })
+            .map(|(name, value)| (name.to_string(), Some(value.to_string())))
             .collect(),
-        ..Default::default()
     });
-    let create = CreateTopicsRequest {
-        topics: topics.collect(),
-        timeout_ms: CREATE_TIMEOUT_MS,
-        validate_only: false,
-    };
-    let body = create.to_bytes(CREATE_TOPICS).ok()?;
-    let create = ForwardedRequest {
-        api: ApiKey::CreateTopics,
-        version: CREATE_TOPICS,
-        correlation_id: request.header.correlation_id,
-        body: Bytes::from(body),
-        principal: request.peer.principal(),
-        host: request.peer.address(),
-        access: request.access.clone(),
-        mutations: Mutations::unlimited(),
-    };
-    let answer = shard.briefly(shard.ask_control(create)).await?;
-    if let Err(ForwardError::Failed(_)) = answer {
-        tracing::warn!("cannot create the internal topics of a Kafka Streams application yet");
-    }
-    answer.ok().map(|it| it.frame)
-}
-
-/// The first topic that was not created, with the reason. It is no failure if another member was faster.
-fn first_failure(answer: &Encoded) -> Option<String> {
-    let mut r = Reader::new(answer.buf.get(size_of::<i32>()..)?);
-    decode_response_header(&mut r, ApiKey::CreateTopics, CREATE_TOPICS).ok()?;
-    let response = CreateTopicsResponse::decode(&mut r, CREATE_TOPICS).ok()?;
-    response.topics.iter().find_map(|topic| {
-        let why = match ErrorCode::from_code(topic.error_code)? {
-            ErrorCode::None | ErrorCode::TopicAlreadyExists => return None,
-            error => topic.error_message.map_or(error.to_string(), str::to_owned),
-        };
-        Some(format!("{} ({why:.1000})", topic.name))
-    })
+    let refusals = request.creator().create(shard, topics.collect()).await?;
+    let (topic, error) = refusals.into_iter().next()?;
+    let why = error.message.unwrap_or_else(|| error.code.to_string());
+    Some(format!("{topic} ({why:.1000})"))
 }
 
 /// Checks what does not depend on the group, in Kafka's order.

@@ -19,7 +19,7 @@ use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::Mutations;
 use crate::protocol::ApiKey;
-use crate::quota::{BucketKey, Buckets, Limits, Quota, Rate};
+use crate::quota::{Bucket, BucketKey, Buckets, Limits, Quota, Rate};
 use crate::shard::Shard;
 use crate::shard::api::request::Header;
 use crate::shard::api::response::Response;
@@ -91,16 +91,9 @@ impl Shard {
         if known.borrow().as_ref().is_some_and(is_known) {
             return;
         }
-        let (image, config) = (self.image(), self.config());
         let principal = peer.principal();
         let client_id = header.client_id.as_deref().unwrap_or_default();
-        let bucket = |quota| {
-            let (key, limit) = image
-                .quotas()
-                .of_client(quota, &principal.name, client_id)?;
-            let rate = rate(quota, limit, &config);
-            Some(quotas.buckets.get(key, rate, mono_us()))
-        };
+        let bucket = |quota| self.bucket(quota, &principal.name, client_id);
         known.replace(Some(Rc::new(ClientBuckets {
             edition,
             client_id: header.client_id.clone(),
@@ -110,6 +103,14 @@ impl Shard {
             mutations: bucket(Quota::Mutations),
             principal,
         })));
+    }
+
+    /// The bucket of a client, if it has this quota.
+    pub(crate) fn bucket(&self, quota: Quota, user: &str, client_id: &str) -> Option<Arc<Bucket>> {
+        let image = self.image();
+        let (key, limit) = image.quotas().of_client(quota, user, client_id)?;
+        let rate = rate(quota, limit, &self.config());
+        Some(self.clients.quotas.buckets.get(key, rate, mono_us()))
     }
 
     /// Counts a Produce request of so many bytes. Returns the throttle time.

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use crate::base::limits::{SHARE_STATE_CALL_MS_MAX, SHARE_STATE_OPERATIONS_PER_STEP};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicPartition};
-use crate::calls::control::CoordinatorTopic;
 use crate::calls::shard::ShareStateJob;
 use crate::io::executor::yield_to_io;
 use crate::metadata::topic_name::SHARE_GROUP_STATE;
@@ -15,6 +14,7 @@ use crate::metadata::{Elsewhere, Route};
 use crate::protocol::ErrorCode;
 use crate::quota::budget::Payer;
 use crate::shard::Shard;
+use crate::shard::api::creation::Creator;
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::find_coordinator;
 use crate::shard::coordinators::share_peers::ask_peer;
@@ -61,8 +61,8 @@ pub async fn operate(
     let mut pause_ms = PAUSE_MS_MIN;
     while !open.is_empty() {
         if shard.image().topic(SHARE_GROUP_STATE).is_none() {
-            let created = shard.ask_control(CoordinatorTopic(SHARE_GROUP_STATE));
-            shard.briefly(created).await;
+            let creator = Creator::broker(shard, "share-state");
+            creator.ensure(shard, SHARE_GROUP_STATE).await;
         }
         for (step, places) in open.chunks(SHARE_STATE_OPERATIONS_PER_STEP).enumerate() {
             if step > 0 {

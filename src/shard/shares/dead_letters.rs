@@ -8,19 +8,15 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::access::{Access, Principal};
 use crate::base::Offset;
 use crate::base::limits::{DEAD_LETTER_READ_BYTES_MAX, DEAD_LETTER_RETRY_MS_MAX, SHARE_RETRY_MS};
-use crate::calls::control::ForwardedRequest;
 use crate::io::blocking;
 use crate::metadata::Topic;
-use crate::metadata::controller::Mutations;
-use crate::protocol::frame::LENGTH_BYTES;
-use crate::protocol::messages::create_topics::{
-    CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
-};
-use crate::protocol::{ApiKey, ErrorCode, Message, Reader, decode_header_for};
+use crate::metadata::controller::CreateTopic;
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
 use crate::shard::Shard;
+use crate::shard::api::creation::Creator;
 use crate::shard::shares::destination::{Destination, error_of};
 use crate::shard::shares::outbox::{Outbox, Sent};
 use crate::shard::shares::served::Served;
@@ -267,49 +263,33 @@ async fn originals(shard: &Shard, served: &Served, first: Offset) -> Vec<u8> {
 }
 
 async fn create(shard: &Rc<Shard>, name: &str) -> io::Result<ErrorCode> {
-    let config = |name, value| CreatableTopicConfig {
-        name,
-        value: Some(value),
+    let config = |name: &str, value: &str| (name.to_owned(), Some(value.to_owned()));
+    let topic = CreateTopic {
+        name: name.to_owned(),
+        num_partitions: -1,
+        replication_factor: -1,
+        assignments: Vec::new(),
+        configs: vec![
+            config("errors.deadletterqueue.group.enable", "true"),
+            config("message.timestamp.type", "CreateTime"),
+        ],
     };
+    let image = shard.image();
+    if image.is_alone() {
+        let creator = Creator::broker(shard, "dead-letters");
+        return Ok(match creator.create(shard, vec![topic]).await {
+            Some(refusals) => refusals.first().map_or(ErrorCode::None, |it| it.1.code),
+            None => ErrorCode::NotController,
+        });
+    }
+    // On the listener for brokers, the request gets the broker's own principal, which the controller checks and the audit
+    // log names.
     let request = CreateTopicsRequest {
-        topics: vec![CreatableTopic {
-            name,
-            num_partitions: -1,
-            replication_factor: -1,
-            assignments: Vec::new(),
-            configs: vec![
-                config("errors.deadletterqueue.group.enable", "true"),
-                config("message.timestamp.type", "CreateTime"),
-            ],
-        }],
+        topics: vec![topic.creatable()],
         ..Default::default()
     };
-    let error = |response: CreateTopicsResponse<'_>| {
-        error_of(response.topics.first().map(|topic| topic.error_code))
-    };
-    let (image, version) = (shard.image(), CREATE_TOPICS_VERSION);
-    if !image.is_alone() {
-        // On the listener for brokers, the request gets the broker's own principal, which the controller checks.
-        let own = image.settings().node_id;
-        let answer = shard.links.call(&image, own, version, &request).await?;
-        return Ok(error(answer.read()?));
-    }
-    let forwarded = ForwardedRequest {
-        api: ApiKey::CreateTopics,
-        version,
-        correlation_id: 0,
-        body: request.to_bytes(version).map_err(io::Error::other)?.into(),
-        principal: Arc::new(Principal::anonymous()),
-        host: std::net::Ipv4Addr::LOCALHOST.into(),
-        access: Access::new(None, ApiKey::CreateTopics),
-        mutations: Mutations::unlimited(),
-    };
-    let Some(Ok(answer)) = shard.ask_control(forwarded).await else {
-        return Ok(ErrorCode::NotController);
-    };
-    let frame = answer.frame.buf.get(LENGTH_BYTES..).unwrap_or_default();
-    let mut reader = Reader::new(frame);
-    decode_header_for::<CreateTopicsRequest<'_>>(&mut reader, version).map_err(io::Error::other)?;
-    let response = CreateTopicsResponse::decode(&mut reader, version);
-    Ok(error(response.map_err(io::Error::other)?))
+    let (own, version) = (image.settings().node_id, CREATE_TOPICS_VERSION);
+    let answer = shard.links.call(&image, own, version, &request).await?;
+    let response: CreateTopicsResponse<'_> = answer.read()?;
+    Ok(error_of(response.topics.first().map(|it| it.error_code)))
 }
