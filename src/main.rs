@@ -12,7 +12,7 @@ fn main() -> ExitCode {
     match cli::run(Cli::parse(), ringlog::console::routes) {
         Ok(code) => code,
         Err(error) => {
-            eprintln!("ringlog: {error}");
+            error.print();
             ExitCode::FAILURE
         }
     }

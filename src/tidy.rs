@@ -121,6 +121,11 @@ fn unsafe_code_gives_its_reason() {
 }
 
 #[test]
+fn output_is_escaped() {
+    check(printing);
+}
+
+#[test]
 fn files_are_short() {
     check(length);
 }
@@ -206,6 +211,18 @@ fn length(file: &Source) -> Vec<Fault> {
     long.then(fault).into_iter().collect()
 }
 
+/// The simulation and tests have no clients that choose names.
+fn printing(file: &Source) -> Vec<Fault> {
+    let is_trial = |part: &str| matches!(part, "sim" | "tests");
+    if !file.path.starts_with("src/") || file.path.split(['/', '.']).any(is_trial) {
+        return Vec::new();
+    }
+    let lines = (1..).zip(file.code.lines());
+    let prints = lines.filter(|(_, line)| line.contains("println!") || line.contains("print!"));
+    let advice = "print with io::terminal, which escapes control characters";
+    prints.map(|(at, _)| (at, advice.to_owned())).collect()
+}
+
 fn left_behind(file: &Source) -> Vec<Fault> {
     let mut faults = Vec::new();
     for (at, line) in file.code.lines().enumerate() {
@@ -253,7 +270,8 @@ fn check(rule: Rule) {
 
 #[test]
 fn rules_find_what_they_forbid() {
-    let cases: [(Rule, &str, &str, &[usize]); 20] = [
+    let cases: [(Rule, &str, &str, &[usize]); 21] = [
+        (printing, "src/cli/a.rs", "f();\neprintln!();", &[2]),
         (pure, "src/log/a.rs", "use crate::{base, io};", &[1]),
         (
             pure,

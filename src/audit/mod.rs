@@ -17,6 +17,7 @@ use serde_json::Value;
 use crate::access::Principal;
 use crate::base::NodeId;
 use crate::base::limits::AUDIT_TEXT_CHARS_MAX;
+use crate::base::text::escaped_json;
 use crate::metadata::config::AuditKind;
 use crate::protocol::ErrorCode;
 pub use backlog::{Backlog, Class};
@@ -96,7 +97,7 @@ fn line<'a>(
 ) -> String {
     let mut line = format!(r#"{{"time":"{time}","node":{node},"event":"{event}""#);
     line.extend(fields.map(|(name, value)| format!(r#","{name}":{value}"#)));
-    line + "}"
+    escaped_json(&(line + "}")).into_owned()
 }
 
 /// A text of a client, which is cut if it is long.

@@ -4,6 +4,7 @@ pub mod defects;
 mod ids;
 pub mod limits;
 mod log_limit;
+pub(crate) mod text;
 mod time;
 
 pub use ids::{

@@ -13,6 +13,8 @@ use super::progress::ProgressLines;
 use super::report;
 use super::table::table;
 use super::usage::{UsageError, UsageWatch};
+use crate::base::text::{escaped_json, escaped_lines};
+use crate::io::terminal;
 
 /// The form of the output, and the process to watch.
 #[derive(Clone, Debug, Default, Args)]
@@ -93,8 +95,8 @@ impl Output {
     pub fn end(self, mut outcome: Outcome) -> Result<(), OutputError> {
         outcome.usage = self.watch.map(UsageWatch::usage).transpose()?;
         let text = match self.args.json {
-            true => json(&outcome) + "\n",
-            false => table(&outcome),
+            true => escaped_json(&json(&outcome)).into_owned() + "\n",
+            false => escaped_lines(&table(&outcome)).into_owned(),
         };
         let mut out = io::stdout().lock();
         let printed = out.write_all(text.as_bytes()).and_then(|()| out.flush());
@@ -108,7 +110,7 @@ impl Output {
 fn draw(outcome: &Outcome, directory: PathBuf) -> Result<(), OutputError> {
     let written = report::write(outcome, &directory);
     let path = written.map_err(|error| OutputError::Report { directory, error })?;
-    eprintln!("report: {}", path.display());
+    terminal::note(format!("report: {}", path.display()));
     Ok(())
 }
 

@@ -84,7 +84,7 @@ impl Admin {
             (401, _) if account.is_some() => Err(self.failed("the user or its password is wrong")),
             (status @ (401 | 403), why) => Err(self.failed(format!(
                 "{:.200} (HTTP status {status}): see --command-config",
-                why.trim().replace(char::is_control, "?")
+                why.trim()
             ))),
             (status, _) => Err(self.failed(format!("HTTP status {status}"))),
         }

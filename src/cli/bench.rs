@@ -10,6 +10,7 @@ use crate::bench;
 use crate::bench::error::BenchError;
 use crate::bench::options::Mode;
 use crate::bench::output::Output;
+use crate::io::terminal;
 
 /// The benchmark to run.
 #[derive(Clone, Debug, Args)]
@@ -30,7 +31,7 @@ pub fn bench(mut args: BenchArgs) -> Result<ExitCode, CliError> {
     let mut output = Output::new(args.mode.common().output.clone())?;
     let outcome = match bench::run(&args.mode, &mut |progress| output.hear(&progress)) {
         Err(interrupted @ BenchError::Interrupted) => {
-            eprintln!("ringlog: {interrupted}");
+            terminal::note(format!("ringlog: {interrupted}"));
             return Ok(ExitCode::from(INTERRUPTED));
         }
         ended => ended?,

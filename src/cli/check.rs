@@ -9,7 +9,7 @@ use super::{CheckArgs, serve};
 use crate::boot::advice::{Cost, Finding, Host, advise};
 use crate::boot::preview::{Preview, preview};
 use crate::boot::{BootConfig, BootError};
-use crate::io::kernel_tls;
+use crate::io::{kernel_tls, terminal};
 use crate::kraft::oldest_kafka;
 
 /// A limit of open files below this is too low for many partitions or connections.
@@ -24,10 +24,11 @@ pub fn check(args: CheckArgs) -> ExitCode {
         // Without valid settings, there is nothing else to check.
         Err(error) => Report::refused(&error),
     };
-    match args.json {
-        true => println!("{}", report.json()),
-        false => print!("{}", report.text()),
-    }
+    // The exit code is the answer, also if nobody reads the report.
+    let _ = match args.json {
+        true => terminal::print_json(report.json()),
+        false => terminal::print(&report.text()),
+    };
     match report.obstacles.is_empty() {
         true => ExitCode::SUCCESS,
         false => ExitCode::FAILURE,

@@ -13,6 +13,8 @@ use clap::{Args, Subcommand};
 
 use super::admin::AdminArgs;
 use super::cluster::{CommandError, login, values};
+use crate::base::text::escaped_lines;
+use crate::io::terminal;
 
 /// The end of the log that a bundle has.
 const LOG_BYTES_MAX: u64 = 4 << 20;
@@ -76,10 +78,10 @@ pub fn debug(DebugCommand::Bundle(args): &DebugCommand) -> Result<ExitCode, Comm
     let file = options.write(true).create_new(true).mode(0o600).open(&path);
     let written = file.and_then(|mut file| write_bundle(args, &now, &mut file));
     written.map_err(failed)?;
-    println!(
+    terminal::print_line(format!(
         "Wrote {}. Read it before you share it: it has the names of hosts, topics, groups and users.",
         path.display()
-    );
+    ))?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -91,7 +93,7 @@ fn write_bundle(args: &BundleArgs, now: &str, file: &mut File) -> io::Result<()>
     )?;
     let mut add = |title: &str, text: io::Result<String>| {
         let text = text.unwrap_or_else(|why| format!("not available: {why}"));
-        writeln!(file, "\n==== {title}\n{}", text.trim_end())
+        writeln!(file, "\n==== {title}\n{}", escaped_lines(text.trim_end()))
     };
     let ringlog = std::env::current_exe()?;
     for question in QUESTIONS {

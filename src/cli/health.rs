@@ -1,12 +1,12 @@
 //! `ringlog health`: a probe for containers, which have no curl.
 
-use std::io::{self, Write};
 use std::process::ExitCode;
 
 use clap::Args;
 use serde_json::json;
 
 use super::admin::AdminArgs;
+use crate::io::terminal;
 
 #[derive(Clone, Debug, Args)]
 pub struct HealthArgs {
@@ -24,12 +24,13 @@ pub fn health(args: &HealthArgs) -> ExitCode {
         Ok(false) => Some(format!("{} is starting or shutting down", admin.address)),
         Err(why) => Some(why.to_string()),
     };
-    let line = match &reason {
-        _ if args.json => json!({ "ready": reason.is_none(), "reason": reason }).to_string(),
-        None => "ready".to_owned(),
-        Some(reason) => format!("not ready: {reason}"),
-    };
     // The exit code is the answer, also if nobody reads the line.
-    let _ = writeln!(io::stdout(), "{line}");
+    let _ = match &reason {
+        _ if args.json => {
+            terminal::print_json(json!({ "ready": reason.is_none(), "reason": reason }))
+        }
+        None => terminal::print_line("ready"),
+        Some(reason) => terminal::print_line(format!("not ready: {reason}")),
+    };
     ExitCode::from(u8::from(reason.is_some()))
 }

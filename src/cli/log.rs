@@ -16,9 +16,11 @@ use super::cluster::values::date;
 use super::progress::Bar;
 use super::{ServeArgs, serve};
 use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
+use crate::base::text::{escaped, escaped_json, escaped_lines};
 use crate::base::{Offset, TimestampMs};
 use crate::boot::BootError;
 use crate::io::segment_file::SegmentFile;
+use crate::io::terminal;
 use crate::log::files::{FileKind, FileName, parse_partition_directory};
 use crate::log::recovery::{Recovered, recover};
 use crate::log::{ActiveSegment, LogConfig};
@@ -92,26 +94,34 @@ fn dump(logs: &Logs, with_records: bool, is_damaged: &mut bool) -> Result<(), Lo
     let mut out = io::BufWriter::new(io::stdout().lock());
     for path in &logs.segments()? {
         if !logs.json {
-            writeln!(out, "{}", path.display())?;
+            writeln!(out, "{}", escaped(&path.to_string_lossy()))?;
         }
         let (topic, mut written) = (topic_of(path), Ok(()));
         let records_of = with_records.then_some(&*topic);
         let recovered = read(path, |position, batch| {
             if written.is_ok() {
                 written = match logs.json {
-                    true => writeln!(out, "{}", object(position, batch, records_of)),
-                    false => out.write_all(describe(position, batch, records_of).as_bytes()),
+                    true => write_json(&mut out, &object(position, batch, records_of)),
+                    false => write!(
+                        out,
+                        "{}",
+                        escaped_lines(&describe(position, batch, records_of))
+                    ),
                 };
             }
         })?;
         *is_damaged |= recovered.cut.is_some();
         written?;
         match logs.json {
-            true => writeln!(out, "{}", verdict(path, &recovered))?,
+            true => write_json(&mut out, &verdict(path, &recovered))?,
             false => writeln!(out, "{}", conclude(&recovered))?,
         }
     }
     Ok(out.flush()?)
+}
+
+fn write_json(out: &mut impl Write, json: &Value) -> io::Result<()> {
+    writeln!(out, "{}", escaped_json(&json.to_string()))
 }
 
 fn verify(logs: &Logs, is_damaged: &mut bool) -> Result<(), LogFileError> {
@@ -126,8 +136,8 @@ fn verify(logs: &Logs, is_damaged: &mut bool) -> Result<(), LogFileError> {
         *is_damaged |= recovered.cut.is_some();
         bar.erase();
         written = written.and_then(|()| match logs.json {
-            true => writeln!(io::stdout(), "{}", verdict(path, &recovered)),
-            false => writeln!(io::stdout(), "{}: {}", path.display(), conclude(&recovered)),
+            true => terminal::print_json(verdict(path, &recovered)),
+            false => terminal::print_line(format!("{}: {}", path.display(), conclude(&recovered))),
         });
     }
     Ok(written?)

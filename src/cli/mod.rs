@@ -27,6 +27,7 @@ use crate::bench::output::OutputError;
 use crate::boot::BootError;
 use crate::boot::advice::journal::JournalError;
 use crate::control::web::ConsoleRoutes;
+use crate::io::terminal;
 pub(crate) use check::own_findings;
 use cluster::{ClusterCommand, CommandError};
 
@@ -169,6 +170,19 @@ pub enum CliError {
     /// The result cannot be printed.
     #[error(transparent)]
     Output(#[from] OutputError),
+}
+
+impl CliError {
+    /// Prints the error to stderr. Only wrong settings have several lines: other messages can have a client's line feeds.
+    pub fn print(&self) {
+        let message = format!("ringlog: {self}");
+        match self {
+            CliError::Boot(BootError::Config(_)) | CliError::Cluster(CommandError::Settings(_)) => {
+                message.lines().for_each(terminal::note);
+            }
+            _ => terminal::note(message),
+        }
+    }
 }
 
 /// Runs the command. The console builds on this module, so the broker gets it as an argument.

@@ -8,11 +8,13 @@ use tracing_subscriber::prelude::*;
 use tracing_subscriber::{fmt, registry};
 
 use super::{CliError, LogFormat, ServeArgs};
+use crate::base::text::{escaped, escaped_json};
 use crate::boot::environment::Environment;
 use crate::boot::topology::{self, CoreChoice};
 use crate::boot::{self, BootConfig, BootError, config};
 use crate::control::web::ConsoleRoutes;
 use crate::io::loggers;
+use crate::io::terminal::LogLines;
 
 /// Runs the broker until it shuts down.
 pub fn serve(args: ServeArgs, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
@@ -71,9 +73,14 @@ fn start_logging(level: &str, format: LogFormat) -> Result<WorkerGuard, CliError
         return Err(wrong());
     }
     let filter: Targets = level.parse().map_err(|_| wrong())?;
+    let out = std::io::stderr();
+    let escape = match format {
+        LogFormat::Text => escaped,
+        LogFormat::Json => escaped_json,
+    };
     let (writer, guard) = NonBlockingBuilder::default()
         .lossy(true)
-        .finish(std::io::stderr());
+        .finish(LogLines { out, escape });
     let lines = fmt::layer().with_writer(writer).with_ansi(false);
     let lines = match format {
         LogFormat::Text => lines.boxed(),

@@ -8,13 +8,14 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
-use super::cluster::{CommandError, NOT_CONFIRMED, table};
+use super::cluster::{CommandError, NOT_CONFIRMED};
 use super::{CliError, ServeArgs, check, serve};
 use crate::boot::BootError;
 use crate::boot::advice::journal::Journal;
 use crate::boot::advice::steps::{Kind, STEPS, Step};
 use crate::boot::advice::{Change, Finding, Host, Site};
 use crate::boot::topology::{CoreChoice, choose_among};
+use crate::io::terminal;
 
 /// The changes of one step that the text lists, besides those that failed. A step may have several for each core.
 const LINES_PER_STEP: usize = 4;
@@ -69,7 +70,11 @@ pub fn tune(args: &TuneArgs) -> Result<ExitCode, CliError> {
             return Err(usage("undo restores all steps: name none".to_owned()));
         }
     };
-    table::print(&text).map_err(CommandError::from)?;
+    let printed = match args.json {
+        true => terminal::print_json(text.trim_end()),
+        false => terminal::print(&text),
+    };
+    printed.map_err(CommandError::from)?;
     Ok(ExitCode::from(code))
 }
 

@@ -15,7 +15,7 @@ use super::{CliError, ServeArgs, serve};
 use crate::access::{ALL_OPERATIONS, ALLOW, Acl, Operation, Principal, ResourceType, WILDCARD};
 use crate::boot::users::{self, NewUser};
 use crate::client::ClientError;
-use crate::io::random;
+use crate::io::{random, terminal};
 use crate::sasl::Secret;
 
 #[derive(Clone, Debug, Args)]
@@ -121,27 +121,27 @@ fn add(server: &ServerArgs, args: &AddArgs) -> Result<ExitCode, CliError> {
             error => error.into(),
         })?,
     };
-    let name = &user.name;
-    if server.json {
-        let rules: Vec<_> = user.acls.iter().map(cluster::users::rule).collect();
-        let password = (has_set && !user.replaces).then_some(&user.password.0);
-        println!(
-            "{}",
-            json!({ "user": name, "has_new_password": has_set, "password": password, "rules": rules })
-        );
-        return Ok(ExitCode::SUCCESS);
-    }
-    match has_set {
-        true => println!("{name} can log in with SCRAM-SHA-256 and SCRAM-SHA-512"),
-        false => println!("{name} keeps the password"),
-    }
-    for acl in &user.acls {
-        println!("rule: {}", cluster::users::rule(acl));
-    }
-    if has_set && !user.replaces {
-        println!("password: {}", user.password.0);
-    }
+    print_added(&user, has_set, server.json).map_err(CommandError::from)?;
     Ok(ExitCode::SUCCESS)
+}
+
+fn print_added(user: &NewUser, has_set: bool, as_json: bool) -> io::Result<()> {
+    let name = &user.name;
+    let rules: Vec<_> = user.acls.iter().map(cluster::users::rule).collect();
+    let password = (has_set && !user.replaces).then_some(&user.password.0);
+    if as_json {
+        return terminal::print_json(
+            json!({ "user": name, "has_new_password": has_set, "password": password, "rules": rules }),
+        );
+    }
+    terminal::print_line(match has_set {
+        true => format!("{name} can log in with SCRAM-SHA-256 and SCRAM-SHA-512"),
+        false => format!("{name} keeps the password"),
+    })?;
+    for rule in rules {
+        terminal::print_line(format!("rule: {rule}"))?;
+    }
+    password.map_or(Ok(()), |it| terminal::print_line(format!("password: {it}")))
 }
 
 fn add_stopped(args: &AddArgs, user: &NewUser) -> Result<bool, CliError> {
@@ -154,7 +154,9 @@ fn add_stopped(args: &AddArgs, user: &NewUser) -> Result<bool, CliError> {
         return Err(UserError::InCluster.into());
     }
     if !user.acls.is_empty() && config.broker.authorizer.is_none() {
-        eprintln!("The rules have an effect only if the broker starts with authorizer.class.name.");
+        terminal::note(
+            "The rules have an effect only if the broker starts with authorizer.class.name.",
+        );
     }
     Ok(users::add(config.broker, user)?)
 }

@@ -451,7 +451,6 @@ impl Library {
         let mut text = Output::new(self);
         // SAFETY: the pointers lead to live values. Null stands for the mechanism that has returned the status.
         unsafe { (self.display_status)(&mut 0, status, kind, null(), &mut 0, &mut text.buffer) };
-        // The text can have names from a stranger's token.
-        String::from_utf8_lossy(&text.to_vec()).replace(char::is_control, "?")
+        String::from_utf8_lossy(&text.to_vec()).into_owned()
     }
 }

@@ -21,6 +21,7 @@
 //! | run what blocks | [`blocking`] |
 //! | tell systemd the state of the process | [`supervisor`] |
 //! | choose what is logged | [`loggers`] |
+//! | print names that others have chosen | [`terminal`] |
 //! | give freed memory back to the system | [`memory`] |
 //!
 //! With the feature `sim`, the files in `sim/` replace those that talk to the system: see docs/internals/simulation.md.
@@ -77,6 +78,7 @@ mod sendfile;
 pub mod socket;
 pub mod supervisor;
 pub mod tail_buffer;
+pub(crate) mod terminal;
 #[cfg(not(feature = "sim"))]
 mod timer_fd;
 pub mod tls;

@@ -340,7 +340,7 @@ fn applied(
 fn explain(file: &PathBuf) -> Result<Table, CommandError> {
     let text = fs::read_to_string(file)
         .map_err(|error| CommandError::Usage(format!("cannot read {}: {error}", file.display())))?;
-    let refused = |error: String| CommandError::Usage(format!("{}: {error}", file.display()));
+    let refused = |error: String| CommandError::Settings(format!("{}: {error}", file.display()));
     let properties = properties::parse(&text).map_err(|error| refused(error.to_string()))?;
     let pairs = properties.iter().map(|it| (&*it.name, it.value.trim_end()));
     let pairs: Vec<(&str, &str)> = pairs.collect();

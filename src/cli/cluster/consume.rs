@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
 use std::process::ExitCode;
 
 use base64::Engine;
@@ -16,8 +16,10 @@ use super::topic::positions;
 use super::values::{self, Position};
 use super::{CommandError, ServerArgs};
 use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
+use crate::base::text::{escaped_json, escaped_lines};
 use crate::cli::progress::Bar;
 use crate::client::{Answer, ClientError, check};
+use crate::io::terminal;
 use crate::protocol::messages::fetch::{FetchPartition, FetchTopic};
 use crate::protocol::messages::{FetchRequest, FetchResponse};
 use crate::protocol::records::{BatchView, Batches, Record};
@@ -94,7 +96,7 @@ pub fn run(args: &ConsumeArgs, commit: Commit) -> Result<ExitCode, CommandError>
         let why = format!("{name}: cannot read partitions without a leader: {offline}");
         match progress.is_empty() {
             true => return Err(CommandError::Usage(why)),
-            false => eprintln!("{why}"),
+            false => terminal::note(why),
         }
     }
     let mut left = args.count.unwrap_or(u64::MAX);
@@ -126,6 +128,12 @@ pub fn run(args: &ConsumeArgs, commit: Commit) -> Result<ExitCode, CommandError>
         for leader in leaders.into_iter().filter(|leader| *leader >= 0) {
             let answer = fetch(&mut cluster, &topic, leader, &progress, wait_ms)?;
             let text = read(args, &filter, &answer, &mut progress, &mut left)?;
+            // A program gets the records as they are.
+            let text = match (args.server.json, io::stdout().is_terminal()) {
+                (true, _) => escaped_json(&text),
+                (false, true) => escaped_lines(&text),
+                (false, false) => text.as_str().into(),
+            };
             match io::stdout().write_all(text.as_bytes()) {
                 // A reader such as `head` has seen enough.
                 Err(why) if why.kind() == io::ErrorKind::BrokenPipe => {

@@ -10,7 +10,7 @@ use std::{env, fs, io};
 use clap::{Args, Subcommand};
 use serde::{Deserialize, Serialize};
 
-use super::table::{self, Cell, Table};
+use super::table::{Cell, Table};
 use super::{CommandError, ServerArgs, login};
 use crate::io::files;
 
@@ -99,10 +99,7 @@ pub fn run(args: &ContextArgs) -> Result<ExitCode, CommandError> {
         columns: &["name", "server", "command_config"],
         rows: contexts.iter().map(row).collect(),
     };
-    table::print(&match args.json {
-        true => format!("{}\n", table.json()),
-        false => table.text(),
-    })?;
+    table.print(args.json)?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -10,6 +10,7 @@ use super::nodes::Cluster;
 use super::redrive::{Order, Progress, redrive};
 use super::table::{Cell, Table};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, values};
+use crate::io::terminal;
 
 /// The time between two lines about the progress of a redrive.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
@@ -76,9 +77,9 @@ fn list(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandE
     for Queue { topic, letters, .. } in &queues {
         match letters {
             Some(letters) => offline.extend(leaderless(topic, &letters.offline)),
-            None => eprintln!(
+            None => terminal::note(format!(
                 "{topic} takes no letters: it must exist, with errors.deadletterqueue.group.enable=true"
-            ),
+            )),
         }
     }
     complete_but_for(&offline)
@@ -141,10 +142,13 @@ fn put_back(
     let mut last_line = Instant::now();
     let report = redrive(cluster, order, &mut |progress| match progress {
         Progress::Skipped((partition, offset), why) => {
-            eprintln!("skipping the letter {partition}:{offset}: {why}");
+            terminal::note(format!("skipping the letter {partition}:{offset}: {why}"));
         }
         Progress::Step(report) if order.yes && last_line.elapsed() >= PROGRESS_INTERVAL => {
-            eprintln!("{} redriven, {} letters left", report.redriven, report.left);
+            terminal::note(format!(
+                "{} redriven, {} letters left",
+                report.redriven, report.left
+            ));
             last_line = Instant::now();
         }
         Progress::Step(_) => {}

@@ -16,6 +16,7 @@ use super::values::{self, Position};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
 use crate::bench::figures::count;
 use crate::client::check;
+use crate::io::terminal;
 use crate::protocol::ApiKey;
 use crate::protocol::messages::offset_commit::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -159,13 +160,13 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
         ]);
     }
     if !server.json {
-        let (name, state) = (super::table::escaped(name), group.state.to_lowercase());
+        let state = group.state.to_lowercase();
         let members = members(cluster, &group)?.len();
         let plural = if members == 1 { "" } else { "s" };
         let behind = count(lags.values().sum::<i64>().unsigned_abs());
         let age = oldest.map_or_else(String::new, |ms| format!(" ({})", values::duration(ms)));
-        super::table::print(&format!(
-            "{name}: {state}, {members} member{plural}, {behind} records behind{age}\n"
+        terminal::print_line(format!(
+            "{name}: {state}, {members} member{plural}, {behind} records behind{age}"
         ))?;
     }
     server.show(&Table {
@@ -234,7 +235,7 @@ fn reset(
     }
     if !server.is_confirmed(yes, &plan)? {
         if active.is_some() {
-            eprintln!("The group {name} has members: stop them first.");
+            terminal::note(format!("The group {name} has members: stop them first."));
         }
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }

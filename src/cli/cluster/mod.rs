@@ -38,6 +38,7 @@ use clap::{Args, Subcommand};
 use thiserror::Error;
 
 use crate::client::ClientError;
+use crate::io::terminal;
 use crate::metadata::config::PeerSecurity;
 use context::Context;
 use nodes::Cluster;
@@ -108,6 +109,9 @@ pub enum CommandError {
     /// The arguments do not fit the cluster.
     #[error("{0}")]
     Usage(String),
+    /// A file has wrong settings. The message has one line for each.
+    #[error("{0}")]
+    Settings(String),
     #[error("cannot read the input or print the result: {0}")]
     Io(#[from] io::Error),
 }
@@ -138,10 +142,7 @@ impl ServerArgs {
 
     /// Prints a table, or the same as JSON.
     fn show(&self, table: &Table) -> Result<ExitCode, CommandError> {
-        table::print(&match self.json {
-            true => format!("{}\n", table.json()),
-            false => table.text(),
-        })?;
+        table.print(self.json)?;
         Ok(ExitCode::SUCCESS)
     }
 
@@ -149,7 +150,7 @@ impl ServerArgs {
     fn is_confirmed(&self, yes: bool, plan: &Table) -> Result<bool, CommandError> {
         self.show(plan)?;
         if !yes {
-            eprintln!("Nothing was changed. Add --yes to do this.");
+            terminal::note("Nothing was changed. Add --yes to do this.");
         }
         Ok(yes)
     }

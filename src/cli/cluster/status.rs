@@ -5,8 +5,9 @@ use std::process::ExitCode;
 use clap::Args;
 use serde_json::Value;
 
-use super::table::{self, Cell, Table};
+use super::table::{Cell, Table};
 use super::{CommandError, ServerArgs};
+use crate::io::terminal;
 
 /// A disk with less free space needs attention.
 const FREE_PERCENT_MIN: u64 = 15;
@@ -61,10 +62,7 @@ pub fn run(args: &StatusArgs) -> Result<ExitCode, CommandError> {
     ];
     if args.server.json {
         let field = |(name, value): &(&str, Cell)| (name.replace(' ', "_"), value.json());
-        table::print(&format!(
-            "{}\n",
-            fields.iter().map(field).collect::<Value>()
-        ))?;
+        terminal::print_json(fields.iter().map(field).collect::<Value>())?;
     } else {
         let rows = fields.map(|(name, value)| vec![Cell::text(name), value]);
         args.server.show(&Table {

@@ -1,11 +1,13 @@
 //! Results as an aligned table, or as JSON.
 
-use std::io::{self, Write};
+use std::io;
 
 use serde_json::{Map, Value};
 
 use super::values;
+use crate::base::text::escaped;
 use crate::bench::figures::count;
+use crate::io::terminal;
 
 /// One value of a table.
 #[derive(Clone, Debug)]
@@ -32,7 +34,7 @@ impl Cell {
 
     fn shown(&self) -> String {
         match self {
-            Cell::Text(text) => escaped(text),
+            Cell::Text(text) => escaped(text).into_owned(),
             Cell::Count(number) if *number < 0 => number.to_string(),
             Cell::Count(number) => count(number.unsigned_abs()),
             Cell::Bytes(bytes) => values::size(*bytes),
@@ -59,6 +61,13 @@ pub struct Table {
 }
 
 impl Table {
+    pub fn print(&self, as_json: bool) -> io::Result<()> {
+        match as_json {
+            true => terminal::print_json(self.json()),
+            false => terminal::print(&self.text()),
+        }
+    }
+
     pub fn text(&self) -> String {
         let head = self
             .columns
@@ -100,27 +109,6 @@ impl Table {
             Value::Object(fields.collect::<Map<_, _>>())
         };
         self.rows.iter().map(object).collect()
-    }
-}
-
-/// The text with escapes for control characters. Other clients choose the names of groups, and must not control the terminal.
-pub fn escaped(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
-    for character in text.chars() {
-        match character.is_control() {
-            true => shown.extend(character.escape_default()),
-            false => shown.push(character),
-        }
-    }
-    shown
-}
-
-/// Prints a text. A reader such as `head` may have seen enough.
-pub fn print(text: &str) -> io::Result<()> {
-    let mut out = io::stdout().lock();
-    match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
-        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-        result => result,
     }
 }
 

@@ -12,6 +12,7 @@ use super::table::{Cell, Table};
 use super::values::{self, Position};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
 use crate::client::check_with;
+use crate::io::terminal;
 use crate::protocol::ApiKey;
 use crate::protocol::messages::create_partitions::CreatePartitionsTopic;
 use crate::protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
@@ -105,7 +106,7 @@ fn change(
             let expired = super::expiry::expired(cluster, name, settings);
             server.show(&alter(cluster, Resource::Topic(name), settings)?)?;
             if let Ok(Some(sentence)) = expired {
-                eprintln!("{sentence}");
+                terminal::note(sentence);
             }
             return Ok(ExitCode::SUCCESS);
         }
@@ -253,7 +254,7 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
     if !server.json {
         let settings = overrides(cluster, Resource::Topic(name))?;
         for setting in settings {
-            super::table::print(&(super::table::escaped(&setting.line()) + "\n"))?;
+            terminal::print_line(setting.line())?;
         }
     }
     server.show(&table)

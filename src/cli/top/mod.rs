@@ -14,8 +14,9 @@ use clap::Args;
 
 use super::admin::{Admin, AdminArgs, AdminError};
 use super::cluster::nodes::Cluster;
-use super::cluster::table::{self, Cell};
+use super::cluster::table::Cell;
 use super::cluster::{CommandError, ServerArgs};
+use crate::io::terminal;
 use broker::Figures;
 use cluster::Snapshot;
 use reading::Reading;
@@ -61,11 +62,13 @@ pub fn top(args: &TopArgs) -> Result<ExitCode, CommandError> {
         let failures = watch.read();
         let mut screen = watch.screen(failures);
         screen.keep_rows(args.rows);
-        table::print(&match (is_live, server.json) {
-            (true, _) => screen.for_terminal(std::env::var_os("NO_COLOR").is_none()),
-            (false, true) => format!("{}\n", screen.json()),
-            (false, false) => screen.text(),
-        })?;
+        match (is_live, server.json) {
+            (true, _) => {
+                terminal::draw(&screen.for_terminal(std::env::var_os("NO_COLOR").is_none()))
+            }
+            (false, true) => terminal::print_json(screen.json()),
+            (false, false) => terminal::print(&screen.text()),
+        }?;
         if !is_live {
             return Ok(ExitCode::SUCCESS);
         }

@@ -2,7 +2,8 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::cli::cluster::table::{Table, escaped};
+use crate::base::text::escaped;
+use crate::cli::cluster::table::Table;
 
 /// Moves the cursor to the top, and cuts lines that are too long. Lines are overwritten, because a cleared screen flickers.
 const BEGIN: &str = "\x1b[H\x1b[?7l\x1b[2K";
@@ -81,7 +82,7 @@ impl Screen {
         let width = width.unwrap_or(0);
         for headline in &self.headlines {
             let title = styled(BOLD, &format!("{:width$}", escaped(&headline.title)));
-            let mut facts = headline.facts.iter().map(|it| escaped(it));
+            let mut facts = headline.facts.iter().map(|it| escaped(it).into_owned());
             let (state, indent) = match headline.troubles.is_empty() {
                 true => {
                     let (state, first) = (styled(GOOD, HEALTHY), facts.next());
