@@ -11,6 +11,7 @@ use super::data_dir::{
 use super::recover::METADATA_DIRECTORY;
 use crate::base::{NodeId, TopicId};
 use crate::control::log_dirs::{LogDir, LogDirs};
+use crate::control::metadata_log::keep_private;
 use crate::log::files::MetaProperties;
 use crate::metadata::config::BrokerConfig;
 
@@ -208,6 +209,10 @@ impl DataDirs {
         let locks: Vec<_> = locks.collect::<Result<_, _>>()?;
         wait_for_metadata_log(paths.metadata())?;
         let owners = paths.owners(node)?;
+        // A member of a cluster leads no log, but Kafka may have left its copy here.
+        if paths.is_member {
+            keep_private(&paths.metadata().join(METADATA_DIRECTORY));
+        }
         let known = owners.iter().flatten().next();
         let cluster_id = known.map_or_else(cluster, |it| it.cluster_id.clone());
         let is_new = known.is_none();

@@ -4,6 +4,7 @@
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -17,6 +18,7 @@ use crate::audit::{Actor, Backlog, Event, OK, Recent, dropped_line, text};
 use crate::base::NodeId;
 use crate::base::limits::{AUDIT_BATCH_BYTES_MAX, AUDIT_INTERVAL_MS, AUDIT_STOP_MS_MAX};
 use crate::io::clock;
+use crate::io::files::close_to_others;
 use crate::metadata::config::{AuditKind, AuditSettings, BrokerConfig};
 
 /// The settings of the audit log, and the lines that are not written yet.
@@ -179,7 +181,12 @@ fn time() -> String {
 
 fn open(path: &str) -> io::Result<File> {
     let mut options = OpenOptions::new();
-    options.append(true).create(true).mode(0o640).open(path)
+    let file = options.append(true).create(true).mode(0o640).open(path)?;
+    // Someone else may have created the file, such as logrotate. If it is theirs, its mode is their choice.
+    if file.metadata()?.is_file() {
+        let _ = close_to_others(Path::new(path));
+    }
+    Ok(file)
 }
 
 /// Opens the file each time, so logrotate may rename it without a signal.

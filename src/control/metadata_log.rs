@@ -8,6 +8,8 @@
 //!
 //! The log reserves disk space after its end. Only changes that free space may use the last part of it. So topics can
 //! be deleted on a full disk, while other changes are refused until space is free.
+//!
+//! The log has credentials, so only its owner and its group may read it.
 
 mod error;
 mod lead;
@@ -22,7 +24,7 @@ pub use error::MetadataLogError;
 
 use crate::base::limits::{METADATA_LOG_BYTES_MAX, METADATA_RESERVE_BYTES};
 use crate::base::{LeaderEpoch, NodeId, Offset, TimestampMs};
-use crate::io::files::{is_full, overwrite, remove_file, replace, sync_directory};
+use crate::io::files::{close_to_others, is_full, overwrite, remove_file, replace, sync_directory};
 use crate::io::fs::{WriteFile, sync};
 use crate::kraft::{Batch, Quorum, Record, SnapshotName, Stamp, encode_snapshot};
 use crate::log::EpochEntry;
@@ -32,7 +34,7 @@ use crate::log::files::{
 use crate::metadata::ClusterImage;
 use lead::new_quorum;
 pub use load::Loaded;
-use load::{Names, QUORUM_STATE, log_path};
+use load::{BOOTSTRAP, Names, QUORUM_STATE, log_path};
 
 /// The size of a change of one partition's leader epoch. A start after a crash changes all epochs, even on a full disk.
 const EPOCH_CHANGE_BYTES: u64 = 64;
@@ -251,6 +253,7 @@ impl MetadataLog {
             self.poisoned |= path == self.path || remove_file(&path).is_err();
             io(why)
         })?;
+        keep_private(&self.directory);
         self.path.clone_from(&path);
         self.base = name.end;
         (self.position, self.reserved) = (0, 0);
@@ -320,6 +323,23 @@ impl MetadataLog {
     fn replace_file(&self, name: &str, contents: impl AsRef<[u8]>) -> Result<(), MetadataLogError> {
         let path = self.directory.join(name);
         replace(&path, contents.as_ref()).map_err(|why| MetadataLogError::Io { path, why })
+    }
+}
+
+/// Closes the log in a directory to other users, with the records that `kafka-storage format` has left beside it. A new file
+/// is safe even before this, once its directory is closed.
+///
+/// A failure does not stop the broker: the files may belong to Kafka's user, or be on a file system without permissions.
+pub(crate) fn keep_private(directory: &Path) {
+    let files = fs::read_dir(directory).into_iter().flatten().flatten();
+    let known = [directory.to_owned(), directory.with_file_name(BOOTSTRAP)];
+    let paths = known.into_iter().chain(files.map(|it| it.path()));
+    let failures = paths.filter_map(|path| Some((close_to_others(&path).err()?, path)));
+    if let Some((why, path)) = failures.collect::<Vec<_>>().first() {
+        tracing::warn!(
+            path = %path.display(), %why,
+            "other users may be able to read the credentials in the metadata log: run chmod -R o= on it as its owner"
+        );
     }
 }
 

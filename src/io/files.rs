@@ -2,11 +2,11 @@
 //!
 //! All functions here block. Call them from [`blocking::run`](super::blocking::run) or from a thread that may block.
 
-use std::fs::{File, TryLockError};
+use std::fs::{File, Permissions, TryLockError};
 use std::io;
 use std::ops::Range;
 use std::os::fd::AsRawFd;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -46,6 +46,18 @@ pub fn create_directory(path: &Path) -> io::Result<()> {
             Ok(())
         }
         Err(error) => Err(error),
+    }
+}
+
+/// Takes all rights to a file or directory from users other than its owner and its group. A missing file is not an error.
+pub(crate) fn close_to_others(path: &Path) -> io::Result<()> {
+    const OTHERS: u32 = 0o007;
+    match path.metadata().map(|it| it.permissions().mode()) {
+        Ok(mode) if mode & OTHERS != 0 => {
+            std::fs::set_permissions(path, Permissions::from_mode(mode & !OTHERS))
+        }
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => Ok(()),
     }
 }
 

@@ -9,6 +9,7 @@ mod clients;
 mod common;
 mod rights;
 mod strangers;
+mod traces;
 mod users;
 
 use std::process::Command;

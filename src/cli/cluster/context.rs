@@ -3,6 +3,7 @@
 //! No name is ever the current one. So a command reaches a named cluster only if its own line says so.
 
 use std::collections::BTreeMap;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{PathBuf, absolute};
 use std::process::ExitCode;
 use std::{env, fs, io};
@@ -134,8 +135,13 @@ fn read() -> Result<Contexts, CommandError> {
 fn write(contexts: &Contexts) -> Result<(), CommandError> {
     let path = path()?;
     let write = || {
-        path.parent().map_or(Ok(()), fs::create_dir_all)?;
-        files::replace(&path, &serde_json::to_vec_pretty(contexts)?)
+        // The file says where the logins are.
+        let mut folder = fs::DirBuilder::new();
+        let folder = folder.recursive(true).mode(0o700);
+        path.parent()
+            .map_or(Ok(()), |parent| folder.create(parent))?;
+        files::replace(&path, &serde_json::to_vec_pretty(contexts)?)?;
+        files::close_to_others(&path)
     };
     write().map_err(|why| CommandError::Usage(format!("cannot write {}: {why}", path.display())))
 }

@@ -1,7 +1,7 @@
 //! Starts an epoch with this node as the leader, and formats the log of a new cluster.
 
 use super::load::{Loaded, Segment, log_path};
-use super::{MetadataLog, MetadataLogError, open_segment};
+use super::{MetadataLog, MetadataLogError, keep_private, open_segment};
 use crate::base::limits::METADATA_LOG_BYTES_MAX;
 use crate::base::{LeaderEpoch, Offset, TimestampMs};
 use crate::io::files::create_directory;
@@ -40,6 +40,7 @@ impl Loaded {
             path: self.directory.clone(),
             why,
         })?;
+        keep_private(&self.directory);
         let is_new = self.image.features().is_empty();
         let mut log = self.open()?;
         if is_new && self.first.is_empty() {
@@ -73,6 +74,7 @@ impl Loaded {
                 path: log.directory.clone(),
                 why,
             })?;
+        keep_private(&log.directory);
         let image = image
             .at_version(log.next_offset.get())
             .led_in(log.epoch, log.quorum.directory());

@@ -22,7 +22,7 @@ use crate::protocol::records::BatchView;
 pub(super) const QUORUM_STATE: &str = "quorum-state";
 
 /// Up to Kafka 4.3, `kafka-storage format` wrote the first features to this file in the data directory.
-const BOOTSTRAP: &str = "bootstrap.checkpoint";
+pub(super) const BOOTSTRAP: &str = "bootstrap.checkpoint";
 
 /// The suffix of incomplete files.
 const FRESH_SUFFIX: &str = ".tmp";
