@@ -39,6 +39,8 @@ ringlog.scrub.interval.ms=10000
 log.cleaner.backoff.ms=1000
 group.initial.rebalance.delay.ms=0
 offsets.topic.num.partitions=1
+transaction.state.log.num.partitions=1
+ringlog.transactional.ids.max.bytes=10000
 """
 
 
@@ -144,10 +146,23 @@ def lag(trial):
     trial.ends("RinglogGroupLags")
 
 
-def rebalances(trial):
-    def text(value):
-        return struct.pack(">h", len(value)) + value
+def text(value: bytes) -> bytes:
+    return struct.pack(">h", len(value)) + value
 
+
+def many_ids(trial: Trial) -> None:
+    # FindCoordinator in version 1, and InitProducerId in version 0.
+    find = struct.pack(">hhi", 10, 1, 0) + text(b"trial") + text(b"any") + b"\1"
+    with trial.fault("RinglogLimitNear", "RinglogLimitReached"), socket.create_connection(trial.kafka.split(":"), timeout=60) as producer:
+        for number in range(60):
+            init = struct.pack(">hhi", 22, 0, 0) + text(b"trial") + text(b"%d" % number) + struct.pack(">i", 1000)
+            for request in find, init:
+                producer.sendall(struct.pack(">i", len(request)) + request)
+                producer.recv(1000)
+            time.sleep(0.1)
+
+
+def rebalances(trial):
     # JoinGroup in version 2, of a new member that never returns.
     join = struct.pack(">hhi", 11, 2, 0) + text(b"trial") + text(b"restless") + struct.pack(">ii", 6000, 1000)
     join += text(b"") + text(b"trial") + struct.pack(">i", 1) + text(b"any") + struct.pack(">i", 0)
@@ -248,7 +263,7 @@ def main():
     binary = parser.parse_args().ringlog.resolve()
     with tempfile.TemporaryDirectory() as home, contextlib.ExitStack() as cleanup:
         trial = Trial(binary, Path(home), cleanup)
-        for fault in (filling_disk, lag, rebalances, slow_disk, damaged_records, full_disk, hanging_disk, hanging_core,
+        for fault in (filling_disk, lag, many_ids, rebalances, slow_disk, damaged_records, full_disk, hanging_disk, hanging_core,
                       lost_directory, restarts, damaged_offsets, kill):
             fault(trial)
 
