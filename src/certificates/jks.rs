@@ -3,7 +3,7 @@
 use ring::digest::{Context, Digest, SHA1_FOR_LEGACY_USE_ONLY};
 
 use super::der::{Der, OCTETS, SEQUENCE};
-use super::{KeyFormat, PrivateKey, Store};
+use super::{Contents, KeyFormat, PrivateKey, Store};
 
 const DIGEST_BYTES: usize = 20;
 const CUT: &str = "the keystore is incomplete";
@@ -12,7 +12,11 @@ const WRONG: &str = "the password is wrong, or the keystore is damaged";
 /// The kind of an entry with a private key. The others are single certificates.
 const KEY: u32 = 1;
 
-pub(super) fn read(bytes: &[u8], password: &str, key_password: &str) -> Result<Store, String> {
+pub(super) fn read(
+    bytes: &[u8],
+    password: &str,
+    key_password: Option<&str>,
+) -> Result<Contents, String> {
     let len = bytes.len().checked_sub(DIGEST_BYTES).ok_or(CUT)?;
     let (contents, digest) = bytes.split_at(len);
     if !password.is_empty()
@@ -24,7 +28,7 @@ pub(super) fn read(bytes: &[u8], password: &str, key_password: &str) -> Result<S
     fields.take(4).ok_or(CUT)?;
     let version = fields.number().ok_or(CUT)?;
     let entries = fields.number().ok_or(CUT)?;
-    let mut store = Store::default();
+    let (mut store, mut trusted) = (Store::default(), Vec::new());
     for _ in 0..entries {
         let kind = fields.number().ok_or(CUT)?;
         fields.text().ok_or(CUT)?;
@@ -34,7 +38,7 @@ pub(super) fn read(bytes: &[u8], password: &str, key_password: &str) -> Result<S
         if kind == KEY {
             let key = fields.long().ok_or(CUT)?;
             is_first_key = store.key.is_none();
-            if is_first_key {
+            if is_first_key && let Some(key_password) = key_password {
                 let format = KeyFormat::Pkcs8;
                 let der =
                     decrypt(key, key_password).ok_or("the password of the private key is wrong")?;
@@ -49,12 +53,13 @@ pub(super) fn read(bytes: &[u8], password: &str, key_password: &str) -> Result<S
             }
             chain.push(fields.long().ok_or(CUT)?.to_vec());
         }
+        trusted.extend(chain.first().cloned());
         match is_first_key {
             true => drop(store.certificates.splice(0..0, chain)),
             false => store.certificates.extend(chain),
         }
     }
-    Ok(store)
+    Ok(Contents { store, trusted })
 }
 
 /// Decrypts a private key: a stream of digests hides it.

@@ -8,6 +8,7 @@ use aes::{Aes128, Aes192, Aes256};
 use ring::pbkdf2;
 
 use super::der::{Der, INTEGER, OCTETS, OID, SEQUENCE};
+use crate::base::limits::KEYSTORE_ITERATIONS_MAX;
 
 /// 1.2.840.113549.1.5.13
 const PBES2: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x05, 0x0d];
@@ -18,20 +19,40 @@ const HMAC: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x02];
 /// 2.16.840.1.101.3.4.1, the modes of AES. The last byte is missing.
 const AES: &[u8] = &[0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, 0x01];
 
-/// The most iterations. A file with more would keep the start busy for minutes.
-const ITERATIONS_MAX: u32 = 10_000_000;
-
 const OLD: &str = "it is encrypted in a way that Ringlog does not support: write it again with a current keytool or openssl, \
                    which use AES";
 
+/// The iterations that the key derivations of one file may still use.
+pub(super) struct Budget(pub u32);
+
+impl Default for Budget {
+    fn default() -> Budget {
+        Budget(KEYSTORE_ITERATIONS_MAX)
+    }
+}
+
+impl Budget {
+    /// Takes the iterations of one derivation, before it runs.
+    pub(super) fn spend(&mut self, iterations: u32) -> Result<(), String> {
+        self.0 = self.0.checked_sub(iterations).ok_or_else(|| {
+            format!("its passwords need more than {KEYSTORE_ITERATIONS_MAX} iterations in all: write it again with fewer")
+        })?;
+        Ok(())
+    }
+}
+
 /// Decrypts a private key in PKCS #8.
-pub(super) fn decrypt_key(bytes: &[u8], password: &str) -> Result<Vec<u8>, String> {
+pub(super) fn decrypt_key(
+    bytes: &[u8],
+    password: &str,
+    budget: &mut Budget,
+) -> Result<Vec<u8>, String> {
     let mut key = Der(bytes)
         .inside(SEQUENCE)
         .ok_or("the private key is malformed")?;
     let algorithm = key.field(SEQUENCE).ok_or("the private key is malformed")?;
     let encrypted = key.field(OCTETS).ok_or("the private key is malformed")?;
-    let key = decrypt(algorithm, encrypted, password)?;
+    let key = decrypt(algorithm, encrypted, password, budget)?;
     // With a wrong password, the end can look right by chance.
     match Der(&key).inside(SEQUENCE) {
         Some(_) => Ok(key),
@@ -44,10 +65,12 @@ pub(super) fn decrypt(
     algorithm: &[u8],
     encrypted: &[u8],
     password: &str,
+    budget: &mut Budget,
 ) -> Result<Vec<u8>, String> {
     let parameters = Parameters::read(algorithm).ok_or(OLD)?;
-    let iterations = NonZeroU32::new(parameters.iterations).filter(|n| n.get() <= ITERATIONS_MAX);
-    let iterations = iterations.ok_or("its number of iterations is out of range")?;
+    let iterations = NonZeroU32::new(parameters.iterations);
+    let iterations = iterations.ok_or("its number of iterations is 0")?;
+    budget.spend(iterations.get())?;
     let mut key = vec![0; parameters.key_bytes];
     pbkdf2::derive(
         parameters.hash,

@@ -3,9 +3,14 @@
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 
-use super::{KeyFormat, PrivateKey, Store, pbe};
+use super::pbe::{self, Budget};
+use super::{Contents, KeyFormat, PrivateKey, Store};
 
-pub(super) fn read(text: &str, password: &str) -> Result<Store, String> {
+pub(super) fn read(
+    text: &str,
+    key_password: Option<&str>,
+    budget: &mut Budget,
+) -> Result<Contents, String> {
     let mut store = Store::default();
     let mut sections = text.split("-----BEGIN ");
     sections.next();
@@ -28,7 +33,13 @@ pub(super) fn read(text: &str, password: &str) -> Result<Store, String> {
                 continue;
             }
             "PRIVATE KEY" => (KeyFormat::Pkcs8, bytes()?),
-            "ENCRYPTED PRIVATE KEY" => (KeyFormat::Pkcs8, pbe::decrypt_key(&bytes()?, password)?),
+            "ENCRYPTED PRIVATE KEY" => match key_password {
+                Some(password) => (
+                    KeyFormat::Pkcs8,
+                    pbe::decrypt_key(&bytes()?, password, budget)?,
+                ),
+                None => continue,
+            },
             "RSA PRIVATE KEY" => (KeyFormat::Pkcs1, bytes()?),
             "EC PRIVATE KEY" => (KeyFormat::Sec1, bytes()?),
             _ => continue,
@@ -37,6 +48,9 @@ pub(super) fn read(text: &str, password: &str) -> Result<Store, String> {
     }
     match store.key.is_none() && store.certificates.is_empty() {
         true => Err("it has neither a certificate nor a private key".to_owned()),
-        false => Ok(store),
+        false => Ok(Contents {
+            trusted: store.certificates.clone(),
+            store,
+        }),
     }
 }

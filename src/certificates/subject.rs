@@ -41,19 +41,22 @@ pub fn subject(certificate: &[u8]) -> Option<String> {
 
 /// The hosts and other alternative names of a certificate, each with its tag.
 pub fn alternative_names(certificate: &[u8]) -> Vec<(u8, &[u8])> {
-    const EXTENSIONS: u8 = CONTEXT + 3;
     const ALTERNATIVE_NAMES: &[u8] = &[0x55, 0x1d, 17];
-    let names = || {
-        let (_, extensions) = after_issuer(certificate)?.1.find(|it| it.0 == EXTENSIONS)?;
-        Der(extensions)
-            .inside(SEQUENCE)?
-            .find_map(|(_, extension)| {
-                let mut fields = Der(extension);
-                fields.field(OID).filter(|id| *id == ALTERNATIVE_NAMES)?;
-                Der(fields.find(|it| it.0 == OCTETS)?.1).inside(SEQUENCE)
-            })
-    };
-    names().into_iter().flatten().collect()
+    let names = extension(certificate, ALTERNATIVE_NAMES).and_then(|mut it| it.inside(SEQUENCE));
+    names.into_iter().flatten().collect()
+}
+
+/// The value of the extension with this identifier.
+pub(super) fn extension<'a>(certificate: &'a [u8], id: &[u8]) -> Option<Der<'a>> {
+    const EXTENSIONS: u8 = CONTEXT + 3;
+    let (_, extensions) = after_issuer(certificate)?.1.find(|it| it.0 == EXTENSIONS)?;
+    Der(extensions)
+        .inside(SEQUENCE)?
+        .find_map(|(_, extension)| {
+            let mut fields = Der(extension);
+            fields.field(OID).filter(|found| *found == id)?;
+            Some(Der(fields.find(|it| it.0 == OCTETS)?.1))
+        })
 }
 
 /// The encoded subject.
@@ -100,15 +103,19 @@ fn shown(attribute: &[u8]) -> Option<String> {
     })
 }
 
-fn escaped(text: &str) -> String {
-    let last = text.chars().count().saturating_sub(1);
+pub(super) fn escaped(text: &str) -> String {
+    const BLANKS: [char; 2] = [' ', '\r'];
+    let start = text.len() - text.trim_start_matches(BLANKS).len();
+    let inner = start..text.trim_end_matches(BLANKS).len();
     let mut shown = String::new();
-    for (at, letter) in text.chars().enumerate() {
-        let is_outer = at == 0 || at == last;
-        if ",=+<>#;\"\\".contains(letter) || letter == ' ' && is_outer {
-            shown.push('\\');
+    for (at, letter) in text.char_indices() {
+        match letter {
+            '\0' => shown.push_str("\\00"),
+            _ if ",=+<>#;\"\\".contains(letter) || !inner.contains(&at) => {
+                shown.extend(['\\', letter])
+            }
+            _ => shown.push(letter),
         }
-        shown.push(letter);
     }
     shown
 }

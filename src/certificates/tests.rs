@@ -56,6 +56,55 @@ fn subjects_are_written_as_in_java() {
     assert_eq!(subject(&certificate[..certificate.len() / 3]), None);
 }
 
+/// The expected texts are those of `X500Principal.getName`.
+#[test]
+fn all_outer_blanks_of_a_name_are_escaped() {
+    for (text, expected) in [
+        ("  a b  ", r"\ \ a b\ \ "),
+        ("   ", r"\ \ \ "),
+        ("\ra\rb \r", "\\\ra\rb\\ \\\r"),
+        ("é\0,", r"é\00\,"),
+        ("", ""),
+    ] {
+        assert_eq!(subject::escaped(text), expected, "{text:?}");
+    }
+}
+
+/// OpenSSL uses 2,048 iterations for the digest, for the certificates and for the key.
+#[test]
+fn the_iterations_of_a_file_have_one_bound() {
+    let read = |budget| pkcs12::read(PKCS12, "secret", Some("secret"), &mut Budget(budget));
+    assert!(read(3 * 2048).is_ok());
+    assert!(read(3 * 2048 - 1).is_err());
+}
+
+#[test]
+fn a_digest_with_endless_iterations_is_not_computed() {
+    let value = |tag: u8, parts: &[&[u8]]| {
+        let contents = parts.concat();
+        [&[tag, contents.len() as u8], &contents[..]].concat()
+    };
+    let sha1 = value(0x30, &[&value(6, &[&[0x2b, 0x0e, 3, 2, 0x1a]])]);
+    let digest = value(0x30, &[&sha1, &value(4, &[&[0; 20]])]);
+    let iterations = value(2, &[&i32::MAX.to_be_bytes()]);
+    let mac = value(0x30, &[&digest, &value(4, &[b"salt"]), &iterations]);
+    let contents = value(0x30, &[&value(6, &[]), &value(0xa0, &[&value(4, &[])])]);
+    let file = value(0x30, &[&value(2, &[&[3]]), &contents, &mac]);
+    let error = read(&file, "secret", None).unwrap_err();
+    assert!(error.contains("iterations"), "{error}");
+}
+
+#[test]
+fn a_key_vouches_for_its_own_certificate_only() {
+    let own = read(BROKER, "", None).unwrap().certificates;
+    for bytes in [PKCS12, JKS] {
+        assert_eq!(read_trusted(bytes, "secret").unwrap(), own);
+    }
+    // As in Kafka, all certificates of PEM count, and its key needs no password.
+    let chain = read(ENCRYPTED, "secret", None).unwrap().certificates;
+    assert_eq!(read_trusted(ENCRYPTED, "").unwrap(), chain);
+}
+
 #[test]
 fn the_hosts_of_a_certificate_are_found() {
     let [broker, client] = [BROKER, CLIENT].map(|it| read(it, "", None).unwrap().certificates);

@@ -1,26 +1,25 @@
 //! Turns the settings `ssl.*` into those of rustls, for listeners and for connections to other nodes. This reads files.
 
+mod trust;
+
 use std::sync::Arc;
 use std::{fs, io};
 
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::verify_server_cert_signed_by_trust_anchor;
-use rustls::crypto::{
-    CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
-};
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{
     CertificateDer, PrivateKeyDer, PrivatePkcs1KeyDer, PrivatePkcs8KeyDer, PrivateSec1KeyDer,
-    ServerName, UnixTime,
+    ServerName,
 };
-use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier};
+use rustls::server::NoServerSessionStorage;
 use rustls::{
-    ClientConfig, ClientConnection, Connection, DigitallySignedStruct, RootCertStore, ServerConfig,
-    ServerConnection, SignatureScheme, SupportedProtocolVersion,
+    ClientConfig, ClientConnection, Connection, ServerConfig, ServerConnection,
+    SupportedProtocolVersion,
 };
 
 use crate::certificates::{self, KeyFormat, PrivateKey, Store};
 use crate::io::kernel_tls;
 use crate::metadata::config::{ClientCertificates, Keystore, PeerTls, Place, Tls};
+use trust::{Clients, Servers, Trust};
 
 pub fn server_config(settings: &Tls) -> Result<ServerConfig, String> {
     let (chain, key) = identity(&settings.identity)?;
@@ -32,16 +31,9 @@ pub fn server_config(settings: &Tls) -> Result<ServerConfig, String> {
     let builder = match settings.authorities.as_ref().filter(|_| is_wanted) {
         None => builder.with_no_client_auth(),
         Some(store) => {
-            let roots = Arc::new(authorities(store)?);
-            let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider);
-            let verifier = match settings.client_certificates {
-                ClientCertificates::Required => verifier,
-                _ => verifier.allow_unauthenticated(),
-            };
-            let verifier = verifier
-                .build()
-                .map_err(|why| format!("ssl.truststore: {why}"))?;
-            builder.with_client_cert_verifier(verifier)
+            let trust = Trust::new(read_trusted(store)?, &provider)?;
+            let is_required = settings.client_certificates == ClientCertificates::Required;
+            builder.with_client_cert_verifier(Arc::new(Clients::new(trust, is_required, provider)?))
         }
     };
     let config = builder.with_single_cert(chain, key);
@@ -63,27 +55,20 @@ pub fn client_session(settings: &PeerTls, host: &str) -> io::Result<ClientConnec
 
 pub fn client_config(settings: &PeerTls) -> Result<ClientConfig, String> {
     let provider = provider(&settings.suites);
-    let algorithms = provider.signature_verification_algorithms;
-    let builder = ClientConfig::builder_with_provider(provider);
+    let builder = ClientConfig::builder_with_provider(provider.clone());
     let builder = builder.with_protocol_versions(&versions(&settings.versions)?);
     let builder = builder.map_err(nothing_left)?;
-    let mut roots = authorities(&settings.authorities)?;
     let own = settings.own.as_ref().map(read).transpose()?;
     let own = own.map_or_else(Vec::new, |store| store.certificates);
-    roots.add_parsable_certificates(own.iter().map(|it| CertificateDer::from(&it[..])));
-    let builder = match settings.checks_host {
-        true => builder.with_root_certificates(roots),
-        false => {
-            let verifier = Arc::new(AnyHost {
-                roots,
-                own: own.into_iter().next(),
-                algorithms,
-            });
-            builder
-                .dangerous()
-                .with_custom_certificate_verifier(verifier)
-        }
-    };
+    let trusted = [read_trusted(&settings.authorities)?, own.clone()].concat();
+    let verifier = Arc::new(Servers {
+        trust: Trust::new(trusted, &provider)?,
+        own: own.into_iter().next(),
+        checks_host: settings.checks_host,
+    });
+    let builder = builder
+        .dangerous()
+        .with_custom_certificate_verifier(verifier);
     let Some(store) = &settings.identity else {
         return Ok(builder.with_no_client_auth());
     };
@@ -94,7 +79,12 @@ pub fn client_config(settings: &PeerTls) -> Result<ClientConfig, String> {
 
 /// Tries in memory whether a node with these settings could connect to a listener on this host.
 pub fn shake_hands(client: &PeerTls, host: &str, server: Arc<ServerConfig>) -> io::Result<()> {
-    let mut from = Connection::from(client_session(client, host)?);
+    exchange(client_session(client, host)?, server)
+}
+
+/// Passes the messages of a handshake back and forth.
+fn exchange(client: ClientConnection, server: Arc<ServerConfig>) -> io::Result<()> {
+    let mut from = Connection::from(client);
     let mut to = Connection::from(ServerConnection::new(server).map_err(io::Error::other)?);
     while from.wants_write() || to.wants_write() {
         let mut bytes = Vec::new();
@@ -116,61 +106,20 @@ pub fn own_certificate(store: &Keystore) -> Result<Vec<u8>, String> {
     first.ok_or_else(|| "ssl.keystore has no certificate".to_owned())
 }
 
-/// Accepts each certificate of a trusted authority, whichever host it names.
-#[derive(Debug)]
-struct AnyHost {
-    roots: RootCertStore,
-    /// This node's certificate, which needs no authority. The handshake proves that the peer has its key.
-    own: Option<Vec<u8>>,
-    algorithms: WebPkiSupportedAlgorithms,
-}
-
-impl ServerCertVerifier for AnyHost {
-    fn verify_server_cert(
-        &self,
-        certificate: &CertificateDer<'_>,
-        signers: &[CertificateDer<'_>],
-        _host: &ServerName<'_>,
-        _revocation: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        if self.own.as_deref() == Some(&certificate[..]) {
-            return Ok(ServerCertVerified::assertion());
-        }
-        let (parsed, all) = (
-            ParsedCertificate::try_from(certificate)?,
-            self.algorithms.all,
-        );
-        verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, signers, now, all)?;
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls12_signature(message, certificate, signed, &self.algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls13_signature(message, certificate, signed, &self.algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
-    }
-}
-
 fn read(store: &Keystore) -> Result<Store, String> {
     let key_password = store.key_password.as_ref().map(|it| it.0.as_str());
-    let read = |bytes: &[u8]| certificates::read(bytes, &store.password.0, key_password);
+    open(store, |bytes| {
+        certificates::read(bytes, &store.password.0, key_password)
+    })
+}
+
+fn read_trusted(store: &Keystore) -> Result<Vec<Vec<u8>>, String> {
+    open(store, |bytes| {
+        certificates::read_trusted(bytes, &store.password.0)
+    })
+}
+
+fn open<T>(store: &Keystore, read: impl Fn(&[u8]) -> Result<T, String>) -> Result<T, String> {
     match &store.place {
         Place::File(path) => {
             let bytes = fs::read(path).map_err(|why| format!("cannot read {path}: {why}"))?;
@@ -220,15 +169,6 @@ fn versions(names: &[String]) -> Result<Vec<&'static SupportedProtocolVersion>, 
     names.iter().map(version).collect()
 }
 
-fn authorities(store: &Keystore) -> Result<RootCertStore, String> {
-    let mut roots = RootCertStore::empty();
-    for certificate in read(store)?.certificates {
-        let added = roots.add(CertificateDer::from(certificate));
-        added.map_err(|why| format!("ssl.truststore: {why}"))?;
-    }
-    Ok(roots)
-}
-
 fn private_key(key: PrivateKey) -> PrivateKeyDer<'static> {
     match key.format {
         KeyFormat::Pkcs8 => PrivatePkcs8KeyDer::from(key.der).into(),
@@ -238,49 +178,4 @@ fn private_key(key: PrivateKey) -> PrivateKeyDer<'static> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn store(name: &str) -> Keystore {
-        let root = env!("CARGO_MANIFEST_DIR");
-        Keystore {
-            place: Place::File(format!("{root}/tests/certificates/{name}.pem")),
-            password: Default::default(),
-            key_password: None,
-        }
-    }
-
-    #[test]
-    fn other_nodes_need_a_trusted_certificate_for_their_host() {
-        let versions = vec!["TLSv1.3".to_owned()];
-        let server = server_config(&Tls {
-            identity: store("broker"),
-            authorities: None,
-            client_certificates: ClientCertificates::Ignored,
-            rules: String::new(),
-            versions: versions.clone(),
-            suites: Vec::new(),
-            allows_kernel: false,
-        });
-        let server = Arc::new(server.unwrap());
-        for (trusted, host, checks_host, is_accepted) in [
-            ("authority", "localhost", true, true),
-            ("authority", "127.0.0.1", true, true),
-            ("authority", "other", true, false),
-            ("authority", "other", false, true),
-            ("client", "localhost", true, false),
-            ("client", "localhost", false, false),
-        ] {
-            let settings = PeerTls {
-                identity: None,
-                authorities: store(trusted),
-                own: None,
-                checks_host,
-                versions: versions.clone(),
-                suites: Vec::new(),
-            };
-            let result = shake_hands(&settings, host, server.clone());
-            assert_eq!(result.is_ok(), is_accepted, "{trusted} {host}: {result:?}");
-        }
-    }
-}
+mod tests;

@@ -18,6 +18,10 @@ pub const LOGIN_REQUEST_BYTES_MAX: usize = 16 << 10;
 /// before the old ones expire.
 pub const CERTIFICATE_CHECK_MS: u64 = 10_000;
 
+/// The iterations of all key derivations of one keystore: for its digest, its certificates and its key. They take a few seconds.
+/// keytool uses 30,000 in all. Without a bound, a small file could keep a start or a renewal busy for hours.
+pub(crate) const KEYSTORE_ITERATIONS_MAX: u32 = 10_000_000;
+
 /// The connections of a shard in their TLS handshake or login. Each may hold 128 KiB, and wait for a millisecond of CPU time.
 pub const STRANGERS_MAX: usize = 1000;
 

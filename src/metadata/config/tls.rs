@@ -7,7 +7,7 @@ use crate::sasl::Secret;
 pub struct Tls {
     /// The broker's certificate and its private key.
     pub identity: Keystore,
-    /// The CA certificates that verify clients.
+    /// The truststore that verifies clients.
     pub authorities: Option<Keystore>,
     pub client_certificates: ClientCertificates,
     /// `ssl.principal.mapping.rules`.
@@ -25,7 +25,7 @@ pub struct Tls {
 pub struct PeerTls {
     /// The certificate for nodes that ask for one, and its private key.
     pub identity: Option<Keystore>,
-    /// The CA certificates that verify other nodes.
+    /// The truststore that verifies other nodes.
     pub authorities: Keystore,
     /// A keystore of this node. Its certificate and the authorities in its chain are trusted, too.
     pub own: Option<Keystore>,
