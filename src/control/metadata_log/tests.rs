@@ -503,26 +503,27 @@ fn an_earlier_log_that_lacks_changes_is_left_alone() {
     assert_eq!(files(root.path()), [FIRST]);
 }
 
-/// A `server.properties` made for a cluster starts a cluster of one node.
 #[test]
-fn settings_that_name_other_controllers_start_a_new_cluster_and_keep_it() {
-    for voters in ["1@a:9093,2@b:9093,3@c:9093", "7@a:9093"] {
-        for earlier in [false, true] {
-            let root = tempfile::tempdir().unwrap();
-            if earlier {
-                fs::write(root.path().join(FIRST), EARLIER).unwrap();
-            }
-            let given = [("controller.quorum.voters", voters)];
-            let settings = BrokerConfig::parse(&given).unwrap().0;
-            let empty = ClusterImage::empty(Arc::new(settings));
-            let empty = empty.on_node("c", testing::broker("h"), TopicId([0xd1; 16]), 1);
-            for _ in 0..2 {
-                let loaded = MetadataLog::load(root.path(), empty.clone(), NOW).unwrap();
-                assert_eq!(loaded.image().topic("orders").is_some(), earlier);
-                drop(loaded.lead(NOW).unwrap());
-            }
+fn settings_that_name_only_this_controller_start_a_new_cluster_and_keep_it() {
+    for earlier in [false, true] {
+        let root = tempfile::tempdir().unwrap();
+        if earlier {
+            fs::write(root.path().join(FIRST), EARLIER).unwrap();
+        }
+        for _ in 0..2 {
+            let loaded = MetadataLog::load(root.path(), only_voter(), NOW).unwrap();
+            assert_eq!(loaded.image().topic("orders").is_some(), earlier);
+            drop(loaded.lead(NOW).unwrap());
         }
     }
+}
+
+/// The empty image of a node whose settings name it as the only controller.
+fn only_voter() -> ClusterImage {
+    let given = [("controller.quorum.voters", "1@a:9093")];
+    let settings = BrokerConfig::parse(&given).unwrap().0;
+    let empty = ClusterImage::empty(Arc::new(settings));
+    empty.on_node("c", testing::broker("h"), TopicId([0xd1; 16]), 1)
 }
 
 fn check_earlier(image: &ClusterImage) {

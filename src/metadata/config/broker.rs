@@ -9,6 +9,7 @@ use super::broker_table::run_time_config_def;
 use super::connections;
 use super::def::{ConfigDef, ConfigProblem, Status, Value, stray_line};
 use super::dynamic::DynamicConfigs;
+use super::guards;
 use super::listener::{self, Listener};
 use super::not_yet_table::{GONE, PREFIXES};
 use super::peers::{self, Peers};
@@ -391,6 +392,10 @@ impl BrokerConfig {
         self.check_cordoned()?;
         self.check_admin()?;
         self.check_share_groups()?;
+        // Kafka 3 then kept all records of compacted topics.
+        if self.log_cleaner_enable && self.number("log.cleaner.threads") == Some(0) {
+            return Err("log.cleaner.threads must be at least 1.".to_owned());
+        }
         let topic_ms = |name| match self.topic_default(name) {
             Some(Value::Number(n)) => *n,
             other => unreachable!("{name} is a number, not {other:?}"),
@@ -462,6 +467,13 @@ impl Given {
             match broker_config_def(name) {
                 Some(def) => given.known(pair, def, text),
                 None => given.unknown(pair, name),
+            }
+            let is_last = |_: &String| pairs[pair + 1..].iter().all(|later| later.0 != *name);
+            if let Some(why) = guards::refusal(name, text).filter(is_last) {
+                given.problems.push(ConfigProblem {
+                    pair: Some(pair),
+                    message: format!("{why}. Remove the setting, or keep Kafka on this node"),
+                });
             }
         }
         given.copy_if_alone("broker.id", "node.id");

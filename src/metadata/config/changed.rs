@@ -6,6 +6,7 @@ use super::broker::{BrokerConfig, broker_config_def};
 use super::connections::listener_limit_def;
 use super::def::{ConfigDef, InvalidValue, Status, Value};
 use super::dynamic::{DynamicConfigs, family};
+use super::guards;
 use super::security::{OF_LISTENER, without_prefixes};
 
 /// Settings that Kafka can change at run time, but Ringlog reads only at the start.
@@ -29,6 +30,9 @@ impl BrokerConfig {
     /// The settings of the start, with these changes. A changed setting also replaces the settings for the same value
     /// in other units.
     pub fn with_dynamic(&self, dynamic: DynamicConfigs) -> Result<BrokerConfig, InvalidValue> {
+        if let Some(why) = refusal(&dynamic) {
+            return Err(InvalidValue(why));
+        }
         let mut texts = self.given.clone();
         let mut of_listeners = self.of_listeners.clone();
         for (name, text) in dynamic.of_all.iter().chain(&dynamic.own) {
@@ -85,8 +89,9 @@ impl BrokerConfig {
         }
         let mut config = self.clone();
         let all = stored.of_all.iter().chain(&stored.own);
-        let known = all.filter(|(name, _)| {
+        let known = all.filter(|(name, text)| {
             broker_config_def(name).is_some()
+                || guards::refusal(name, text).is_some()
                 || self.is_limit_of_own_listener(name)
                 || store_def(name).is_some()
         });
@@ -111,8 +116,14 @@ impl BrokerConfig {
         listener_limit_def(name).is_some() && own.any(|it| it.name.eq_ignore_ascii_case(listener))
     }
 
-    /// Fails if Kafka has stored other listeners, or another protection of them, than the settings of the start have.
+    /// Fails if Kafka has stored other listeners, or another protection of them, than the settings of the start have. So it does
+    /// for a stored setting that Ringlog must not ignore.
     pub fn check_stored_protection(&self) -> Result<(), String> {
+        if let Some(why) = refusal(&self.dynamic) {
+            return Err(format!(
+                "the stored setting {why}. Remove it with kafka-configs.sh while Kafka runs, or keep Kafka on this node"
+            ));
+        }
         let differs = |(name, text): &(&String, &String)| {
             if store_def(name).is_some() {
                 return false;
@@ -147,6 +158,11 @@ impl BrokerConfig {
         (!names.is_empty())
             .then(|| format!("changed at run time, but without effect in Ringlog: {names}"))
     }
+}
+
+fn refusal(dynamic: &DynamicConfigs) -> Option<String> {
+    let mut all = dynamic.merged().into_iter();
+    all.find_map(|(name, text)| guards::refusal(name, text))
 }
 
 fn changes_here(def: &ConfigDef) -> bool {

@@ -45,10 +45,32 @@ impl BrokerConfig {
             .map_or(max, |it| it.clamp(1, max.into()) as i32)
     }
 
+    /// Checks that a controller is the only one. Ringlog has no quorum, so each node would lead a cluster of its own.
+    fn check_only_controller(&self) -> Result<(), String> {
+        const ADVICE: &str =
+            "use process.roles=broker with Kafka's controllers, or name only this node";
+        let several = |name: &str| {
+            Err(format!(
+                "{name} names several controllers, but Ringlog can be the controller of one node only: {ADVICE}"
+            ))
+        };
+        match self.controllers[..] {
+            [_, _, ..] => several("controller.quorum.voters"),
+            [other] if other != self.node_id => Err(format!(
+                "node {other} is the cluster's controller in controller.quorum.voters, but this is node {}: {ADVICE}",
+                self.node_id
+            )),
+            _ if self.bootstrap_controllers.len() > 1 => {
+                several("controller.quorum.bootstrap.servers")
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Checks what a broker needs that joins a cluster.
     pub(super) fn check_cluster(&self) -> Result<(), String> {
         if self.is_controller() {
-            return Ok(());
+            return self.check_only_controller();
         }
         if self.bootstrap_controllers.is_empty() {
             return Err("process.roles=broker needs the addresses of the cluster's controllers: set \
@@ -82,6 +104,27 @@ mod tests {
     fn a_controller_that_is_no_broker_is_refused() {
         let problems = BrokerConfig::parse(&[("process.roles", "controller")]).err();
         assert!(problems.unwrap()[0].message.contains("always a broker"));
+    }
+
+    #[test]
+    fn a_controller_must_be_the_only_one() {
+        const VOTERS: &str = "controller.quorum.voters";
+        const SERVERS: &str = "controller.quorum.bootstrap.servers";
+        for (name, text, is_accepted) in [
+            (VOTERS, "1@a:9093", true),
+            (VOTERS, "1@a:9093,2@b:9093,3@c:9093", false),
+            (VOTERS, "7@a:9093", false),
+            (SERVERS, "a:9093", true),
+            (SERVERS, "a:9093,b:9093", false),
+        ] {
+            let error =
+                BrokerConfig::parse(&[("process.roles", "broker,controller"), (name, text)]).err();
+            assert_eq!(error.is_none(), is_accepted, "{text}");
+            assert!(
+                error.is_none_or(|it| it[0].message.contains(name)),
+                "{text}"
+            );
+        }
     }
 
     #[test]
