@@ -3,6 +3,8 @@
 #![cfg(feature = "broker")]
 
 mod common;
+#[path = "check/guards.rs"]
+mod guards;
 #[path = "check/tune.rs"]
 mod tune;
 

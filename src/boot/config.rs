@@ -1,5 +1,7 @@
 //! Turns the command line, the environment and `server.properties` into typed settings.
 
+mod near_misses;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -75,16 +77,20 @@ fn resolve(
         ConfigError::Wrong(vec![format!("{}:{}: {bad}", file.display(), bad.line)])
     })?;
     let given = overlay(with_environment(file, written, flags), flags);
-    let provided = provided(&given);
-    if !provided.is_empty() {
-        return Err(ConfigError::Wrong(provided));
+    let mut wrong = provided(&given);
+    wrong.extend(near_misses::find(&given, &flags.environment.ignored));
+    if !wrong.is_empty() {
+        return Err(ConfigError::Wrong(wrong));
     }
     let pairs: Vec<(&str, &str)> = given
         .iter()
         .map(|g| (g.name.as_str(), g.value.as_str()))
         .collect();
-    let (config, warnings) = BrokerConfig::parse(&pairs)
-        .map_err(|problems| ConfigError::Wrong(tell(file, &given, problems)))?;
+    let (config, warnings) = BrokerConfig::parse(&pairs).map_err(|problems| {
+        // An ignored variable may be the cause.
+        let ignored = flags.environment.warnings.clone();
+        ConfigError::Wrong([tell(file, &given, problems), ignored].concat())
+    })?;
     let (mut told, mut idle) = (flags.environment.warnings.clone(), Vec::new());
     for warning in warnings {
         let Given { place, name, .. } = &given[warning.pair];

@@ -1,10 +1,11 @@
-//! Settings from environment variables, with the names that Apache Kafka's container image uses.
+//! Settings from environment variables, with the names that the container images of Apache Kafka and Bitnami use.
 
-use crate::metadata::config::{broker_config_def, unknown_setting};
+use crate::metadata::config::{broker_config_def, is_of_store, unknown_setting};
 
 /// A later prefix overrides an earlier one.
-const PREFIXES: [&str; 2] = ["KAFKA_", OWN_PREFIX];
+const PREFIXES: [&str; 3] = ["KAFKA_", BITNAMI_PREFIX, OWN_PREFIX];
 
+const BITNAMI_PREFIX: &str = "KAFKA_CFG_";
 const OWN_PREFIX: &str = "RINGLOG_";
 
 /// A setting from a variable.
@@ -20,6 +21,8 @@ pub struct Variable {
 pub struct Environment {
     /// Of two with the same setting, the later one counts.
     pub variables: Vec<Variable>,
+    /// The variables with a prefix whose names are no settings.
+    pub ignored: Vec<Variable>,
     /// The variables that look like misspelled settings. Others, such as `KAFKA_HOME`, have other readers.
     pub warnings: Vec<String>,
 }
@@ -38,6 +41,7 @@ impl Environment {
         for prefix in PREFIXES {
             for (variable, value) in &all {
                 if let Some(rest) = variable.strip_prefix(prefix)
+                    && PREFIXES.into_iter().rfind(|it| variable.starts_with(it)) == Some(prefix)
                     && !is_of_service(rest, value)
                     && variable != OF_LOG_MESSAGES
                 {
@@ -49,16 +53,22 @@ impl Environment {
     }
 
     fn add(&mut self, variable: &str, setting: String, value: &str) {
-        match unknown_setting(&setting) {
-            None => self.variables.push(Variable {
-                variable: variable.to_owned(),
-                setting,
-                value: value.trim().to_owned(),
-            }),
-            Some(why) if why.ends_with('?') && !OF_FLAGS.contains(&variable) => {
-                self.warnings.push(format!("{variable} is ignored. {why}"));
+        let unknown = unknown_setting(&setting);
+        let is_meant = variable.starts_with(BITNAMI_PREFIX) || is_of_store(&setting);
+        let found = Variable {
+            variable: variable.to_owned(),
+            setting,
+            value: value.trim().to_owned(),
+        };
+        match unknown {
+            None => self.variables.push(found),
+            Some(_) if OF_FLAGS.contains(&variable) => {}
+            Some(why) => {
+                if is_meant || why.ends_with('?') {
+                    self.warnings.push(format!("{variable} is ignored. {why}"));
+                }
+                self.ignored.push(found);
             }
-            Some(_) => {}
         }
     }
 }
@@ -87,10 +97,18 @@ fn setting_of(prefix: &str, variable: &str) -> String {
     let dotted = variable.to_lowercase().replace('_', ".");
     let name = dotted.replace("...", "-").replace("..", "_");
     let own = format!("ringlog.{name}");
-    match prefix == OWN_PREFIX && broker_config_def(&own).is_some() {
-        true => own,
-        false => name,
+    match prefix {
+        OWN_PREFIX if broker_config_def(&own).is_some() => own,
+        BITNAMI_PREFIX => with_sasl_listener(&name).unwrap_or(name),
+        _ => name,
     }
+}
+
+/// Bitnami's variables have a single underscore in SASL_SSL and SASL_PLAINTEXT. A listener may also be named SASL.
+fn with_sasl_listener(name: &str) -> Option<String> {
+    let rest = name.strip_prefix("listener.name.sasl.")?;
+    let is_of_name = rest.starts_with("ssl.") || rest.starts_with("plaintext.");
+    (is_of_name && broker_config_def(rest).is_none()).then(|| format!("listener.name.sasl_{rest}"))
 }
 
 #[cfg(test)]
@@ -112,6 +130,19 @@ mod tests {
             ("RINGLOG_TEST_BIN", None, 0),
             ("KAFKA_RINGLOG_DURABILITY", Some("ringlog.durability"), 0),
             ("NUM_PARTITIONS", None, 0),
+            ("KAFKA_CFG_SUPER_USERS", Some("super.users"), 0),
+            ("KAFKA_CFG_MAX_REQUEST_SIZE", None, 1),
+            (
+                "KAFKA_CFG_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH",
+                Some("listener.name.sasl_ssl.ssl.client.auth"),
+                0,
+            ),
+            (
+                "KAFKA_CFG_LISTENER_NAME_SASL_SSL_CLIENT_AUTH",
+                Some("listener.name.sasl.ssl.client.auth"),
+                0,
+            ),
+            ("KAFKA_SSL_KEYSTORE_CREDENTIALS", None, 1),
         ] {
             let found = Environment::of(vec![(variable.to_owned(), "1".to_owned())]);
             let name = found.variables.first().map(|it| it.setting.as_str());
