@@ -84,6 +84,12 @@ impl Topic {
         self.overrides.contains_key("min.insync.replicas") && self.config.min_insync_replicas > 1
     }
 
+    /// True if Kafka's brokers move its old segments to remote storage, which Ringlog cannot read.
+    pub fn is_tiered(&self) -> bool {
+        let enabled = self.overrides.get("remote.storage.enable");
+        enabled.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
+    }
+
     /// The partition with this index.
     pub fn partition(&self, index: PartitionIndex) -> Option<&PartitionInfo> {
         self.partitions.get(usize::try_from(index.get()).ok()?)

@@ -64,9 +64,11 @@ impl Shard {
     pub fn reconcile(self: &Rc<Self>, update: &ImageUpdate) -> Vec<Rc<Hosted>> {
         let old = self.partitions.replace_image(update.image.clone());
         let mut removed = Vec::new();
-        for step in plan(self.id, &old, update) {
-            removed.extend(self.carry_out(&step));
+        let steps = plan(self.id, &old, update);
+        for step in &steps {
+            removed.extend(self.carry_out(step));
         }
+        self.report_tiered(&steps);
         if update.changes.brokers {
             self.partitions.renew_replicas();
         }
@@ -109,6 +111,11 @@ impl Shard {
         match step.change {
             Change::Create { .. } | Change::Configure => {
                 let info = step.topic.partition(id.partition)?;
+                let is_new = matches!(step.change, Change::Create { .. });
+                if step.topic.is_tiered() && (is_new || !hosted.is_closed()) {
+                    self.shares.resign(id);
+                    partitions.stop_tiered(&hosted);
+                }
                 partitions.configure(&hosted, step.topic, info);
             }
             Change::Lead { epoch } => {

@@ -9,9 +9,11 @@ use kafka_protocol::messages::{
 };
 
 use super::*;
+use crate::common::wire::{batch, produce_request};
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
+const KAFKA_STORAGE_ERROR: i16 = 56;
 
 #[test]
 fn tools_see_and_change_the_cluster() {
@@ -82,4 +84,75 @@ fn a_stopped_broker_is_shown(cluster: &Cluster) {
     let partition = &response.topics[0].partitions[0];
     assert_eq!(partition.eligible_leader_replicas, Some(vec![BrokerId(3)]));
     assert_eq!(partition.offline_replicas, [BrokerId(3)]);
+}
+
+/// Only the controller has tiered storage, as while a cluster changes to it.
+#[test]
+fn replicas_of_a_tiered_topic_stay_offline() {
+    if deps::kafka_class_path().is_none() {
+        return deps::skip(
+            "replicas_of_a_tiered_topic_stay_offline",
+            "Java with Kafka's jars",
+        );
+    }
+    let mut cluster = Cluster::stopped("remote.log.storage.system.enable=true\n");
+    let without = (
+        "RINGLOG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE",
+        "false".to_owned(),
+    );
+    cluster.environment.push(without);
+    cluster.script(&["up", "2"]);
+    let topics = [("t", 2), ("alone", 1)].map(|(name, replicas)| {
+        let topic = CreatableTopic::default().with_name(TopicName(text(name)));
+        topic
+            .with_num_partitions(1)
+            .with_replication_factor(replicas)
+    });
+    let request = CreateTopicsRequest::default()
+        .with_topics(topics.into())
+        .with_timeout_ms(30_000);
+    let created = cluster.connect(1).call(7, &request).topics;
+    assert!(created.iter().all(|it| it.error_code == 0));
+    let set = |topic, name, value| {
+        cluster
+            .connect(1)
+            .configure(TOPIC, topic, name, Some(value))
+    };
+    cluster.wait_for_isr(2);
+    set("t", "remote.storage.enable", "true");
+    wait_for("a smaller ISR", LIMIT, || {
+        (cluster.partition(1).1 < 2).then_some(())
+    });
+
+    let owner = wait_for("a leader", LIMIT, || {
+        let topic = cluster.connect(1).metadata("alone").topics.remove(0);
+        u16::try_from(topic.partitions.first()?.leader_id.0).ok()
+    });
+    let write_until = |error: i16| {
+        let request = produce_request("alone", 0, -1, batch(&[b"value"]));
+        wait_for("the answer of the replica", LIMIT, || {
+            let topic = cluster.connect(owner).call(9, &request).responses.remove(0);
+            (topic.partition_responses[0].error_code == error).then_some(())
+        });
+    };
+    let restart = || {
+        for step in ["stop", "start"] {
+            cluster.script(&[step, &owner.to_string()]);
+        }
+    };
+    write_until(0);
+    set("alone", "remote.storage.enable", "true");
+    write_until(KAFKA_STORAGE_ERROR);
+    restart();
+    write_until(KAFKA_STORAGE_ERROR);
+    let log = cluster.home.path().join(format!("broker-{owner}/log"));
+    wait_for("the reason", LIMIT, || {
+        let log = std::fs::read_to_string(&log).expect("a log");
+        log.contains("tiered storage").then_some(())
+    });
+    set("alone", "remote.log.delete.on.disable", "true");
+    set("alone", "remote.storage.enable", "false");
+    restart();
+    write_until(0);
+    assert!(cluster.connect(owner).fetch("alone", 0, 0).1.len() > 1);
 }

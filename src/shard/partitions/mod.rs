@@ -23,6 +23,7 @@ pub mod removal;
 mod scrubs;
 pub mod settings;
 pub mod syncs;
+mod tiered;
 pub mod truncation;
 pub(crate) mod unwritten;
 pub(crate) mod watch;
