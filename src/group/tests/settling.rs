@@ -57,7 +57,14 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
         3 => Just(Event::Calm),
         3 => prop_oneof![4 => Just(1_000u64), 1 => Just(7_000)].prop_map(|ms| Event::Wait { ms }),
     ];
-    proptest::collection::vec(event, 1..50)
+    // A later join would hide what a departure has left undone, so some runs end with departures from a calm group.
+    let stop = (who(), any::<bool>()).prop_map(|(who, is_silent)| Event::Stop { who, is_silent });
+    let stops = proptest::collection::vec(stop, 0..CLIENTS);
+    (proptest::collection::vec(event, 1..40), stops).prop_map(|(mut events, stops)| {
+        events.extend((!stops.is_empty()).then_some(Event::Calm));
+        events.extend(stops);
+        events
+    })
 }
 
 /// The next request of a client with the classic protocol.
