@@ -2,6 +2,8 @@
 #![cfg(feature = "broker")]
 
 mod common;
+#[path = "groups/large.rs"]
+mod large;
 #[path = "groups/queues.rs"]
 mod queues;
 

@@ -15,6 +15,7 @@ use super::{Effects, Response};
 use crate::base::{GenerationId, PartitionIndex, ProducerEpoch, ProducerId};
 use crate::coordinator::{AppendId, CoordinatorRecord, Effect, ReplyToken};
 use crate::protocol::ErrorCode;
+use crate::quota::budget::Payer;
 
 /// A change to the committed offsets that becomes visible when its record is durable.
 #[derive(Debug)]
@@ -24,6 +25,7 @@ pub(super) struct OffsetChange {
     pub(super) partition: PartitionIndex,
     /// The new offset. `None` removes it.
     pub(super) value: Option<CommittedOffset>,
+    pub(super) payer: Payer,
 }
 
 /// The step that follows an append, besides its offset changes.

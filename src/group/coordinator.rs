@@ -20,6 +20,7 @@ use crate::base::{MonoMs, Now, PartitionIndex, ProducerId, limits};
 use crate::coordinator::{AppendId, Effect, Machine, ReplyToken, TopicIds};
 use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
+use crate::quota::budget::Payer;
 
 /// The partition of `__consumer_offsets` that a group belongs to: the absolute value of Java's `String.hashCode` of the id,
 /// modulo the number of partitions. The smallest integer has no absolute value, and counts as 0 (Kafka's `Utils.abs`).
@@ -74,6 +75,10 @@ impl Machine for Coordinator {
         if !Arc::ptr_eq(&self.image, image) {
             self.image = Arc::clone(image);
         }
+    }
+
+    fn on_payer(&mut self, payer: Payer) {
+        self.memory.set_client(payer);
     }
 
     fn replay(
@@ -352,6 +357,7 @@ impl Coordinator {
             topic,
             partition,
             value,
+            payer,
         } = change;
         let Some(value) = value else {
             self.offsets.remove(&group, &topic, partition);
@@ -361,7 +367,7 @@ impl Coordinator {
             let simple = Group::empty(&group, Some(value.commit_timestamp), &self.memory);
             self.groups.insert(Arc::clone(&group), simple);
         }
-        self.offsets.insert(group, topic, partition, value);
+        self.offsets.insert(group, topic, partition, value, &payer);
     }
 
     /// A removal could not be written, so the group returns, unless a new one has its id.

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use super::appends::{Named, client_error};
 use super::coordinator::Coordinator;
 use super::groups::Group;
+use super::sizes::append_bytes_max;
 use super::tombstones::Tombstones;
 use super::{Effects, Response};
-use crate::base::{Now, limits};
+use crate::base::Now;
 use crate::coordinator::ReplyToken;
 use crate::protocol::ErrorCode;
 
@@ -59,7 +60,7 @@ impl Coordinator {
         let key_bytes = offsets
             .iter()
             .map(|(topic, _)| group_id.len() + topic.len());
-        if tombstones.key_bytes + key_bytes.sum::<usize>() > limits::GROUP_APPEND_BYTES_MAX {
+        if tombstones.key_bytes + key_bytes.sum::<usize>() > append_bytes_max(&self.image) {
             return Err(client_error(ErrorCode::MessageTooLarge));
         }
         let group_id = &Arc::clone(group.id());

@@ -1,96 +1,234 @@
 //! Counts the memory of members and offsets, to limit it. Members stay up to half an hour after their connections have
 //! closed, and offsets stay for days.
+//!
+//! The memory of a group counts for the principal that has last added to it. Members of one group nearly always have the
+//! same principal, and the log stores none.
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::rc::Rc;
 
+use super::sizes::record_bytes_max;
 use crate::base::limits;
+use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
-
-type Count = Rc<Cell<usize>>;
+use crate::quota::budget::{Budget, Charge, Payer};
+use crate::quota::limit::Usage;
 
 /// The memory of a group's members, of all groups of the shard, and of the shard's offsets.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Memory {
-    group_bytes: Count,
-    members_bytes: Count,
-    offsets_bytes: Count,
+    account: Rc<RefCell<Account>>,
+    members: Budget,
+    offsets: Budget,
+    shard: Rc<RefCell<OfShard>>,
+}
+
+#[derive(Default, Debug)]
+struct OfShard {
+    /// The sender of the request that is being handled.
+    client: Payer,
+    group: Largest,
+    record: Largest,
+}
+
+/// The memory of one group's members.
+#[derive(Debug)]
+struct Account {
+    bytes: usize,
+    charge: Charge,
+}
+
+impl Account {
+    fn new(budget: &Budget, payer: &Payer) -> Rc<RefCell<Account>> {
+        let charge = budget.charge(payer, 0);
+        Rc::new(RefCell::new(Account { bytes: 0, charge }))
+    }
+
+    /// The charge is rounded up by at most 3%, so that few changes of a large group reach the budget.
+    fn set(&mut self, bytes: usize) {
+        self.bytes = bytes;
+        let step = bytes.next_power_of_two().div_ceil(64);
+        self.charge.set(bytes.next_multiple_of(step));
+    }
+}
+
+/// The use of a limit on the size of single things: the largest one since the start, and the refusals.
+#[derive(Default, Debug)]
+struct Largest {
+    bytes: usize,
+    of: Payer,
+    refusals: u64,
+    refused: Payer,
+}
+
+impl Largest {
+    fn note(&mut self, bytes: usize, is_allowed: bool, payer: &Payer) -> Result<(), ErrorCode> {
+        if !is_allowed {
+            (self.refusals, self.refused) = (self.refusals + 1, payer.clone());
+            return Err(ErrorCode::GroupMaxSizeReached);
+        }
+        if bytes > self.bytes {
+            (self.bytes, self.of) = (bytes, payer.clone());
+        }
+        Ok(())
+    }
+
+    fn usage(&self, max: usize) -> Usage {
+        Usage {
+            used: self.bytes,
+            max,
+            largest: self.of.to_string(),
+            refusals: self.refusals,
+            refused: self.refused.to_string(),
+        }
+    }
+}
+
+impl Default for Memory {
+    fn default() -> Memory {
+        let members = Budget::new(limits::SHARD_MEMBERS_BYTES_MAX);
+        Memory {
+            account: Account::new(&members, &Payer::UNKNOWN),
+            members,
+            offsets: Budget::new(limits::SHARD_OFFSETS_BYTES_MAX),
+            shard: Rc::default(),
+        }
+    }
 }
 
 impl Memory {
+    /// The memory of the same shard, with these budgets for members and for offsets.
+    pub(crate) fn within(&self, members: &Budget, offsets: &Budget) -> Memory {
+        Memory {
+            account: Account::new(members, &Payer::UNKNOWN),
+            members: members.clone(),
+            offsets: offsets.clone(),
+            shard: Rc::clone(&self.shard),
+        }
+    }
+
     /// The count for a new group on the same shard.
     pub(super) fn of_new_group(&self) -> Memory {
         Memory {
-            group_bytes: Count::default(),
+            account: Account::new(&self.members, &self.client()),
             ..self.clone()
         }
     }
 
+    pub(super) fn client(&self) -> Payer {
+        self.shard.borrow().client.clone()
+    }
+
+    pub(super) fn set_client(&self, client: Payer) {
+        self.shard.borrow_mut().client = client;
+    }
+
     /// Checks whether a member may grow from `before` to `after` bytes. If the member or its group is too large, the
-    /// error is permanent. If the shard is full, clients may retry. The last half of the shard's memory is reserved for
-    /// members of ordinary size.
+    /// error is permanent. If the budget is used up, clients may retry.
     pub(super) fn check(&self, before: usize, after: usize) -> Result<(), ErrorCode> {
-        if after <= before {
-            return Ok(());
-        }
-        let with = |held: &Count| held.get() - before + after;
-        let shard_max = match after <= limits::GROUP_MEMBER_ORDINARY_BYTES {
-            true => limits::SHARD_MEMBERS_BYTES_MAX,
-            false => limits::SHARD_MEMBERS_BYTES_MAX / 2,
-        };
-        if after > limits::GROUP_MEMBER_BYTES_MAX
-            || with(&self.group_bytes) > limits::GROUP_MEMBERS_BYTES_MAX
-        {
-            return Err(ErrorCode::GroupMaxSizeReached);
-        }
-        match with(&self.members_bytes) > shard_max {
-            true => Err(ErrorCode::CoordinatorNotAvailable),
-            false => Ok(()),
+        self.check_beside(before, after, 0)
+    }
+
+    /// The same if the member also adds `shared` bytes to its group.
+    pub(super) fn check_beside(
+        &self,
+        before: usize,
+        after: usize,
+        shared: usize,
+    ) -> Result<(), ErrorCode> {
+        let is_ordinary = after + shared <= limits::GROUP_MEMBER_ORDINARY_BYTES;
+        match (after + shared).saturating_sub(before) {
+            0 => Ok(()),
+            more => self.admit(more, after, is_ordinary),
         }
     }
 
-    /// The same for a member with a record of its own.
-    pub(super) fn check_record(&self, before: usize, after: usize) -> Result<(), ErrorCode> {
-        match after > limits::GROUP_MEMBER_RECORD_BYTES_MAX {
-            true => Err(ErrorCode::GroupMaxSizeReached),
-            false => self.check(before, after),
-        }
-    }
-
-    /// True if the group may use these further bytes for something other than a member. The reserve for members stays free.
+    /// True if the group may use these further bytes for something other than a member.
     pub(super) fn has_spare(&self, bytes: usize) -> bool {
-        self.group_bytes.get() + bytes <= limits::GROUP_MEMBERS_BYTES_MAX
-            && self.members_bytes.get() + bytes <= limits::SHARD_MEMBERS_BYTES_MAX / 2
+        self.admit(bytes, 0, false).is_ok()
     }
 
-    /// True if the shard has no memory left for more offsets.
-    pub(super) fn is_full_of_offsets(&self) -> bool {
-        self.offsets_bytes.get() > limits::SHARD_OFFSETS_BYTES_MAX
+    /// Lets the group grow at the expense of the client. Only ordinary members may use the last part of what it may have.
+    fn admit(&self, more: usize, member: usize, is_ordinary: bool) -> Result<(), ErrorCode> {
+        let (mut account, shard) = (self.account.borrow_mut(), &mut *self.shard.borrow_mut());
+        let payer = match shard.client == Payer::UNKNOWN {
+            true => account.charge.payer(),
+            false => &shard.client,
+        };
+        let (bytes, budget) = (account.bytes + more, self.members.max());
+        let is_allowed = member <= scaled(limits::GROUP_MEMBER_BYTES_MAX, budget)
+            && bytes <= scaled(limits::GROUP_MEMBERS_BYTES_MAX, budget);
+        shard.group.note(bytes, is_allowed, payer)?;
+        let reserve = match is_ordinary {
+            true => 0,
+            false => (self.members.used_by(payer) + more) / limits::GROUP_ORDINARY_RESERVE_DIVISOR,
+        };
+        if !self.members.admits(payer, more + reserve) {
+            return Err(ErrorCode::CoordinatorNotAvailable);
+        }
+        if payer != account.charge.payer() {
+            let charge = self.members.charge(payer, account.charge.bytes());
+            account.charge = charge;
+        }
+        Ok(())
     }
 
-    /// Counts these bytes of a member until the returned value is dropped.
+    /// Checks that the log takes a record with a value of this size. The group could otherwise never write again.
+    pub(super) fn check_record(&self, bytes: usize, image: &ClusterImage) -> Result<(), ErrorCode> {
+        let shard = &mut *self.shard.borrow_mut();
+        let is_allowed = bytes <= record_bytes_max(image);
+        shard.record.note(bytes, is_allowed, &shard.client)
+    }
+
+    /// Notes a batch that the log has taken, or has refused for its size. A classic group or a commit needs a single one.
+    pub(crate) fn note_batch(&self, bytes: usize, is_taken: bool) {
+        let shard = &mut *self.shard.borrow_mut();
+        shard.record.note(bytes, is_taken, &Payer::UNKNOWN).ok();
+    }
+
+    /// The largest group, under a budget of this size.
+    pub(crate) fn group_usage(&self, budget: usize) -> Usage {
+        let max = scaled(limits::GROUP_MEMBERS_BYTES_MAX, budget);
+        self.shard.borrow().group.usage(max)
+    }
+
+    /// The largest record or batch.
+    pub(crate) fn record_usage(&self, image: &ClusterImage) -> Usage {
+        self.shard.borrow().record.usage(record_bytes_max(image))
+    }
+
+    /// Checks that the client may have these further bytes of offsets.
+    pub(super) fn check_offsets(&self, more: usize) -> Result<(), ErrorCode> {
+        match more == 0 || self.offsets.admits(&self.client(), more) {
+            true => Ok(()),
+            false => Err(ErrorCode::InvalidCommitOffsetSize),
+        }
+    }
+
+    pub(super) fn of_offsets(&self) -> &Budget {
+        &self.offsets
+    }
+
+    /// Counts these bytes of the group until the returned value is dropped.
     pub(super) fn hold(&self, bytes: usize) -> CountedBytes {
         let mut held = CountedBytes {
-            counts: [self.group_bytes.clone(), self.members_bytes.clone()],
+            account: Rc::clone(&self.account),
             bytes: 0,
         };
         held.set(bytes);
         held
     }
+}
 
-    /// The count for a coordinator's offsets. It begins at zero.
-    pub(super) fn hold_offsets(&self) -> CountedBytes {
-        CountedBytes {
-            counts: [Count::default(), self.offsets_bytes.clone()],
-            bytes: 0,
-        }
-    }
+/// A limit for the default budget grows with a larger one.
+fn scaled(limit: usize, budget: usize) -> usize {
+    limit.max(budget / (limits::SHARD_MEMBERS_BYTES_MAX / limit))
 }
 
 /// Bytes that are counted until this is dropped.
 #[derive(Debug)]
 pub(super) struct CountedBytes {
-    counts: [Count; 2],
+    account: Rc<RefCell<Account>>,
     bytes: usize,
 }
 
@@ -100,10 +238,12 @@ impl CountedBytes {
     }
 
     pub(super) fn set(&mut self, bytes: usize) {
-        for count in &self.counts {
-            count.set(count.get() - self.bytes + bytes);
+        if bytes != self.bytes {
+            let mut account = self.account.borrow_mut();
+            let all = account.bytes - self.bytes + bytes;
+            account.set(all);
+            self.bytes = bytes;
         }
-        self.bytes = bytes;
     }
 }
 

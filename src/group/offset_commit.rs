@@ -13,10 +13,13 @@ use super::config::GroupConfig;
 use super::coordinator::Coordinator;
 use super::groups::Group;
 use super::records::{CommittedOffset, offset_record};
+use super::sizes::append_bytes_max;
 use super::{Effects, Response};
-use crate::base::{LeaderEpoch, Now, TimestampMs, TopicId, limits};
+use crate::base::{LeaderEpoch, Now, TimestampMs, TopicId};
 use crate::coordinator::{Effect, ReplyToken};
+use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
+use crate::quota::budget::Payer;
 
 /// The first version with an error of its own for an unknown group.
 const VERSION_GROUP_ID_NOT_FOUND: i16 = 9;
@@ -35,18 +38,19 @@ impl Coordinator {
         out: &mut Effects,
     ) {
         let checked = self.check_commit(&request);
-        if let Err(error) = checked.and_then(|()| check_size(&request)) {
+        if let Err(error) = checked.and_then(|()| check_size(&request, &self.image)) {
             let partitions = request.topics.iter().map(|topic| topic.partitions.len());
             let response = Response::OffsetCommit(vec![error; partitions.sum()]);
             out.push(Effect::reply(token, response));
             return;
         }
+        let payer = self.memory.client();
         let (groups, mut cx) = self.split(now, out);
         match groups.get(request.group_id.as_str()) {
             Some(Group::Classic(group)) => group.on_commit(&request.member_id, &mut cx),
             Some(Group::Consumer(_) | Group::Streams(_) | Group::Share(_)) | None => {}
         }
-        let (offsets, results) = accept(request, now, cx.config);
+        let (offsets, results) = accept(request, now, cx.config, &payer);
         let response = Response::OffsetCommit(results);
         let records = offsets.iter().filter_map(|change| {
             let value = change.value.as_ref()?;
@@ -72,29 +76,12 @@ impl Coordinator {
             }
             None => return Err(ErrorCode::IllegalGeneration),
         }
-        match self.memory.is_full_of_offsets() && self.needs_memory(request) {
-            true => Err(ErrorCode::InvalidCommitOffsetSize),
-            false => Ok(()),
-        }
-    }
-
-    /// True if the commit needs more memory than the offsets that it replaces.
-    fn needs_memory(&self, request: &OffsetCommit) -> bool {
-        let mut topics = request.topics.iter();
-        topics.any(|topic| {
-            topic.partitions.iter().any(|commit| {
-                let known = self
-                    .offsets
-                    .get(&request.group_id, &topic.name, commit.partition);
-                let metadata_bytes = commit.metadata.as_ref().map_or(0, String::len);
-                known.is_none_or(|known| known.metadata.len() < metadata_bytes)
-            })
-        })
+        self.memory.check_offsets(self.offsets.bytes_for(request))
     }
 }
 
 /// Checks the size of the records. Each of them repeats the group id, so a small request could need very large records.
-pub(super) fn check_size(request: &OffsetCommit) -> Result<(), ErrorCode> {
+pub(super) fn check_size(request: &OffsetCommit, image: &ClusterImage) -> Result<(), ErrorCode> {
     let record_bytes = |topic: &CommitTopic| {
         let metadata = topic
             .partitions
@@ -104,7 +91,7 @@ pub(super) fn check_size(request: &OffsetCommit) -> Result<(), ErrorCode> {
         topic.partitions.len() * (RECORD_BYTES + request.group_id.len() + topic.name.len())
             + metadata
     };
-    match request.topics.iter().map(record_bytes).sum::<usize>() > limits::GROUP_APPEND_BYTES_MAX {
+    match request.topics.iter().map(record_bytes).sum::<usize>() > append_bytes_max(image) {
         true => Err(client_error(ErrorCode::MessageTooLarge)),
         false => Ok(()),
     }
@@ -115,6 +102,7 @@ pub(super) fn accept(
     request: OffsetCommit,
     now: Now,
     config: &GroupConfig,
+    payer: &Payer,
 ) -> (Vec<OffsetChange>, Vec<ErrorCode>) {
     let group: Arc<str> = Arc::from(request.group_id);
     let retention_ms = request.retention_time_ms;
@@ -133,6 +121,7 @@ pub(super) fn accept(
                 topic: Arc::clone(&topic.name),
                 partition: commit.partition,
                 value: Some(committed(commit, topic.topic_id, now, expire_timestamp)),
+                payer: payer.clone(),
             });
         }
     }

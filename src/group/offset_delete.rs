@@ -48,7 +48,7 @@ impl Coordinator {
             },
             Ok(group) => self.collect_offset_delete(group, request, &mut tombstones),
         };
-        if tombstones.is_too_large() {
+        if tombstones.is_too_large(&self.image) {
             tombstones = Tombstones::default();
             response = OffsetDeleteResponse {
                 error: client_error(ErrorCode::MessageTooLarge),
@@ -90,7 +90,7 @@ impl Coordinator {
                     || self.appends.is_changing(group.id(), &named)
                     || self.pending.has(group.id(), &named);
                 // One tombstone for each partition, even if the request repeats it.
-                if is_there && !tombstones.is_too_large() && deleted.insert(named) {
+                if is_there && !tombstones.is_too_large(&self.image) && deleted.insert(named) {
                     tombstones.push_offset(group.id(), &topic, partition);
                 }
             }

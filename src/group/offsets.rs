@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::memory::{CountedBytes, Memory};
+use super::commit::OffsetCommit;
+use super::memory::Memory;
 use super::records::CommittedOffset;
 use crate::base::PartitionIndex;
+use crate::quota::budget::{Budget, Charge, Payer};
 
 type ByPartition = BTreeMap<PartitionIndex, CommittedOffset>;
 type ByTopic = BTreeMap<Arc<str>, ByPartition>;
@@ -19,15 +21,22 @@ const GROUP_BYTES: usize = 1_200;
 
 #[derive(Debug)]
 pub(super) struct Offsets {
-    groups: BTreeMap<Arc<str>, ByTopic>,
-    held: CountedBytes,
+    groups: BTreeMap<Arc<str>, OfGroup>,
+    budget: Budget,
+}
+
+#[derive(Debug)]
+struct OfGroup {
+    topics: ByTopic,
+    /// The memory of all of them. It counts for the last client that has added to it.
+    charge: Charge,
 }
 
 impl Offsets {
     pub(super) fn new(memory: &Memory) -> Offsets {
         Offsets {
             groups: BTreeMap::new(),
-            held: memory.hold_offsets(),
+            budget: memory.of_offsets().clone(),
         }
     }
 
@@ -37,7 +46,23 @@ impl Offsets {
         topic: &str,
         partition: PartitionIndex,
     ) -> Option<&CommittedOffset> {
-        self.groups.get(group)?.get(topic)?.get(&partition)
+        self.groups.get(group)?.topics.get(topic)?.get(&partition)
+    }
+
+    /// The memory that a commit needs beyond that of the offsets that it replaces.
+    pub(super) fn bytes_for(&self, request: &OffsetCommit) -> usize {
+        let group = self.groups.get(request.group_id.as_str());
+        let mut bytes = group.map_or(GROUP_BYTES + request.group_id.len(), |_| 0);
+        for topic in &request.topics {
+            let known = group.and_then(|group| group.topics.get(&*topic.name));
+            bytes += known.map_or(TOPIC_BYTES, |_| 0);
+            for commit in &topic.partitions {
+                let before = known.and_then(|known| known.get(&commit.partition));
+                let after = OFFSET_BYTES + commit.metadata.as_ref().map_or(0, String::len);
+                bytes += after.saturating_sub(before.map_or(0, offset_bytes));
+            }
+        }
+        bytes
     }
 
     pub(super) fn insert(
@@ -46,23 +71,28 @@ impl Offsets {
         topic: Arc<str>,
         partition: PartitionIndex,
         offset: CommittedOffset,
+        payer: &Payer,
     ) {
-        let (mut bytes, group_bytes) = (self.held.bytes() + offset_bytes(&offset), group.len());
-        let topics = self.groups.entry(group).or_default();
-        if topics.is_empty() {
-            bytes += GROUP_BYTES + group_bytes;
-        }
+        let OfGroup { topics, charge } =
+            self.groups.entry(group).or_insert_with_key(|id| OfGroup {
+                topics: ByTopic::new(),
+                charge: self.budget.charge(payer, GROUP_BYTES + id.len()),
+            });
+        let mut bytes = charge.bytes() + offset_bytes(&offset);
         let partitions = topics.entry(topic).or_default();
         if partitions.is_empty() {
             bytes += TOPIC_BYTES;
         }
         let before = partitions.insert(partition, offset);
-        self.held
-            .set(bytes - before.as_ref().map_or(0, offset_bytes));
+        bytes -= before.as_ref().map_or(0, offset_bytes);
+        match bytes > charge.bytes() && payer != charge.payer() {
+            true => *charge = self.budget.charge(payer, bytes),
+            false => charge.set(bytes),
+        }
     }
 
     pub(super) fn remove(&mut self, group: &str, topic: &str, partition: PartitionIndex) {
-        let Some(topics) = self.groups.get_mut(group) else {
+        let Some(OfGroup { topics, charge }) = self.groups.get_mut(group) else {
             return;
         };
         let Some(partitions) = topics.get_mut(topic) else {
@@ -74,11 +104,10 @@ impl Offsets {
             topics.remove(topic);
             bytes += TOPIC_BYTES;
         }
+        charge.set(charge.bytes() - bytes);
         if topics.is_empty() {
             self.groups.remove(group);
-            bytes += GROUP_BYTES + group.len();
         }
-        self.held.set(self.held.bytes() - bytes);
     }
 
     pub(super) fn has_group(&self, group: &str) -> bool {
@@ -87,7 +116,7 @@ impl Offsets {
 
     /// The offsets of a group, by topic.
     pub(super) fn of_group(&self, group: &str) -> impl Iterator<Item = (&Arc<str>, &ByPartition)> {
-        self.groups.get(group).into_iter().flatten()
+        self.groups.get(group).into_iter().flat_map(|it| &it.topics)
     }
 
     /// Panics unless the counted memory is correct.
@@ -96,10 +125,10 @@ impl Offsets {
             let offsets = partitions.values().map(offset_bytes);
             TOPIC_BYTES + offsets.sum::<usize>()
         };
-        let of_groups = self.groups.iter().map(|(group, topics)| {
-            GROUP_BYTES + group.len() + topics.values().map(of_topic).sum::<usize>()
-        });
-        assert_eq!(self.held.bytes(), of_groups.sum::<usize>());
+        for (id, group) in &self.groups {
+            let topics: usize = group.topics.values().map(of_topic).sum();
+            assert_eq!(group.charge.bytes(), GROUP_BYTES + id.len() + topics);
+        }
     }
 }
 
@@ -107,6 +136,12 @@ impl Offsets {
 impl PartialEq for Offsets {
     fn eq(&self, other: &Offsets) -> bool {
         self.groups == other.groups
+    }
+}
+
+impl PartialEq for OfGroup {
+    fn eq(&self, other: &OfGroup) -> bool {
+        self.topics == other.topics
     }
 }
 

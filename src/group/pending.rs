@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::appends::{Named, OffsetChange};
-use super::memory::{CountedBytes, Memory};
+use super::commit::OffsetCommit;
+use super::memory::Memory;
 use super::offset_fetch::{FetchedOffset, FetchedTopic};
 use super::records::CommittedOffset;
 use crate::base::{LeaderEpoch, Offset, ProducerId};
 use crate::coordinator::AppendId;
 use crate::protocol::ErrorCode;
+use crate::quota::budget::{Budget, Charge, Payer};
 
 /// The memory of a pending offset, without its metadata and the group id.
 const PENDING_BYTES: usize = 400;
@@ -17,13 +19,15 @@ const PENDING_BYTES: usize = 400;
 /// A request of a producer. Its offsets do not replace earlier ones before the end, because its append may fail.
 type Commit = (ProducerId, AppendId);
 
+type Charged = (CommittedOffset, Charge);
+
 /// The offsets of open transactions.
 #[derive(Debug)]
 pub(super) struct Pending {
-    groups: BTreeMap<Arc<str>, BTreeMap<Named, BTreeMap<Commit, CommittedOffset>>>,
+    groups: BTreeMap<Arc<str>, BTreeMap<Named, BTreeMap<Commit, Charged>>>,
     /// The same offsets, by request.
     commits: BTreeMap<Commit, BTreeSet<(Arc<str>, Named)>>,
-    held: CountedBytes,
+    budget: Budget,
 }
 
 impl Pending {
@@ -31,8 +35,15 @@ impl Pending {
         Pending {
             groups: BTreeMap::new(),
             commits: BTreeMap::new(),
-            held: memory.hold_offsets(),
+            budget: memory.of_offsets().clone(),
         }
+    }
+
+    /// The memory that the offsets of a request need while they are pending.
+    pub(super) fn bytes_for(request: &OffsetCommit) -> usize {
+        let commits = request.topics.iter().flat_map(|topic| &topic.partitions);
+        let metadata = commits.map(|it| it.metadata.as_deref().unwrap_or_default());
+        metadata.map(|it| bytes(&request.group_id, it)).sum()
     }
 
     /// Adds an offset that this append writes.
@@ -43,21 +54,17 @@ impl Pending {
         };
         let commit = (producer, append);
         self.remove(commit, &group, &partition);
-        let bytes = self.held.bytes() + bytes(&group, &value);
-        self.held.set(bytes);
+        let charge = self
+            .budget
+            .charge(&change.payer, bytes(&group, &value.metadata));
         let offsets = self.groups.entry(Arc::clone(&group)).or_default();
         let by_commit = offsets.entry(partition.clone()).or_default();
-        by_commit.insert(commit, value);
+        by_commit.insert(commit, (value, charge));
         let known = self.commits.entry(commit).or_default();
         known.insert((group, partition));
     }
 
-    fn remove(
-        &mut self,
-        commit: Commit,
-        group: &Arc<str>,
-        partition: &Named,
-    ) -> Option<CommittedOffset> {
+    fn remove(&mut self, commit: Commit, group: &Arc<str>, partition: &Named) -> Option<Charged> {
         let offsets = self.groups.get_mut(group)?;
         let by_commit = offsets.get_mut(partition)?;
         let removed = by_commit.remove(&commit)?;
@@ -73,7 +80,6 @@ impl Pending {
                 self.commits.remove(&commit);
             }
         }
-        self.held.set(self.held.bytes() - bytes(group, &removed));
         Some(removed)
     }
 
@@ -104,7 +110,7 @@ impl Pending {
         let mut taken = Vec::new();
         for (commit, partitions) in commits {
             for (group, partition) in partitions {
-                let value = self.remove(commit, &group, &partition);
+                let (value, charge) = self.remove(commit, &group, &partition).unzip();
                 let (topic, partition) = partition;
                 taken.push((
                     commit.1,
@@ -113,6 +119,7 @@ impl Pending {
                         topic,
                         partition,
                         value,
+                        payer: charge.map_or(Payer::UNKNOWN, |it| it.payer().clone()),
                     },
                 ));
             }
@@ -155,23 +162,22 @@ impl Pending {
 
     /// Panics unless both views agree, and the counted memory is correct.
     pub(super) fn invariants(&self) {
-        let mut counted = 0;
         let mut offsets = 0;
         for (group, partitions) in &self.groups {
             for (partition, by_commit) in partitions {
-                for (commit, value) in by_commit {
+                for (commit, (value, charge)) in by_commit {
                     let known = &self.commits[commit];
                     assert!(known.contains(&(Arc::clone(group), partition.clone())));
-                    counted += bytes(group, value);
+                    assert_eq!(charge.bytes(), bytes(group, &value.metadata));
                     offsets += 1;
                 }
             }
         }
         let known: usize = self.commits.values().map(BTreeSet::len).sum();
-        assert_eq!((self.held.bytes(), known), (counted, offsets));
+        assert_eq!(known, offsets);
     }
 }
 
-fn bytes(group: &str, offset: &CommittedOffset) -> usize {
-    PENDING_BYTES + group.len() + offset.metadata.len()
+fn bytes(group: &str, metadata: &str) -> usize {
+    PENDING_BYTES + group.len() + metadata.len()
 }

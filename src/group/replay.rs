@@ -17,6 +17,7 @@ use super::streams::group::StreamsGroup;
 use crate::base::defects::{Defect, has};
 use crate::base::{Now, ProducerId, TopicId};
 use crate::coordinator::{AppendId, TopicIds};
+use crate::quota::budget::Payer;
 
 /// The load reads the log in order, so a record replaces all pending offsets of its key.
 const ALL: AppendId = AppendId(u64::MAX);
@@ -76,7 +77,8 @@ impl Coordinator {
                 let group = self.loaded_group(group, &offset);
                 let named = (Arc::from(topic), partition);
                 self.pending.supersede(&group, &named, ALL);
-                self.offsets.insert(group, named.0, partition, offset);
+                self.offsets
+                    .insert(group, named.0, partition, offset, &Payer::UNKNOWN);
             }
         }
         Ok(())
@@ -182,6 +184,7 @@ impl Coordinator {
                 topic: Arc::from(topic),
                 partition,
                 value: Some(decode_offset(topic, value, topic_ids)?),
+                payer: Payer::UNKNOWN,
             };
             self.pending.insert(producer, self.appends.number(), change);
         }

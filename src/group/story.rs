@@ -1,4 +1,4 @@
-//! The log lines about rebalances: which group, and why.
+//! The log lines about groups: which one rebalances, and why.
 
 use crate::base::limits::{FAULT_LOG_CHARS_MAX, REBALANCE_LOG_LINES_MAX, STORY_WINDOW_MS};
 use crate::base::{LogLimit, MonoMs};
@@ -102,6 +102,21 @@ impl Story {
             "a group rebalances: {}",
             cause.reason.text()
         );
+    }
+
+    /// Warns if a share group has no room for the share-partitions of some topics.
+    pub(crate) fn left_out(&mut self, now: MonoMs, group: &str, topics: &[&str]) {
+        if let Some(first) = topics.first()
+            && self.0.admit(now).is_some()
+        {
+            tracing::warn!(
+                group = short(group),
+                topics = topics.len(),
+                first = *first,
+                "a share group has no room for subscribed topics, and does not deliver them: raise max.message.bytes of \
+                 __consumer_offsets, or ringlog.group.members.max.bytes"
+            );
+        }
     }
 }
 

@@ -6,9 +6,12 @@ use super::appends::{InFlight, OffsetChange, Then};
 use super::coordinator::Coordinator;
 use super::groups::Group;
 use super::records::offset_tombstone;
+use super::sizes::append_bytes_max;
 use super::{Effects, Response};
 use crate::base::{PartitionIndex, limits};
 use crate::coordinator::{CoordinatorRecord, Effect, ReplyToken};
+use crate::metadata::ClusterImage;
+use crate::quota::budget::Payer;
 
 /// Tombstones to write, with the changes that follow from each.
 #[derive(Default)]
@@ -31,6 +34,7 @@ impl Tombstones {
             topic: Arc::clone(topic),
             partition,
             value: None,
+            payer: Payer::UNKNOWN,
         });
     }
 
@@ -47,8 +51,8 @@ impl Tombstones {
     }
 
     /// True if the tombstones exceed the size of one append.
-    pub(super) fn is_too_large(&self) -> bool {
-        self.key_bytes > limits::GROUP_APPEND_BYTES_MAX
+    pub(super) fn is_too_large(&self, image: &ClusterImage) -> bool {
+        self.key_bytes > append_bytes_max(image)
     }
 
     fn is_full(&self) -> bool {

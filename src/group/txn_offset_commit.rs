@@ -10,6 +10,7 @@ use super::appends::{InFlight, OffsetChange, Then};
 use super::commit::OffsetCommit;
 use super::coordinator::Coordinator;
 use super::offset_commit::{accept, check_size};
+use super::pending::Pending;
 use super::records::offset_record;
 use super::{Effects, Response};
 use crate::base::{Now, ProducerEpoch, ProducerId};
@@ -42,13 +43,13 @@ impl Coordinator {
     ) {
         let TxnOffsetCommit { producer, commit } = request;
         let checked = self.check_commit_in_transaction(&commit);
-        if let Err(error) = checked.and_then(|()| check_size(&commit)) {
+        if let Err(error) = checked.and_then(|()| check_size(&commit, &self.image)) {
             let partitions = commit.topics.iter().map(|topic| topic.partitions.len());
             let response = Response::TxnOffsetCommit(vec![error; partitions.sum()]);
             out.push(Effect::reply(token, response));
             return;
         }
-        let (offsets, results) = accept(commit, now, self.config());
+        let (offsets, results) = accept(commit, now, self.config(), &self.memory.client());
         let record = |change: &OffsetChange| {
             let value = change.value.as_ref()?;
             Some(offset_record(
@@ -93,10 +94,9 @@ impl Coordinator {
             }
             None => return Err(ErrorCode::IllegalGeneration),
         }
-        match self.memory.is_full_of_offsets() {
-            true => Err(ErrorCode::InvalidCommitOffsetSize),
-            false => Ok(()),
-        }
+        // The offsets are pending first, and then take their place among the committed ones.
+        let bytes = Pending::bytes_for(request).max(self.offsets.bytes_for(request));
+        self.memory.check_offsets(bytes)
     }
 
     /// All offsets of the transaction are before its marker in the log, so they are durable, too.

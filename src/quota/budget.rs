@@ -131,6 +131,14 @@ impl Budget {
         self.ledger().max = max;
     }
 
+    pub(crate) fn max(&self) -> usize {
+        self.ledger().max
+    }
+
+    pub(crate) fn used_by(&self, payer: &Payer) -> usize {
+        self.ledger().of(payer)
+    }
+
     pub fn usage(&self) -> Usage {
         let ledger = self.ledger();
         let largest = ledger.by_payer.iter().max_by_key(|(_, own)| **own);

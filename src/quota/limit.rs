@@ -39,6 +39,10 @@ limits! {
         "new transactional ids are refused";
     GroupMembers "group_members", Some("ringlog.group.members.max.bytes"),
         "new members of groups are refused";
+    GroupSize "group_size", Some("ringlog.group.members.max.bytes"),
+        "a large group takes no more members";
+    GroupRecord "group_record", Some("max.message.bytes of __consumer_offsets"),
+        "large subscriptions, assignments or commits are refused";
     GroupOffsets "group_offsets", Some("ringlog.group.offsets.max.bytes"),
         "commits for further partitions are refused";
     SharePartitions "share_partitions", Some("ringlog.share.partitions.max.bytes"),

@@ -65,9 +65,12 @@ pub(crate) async fn run_limits(shard: Rc<Shard>) {
 async fn read(shard: &Shard, limit: Limit) -> Option<Usage> {
     let (max, is_first) = (shard.config().limit(limit), shard.id.index() == 0);
     let budgets = &shard.coordinators.budgets;
+    let groups = &shard.coordinators.group_memory;
     let budget = match limit {
         Limit::TransactionalIds => &budgets.transactional_ids,
         Limit::GroupMembers => &budgets.members,
+        Limit::GroupSize => return Some(groups.group_usage(max)),
+        Limit::GroupRecord => return Some(groups.record_usage(&shard.image())),
         Limit::GroupOffsets => &budgets.offsets,
         Limit::SharePartitions => &budgets.share_partitions,
         Limit::ShareSessions => {

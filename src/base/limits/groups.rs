@@ -1,34 +1,41 @@
 //! The bounds of groups, their members and their offsets.
 
+use super::{GROUP_MEMBERS_BUDGET_BYTES, GROUP_OFFSETS_BUDGET_BYTES};
+
 /// Member ids of one group that clients have received but not joined with yet. A client that never joins uses one until
-/// its session ends. A real group needs one for each member that starts at the same time.
-pub const GROUP_PENDING_JOINS_MAX: usize = 10_000;
+/// its session ends. A real group needs one for each member that starts at the same time, and its record has no room for
+/// this many.
+pub const GROUP_PENDING_JOINS_MAX: usize = 100_000;
 
 /// The memory limit for one group member: names, metadata for each protocol, and its assignment. The metadata of all
-/// members must fit in one batch of the log (1 MiB by default), so this is far more than any client needs.
-pub const GROUP_MEMBER_BYTES_MAX: usize = 4 << 20;
+/// members must fit in one batch of the log (1 MiB by default), so this is far more than any client needs. It grows with
+/// `ringlog.group.members.max.bytes`.
+pub const GROUP_MEMBER_BYTES_MAX: usize = 8 << 20;
 
-/// The memory limit for a member of a group with the consumer or the streams protocol. Its record must fit in one batch of the
-/// log (1 MiB by default), and needs less than the memory.
+/// The value of a record of a consumer, streams or share group, with the default `max.message.bytes`. The rest of the batch is
+/// for the key, which has two ids of up to 32 KiB.
 pub const GROUP_MEMBER_RECORD_BYTES_MAX: usize = 960 << 10;
 
 /// Bytes of records in one append of such a group. Only a record that is larger itself goes beyond it.
 pub const GROUP_RECORDS_BYTES_PER_APPEND: usize = 512 << 10;
 
-/// The memory limit for the members of one group: a thousand with 32 KiB each.
-pub const GROUP_MEMBERS_BYTES_MAX: usize = 32 << 20;
+/// The memory limit for the members of one group: 2,500 that each name 3,000 topics. The core is busy while it describes a
+/// group. The limit grows with `ringlog.group.members.max.bytes`.
+pub const GROUP_MEMBERS_BYTES_MAX: usize = 128 << 20;
 
-/// The memory limit for the members of all groups of a shard: a hundred thousand of ordinary size.
-pub const SHARD_MEMBERS_BYTES_MAX: usize = 256 << 20;
+/// The default memory limit for the members of all groups of a shard.
+pub const SHARD_MEMBERS_BYTES_MAX: usize = GROUP_MEMBERS_BUDGET_BYTES;
 
-/// The memory limit for the committed offsets of a shard: about seven million. Beyond it, groups may commit only for
-/// partitions that already have an offset. Offsets stay for days and are loaded again after a restart, so full memory
-/// would prevent a start.
-pub const SHARD_OFFSETS_BYTES_MAX: usize = 1 << 30;
+/// The default memory limit for the committed offsets of a shard. Beyond it, groups may commit only for partitions that already
+/// have an offset. Offsets stay for days and are loaded again after a restart, so full memory would prevent a start.
+pub const SHARD_OFFSETS_BYTES_MAX: usize = GROUP_OFFSETS_BUDGET_BYTES;
 
-/// Members up to this size may use all of a shard's memory for members, and larger ones only half of it. So a few
-/// members that subscribe to thousands of topics do not keep others out.
+/// Members up to this size may use all memory that their principal may have. Larger ones must leave a reserve, so they do
+/// not keep others out on a broker without logins.
 pub const GROUP_MEMBER_ORDINARY_BYTES: usize = 64 << 10;
+
+/// That reserve is this part of what the principal has. It is small enough for the warning to come before a refusal.
+pub(crate) const GROUP_ORDINARY_RESERVE_DIVISOR: usize = 10;
 
 const _: () = assert!(GROUP_MEMBER_BYTES_MAX <= GROUP_MEMBERS_BYTES_MAX);
 const _: () = assert!(GROUP_MEMBERS_BYTES_MAX <= SHARD_MEMBERS_BYTES_MAX / 2);
@@ -42,9 +49,15 @@ pub const GROUP_TOMBSTONES_PER_APPEND: usize = 1_000;
 /// default limit.
 pub const GROUP_TOMBSTONE_BYTES_PER_APPEND: usize = 512 << 10;
 
-/// Bytes of records in one append by a coordinator. It is far above the largest batch of `__consumer_offsets` (1 MiB by
-/// default). The log checks that limit, too, but only after the batch was built.
+/// Bytes of offsets or tombstones in one append, unless `max.message.bytes` or compression allows more. The log checks its
+/// limit, too, but only after the batch was built.
 pub const GROUP_APPEND_BYTES_MAX: usize = 8 << 20;
+
+/// More than any codec achieves with real offsets.
+pub(crate) const GROUP_COMPRESSION_RATIO_MAX: usize = 32;
+
+/// The uncompressed size of a coordinator's batch. A load must be able to hold it, and the core is busy while it is built.
+pub(crate) const COORDINATOR_BATCH_BYTES_MAX: usize = 64 << 20;
 
 /// Groups and offsets that one step of a clean-up visits. This takes about a millisecond, and heartbeats wait for it.
 pub const GROUP_CLEANUP_STEP: usize = 5_000;
@@ -52,11 +65,15 @@ pub const GROUP_CLEANUP_STEP: usize = 5_000;
 /// The shortest time between the clean-ups that follow deletions of topics, so that many deletions share one.
 pub const GROUP_CLEANUP_INTERVAL_MS: i64 = 1_000;
 
-/// The topics and subtopologies of a Streams application. Large ones have some hundreds, and each heartbeat visits them.
-pub const STREAMS_TOPICS_MAX: usize = 10_000;
+/// The topics and subtopologies of a Streams application: more than its record holds. Large ones have some hundreds.
+pub const STREAMS_TOPICS_MAX: usize = 100_000;
 
-/// The tasks of a Streams application. To assign them takes the core about 50 ms.
-pub const STREAMS_TASKS_MAX: i64 = 20_000;
+/// A task with its epoch in the record of a member.
+pub(crate) const STREAMS_TASK_RECORD_BYTES: usize = 8;
+
+/// The tasks of a Streams application, with the default `max.message.bytes`. To assign 20,000 takes the core about 50 ms.
+pub const STREAMS_TASKS_MAX: i64 =
+    (GROUP_MEMBER_RECORD_BYTES_MAX / STREAMS_TASK_RECORD_BYTES) as i64;
 
 /// Timers of members and rebalances that a coordinator handles before requests get their turn.
 pub const GROUP_TIMERS_PER_STEP: usize = 1_000;
@@ -80,9 +97,9 @@ pub const ASSIGNMENT_REPEAT_HEARTBEATS: i64 = 2;
 /// Partitions in one OffsetFetch: more than a broker has. Each needs some memory even if it does not exist.
 pub const OFFSETS_PER_FETCH_MAX: usize = 500_000;
 
-/// Names and metadata in one response about groups: a hundred thousand offsets with ordinary metadata, or a thousand
-/// members with 32 KiB each. Without this limit, a tiny request could return the data of all coordinators.
-pub const GROUP_ANSWER_BYTES_MAX: usize = 32 << 20;
+/// Names and metadata in one response about groups: a thousand members that each name 3,000 topics. librdkafka
+/// takes no more than 100 MB. Without this limit, a tiny request could return the data of all coordinators.
+pub const GROUP_ANSWER_BYTES_MAX: usize = 128 << 20;
 
 /// The encoded description of a streams group's topology: about ten thousand processors.
 pub const TOPOLOGY_DESCRIPTION_BYTES_MAX: usize = 1 << 20;

@@ -75,6 +75,10 @@ impl Coordinator {
         match group.state {
             State::Empty => Err(ErrorCode::UnknownMemberId),
             State::PreparingRebalance => Err(ErrorCode::RebalanceInProgress),
+            State::CompletingRebalance if group.is_leader(&request.member_id) => {
+                let bytes = request.assignments.iter().map(|(_, it)| it.len());
+                group.memory.check_beside(0, 0, bytes.sum())
+            }
             State::CompletingRebalance | State::Stable => Ok(()),
         }
     }

@@ -130,9 +130,9 @@ impl ConsumerGroup {
             subscription.ok_or_else(|| refuse(ErrorCode::InconsistentGroupProtocol))?;
         let known = self.members.get(replaces.as_ref().unwrap_or(&id));
         let details = classic_details(request, &subscription, known);
-        let before = known.map_or(0, |member| member.details.bytes());
-        let checked = self.memory.check_record(before, details.bytes());
-        checked.map_err(refuse)?;
+        let before = known.map(|member| &member.details);
+        let checked = details.check(before, &self.subscriptions, &self.memory, cx.image);
+        checked.map_err(|refusal| refuse(refusal.error))?;
         let details = Some(details).filter(|new| known.is_none_or(|it| it.details != *new));
         let reported = reported(&subscription, cx.image);
         let sender = Sender { id, replaces };
@@ -348,11 +348,7 @@ fn classic_details(
         rack_id: rack_id.map(Arc::from).or(known.rack_id),
         client_id: Arc::from(request.client_id.as_str()),
         client_host: Arc::from(request.client_host.as_str()),
-        topics: subscription
-            .topics
-            .iter()
-            .map(|topic| Arc::from(*topic))
-            .collect(),
+        topics: subscription.topics.iter().copied().collect(),
         pattern: None,
         rebalance_timeout_ms: request.rebalance_timeout_ms,
         assignor: known.assignor,

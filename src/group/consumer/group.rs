@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::key::{Key, Resolved};
-use super::member::{Assignment, Current, Details, Member, Owned, name_bytes};
+use super::member::{Assignment, Current, Details, Member, Owned};
 use super::search::Search;
 use crate::base::{PartitionIndex, TimestampMs, TopicId};
 use crate::coordinator::AppendId;
 use crate::group::memory::{CountedBytes, Memory};
+use crate::group::subscriptions::{Subscriptions, Topics};
 use crate::group::timers::{Timer, Timers};
 use crate::metadata::ConsumerGroupSettings;
 
@@ -48,13 +49,6 @@ impl State {
     }
 }
 
-/// How many members subscribe to a topic by its name, and how many patterns match it.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub(crate) struct Subscribers {
-    pub(crate) by_name: usize,
-    pub(crate) by_pattern: usize,
-}
-
 #[derive(Debug)]
 pub(crate) struct ConsumerGroup {
     pub(crate) id: Arc<str>,
@@ -71,7 +65,8 @@ pub(crate) struct ConsumerGroup {
     pub(crate) assignment_epoch: i32,
     /// The time when they were computed; 0 if that does not delay the next computation.
     pub(crate) assigned_at: TimestampMs,
-    pub(crate) subscribers: BTreeMap<Arc<str>, Subscribers>,
+    /// The topics that members name, and those that patterns match.
+    pub(crate) subscriptions: Subscriptions,
     /// The patterns of members, each with the number of its members.
     pub(crate) patterns: BTreeMap<Arc<str>, usize>,
     /// The topics that match the patterns.
@@ -109,7 +104,7 @@ impl ConsumerGroup {
             targets: BTreeMap::new(),
             assignment_epoch: FIRST_EPOCH,
             assigned_at: TimestampMs(0),
-            subscribers: BTreeMap::new(),
+            subscriptions: Subscriptions::new(&memory),
             patterns: BTreeMap::new(),
             resolved: BTreeMap::new(),
             resolved_bytes: memory.hold(0),
@@ -166,11 +161,13 @@ impl ConsumerGroup {
     }
 
     /// Sets what a member has said about itself. Adds the member if it is new.
-    pub(crate) fn set_details(&mut self, member_id: &Arc<str>, details: Details) {
+    pub(crate) fn set_details(&mut self, member_id: &Arc<str>, mut details: Details) {
+        self.subscriptions.add(&mut details.topics);
         let member = self.members.remove(member_id);
         let mut member = member.unwrap_or_else(|| Member::new(Arc::clone(member_id), &self.memory));
         self.count(&details, true);
         let before = std::mem::replace(&mut member.details, details);
+        self.subscriptions.remove(&before.topics);
         self.count(&before, false);
         member.count_memory();
         if let Some(instance_id) = &member.details.instance_id {
@@ -202,6 +199,7 @@ impl ConsumerGroup {
         let Some(member) = self.members.remove(member_id) else {
             return;
         };
+        self.subscriptions.remove(&member.details.topics);
         self.count(&member.details, false);
         self.release(&member.current);
         self.set_target(member_id, None);
@@ -230,9 +228,6 @@ impl ConsumerGroup {
 
     /// Adds a member's details to the indexes, or removes them.
     fn count(&mut self, details: &Details, is_added: bool) {
-        for topic in &details.topics {
-            self.count_topic(topic, is_added, |it| &mut it.by_name);
-        }
         if let Some(pattern) = &details.pattern {
             count_one(&mut self.patterns, pattern, is_added);
         }
@@ -263,36 +258,17 @@ impl ConsumerGroup {
             return;
         }
         let mut bytes = self.resolved_bytes.bytes();
-        for topic in before.iter().flat_map(|it| &it.topics) {
-            self.count_topic(topic, false, |it| &mut it.by_pattern);
-            bytes -= name_bytes(topic);
-        }
-        for topic in resolved.iter().flat_map(|it| &it.topics) {
-            self.count_topic(topic, true, |it| &mut it.by_pattern);
-            bytes += name_bytes(topic);
-        }
-        self.resolved_bytes.set(bytes);
-        if let Some(resolved) = resolved {
+        if let Some(mut resolved) = resolved {
+            self.subscriptions.add(&mut resolved.topics);
+            bytes += resolved.topics.bytes();
             self.resolved.insert(Arc::clone(pattern), resolved);
         }
-        self.unwritten.insert(Key::Pattern(Arc::clone(pattern)));
-    }
-
-    fn count_topic(
-        &mut self,
-        topic: &Arc<str>,
-        is_added: bool,
-        field: fn(&mut Subscribers) -> &mut usize,
-    ) {
-        let subscribers = self.subscribers.entry(Arc::clone(topic)).or_default();
-        let count = field(subscribers);
-        *count = match is_added {
-            true => *count + 1,
-            false => count.saturating_sub(1),
-        };
-        if *subscribers == Subscribers::default() {
-            self.subscribers.remove(topic);
+        if let Some(before) = before {
+            self.subscriptions.remove(&before.topics);
+            bytes -= before.topics.bytes();
         }
+        self.resolved_bytes.set(bytes);
+        self.unwritten.insert(Key::Pattern(Arc::clone(pattern)));
     }
 
     /// The topics that a member subscribes to, by name or by its pattern.
@@ -302,13 +278,13 @@ impl ConsumerGroup {
     ) -> impl Iterator<Item = &'a Arc<str>> {
         let pattern = details.pattern.as_ref();
         let resolved = pattern.and_then(|pattern| self.resolved.get(pattern));
-        let by_pattern = resolved.into_iter().flat_map(|it| &it.topics);
-        let by_pattern = by_pattern.filter(|topic| !details.topics.contains(*topic));
+        let by_pattern = resolved.into_iter().flat_map(|it| it.topics.iter());
+        let by_pattern = by_pattern.filter(|topic| !details.topics.contains(topic));
         details.topics.iter().chain(by_pattern)
     }
 
     pub(crate) fn is_subscribed_to(&self, topic: &str) -> bool {
-        self.subscribers.contains_key(topic)
+        self.subscriptions.contains(topic)
     }
 
     pub(crate) fn session_timer(&self, member_id: &Arc<str>) -> Timer {
@@ -345,18 +321,27 @@ impl ConsumerGroup {
         for (id, member) in &self.members {
             assert_eq!(*id, member.id);
             assert!(member.is_memory_counted());
-            again.set_details(id, member.details.clone());
+            let topics = Topics::default();
+            again.set_details(
+                id,
+                Details {
+                    topics,
+                    ..member.details.clone()
+                },
+            );
             again.set_current(id, member.current.clone());
         }
-        for (pattern, resolved) in &self.resolved {
-            again.set_resolved(pattern, Some(resolved.clone()));
-        }
+        let named = self.members.values().map(|it| &it.details.topics);
+        let matched = self.resolved.values().map(|it| &it.topics);
+        self.subscriptions.invariants(named.chain(matched.clone()));
         assert_eq!(self.static_members, again.static_members);
-        assert_eq!(self.subscribers, again.subscribers);
         assert_eq!(self.patterns, again.patterns);
         assert_eq!(self.assignors, again.assignors);
         assert_eq!(self.owners, again.owners);
-        assert_eq!(self.resolved_bytes.bytes(), again.resolved_bytes.bytes());
+        assert_eq!(
+            self.resolved_bytes.bytes(),
+            matched.map(Topics::bytes).sum::<usize>()
+        );
     }
 
     /// Panics if a partition has two owners, or a member no timer that ends its session. This holds once the group is

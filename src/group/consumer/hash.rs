@@ -14,7 +14,7 @@ const MAGIC: u8 = 0;
 impl ConsumerGroup {
     /// The hash of the subscribed topics that exist.
     pub(crate) fn hash_topics(&self, image: &ClusterImage) -> i64 {
-        hash_topics(image, self.subscribers.keys())
+        hash_topics(image, self.subscriptions.names())
     }
 }
 
@@ -80,7 +80,7 @@ mod tests {
         let mut group = ConsumerGroup::new(Arc::from("g"), &Memory::default());
         assert_eq!(group.hash_topics(&image), 0);
         let details = Details {
-            topics: ["foo", "unknown"].map(Arc::from).into(),
+            topics: ["foo", "unknown"].into_iter().collect(),
             ..Details::default()
         };
         group.set_details(&Arc::from("m"), details);

@@ -126,7 +126,7 @@ impl ConsumerGroup {
         let known = sender.replaces.as_ref().unwrap_or(&sender.id);
         let known = self.members.get(known);
         let details = updated(known.map(|member| &member.details), request);
-        self.check_details(known, details.as_ref())?;
+        self.check_details(known, details.as_ref(), cx.image)?;
         let reported = request.owned.as_deref();
         let has_changed = self.advance(&sender, details, reported, cx);
         self.refresh_patterns(request.access.as_ref(), cx);
@@ -248,7 +248,12 @@ impl ConsumerGroup {
     }
 
     /// Checks a new pattern, and the memory that the member needs.
-    fn check_details(&self, known: Option<&Member>, new: Option<&Details>) -> Result<(), Refusal> {
+    fn check_details(
+        &self,
+        known: Option<&Member>,
+        new: Option<&Details>,
+        image: &ClusterImage,
+    ) -> Result<(), Refusal> {
         let Some(new) = new else {
             return Ok(());
         };
@@ -261,12 +266,8 @@ impl ConsumerGroup {
             );
             return Err(Refusal::new(ErrorCode::InvalidRegularExpression, message));
         }
-        let before = known.map_or(0, |member| member.details.bytes());
-        let checked = self.memory.check_record(before, new.bytes());
-        checked.map_err(|error| {
-            let message = "The members of this group or this core use too much memory.";
-            Refusal::new(error, message)
-        })
+        let known = known.map(|member| &member.details);
+        new.check(known, &self.subscriptions, &self.memory, image)
     }
 
     /// Gives the place of a static member to its successor, with its partitions.
@@ -366,7 +367,7 @@ fn updated(known: Option<&Details>, request: &ConsumerHeartbeat) -> Option<Detai
     }
     let before = known.cloned().unwrap_or_default();
     let topics = request.topics.as_ref();
-    let topics = topics.map(|topics| topics.iter().map(|it| Arc::from(it.as_str())).collect());
+    let topics = topics.map(|topics| topics.iter().map(String::as_str).collect());
     let new = Details {
         instance_id: text(&request.instance_id, before.instance_id.as_ref()),
         rack_id: text(&request.rack_id, before.rack_id.as_ref()),

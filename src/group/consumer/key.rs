@@ -1,9 +1,9 @@
 //! The keys of a consumer group's records.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::base::TimestampMs;
+use crate::group::subscriptions::Topics;
 
 /// The key of a group's record, without the group. Kafka replays values in this order, and tombstones in the opposite
 /// one.
@@ -30,7 +30,7 @@ pub(crate) enum Key {
 /// The topics that match a pattern.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Resolved {
-    pub(crate) topics: BTreeSet<Arc<str>>,
+    pub(crate) topics: Topics,
     /// The version of the cluster's metadata that was searched.
     pub(crate) version: i64,
     pub(crate) at: TimestampMs,

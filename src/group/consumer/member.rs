@@ -7,6 +7,7 @@ use crate::base::{PartitionIndex, TopicId};
 use crate::group::Protocol;
 use crate::group::memory::{CountedBytes, Memory};
 use crate::group::repeat::Repeat;
+use crate::group::subscriptions::Topics;
 
 /// The epoch of a static member that left for a moment.
 pub(crate) const EPOCH_LEFT_FOR_A_MOMENT: i32 = -2;
@@ -15,8 +16,8 @@ pub(crate) const EPOCH_LEFT: i32 = -1;
 
 /// The memory of a member, without its texts and partitions.
 const MEMBER_BYTES: usize = 768;
-/// The memory of a topic name in a subscription.
-const NAME_BYTES: usize = 64;
+/// The memory of a classic protocol, without its name and metadata.
+const PROTOCOL_BYTES: usize = 64;
 /// The memory of a member's partition, with the group's indexes of it.
 const PARTITION_BYTES: usize = 64;
 
@@ -67,7 +68,7 @@ pub(crate) struct Details {
     pub(crate) client_id: Arc<str>,
     pub(crate) client_host: Arc<str>,
     /// The topics that it subscribes to by name.
-    pub(crate) topics: BTreeSet<Arc<str>>,
+    pub(crate) topics: Topics,
     /// The pattern of further topics. It is not empty.
     pub(crate) pattern: Option<Arc<str>>,
     pub(crate) rebalance_timeout_ms: i32,
@@ -112,7 +113,7 @@ impl Default for Details {
             rack_id: None,
             client_id: Arc::from(""),
             client_host: Arc::from(""),
-            topics: BTreeSet::new(),
+            topics: Topics::default(),
             pattern: None,
             rebalance_timeout_ms: -1,
             assignor: None,
@@ -122,21 +123,15 @@ impl Default for Details {
 }
 
 impl Details {
-    /// The memory that a member with these details needs, without its partitions.
+    /// The memory that a member with these details needs, without its partitions and the names of its topics.
     pub(crate) fn bytes(&self) -> usize {
         let optional = [&self.instance_id, &self.rack_id, &self.pattern];
         let optional = optional.into_iter().flatten().map(|text| text.len());
-        let topics = self.topics.iter().map(|topic| name_bytes(topic));
         let classic = self.classic.iter().flat_map(|classic| &classic.protocols);
-        let protocols = classic.map(|it| NAME_BYTES + it.name.len() + it.metadata.len());
+        let protocols = classic.map(|it| PROTOCOL_BYTES + it.name.len() + it.metadata.len());
         let texts = optional.sum::<usize>() + self.client_id.len();
-        MEMBER_BYTES + texts + topics.sum::<usize>() + protocols.sum::<usize>()
+        MEMBER_BYTES + texts + self.topics.bytes() + protocols.sum::<usize>()
     }
-}
-
-/// The memory of a subscribed topic.
-pub(super) fn name_bytes(topic: &str) -> usize {
-    NAME_BYTES + topic.len()
 }
 
 impl Current {

@@ -10,6 +10,7 @@ use super::classic::{encode_assignment, read_subscription};
 use super::group::{ConsumerGroup, FIRST_EPOCH, State as ConsumerState};
 use super::key::Key;
 use super::member::{Assignment, Classic, Current, Details, Owned};
+use super::records::details_value;
 use super::requests::Refusal;
 use crate::base::{GenerationId, Now, PartitionIndex, TimestampMs};
 use crate::coordinator::ReplyToken;
@@ -76,11 +77,7 @@ impl ConsumerGroup {
                     .map(Arc::from),
                 client_id: Arc::clone(&member.client_id),
                 client_host: Arc::clone(&member.client_host),
-                topics: subscription
-                    .topics
-                    .iter()
-                    .map(|it| Arc::from(*it))
-                    .collect(),
+                topics: subscription.topics.iter().copied().collect(),
                 rebalance_timeout_ms: member.rebalance_timeout_ms,
                 classic: Some(Classic {
                     session_timeout_ms: member.session_timeout_ms,
@@ -88,6 +85,13 @@ impl ConsumerGroup {
                 }),
                 ..Details::default()
             };
+            // A record that the log refuses would keep the group from ever writing again.
+            let bytes = details_value(&details).map_or(usize::MAX, |value| value.len());
+            if self.memory.check_record(bytes, image).is_err() {
+                return refuse(
+                    "the record of a member exceeds max.message.bytes of __consumer_offsets",
+                );
+            }
             group.set_details(&member.id, details);
             group.set_target(&member.id, Some(without_epochs(&assigned)));
             let current = Current {

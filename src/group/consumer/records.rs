@@ -8,11 +8,16 @@ use bytes::Bytes;
 use super::group::ConsumerGroup;
 use super::key::{Key, Resolved};
 use super::member::{Assignment, Classic, Current, Details, Member, MemberState, Owned};
+use super::requests::Refusal;
 use crate::base::limits::GROUP_MEMBER_RECORD_BYTES_MAX;
 use crate::base::{PartitionIndex, TimestampMs};
 use crate::coordinator::CoordinatorRecord;
 use crate::group::Protocol;
+use crate::group::memory::Memory;
 use crate::group::records::ReplayError;
+use crate::group::sizes::record_bytes_max;
+use crate::group::subscriptions::Subscriptions;
+use crate::metadata::ClusterImage;
 use crate::protocol::messages::consumer_group_records::{
     ClassicMemberMetadata, ClassicProtocol, ConsumerGroupCurrentMemberAssignmentValue,
     ConsumerGroupKey, ConsumerGroupMemberKey, ConsumerGroupMemberMetadataValue,
@@ -79,7 +84,7 @@ impl ConsumerGroup {
             Key::Pattern(pattern) => {
                 let it: ConsumerGroupRegularExpressionValue<'_> = read(value)?;
                 let resolved = Resolved {
-                    topics: it.topics.iter().map(|topic| Arc::from(*topic)).collect(),
+                    topics: it.topics.iter().copied().collect(),
                     version: it.image_version,
                     at: TimestampMs(it.timestamp),
                 };
@@ -196,7 +201,7 @@ impl ConsumerGroup {
             }
             Key::Details(member) => {
                 let member = self.members.get(member);
-                member.map(details_value).transpose()?
+                member.map(|it| details_value(&it.details)).transpose()?
             }
             Key::Target(member) => self.targets.get(member).map(target_value).transpose()?,
             Key::Current(member) => {
@@ -227,6 +232,34 @@ pub(crate) fn in_order(
     }
     records.extend(values.into_iter().rev());
     records
+}
+
+impl Details {
+    /// Checks that the record of these details fits into a batch, and that the group has memory for them in place of the
+    /// known ones.
+    pub(crate) fn check(
+        &self,
+        known: Option<&Details>,
+        subscriptions: &Subscriptions,
+        memory: &Memory,
+        image: &ClusterImage,
+    ) -> Result<(), Refusal> {
+        let bytes = details_value(self).map_or(usize::MAX, |value| value.len());
+        memory.check_record(bytes, image).map_err(|error| {
+            let message = format!(
+                "The member's subscription needs a record of {bytes} bytes, but max.message.bytes of __consumer_offsets \
+                 allows {}.",
+                record_bytes_max(image)
+            );
+            Refusal::new(error, message)
+        })?;
+        let (before, names) = (
+            known.map_or(0, Details::bytes),
+            subscriptions.bytes_for(&self.topics),
+        );
+        let checked = memory.check_beside(before, self.bytes(), names);
+        checked.map_err(Refusal::no_memory)
+    }
 }
 
 impl Current {
@@ -275,11 +308,7 @@ fn details(it: ConsumerGroupMemberMetadataValue<'_>) -> Details {
         rack_id: owned(it.rack_id),
         client_id: Arc::from(it.client_id),
         client_host: Arc::from(it.client_host),
-        topics: it
-            .subscribed_topic_names
-            .iter()
-            .map(|topic| Arc::from(*topic))
-            .collect(),
+        topics: it.subscribed_topic_names.iter().copied().collect(),
         pattern: owned(it.subscribed_topic_regex).filter(|pattern| !pattern.is_empty()),
         rebalance_timeout_ms: it.rebalance_timeout_ms,
         assignor: owned(it.server_assignor),
@@ -287,8 +316,7 @@ fn details(it: ConsumerGroupMemberMetadataValue<'_>) -> Details {
     }
 }
 
-fn details_value(member: &Member) -> Result<Bytes, EncodeError> {
-    let it = &member.details;
+pub(super) fn details_value(it: &Details) -> Result<Bytes, EncodeError> {
     fn protocol(protocol: &Protocol) -> ClassicProtocol<'_> {
         let Protocol { name, metadata } = protocol;
         ClassicProtocol { name, metadata }

@@ -61,6 +61,12 @@ impl Refusal {
             message: message.into(),
         }
     }
+
+    pub(crate) fn no_memory(error: ErrorCode) -> Refusal {
+        let message = "This group, or the groups of this principal, use too much memory. The broker's limit is \
+                       ringlog.group.members.max.bytes.";
+        Refusal::new(error, message)
+    }
 }
 
 /// The groups to describe that belong to one coordinator.

@@ -1,13 +1,12 @@
 //! The search for topics that match patterns, in steps.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::member::name_bytes;
 use crate::access::{Access, Operation, ResourceType};
 use crate::base::TimestampMs;
 use crate::base::limits::{PATTERN_STEPS_MAX, PATTERN_STEPS_PER_TURN};
 use crate::group::memory::{CountedBytes, Memory};
+use crate::group::subscriptions::{Topics, name_bytes};
 use crate::metadata::ClusterImage;
 use crate::pattern::Pattern;
 
@@ -19,7 +18,7 @@ pub(crate) struct Search {
     /// The pattern that is compared now.
     current: Option<Current>,
     /// The patterns that were compared with all topics, each with those that match.
-    pub(super) done: Vec<(Arc<str>, BTreeSet<Arc<str>>)>,
+    pub(super) done: Vec<(Arc<str>, Topics)>,
     /// The patterns whose topics did not fit into the group's memory.
     pub(super) too_wide: Vec<Arc<str>>,
     /// The memory of all topics that were found.
@@ -37,7 +36,7 @@ struct Current {
     pattern: Option<Pattern>,
     /// The last topic that was compared.
     after: Arc<str>,
-    found: BTreeSet<Arc<str>>,
+    found: Vec<Arc<str>>,
 }
 
 impl Search {
@@ -71,12 +70,12 @@ impl Search {
                     pattern: Pattern::parse(&text).ok(),
                     text,
                     after: Arc::from(""),
-                    found: BTreeSet::new(),
+                    found: Vec::new(),
                 },
             },
         };
         let Some(pattern) = &current.pattern else {
-            self.done.push((current.text, current.found));
+            self.done.push((current.text, Topics::default()));
             return false;
         };
         let topics = image.topics_from(&current.after);
@@ -93,7 +92,7 @@ impl Search {
                     return false;
                 }
                 self.held.set(self.held.bytes() + bytes);
-                current.found.insert(Arc::clone(&topic.name));
+                current.found.push(Arc::clone(&topic.name));
             }
             last = Some(&topic.name);
             spent += PATTERN_STEPS_MAX - steps;
@@ -106,7 +105,9 @@ impl Search {
                 current.after = Arc::clone(last);
                 self.current = Some(current);
             }
-            None => self.done.push((current.text, current.found)),
+            None => self
+                .done
+                .push((current.text, Topics::from_iter(current.found))),
         }
         false
     }

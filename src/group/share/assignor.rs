@@ -2,6 +2,7 @@
 //! Members keep their partitions where the balance permits it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::rc::Rc;
 
 use crate::base::{PartitionIndex, TopicId};
 use crate::group::consumer::member::Assignment;
@@ -10,7 +11,8 @@ pub(super) const SIMPLE: &str = "simple";
 
 /// A member, as the assignor sees it.
 pub(super) struct Subject<'a> {
-    pub(super) topics: BTreeSet<TopicId>,
+    /// Members with the same subscription share this, so it is compared without reading it.
+    pub(super) topics: Rc<BTreeSet<TopicId>>,
     pub(super) previous: Option<&'a Assignment>,
 }
 
@@ -31,7 +33,7 @@ pub(super) fn assign(members: &[Subject<'_>], partitions: &Assignment) -> Vec<As
     }
     let mut subscribers: BTreeMap<TopicId, Vec<usize>> = BTreeMap::new();
     for (place, member) in members.iter().enumerate() {
-        for topic in &member.topics {
+        for topic in member.topics.iter() {
             subscribers.entry(*topic).or_default().push(place);
         }
     }
@@ -104,7 +106,7 @@ mod tests {
         all: &Assignment,
     ) -> Vec<Assignment> {
         let members = topics.iter().enumerate().map(|(place, topics)| Subject {
-            topics: topics.iter().copied().collect(),
+            topics: Rc::new(topics.iter().copied().collect()),
             previous: previous.get(place),
         });
         assign(&members.collect::<Vec<_>>(), all)

@@ -4,8 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::group::ShareGroup;
-use super::heartbeat::no_memory;
-use super::partitions::{Partitions, ShareWork};
+use super::partitions::{ShareWork, Size};
 use crate::base::{Now, Offset, PartitionIndex, TopicId};
 use crate::coordinator::{Effect, ReplyToken};
 use crate::group::consumer::member::Assignment;
@@ -127,11 +126,14 @@ impl ShareGroup {
     ) -> Result<ShareWork, Refusal> {
         let topics = starts.iter();
         let topics = topics.filter_map(|(id, starts)| Some((cx.image.topic_by_id(*id)?, starts)));
-        let bytes = topics
+        let sizes = topics
             .clone()
-            .map(|(topic, it)| Partitions::bytes_for(topic, it.len()));
-        if !self.has_room(bytes.sum()) {
-            return Err(no_memory(ErrorCode::PolicyViolation));
+            .map(|(topic, it)| Size::of(&topic.name, it.len()));
+        let more = sizes.fold(Size::default(), Size::plus);
+        if !self.has_room(self.partitions.size(), more, cx.image) {
+            let message = "The group's share-partitions would exceed max.message.bytes of __consumer_offsets, or \
+                           ringlog.group.members.max.bytes.";
+            return Err(Refusal::new(ErrorCode::PolicyViolation, message));
         }
         let (mut work, until) = (ShareWork::new(), self.busy_until(cx));
         for (topic, starts) in topics.filter(|(_, starts)| !starts.is_empty()) {

@@ -11,14 +11,14 @@ use crate::group::context::Context;
 impl ShareGroup {
     /// Removes a member. The others get its partitions in the next epoch.
     pub(crate) fn expel(&mut self, id: &Arc<str>, cx: &mut Context<'_>) {
-        if self.members.remove(id).is_none() {
+        if !self.remove(id) {
             return;
         }
         self.targets.remove(id);
         cx.timers.cancel(&self.session_timer(id));
         let keys = [Key::Details, Key::Target, Key::Current];
         self.unwritten.extend(keys.map(|key| key(Arc::clone(id))));
-        self.begin_epoch(hash_topics(cx.image, self.subscribed().iter()));
+        self.begin_epoch(hash_topics(cx.image, self.subscriptions.names()));
         if self.members.is_empty() {
             self.set_assigned(TimestampMs(0));
         }

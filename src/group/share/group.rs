@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::partitions::Partitions;
+use super::partitions::{Partitions, Size};
 use crate::base::TimestampMs;
-use crate::base::limits::GROUP_MEMBER_RECORD_BYTES_MAX;
 use crate::coordinator::AppendId;
 use crate::group::consumer::key::Key;
-use crate::group::consumer::member::{Assignment, Member};
+use crate::group::consumer::member::{Assignment, Current, Details, Member};
 use crate::group::memory::{CountedBytes, Memory};
+use crate::group::subscriptions::Subscriptions;
 use crate::group::timers::{Timer, Timers};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::ShareGroupSettings;
@@ -17,7 +17,7 @@ use crate::metadata::config::ShareGroupSettings;
 /// The epoch of a new group, and of its empty assignment.
 const FIRST_EPOCH: i32 = 1;
 /// The memory of a group without members and topics. Share groups never expire, so it counts.
-const GROUP_BYTES: usize = 1024;
+pub(super) const GROUP_BYTES: usize = 1024;
 
 #[derive(Debug)]
 pub(crate) struct ShareGroup {
@@ -27,6 +27,7 @@ pub(crate) struct ShareGroup {
     /// The hash of all subscribed topics with their partitions.
     pub(super) metadata_hash: i64,
     pub(crate) members: BTreeMap<Arc<str>, Member>,
+    pub(super) subscriptions: Subscriptions,
     /// The partitions that each member gets with its next heartbeat.
     pub(super) targets: BTreeMap<Arc<str>, Assignment>,
     /// The group's epoch for which the targets were computed.
@@ -56,6 +57,7 @@ impl ShareGroup {
             epoch: FIRST_EPOCH,
             metadata_hash: 0,
             members: BTreeMap::new(),
+            subscriptions: Subscriptions::new(&memory),
             targets: BTreeMap::new(),
             assignment_epoch: FIRST_EPOCH,
             assigned_at: TimestampMs(0),
@@ -77,15 +79,6 @@ impl ShareGroup {
         &self.settings.get_or_insert_with(read).1
     }
 
-    /// The names of all subscribed topics.
-    pub(super) fn subscribed(&self) -> BTreeSet<Arc<str>> {
-        let mut names = BTreeSet::new();
-        for member in self.members.values() {
-            names.extend(member.details.topics.iter().cloned());
-        }
-        names
-    }
-
     pub(super) fn begin_epoch(&mut self, metadata_hash: i64) {
         self.epoch = self.epoch.saturating_add(1);
         self.metadata_hash = metadata_hash;
@@ -99,8 +92,30 @@ impl ShareGroup {
         self.unwritten.insert(Key::Targets);
     }
 
-    /// Changes a member, and adds it if it is new.
-    pub(super) fn change_member(&mut self, id: &Arc<str>, change: impl FnOnce(&mut Member)) {
+    /// Sets what a member has said about itself. Adds the member if it is new.
+    pub(super) fn set_details(&mut self, id: &Arc<str>, mut details: Details) {
+        self.subscriptions.add(&mut details.topics);
+        self.change_member(id, |member| {
+            std::mem::swap(&mut member.details, &mut details)
+        });
+        self.subscriptions.remove(&details.topics);
+    }
+
+    /// Sets the epoch and the partitions of a member. Adds the member if it is new.
+    pub(super) fn set_current(&mut self, id: &Arc<str>, current: Current) {
+        self.change_member(id, |member| member.current = current);
+    }
+
+    /// Returns false if the group has no such member.
+    pub(super) fn remove(&mut self, id: &str) -> bool {
+        let Some(member) = self.members.remove(id) else {
+            return false;
+        };
+        self.subscriptions.remove(&member.details.topics);
+        true
+    }
+
+    fn change_member(&mut self, id: &Arc<str>, change: impl FnOnce(&mut Member)) {
         let member = self.members.entry(Arc::clone(id));
         let member = member.or_insert_with_key(|id| Member::new(Arc::clone(id), &self.memory));
         change(member);
@@ -110,14 +125,17 @@ impl ShareGroup {
     /// Call it after each change of the share-partitions.
     pub(super) fn partitions_changed(&mut self) {
         self.held
-            .set(GROUP_BYTES + self.id.len() + self.partitions.bytes());
+            .set(GROUP_BYTES + self.id.len() + self.partitions.size().memory);
         self.unwritten.insert(Key::Topics);
         self.is_stale = true;
     }
 
-    /// True if the record and the memory of the group have room for further share-partitions.
-    pub(super) fn has_room(&self, bytes: usize) -> bool {
-        self.held.bytes() + bytes <= GROUP_MEMBER_RECORD_BYTES_MAX && self.memory.has_spare(bytes)
+    /// True if the record and the memory of the group have room for further share-partitions, beside the present ones.
+    pub(super) fn has_room(&self, present: Size, more: Size, image: &ClusterImage) -> bool {
+        let record = self
+            .memory
+            .check_record(present.record + more.record, image);
+        record.is_ok() && self.memory.has_spare(more.memory)
     }
 
     pub(super) fn session_timer(&self, member_id: &Arc<str>) -> Timer {
@@ -130,6 +148,8 @@ impl ShareGroup {
     /// Panics unless the group is consistent.
     pub(crate) fn invariants(&self) {
         assert!(self.members.values().all(Member::is_memory_counted));
+        let named = self.members.values().map(|it| &it.details.topics);
+        self.subscriptions.invariants(named);
         let it = &self.partitions;
         let listed = it.initializing.keys().chain(it.initialized.keys());
         let listed: BTreeSet<_> = listed.chain(&it.deleting).collect();

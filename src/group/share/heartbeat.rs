@@ -2,11 +2,12 @@
 //! are in Kafka's order.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 use std::sync::Arc;
 
 use super::assignor::{Subject, assign};
-use super::group::ShareGroup;
-use super::partitions::{Partitions, ShareWork};
+use super::group::{GROUP_BYTES, ShareGroup};
+use super::partitions::{ShareWork, Size};
 use crate::base::{Now, TopicId};
 use crate::coordinator::ReplyToken;
 use crate::group::consumer::hash::hash_topics;
@@ -77,10 +78,9 @@ impl Coordinator {
         match groups.get_mut(id) {
             Some(Group::Share(group)) => change(group, &mut cx),
             None if may_create && !gets_offsets => {
+                let checked = memory.check(0, GROUP_BYTES + id.len());
+                checked.map_err(Refusal::no_memory)?;
                 let mut group = ShareGroup::new(Arc::from(id), &memory);
-                if !group.has_room(0) {
-                    return Err(no_memory(ErrorCode::CoordinatorNotAvailable));
-                }
                 let changed = change(&mut group, &mut cx)?;
                 if !group.unwritten.is_empty() {
                     groups.insert(Arc::clone(&group.id), Group::Share(group));
@@ -103,13 +103,6 @@ pub(super) fn not_found(id: &str, is_of_other_group: bool) -> String {
     }
 }
 
-pub(super) fn no_memory(error: ErrorCode) -> Refusal {
-    Refusal::new(
-        error,
-        "This group or the groups of this core use too much memory.",
-    )
-}
-
 impl ShareGroup {
     fn leave(&mut self, request: &ShareHeartbeat, cx: &mut Context<'_>) -> ShareHeartbeatResponse {
         let member_id = Arc::clone(&self.member(&request.member_id)?.id);
@@ -127,7 +120,7 @@ impl ShareGroup {
         let settings = self.follow(cx.image).clone();
         self.check_member(request, settings.members_max)?;
         let id: Arc<str> = Arc::from(request.member_id.as_str());
-        let has_new_topics = self.update_details(&id, request)?;
+        let has_new_topics = self.update_details(&id, request, cx.image)?;
         let work = match has_new_topics || self.is_stale {
             true => self.refresh(has_new_topics, cx),
             false => ShareWork::new(),
@@ -192,7 +185,12 @@ impl ShareGroup {
     }
 
     /// Takes over what a member says about itself. Returns true if it has another subscription.
-    fn update_details(&mut self, id: &Arc<str>, request: &ShareHeartbeat) -> Result<bool, Refusal> {
+    fn update_details(
+        &mut self,
+        id: &Arc<str>,
+        request: &ShareHeartbeat,
+        image: &ClusterImage,
+    ) -> Result<bool, Refusal> {
         let known = self.members.get(id).map(|member| &member.details);
         let is_same_client = |it: &Details| {
             *it.client_id == *request.client_id && *it.client_host == *request.client_host
@@ -208,42 +206,48 @@ impl ShareGroup {
         new.client_host = Arc::from(request.client_host.as_str());
         new.rack_id = request.rack_id.as_deref().map(Arc::from).or(new.rack_id);
         if let Some(topics) = &request.topics {
-            new.topics = topics.iter().map(|it| Arc::from(it.as_str())).collect();
+            new.topics = topics.iter().map(String::as_str).collect();
         }
         if known == Some(&new) {
             return Ok(false);
         }
-        let checked = self
-            .memory
-            .check_record(known.map_or(0, Details::bytes), new.bytes());
-        checked.map_err(no_memory)?;
+        new.check(known, &self.subscriptions, &self.memory, image)?;
         let has_new_topics = known.is_none_or(|it| it.topics != new.topics);
-        self.change_member(id, |member| member.details = new);
+        self.set_details(id, new);
         self.unwritten.insert(Key::Details(Arc::clone(id)));
         Ok(has_new_topics)
     }
 
     /// Begins a new epoch if the targets no longer fit, and returns the share-partitions that subscribed topics lack.
-    fn refresh(&mut self, has_new_topics: bool, cx: &Context<'_>) -> ShareWork {
+    fn refresh(&mut self, has_new_topics: bool, cx: &mut Context<'_>) -> ShareWork {
         self.forget_past(cx);
-        let names = self.subscribed();
-        let hash = hash_topics(cx.image, names.iter());
-        if has_new_topics || hash != self.metadata_hash || self.has_unassigned(&names) {
+        let image = cx.image;
+        let hash = hash_topics(image, self.subscriptions.names());
+        if has_new_topics || hash != self.metadata_hash || self.has_unassigned() {
             self.begin_epoch(hash);
         }
-        let (mut work, mut bytes, until) = (ShareWork::new(), 0, self.busy_until(cx));
-        for topic in names.iter().filter_map(|name| cx.image.topic(name)) {
-            if self.partitions.busy.contains_key(&topic.id) {
+        let (mut work, until) = (ShareWork::new(), self.busy_until(cx));
+        let (present, mut added) = (self.partitions.size(), Size::default());
+        let mut left_out = Vec::new();
+        for topic in self
+            .subscriptions
+            .names()
+            .filter_map(|name| image.topic(name))
+        {
+            let starts = self.partitions.missing(topic);
+            if starts.is_empty() || self.partitions.busy.contains_key(&topic.id) {
                 continue;
             }
-            let starts = self.partitions.missing(topic);
-            let more = Partitions::bytes_for(topic, starts.len());
-            if !starts.is_empty() && self.has_room(bytes + more) {
-                bytes += more;
+            let more = added.plus(Size::of(&topic.name, starts.len()));
+            if self.has_room(present, more, image) {
+                added = more;
                 self.partitions
                     .initialize(topic, &starts, self.epoch, until, &mut work);
+            } else {
+                left_out.push(&*topic.name);
             }
         }
+        cx.story.left_out(cx.now.mono, &self.id, &left_out);
         if !work.is_empty() {
             self.partitions_changed();
         }
@@ -251,8 +255,8 @@ impl ShareGroup {
         work
     }
 
-    /// True if the targets are those of this epoch, but lack share-partitions of these topics.
-    fn has_unassigned(&self, names: &BTreeSet<Arc<str>>) -> bool {
+    /// True if the targets are those of this epoch, but lack share-partitions of subscribed topics.
+    fn has_unassigned(&self) -> bool {
         if self.assignment_epoch < self.epoch {
             return false;
         }
@@ -267,19 +271,22 @@ impl ShareGroup {
             self.partitions
                 .names
                 .get(topic)
-                .is_some_and(|it| names.contains(it))
+                .is_some_and(|it| self.subscriptions.contains(it))
         };
         let mut initialized = self.partitions.initialized.iter();
         initialized.any(|(topic, all)| is_subscribed(topic) && assigned.get(topic) != Some(all))
     }
 
     fn update_targets(&mut self, image: &ClusterImage) {
+        let mut ids: BTreeMap<_, Rc<BTreeSet<TopicId>>> = BTreeMap::new();
         let subjects = self.members.values().map(|member| {
-            let topics = member.details.topics.iter();
+            let names = &member.details.topics;
+            let topics = names.iter().filter_map(|name| Some(image.topic(name)?.id));
             Subject {
-                topics: topics
-                    .filter_map(|name| Some(image.topic(name)?.id))
-                    .collect(),
+                topics: Rc::clone(
+                    ids.entry(names)
+                        .or_insert_with(|| Rc::new(topics.collect())),
+                ),
                 previous: self.targets.get(&member.id),
             }
         });
@@ -321,7 +328,7 @@ impl ShareGroup {
             assigned,
             ..Current::joining()
         };
-        self.change_member(id, |member| member.current = new);
+        self.set_current(id, new);
         self.unwritten.insert(Key::Current(Arc::clone(id)));
         has_changed
     }

@@ -12,9 +12,36 @@ use crate::group::consumer::member::Assignment;
 use crate::metadata::{ClusterImage, Topic};
 use crate::share_state::{NO_START_OFFSET, Operation};
 
-/// The memory of a topic in one list, without its name and its partitions.
+/// The memory of a topic in one index, without its name and its partitions.
 const TOPIC_BYTES: usize = 96;
 const PARTITION_BYTES: usize = 8;
+/// The same in the record.
+const TOPIC_RECORD_BYTES: usize = 22;
+const PARTITION_RECORD_BYTES: usize = 4;
+
+/// The bytes of share-partitions in memory, and in the one record that has them all.
+#[derive(Clone, Copy, Default, Debug)]
+pub(super) struct Size {
+    pub(super) memory: usize,
+    pub(super) record: usize,
+}
+
+impl Size {
+    /// The size of a topic in one list.
+    pub(super) fn of(topic: &str, partitions: usize) -> Size {
+        Size {
+            memory: 2 * TOPIC_BYTES + topic.len() + partitions * PARTITION_BYTES,
+            record: TOPIC_RECORD_BYTES + topic.len() + partitions * PARTITION_RECORD_BYTES,
+        }
+    }
+
+    pub(super) fn plus(self, other: Size) -> Size {
+        Size {
+            memory: self.memory + other.memory,
+            record: self.record + other.record,
+        }
+    }
+}
 
 /// Operations of one kind that the driver must carry out, and then report with [`ShareWorkDone`](crate::group::ShareWorkDone).
 pub type ShareWork = Vec<(TopicPartition, Operation)>;
@@ -37,16 +64,13 @@ impl Partitions {
         self.names.is_empty()
     }
 
-    pub(super) fn bytes(&self) -> usize {
-        let lists = self.initializing.values().chain(self.initialized.values());
-        let partitions = lists.map(|it| TOPIC_BYTES + it.len() * PARTITION_BYTES);
-        let names = self.names.values().map(|name| TOPIC_BYTES + 2 * name.len());
-        partitions.sum::<usize>() + names.sum::<usize>()
-    }
-
-    /// The most memory that the initialization of some partitions of a topic adds.
-    pub(super) fn bytes_for(topic: &Topic, partitions: usize) -> usize {
-        3 * TOPIC_BYTES + 2 * topic.name.len() + partitions * PARTITION_BYTES
+    pub(super) fn size(&self) -> Size {
+        let lists = self.initializing.iter().chain(&self.initialized);
+        let lists = lists.map(|(topic, partitions)| (topic, partitions.len()));
+        let topics = lists.chain(self.deleting.iter().map(|topic| (topic, 0)));
+        let name = |topic: &TopicId| self.names.get(topic).map_or("", |name| &**name);
+        let sizes = topics.map(|(topic, partitions)| Size::of(name(topic), partitions));
+        sizes.fold(Size::default(), Size::plus)
     }
 
     /// The partitions of a topic that need a share-partition, with their start. Partitions that were added to a known topic are

@@ -65,8 +65,7 @@ impl ShareGroup {
                 self.partitions_changed();
             }
             Key::Details(id) => {
-                let details = details(&read(value)?);
-                self.change_member(&id, |member| member.details = details);
+                self.set_details(&id, details(&read(value)?));
             }
             Key::Targets => {
                 let it: ConsumerGroupTargetAssignmentMetadataValue = read(value)?;
@@ -75,8 +74,7 @@ impl ShareGroup {
             }
             Key::Target(id) => drop(self.targets.insert(id, read_target(value)?)),
             Key::Current(id) => {
-                let current = current(&read(value)?);
-                self.change_member(&id, |member| member.current = current);
+                self.set_current(&id, current(&read(value)?));
             }
             Key::Pattern(_) | Key::Classic => {}
         }
@@ -90,11 +88,13 @@ impl ShareGroup {
                 self.partitions = Partitions::default();
                 self.partitions_changed();
             }
-            Key::Details(id) => drop(self.members.remove(&id)),
+            Key::Details(id) => {
+                self.remove(&id);
+            }
             Key::Targets => (self.assignment_epoch, self.assigned_at) = (-1, TimestampMs(0)),
             Key::Target(id) => drop(self.targets.remove(&id)),
             Key::Current(id) if self.members.contains_key(&id) => {
-                self.change_member(&id, |member| member.current = Current::gone());
+                self.set_current(&id, Current::gone());
             }
             Key::Current(_) | Key::Group | Key::Pattern(_) | Key::Classic => {}
         }
@@ -168,11 +168,7 @@ fn details(it: &ShareGroupMemberMetadataValue<'_>) -> Details {
         rack_id: it.rack_id.map(Arc::from),
         client_id: Arc::from(it.client_id),
         client_host: Arc::from(it.client_host),
-        topics: it
-            .subscribed_topic_names
-            .iter()
-            .map(|name| Arc::from(*name))
-            .collect(),
+        topics: it.subscribed_topic_names.iter().copied().collect(),
         ..Details::default()
     }
 }

@@ -2,6 +2,7 @@
 //! written.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 use std::sync::Arc;
 
 use super::description::Description;
@@ -78,7 +79,7 @@ pub(crate) struct StreamsGroup {
     readers: BTreeMap<Arc<str>, Arc<str>>,
     pub(super) description: Description,
     /// The topology with the topics that exist.
-    pub(crate) configured: Option<Configured>,
+    pub(crate) configured: Option<Rc<Configured>>,
     pub(crate) members: BTreeMap<Arc<str>, Member>,
     /// The member id of each static member, by its instance id.
     pub(crate) static_members: BTreeMap<Arc<str>, Arc<str>>,

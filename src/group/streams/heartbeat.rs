@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::group::StreamsGroup;
 use super::member::{Current, Details, Member, Owned, Task, TaskOffsets};
+use super::records::topology_value;
 use super::requests::{Endpoint, StreamsHeard, StreamsHeartbeat};
 use super::topology::{SHUTDOWN_APPLICATION, STALE_TOPOLOGY, Status, Topology};
 use crate::base::Now;
@@ -16,6 +17,7 @@ use crate::group::consumer::requests::{Refusal, check_instance, unknown_instance
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::sizes::record_bytes_max;
 use crate::group::story::Reason;
 use crate::group::timers::Timer;
 use crate::group::{Effects, Response};
@@ -128,7 +130,7 @@ impl StreamsGroup {
         self.check_tasks(request)?;
         let offsets = task_offsets(request)?;
         let topology = request.topology.as_ref().filter(|_| new_topology);
-        self.check_memory(known, &details, topology)?;
+        self.check_memory(known, &details, topology, cx.image)?;
         if self.members.is_empty() {
             self.delay_first_assignment(cx);
         }
@@ -185,7 +187,7 @@ impl StreamsGroup {
         let mut status: Vec<Status> = self.stale_topology(&member.details).into_iter().collect();
         let can_describe = request.can_describe && self.stale_topology(&member.details).is_none();
         status.extend(delayed);
-        status.extend(configured.problem);
+        status.extend(configured.problem.clone());
         status.extend(self.shutdown());
         Ok(StreamsHeard {
             member_epoch: member.current.epoch,
@@ -197,7 +199,7 @@ impl StreamsGroup {
             endpoint_epoch: self.endpoint_epoch,
             endpoints: (request.endpoint_epoch != self.endpoint_epoch)
                 .then(|| self.endpoints(cx.image)),
-            missing: configured.missing,
+            missing: configured.missing.clone(),
             wants_description: can_describe && self.description.ask(cx.now.mono),
             member_id: sender.id,
         })
@@ -280,14 +282,26 @@ impl StreamsGroup {
         known: Option<&Member>,
         details: &Details,
         topology: Option<&Topology>,
+        image: &ClusterImage,
     ) -> Result<(), Refusal> {
-        let before = known.map_or(0, |member| member.details.bytes());
-        let checked = self.memory.check(0, topology.map_or(0, Topology::bytes));
-        let checked = checked.and_then(|()| self.memory.check_record(before, details.bytes()));
-        checked.map_err(|error| {
-            let message = "The members of this group or this core use too much memory.";
-            Refusal::new(error, message)
-        })
+        if let Some(topology) = topology {
+            let bytes = topology_value(topology).map_or(usize::MAX, |value| value.len());
+            if self.memory.check_record(bytes, image).is_err() {
+                let message = format!(
+                    "The topology needs a record of {bytes} bytes, but max.message.bytes of __consumer_offsets allows {}.",
+                    record_bytes_max(image)
+                );
+                return Err(Refusal::new(ErrorCode::StreamsInvalidTopology, message));
+            }
+        } else if known.is_some_and(|member| member.details == *details) {
+            return Ok(());
+        }
+        let (before, after) = (known.map_or(0, |it| it.details.bytes()), details.bytes());
+        let shared = topology.map_or(0, Topology::bytes);
+        // The record of the details is smaller than their memory.
+        let checked = self.memory.check_record(after, image);
+        let checked = checked.and_then(|()| self.memory.check_beside(before, after, shared));
+        checked.map_err(Refusal::no_memory)
     }
 
     /// Checks that the reported tasks exist.

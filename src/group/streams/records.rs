@@ -411,7 +411,7 @@ fn topology(it: &wire::StreamsGroupTopologyValue<'_>) -> Topology {
     }
 }
 
-fn topology_value(it: &Topology) -> Result<Bytes, EncodeError> {
+pub(super) fn topology_value(it: &Topology) -> Result<Bytes, EncodeError> {
     fn names(texts: &[Arc<str>]) -> Vec<&str> {
         texts.iter().map(|text| &**text).collect()
     }

@@ -1,6 +1,7 @@
 //! Computes the tasks that each member should have.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 use std::sync::Arc;
 
 use super::assignor::{Subject, Tasks, assign};
@@ -35,14 +36,14 @@ impl StreamsGroup {
     }
 
     /// Compares the topology with the topics, if that is necessary.
-    pub(super) fn configure(&mut self, image: &ClusterImage) -> Configured {
+    pub(super) fn configure(&mut self, image: &ClusterImage) -> Rc<Configured> {
         let topology = self.topology.as_ref();
         let configured = self.configured.get_or_insert_with(|| {
             topology
-                .map(|topology| topology.configure(image))
+                .map(|topology| Rc::new(topology.configure(image)))
                 .unwrap_or_default()
         });
-        configured.clone()
+        Rc::clone(configured)
     }
 
     /// The settings of the assignment, as Kafka stores them with the epoch.

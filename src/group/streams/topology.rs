@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use crate::base::limits::{GROUP_MEMBER_RECORD_BYTES_MAX, STREAMS_TASKS_MAX, STREAMS_TOPICS_MAX};
+use crate::base::limits::{STREAMS_TASK_RECORD_BYTES, STREAMS_TOPICS_MAX};
+use crate::group::sizes::record_bytes_max;
 use crate::metadata::{ClusterImage, topic_name};
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -69,8 +70,8 @@ pub(crate) struct Configured {
 
 type Counts = BTreeMap<Arc<str>, i32>;
 
-/// The bytes of a name or a list in the record of a topology, without its content.
-const PART_RECORD_BYTES: usize = 8;
+/// The bytes of a subtopology in the record of a member, without its id and its tasks.
+const SUBTOPOLOGY_RECORD_BYTES: usize = 8;
 /// The memory of a name or a list, without its content.
 const PART_BYTES: usize = 96;
 
@@ -82,11 +83,6 @@ impl Topology {
         if named.sum::<usize>() > STREAMS_TOPICS_MAX {
             return Err(format!(
                 "The topology has more than {STREAMS_TOPICS_MAX} topics and subtopologies."
-            ));
-        }
-        if self.size(PART_RECORD_BYTES) > GROUP_MEMBER_RECORD_BYTES_MAX {
-            return Err(format!(
-                "The topology has more than {GROUP_MEMBER_RECORD_BYTES_MAX} bytes."
             ));
         }
         let sinks: BTreeSet<&Arc<str>> = all().flat_map(|it| &it.sinks).collect();
@@ -129,11 +125,6 @@ impl Topology {
 
     /// The memory that it needs in a group.
     pub(crate) fn bytes(&self) -> usize {
-        self.size(PART_BYTES)
-    }
-
-    /// The bytes of all names and lists, with `part_bytes` more for each.
-    fn size(&self, part_bytes: usize) -> usize {
         let size = |(id, it): (&Arc<str>, &Subtopology)| -> usize {
             let internal = it.changelogs.iter().chain(&it.repartition_sources);
             let configs = internal.clone().flat_map(|topic| &topic.configs);
@@ -146,7 +137,7 @@ impl Topology {
             let lists = it.copartition_groups.iter().flatten();
             let lists = lists.map(|places| size_of_val(places.as_slice()));
             let parts = texts.map(|text| text.len()).chain(lists);
-            parts.map(|bytes| part_bytes + bytes).sum()
+            parts.map(|bytes| PART_BYTES + bytes).sum()
         };
         self.subtopologies.iter().map(size).sum()
     }
@@ -186,10 +177,14 @@ impl Topology {
             let tasks = it.inputs().filter_map(|topic| counts.get(topic)).max();
             (Arc::clone(id), tasks.copied().unwrap_or(0))
         });
-        let all: i64 = tasks.clone().map(|(_, it)| i64::from(it.max(0))).sum();
-        if all > STREAMS_TASKS_MAX {
+        // A member that is alone gets all tasks, in one record.
+        let all: usize = tasks.clone().map(|(_, it)| it.max(0) as usize).sum();
+        let ids = self.subtopologies.keys();
+        let ids: usize = ids.map(|id| SUBTOPOLOGY_RECORD_BYTES + id.len()).sum();
+        let most = record_bytes_max(image).saturating_sub(ids) / STREAMS_TASK_RECORD_BYTES;
+        if all > most {
             return failed(incorrect(format!(
-                "The topology has {all} tasks, but at most {STREAMS_TASKS_MAX} are allowed."
+                "The topology has {all} tasks, but max.message.bytes of __consumer_offsets allows {most}."
             )));
         }
         let names = missing.iter().map(|topic| &*topic.name);
@@ -391,12 +386,8 @@ mod tests {
         assert_eq!(chain(3_000, "t").check(), Ok(()));
         let mut unwritten = chain(3, "t");
         unwritten.subtopologies.pop_last();
-        let mut large = chain(2, "t");
-        let (_, first) = large.subtopologies.iter_mut().next().unwrap();
-        first.repartition_sources[0].configs = vec![("k".into(), "v".repeat(32_000).into()); 33];
         for wrong in [
-            large,
-            chain(4_000, "t"),
+            chain(34_000, "t"),
             chain(1, "a b"),
             chain(1, "__consumer_offsets"),
             unwritten,
@@ -405,7 +396,7 @@ mod tests {
         }
         let id = TopicId([1; 16]);
         let mut records = vec![topic(id, "t")];
-        records.extend((0..10).map(|index| partition(id, index, 0)));
+        records.extend((0..100).map(|index| partition(id, index, 0)));
         let image = empty_image(1).apply(&records).unwrap();
         let tasks = |len| {
             chain(len, "t")
@@ -414,6 +405,6 @@ mod tests {
                 .values()
                 .sum::<i32>()
         };
-        assert_eq!((tasks(2_000), tasks(2_001)), (20_000, 0));
+        assert_eq!((tasks(1_200), tasks(1_210)), (120_000, 0));
     }
 }

@@ -5,6 +5,7 @@ mod cleanup;
 mod consumer;
 mod consumer_random;
 mod joining;
+mod large;
 mod memory;
 mod migration;
 mod offsets;

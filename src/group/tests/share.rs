@@ -7,7 +7,7 @@ use crate::share_state::Operation;
 const JOBS: TopicId = TopicId([7; 16]);
 
 impl Desk {
-    fn answer<R: GroupRequest>(&mut self, request: R) -> R::Response {
+    pub(super) fn answer<R: GroupRequest>(&mut self, request: R) -> R::Response {
         let request = request.into_request();
         let token = self.ask(|c, now, token, out| c.on_request(now, request, token, out));
         R::response(self.reply(token).clone().unwrap()).unwrap()

@@ -297,7 +297,7 @@ fn descriptions_are_bounded() {
     let others = desk
         .coordinator
         .memory
-        .hold(limits::SHARD_MEMBERS_BYTES_MAX / 2);
+        .hold(limits::SHARD_MEMBERS_BYTES_MAX / 8 * 7);
     assert!(desk.is_asked("a") && !desk.stores(100));
     drop(others);
     desk.wait(30_000);
@@ -308,12 +308,10 @@ fn descriptions_are_bounded() {
 
 #[test]
 fn topologies_count_as_memory() {
-    let mut desk = Desk::with_word_count();
+    let (mut desk, _) = Desk::within(1_000_000);
     let mut large = word_count();
     let count = large.subtopologies.get_mut("1").unwrap();
     count.changelogs[0].configs = vec![("k".into(), "v".repeat(30_000).into()); 20];
-    let room = limits::SHARD_MEMBERS_BYTES_MAX / 2 - 1_000_000;
-    let _others = desk.coordinator.memory.hold(room);
     let errors = ["first", "second"].map(|group_id| {
         let request = StreamsHeartbeat {
             group_id: group_id.into(),
@@ -323,6 +321,14 @@ fn topologies_count_as_memory() {
         desk.streams_beat(request).err().map(|it| it.error)
     });
     assert_eq!(errors, [None, Some(ErrorCode::CoordinatorNotAvailable)]);
+    let count = large.subtopologies.get_mut("1").unwrap();
+    count.changelogs[0].configs = vec![("k".into(), "v".repeat(32_000).into()); 33];
+    let beyond_a_batch = StreamsHeartbeat {
+        topology: Some(large),
+        ..entering("a")
+    };
+    let refusal = desk.streams_beat(beyond_a_batch).unwrap_err();
+    assert_eq!(refusal.error, ErrorCode::StreamsInvalidTopology);
     // An ordinary application still finds room.
     desk.streams_beat(entering("a")).unwrap();
 }

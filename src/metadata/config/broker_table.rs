@@ -272,6 +272,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The time between two checks for expired offsets.");
     int "offsets.retention.minutes" = "10080", at_least(1),
         in_effect("How long the offsets of an empty group are kept.");
+    int "offsets.topic.compression.codec" = "0", between(0, 4),
+        in_effect("The codec of __consumer_offsets: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.");
     int "offsets.topic.num.partitions" = "50", between(1, DEFAULT_PARTITIONS_MAX as i64),
         in_effect("The partitions of __consumer_offsets when it is created.");
     short "offsets.topic.replication.factor" = "3", at_least(1),
@@ -370,6 +372,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The listener for connections between brokers, unless inter.broker.listener.name is set.");
     int "share.coordinator.snapshot.update.records.per.snapshot" = "500", between(0, 500),
         in_effect("The most updates of a share-partition between two snapshots.");
+    int "share.coordinator.state.topic.compression.codec" = "0", between(0, 4),
+        in_effect("The codec of __share_group_state: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.");
     short "share.coordinator.state.topic.min.isr" = "2", at_least(1),
         in_effect("min.insync.replicas of __share_group_state, in a cluster.");
     int "share.coordinator.state.topic.num.partitions" = "50", between(1, DEFAULT_PARTITIONS_MAX as i64),

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use super::BrokerConfig;
 use super::def::Value;
+use crate::metadata::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE};
+use crate::protocol::records::Codec;
 
 /// The settings of a group with the consumer protocol (KIP-848).
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -78,6 +80,22 @@ impl BrokerConfig {
             members_max: size("streams.max.size"),
             standby_replicas: size("streams.num.standby.replicas"),
         }
+    }
+
+    /// The name of the setting that compresses the batches of an internal topic.
+    pub(crate) fn codec_setting(topic: &str) -> Option<&'static str> {
+        match topic {
+            CONSUMER_OFFSETS => Some("offsets.topic.compression.codec"),
+            SHARE_GROUP_STATE => Some("share.coordinator.state.topic.compression.codec"),
+            _ => None,
+        }
+    }
+
+    /// The codec with which coordinators write to an internal topic.
+    pub(crate) fn coordinator_codec(&self, topic: &str) -> Codec {
+        let id = BrokerConfig::codec_setting(topic).and_then(|name| self.number(name));
+        let codec = id.and_then(|id| Codec::from_id(id.try_into().ok()?));
+        codec.unwrap_or_default()
     }
 
     /// A group's own setting, or the broker's setting with `group.` before the name.

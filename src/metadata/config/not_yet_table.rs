@@ -83,7 +83,6 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     int "num.replica.alter.log.dirs.threads";
     int "num.replica.fetchers" = "1", at_least(1), dynamic;
     int "offsets.load.buffer.size" = "5242880", at_least(1);
-    int "offsets.topic.compression.codec" = "0";
     class "principal.builder.class" = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", dynamic;
     int "producer.purgatory.purge.interval.requests" = "1000";
     long "queued.max.request.bytes" = "-1";
@@ -148,7 +147,6 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     int "share.coordinator.cached.buffer.max.bytes" = "1048588", at_least(524_288), dynamic;
     int "share.coordinator.cold.partition.snapshot.interval.ms" = "300000", at_least(1), internal;
     int "share.coordinator.load.buffer.size" = "5242880", at_least(1);
-    int "share.coordinator.state.topic.compression.codec" = "0";
     int "share.coordinator.threads" = "1", at_least(1);
     int "share.coordinator.write.timeout.ms" = "5000", at_least(1);
     int "share.fetch.purgatory.purge.interval.requests" = "1000";

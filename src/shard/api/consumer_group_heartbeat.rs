@@ -10,6 +10,7 @@ use std::rc::Rc;
 
 use crate::access::{Access, Operation};
 use crate::base::{PartitionIndex, TopicId};
+use crate::coordinator::Paid;
 use crate::group::{ConsumerHeartbeat, Heard, Refusal};
 use crate::io::random;
 use crate::protocol::ErrorCode;
@@ -42,6 +43,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         return refuse(&request, error, Some(&message));
     }
     let heartbeat = owned_request(&request, &asked);
+    let heartbeat = Paid(request.peer.principal().into(), heartbeat);
     match ask(&shard, asked.group_id, heartbeat).await {
         Ok(Ok(heard)) => Response::encode(&request.header, &encode(&heard)),
         Ok(Err(Refusal { error, message })) => refuse(&request, error, Some(&message)),

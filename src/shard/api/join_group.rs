@@ -8,6 +8,7 @@
 use std::rc::Rc;
 
 use crate::access::Operation;
+use crate::coordinator::Paid;
 use crate::group::{JoinGroup, JoinGroupResponse as Joined, Protocol};
 use crate::io::random;
 use crate::protocol::ErrorCode;
@@ -28,10 +29,11 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     if let Err(error) = request.access.group(Operation::Read, &join.group_id) {
         return Response::encode(&header, &refused(header.api_version, "", error));
     }
+    let payer = request.peer.principal().into();
     // The member may wait for minutes, so free its frame.
     drop(request);
     let (group_id, member_id) = (join.group_id.clone(), join.member_id.clone());
-    match ask(&shard, &group_id, join).await {
+    match ask(&shard, &group_id, Paid(payer, join)).await {
         Ok(joined) => Response::encode(&header, &encode(header.api_version, &joined)),
         Err(error) => Response::encode(&header, &refused(header.api_version, &member_id, error)),
     }

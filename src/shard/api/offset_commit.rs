@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use crate::access::{Access, Operation};
 use crate::base::{GenerationId, LeaderEpoch, Offset, PartitionIndex, TopicId};
+use crate::coordinator::Paid;
 use crate::group::{CommitPartition, CommitTopic, OffsetCommit};
 use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
@@ -44,6 +45,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         refuse(&mut answers, error);
     } else if answers.is_empty() || !commit.topics.is_empty() {
         let group_id = commit.group_id.clone();
+        let commit = Paid(request.peer.principal().into(), commit);
         match ask(&shard, &group_id, commit).await {
             Ok(results) => merge(&mut answers, results),
             Err(error) => fail(&mut answers, error),

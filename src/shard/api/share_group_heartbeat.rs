@@ -9,6 +9,7 @@
 use std::rc::Rc;
 
 use crate::access::{Access, Operation};
+use crate::coordinator::Paid;
 use crate::group::{Heard, Refusal, ShareHeartbeat};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::share_group_heartbeat::{
@@ -47,6 +48,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         client_id: owned(request.header.client_id.as_deref()).unwrap_or_default(),
         client_host: format!("/{}", request.peer.host),
     };
+    let heartbeat = Paid(request.peer.principal().into(), heartbeat);
     match ask(&shard, asked.group_id, heartbeat).await {
         Ok(Ok((heard, work))) => {
             if !work.is_empty() {

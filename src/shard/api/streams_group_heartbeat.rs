@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use crate::access::{Access, Operation};
 use crate::base::limits::STREAMS_TASKS_MAX;
+use crate::coordinator::Paid;
 use crate::group::{
     InternalTopic, Refusal, StreamsEndpoint, StreamsHeard, StreamsHeartbeat, Subtopology, Topology,
 };
@@ -46,6 +47,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     if let Some(Err(why)) = heartbeat.topology.as_ref().map(Topology::check) {
         return refuse(&request, ErrorCode::StreamsInvalidTopology, Some(&why));
     }
+    let heartbeat = Paid(request.peer.principal().into(), heartbeat);
     match ask(&shard, asked.group_id, heartbeat).await {
         Ok(Ok(mut heard)) => {
             if !heard.missing.is_empty()

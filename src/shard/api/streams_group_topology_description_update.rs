@@ -10,6 +10,7 @@ use std::rc::Rc;
 use bytes::Bytes;
 
 use crate::access::Operation;
+use crate::coordinator::Paid;
 use crate::group::{Refusal, StoreDescription};
 use crate::protocol::messages::streams_group_topology_description_update as wire;
 use crate::protocol::{ErrorCode, Message};
@@ -72,6 +73,7 @@ async fn store(
         topology_epoch: asked.topology_epoch,
         encoded: Bytes::from(encoded.into_boxed_slice()),
     };
+    let store = Paid(request.peer.principal().into(), store);
     ask(shard, asked.group_id, store).await
 }
 

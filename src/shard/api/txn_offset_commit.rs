@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use crate::access::Operation;
 use crate::base::{ProducerEpoch, ProducerId};
+use crate::coordinator::Paid;
 use crate::group::{OffsetCommit, TxnOffsetCommit};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::protocol::ErrorCode;
@@ -23,6 +24,7 @@ use crate::protocol::messages::txn_offset_commit::{
     TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
 };
 use crate::protocol::records::NO_SEQUENCE;
+use crate::quota::budget::Payer;
 use crate::shard::Shard;
 use crate::shard::api::offset_commit::{TopicAnswer, fail, merge, refuse, split};
 use crate::shard::api::request::Request;
@@ -69,7 +71,8 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             ),
             adds: version >= ADDS_SINCE,
         };
-        match commit_to(&shard, version, joining, commit).await {
+        let payer = request.peer.principal().into();
+        match commit_to(&shard, version, joining, commit, payer).await {
             Ok(results) => merge(&mut answers, results),
             Err(ErrorCode::CoordinatorLoadInProgress) if version < LOADING_SINCE => {
                 fail(&mut answers, ErrorCode::CoordinatorNotAvailable);
@@ -89,6 +92,7 @@ async fn commit_to(
     version: i16,
     joining: ClientTransaction,
     commit: OffsetCommit,
+    payer: Payer,
 ) -> Result<Vec<ErrorCode>, ErrorCode> {
     if commit.group_id.is_empty() {
         return Err(ErrorCode::InvalidGroupId);
@@ -110,7 +114,7 @@ async fn commit_to(
         producer: joining.producer,
         commit,
     };
-    ask_at(shard, coordinator, request).await
+    ask_at(shard, coordinator, Paid(payer, request)).await
 }
 
 /// The error if the partition does not belong to the transaction. Clients retry only those that they expect here.

@@ -4,9 +4,11 @@ use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
-use crate::base::limits::COORDINATOR_WAITING_MAX;
-use crate::base::{MonoMs, ProducerId};
+use crate::base::limits::{COORDINATOR_BATCH_BYTES_MAX, COORDINATOR_WAITING_MAX, STORY_WINDOW_MS};
+use crate::base::{LogLimit, MonoMs, ProducerId};
 use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Effects, Machine, ReplyToken};
+use crate::metadata::config::BrokerConfig;
+use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchBuilder, NO_SEQUENCE};
 use crate::shard::Shard;
@@ -37,6 +39,7 @@ pub struct Host<M: Machine> {
     pub(super) open_while_loading: RefCell<HashSet<ProducerId>>,
     next_token: Cell<u64>,
     replies: RefCell<HashMap<ReplyToken, Sender<Answer<M>>>>,
+    too_large: RefCell<LogLimit<1, STORY_WINDOW_MS>>,
 }
 
 /// A coordinator of any kind, for the events that concern all of them.
@@ -112,6 +115,7 @@ impl<M: Machine> Host<M> {
             open_while_loading: RefCell::default(),
             next_token: Cell::new(0),
             replies: RefCell::default(),
+            too_large: RefCell::default(),
         })
     }
 
@@ -227,10 +231,7 @@ impl<M: Machine> Host<M> {
         for record in records {
             batch.push(now, Some(&record.key), record.value.as_deref(), &[]);
         }
-        let appended = match batch.build() {
-            Ok(bytes) => self.partition.append_own(&shard.partitions, &bytes),
-            Err(_) => Err(ErrorCode::UnknownServerError),
-        };
+        let appended = self.store(shard, batch);
         let host = self.clone();
         let shard_then = shard.clone();
         shard.spawn(async move {
@@ -245,5 +246,48 @@ impl<M: Machine> Host<M> {
                 });
             }
         });
+    }
+
+    /// Compresses a batch, and passes it to the log. That happens on the core: a batch that waited for another thread could
+    /// land behind the marker of its transaction.
+    fn store(
+        &self,
+        shard: &Rc<Shard>,
+        batch: BatchBuilder,
+    ) -> Result<Receiver<Result<(), ErrorCode>>, ErrorCode> {
+        let topic = self.partition.topic.borrow().name.clone();
+        let mut bytes = batch.len_bytes();
+        let stored = if bytes > COORDINATOR_BATCH_BYTES_MAX {
+            Err(ErrorCode::MessageTooLarge)
+        } else {
+            let codec = shard.config().coordinator_codec(&topic);
+            let built = batch.codec(codec, None).build();
+            let built = built.map_err(|_| ErrorCode::UnknownServerError)?;
+            bytes = built.len();
+            self.partition.append_own(&shard.partitions, &built)
+        };
+        let is_too_large = matches!(stored, Err(ErrorCode::MessageTooLarge));
+        if &*topic == CONSUMER_OFFSETS {
+            shard
+                .coordinators
+                .group_memory
+                .note_batch(bytes, !is_too_large);
+        }
+        if is_too_large
+            && self
+                .too_large
+                .borrow_mut()
+                .admit(shard.now().mono)
+                .is_some()
+        {
+            let or_compress =
+                BrokerConfig::codec_setting(&topic).map(|it| format!(", or set {it}"));
+            tracing::warn!(
+                partition = %self.partition.name(), bytes,
+                "a change of {} is refused, because its batch is too large: raise max.message.bytes of {topic}{}",
+                M::SERVES, or_compress.unwrap_or_default()
+            );
+        }
+        stored
     }
 }

@@ -4,6 +4,7 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use crate::base::limits::COORDINATOR_BATCH_BYTES_MAX;
 use crate::base::{Offset, ProducerId};
 use crate::coordinator::latest::Latest;
 use crate::coordinator::{Machine, TopicIds};
@@ -20,8 +21,6 @@ use crate::shard::timer::sleep;
 const STEP_BYTES: usize = 1024 * 1024;
 /// The keys of which one step replays the latest record. This takes about a millisecond.
 const STEP_KEYS: usize = 1_000;
-/// The largest decompressed size of a batch.
-const INFLATED_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// The interval at which the load checks if a truncation has ended.
 const TRUNCATION_POLL: Duration = Duration::from_millis(5);
 /// The pause after the first failed read. Each further failure doubles it.
@@ -263,7 +262,7 @@ fn replay_batch<M: Machine>(
         progress.latest = None;
     }
     let inflated = batch
-        .inflate(INFLATED_BYTES_MAX)
+        .inflate(COORDINATOR_BATCH_BYTES_MAX)
         .map_err(io::Error::other)?;
     let from = progress.next;
     for record in batch.records(&inflated) {

@@ -55,7 +55,7 @@ pub struct Coordinators {
     groups: Hosts<group::Coordinator>,
     transactions: Hosts<transaction::Coordinator>,
     shares: Hosts<shares::Coordinator>,
-    group_memory: Memory,
+    pub(crate) group_memory: Memory,
     pub(crate) budgets: Budgets,
     timers: TaskBell,
     /// The time until which the task of the timers sleeps.
@@ -122,7 +122,11 @@ impl Coordinators {
         match &*topic {
             CONSUMER_OFFSETS if !self.groups.borrow().contains_key(&partition.id) => {
                 let config = group_config(&shard.config());
-                let machine = group::Coordinator::new(config, self.group_memory.clone());
+                let Budgets {
+                    members, offsets, ..
+                } = &self.budgets;
+                let memory = self.group_memory.within(members, offsets);
+                let machine = group::Coordinator::new(config, memory);
                 let host = begin(&self.groups, partition, machine);
                 shard.spawn(host.load(shard.clone()));
             }
