@@ -48,3 +48,7 @@ pub const CUT_FILES_MAX: usize = 4;
 
 /// Bytes of such a file. A crash leaves fewer incomplete bytes than this between two syncs.
 pub const CUT_FILE_BYTES_MAX: u64 = 64 << 20;
+
+/// The batches at the end of a segment that a start searches for messages from before Kafka 0.11. With the default
+/// `index.interval.bytes`, fewer follow the last entry of the index. Without an index, this bounds the reads.
+pub const OLD_FORMAT_BATCHES_MAX: usize = 128;

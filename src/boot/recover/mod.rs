@@ -25,6 +25,7 @@ mod compaction;
 mod directory;
 pub mod groups;
 mod lost;
+mod old_format;
 mod partition;
 pub mod places;
 mod segment;
@@ -343,6 +344,10 @@ impl Recovery<'_> {
 
     /// Recovers one partition. `None` if it has no files yet, or if its directory belongs to another topic.
     fn recover(&self, job: &Job) -> Option<Done> {
+        let topic = self.image.topic_by_id(job.id.topic);
+        if topic.is_some_and(|topic| topic.is_tiered()) {
+            return Some(self.offline(job)); // Its files stay as Kafka has left them. Its shard logs why.
+        }
         let refusal = match partition::recover(job, self.now) {
             Ok(Found::Partition(log, tail)) => {
                 let mut state =
@@ -422,12 +427,16 @@ impl Recovery<'_> {
         Some(info)
     }
 
-    /// An offline partition. It answers all requests with KAFKA_STORAGE_ERROR, and its files stay unchanged.
     fn refuse(&self, job: &Job, refusal: &Refusal) -> Done {
         tracing::error!(
             directory = %job.directory.display(), %refusal,
             "recovery failed: the partition is offline until its files are repaired and the broker restarts"
         );
+        self.offline(job)
+    }
+
+    /// An offline partition. It answers all requests with KAFKA_STORAGE_ERROR, and its files stay unchanged.
+    fn offline(&self, job: &Job) -> Done {
         let log = Log::new(self.now, job.config.clone(), Offset::ZERO);
         let mut state = Partition::recovered(self.now, log, job.leader_epoch, 0);
         state.poison(&mut Effects::new());

@@ -3,16 +3,15 @@
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::fs;
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
+use super::old_format;
 use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
 use crate::control::log_dirs::LogDirs;
-use crate::log::files::{
-    FileKind, FileName, MOVED, parse_partition_directory, partition_directory,
-};
+use crate::log::files::{MOVED, parse_partition_directory, partition_directory};
 use crate::metadata::{ClusterImage, INCOMPLETE, PartitionInfo, Places, Topic, is_named};
 use crate::shard::partitions::files::owner;
 
@@ -23,11 +22,7 @@ pub enum PlaceError {
     #[error("cannot read {}: {why}", path.display())]
     Unreadable { path: PathBuf, why: io::Error },
     /// Kafka still reads such messages.
-    #[error(
-        "{} has messages in a format from before Kafka 0.11, which Ringlog cannot read: continue with Kafka until they have \
-         expired, or copy them to a new topic and delete this one",
-        path.display()
-    )]
+    #[error("{} {}", path.display(), old_format::ADVICE)]
     OldFormat { path: PathBuf },
     /// A partition has two directories. Only the operator knows which one is right.
     #[error(
@@ -126,7 +121,7 @@ fn visit(
         let Some(id) = partition_of(&path, image) else {
             continue;
         };
-        if has_old_format(&path).unwrap_or(false) {
+        if old_format::is_in(&path).unwrap_or(false) {
             return Err(PlaceError::OldFormat { path });
         }
         match found.entry(id) {
@@ -175,31 +170,6 @@ fn partition_of(path: &Path, image: &ClusterImage) -> Option<TopicPartition> {
 /// True if the partition has moved from here to another data directory.
 fn was_moved(directory: &Path) -> bool {
     directory.join(MOVED).exists()
-}
-
-/// True if the oldest segment begins with a message instead of a batch.
-fn has_old_format(directory: &Path) -> io::Result<bool> {
-    let mut oldest: Option<FileName> = None;
-    for entry in fs::read_dir(directory)? {
-        let name = entry?.file_name();
-        let file = name.to_str().and_then(FileName::parse);
-        let file = file.filter(|it| it.kind == FileKind::Log && !it.deleted);
-        oldest = match (oldest, file) {
-            (Some(known), Some(file)) if known.offset <= file.offset => Some(known),
-            (known, file) => file.or(known),
-        };
-    }
-    let Some(oldest) = oldest else {
-        return Ok(false);
-    };
-    // Offset, length, leader epoch or checksum, and the format.
-    let mut head = Vec::new();
-    let file = fs::File::open(directory.join(oldest.to_string()))?;
-    file.take(17).read_to_end(&mut head)?;
-    // Reserved space has the length 0.
-    Ok(
-        matches!(*head, [_, _, _, _, _, _, _, _, a, b, c, d, _, _, _, _, 0 | 1] if [a, b, c, d] != [0; 4]),
-    )
 }
 
 /// True if a segment has bytes, or if the files cannot be read.

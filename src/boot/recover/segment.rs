@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
 
 use super::directory::Directory;
+use super::old_format;
 use crate::base::{Offset, TimestampMs};
 use crate::io::files::replace;
 use crate::io::segment_file::SegmentFile;
@@ -36,7 +37,7 @@ impl Opened {
         })
     }
 
-    /// Checks all batches of the segment.
+    /// Checks all batches of the segment. Messages of old formats are an error, so that nobody cuts them off.
     pub fn scan(
         &self,
         base: Offset,
@@ -45,9 +46,16 @@ impl Opened {
     ) -> io::Result<Recovered> {
         let modified = self.modified;
         let empty = ActiveSegment::empty(base, modified);
-        recover(
+        let found = recover(
             &self.file, self.len, empty, base, config, modified, on_batch,
-        )
+        )?;
+        if let Some(cut) = &found.cut
+            && old_format::is_at(&self.file, cut.position)?
+        {
+            let why = format!("the segment {}", old_format::ADVICE);
+            return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+        }
+        Ok(found)
     }
 
     /// Loads a sealed segment from the last entries of its indexes. `None` if they do not match the log, which must

@@ -427,3 +427,60 @@ fn an_earlier_offset_does_not_replace_the_latest_when_groups_move() {
         assert_eq!(offsets_in(data_dir, partition), [(group.to_owned(), 9)]);
     }
 }
+
+/// A message in format 0 or 1, without a key.
+fn message(offset: i64, magic: u8) -> Vec<u8> {
+    let timestamp = vec![0; 8 * usize::from(magic)];
+    let body = [
+        &[magic, 0][..],
+        &timestamp,
+        &[0xff; 4],
+        &[0, 0, 0, 3],
+        b"old",
+    ]
+    .concat();
+    let mut checksum = flate2::Crc::new();
+    checksum.update(&body);
+    let numbers = [body.len() as u32 + 4, checksum.sum()].map(u32::to_be_bytes);
+    [&offset.to_be_bytes()[..], numbers.as_flattened(), &body].concat()
+}
+
+#[test]
+fn old_messages_are_found_in_every_segment() {
+    let (new, long) = (batches(0, 10), batches(0, 2000));
+    for magic in [0, 1] {
+        let old = message(2000, magic);
+        let mut damaged = batches(2000, 2010);
+        damaged[16] = magic;
+        for (first, second, is_old) in [
+            (&[][..], old.clone(), true),
+            (&new, old.clone(), true),
+            (&new, [batches(2000, 2010), old.clone()].concat(), true),
+            (&new, damaged, false),
+            (&new, vec![0; 4096], false),
+        ] {
+            let bench = Bench::new();
+            bench.write(0, FileKind::Log, first);
+            bench.write(2000, FileKind::Log, &second);
+            assert_eq!(old_format::is_in(bench.root.path()).unwrap(), is_old);
+        }
+        let bench = Bench::new();
+        bench.write(0, FileKind::Log, &long);
+        bench.seal(0, 2000);
+        bench.patch(0, long.len() as u64, &old);
+        assert!(old_format::is_in(bench.root.path()).unwrap());
+    }
+}
+
+#[test]
+fn recovery_neither_cuts_old_messages_nor_advises_that() {
+    let log = [batches(0, 2000), message(2000, 1)].concat();
+    for synced in [0, 2001] {
+        let bench = Bench::new();
+        bench.write(0, FileKind::Log, &log);
+        bench.sync_up_to(synced);
+        let refusal = bench.recover(None).map(drop).unwrap_err().to_string();
+        assert!(refusal.ends_with(old_format::ADVICE), "{refusal}");
+        assert_eq!(bench.len(0), log.len() as u64);
+    }
+}
