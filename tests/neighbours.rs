@@ -116,6 +116,34 @@ fn recompressed_batches_keep_their_order_and_nobody_waiting() {
     }
 }
 
+/// The core checks small batches, and a blocking thread the others.
+#[test]
+fn batches_keep_their_order_wherever_they_are_checked() {
+    let broker = Broker::start(one_shard());
+    let mut connection = Connection::open(broker.address());
+    connection.create_topic("mixed", 1, &[]);
+    let large = compressed_batch(&[&vec![0; 4 << 20]], Compression::Gzip);
+    let small = compressed_batch(&[b"small"], Compression::Gzip);
+    let batches = [
+        large.clone(),
+        small.clone(),
+        batch(&[b"plain"]),
+        large,
+        small,
+    ];
+    let together =
+        batches.map(|batch| connection.frame(7, &produce_request("mixed", 0, -1, batch)));
+    connection.send_raw(&together.concat());
+    for offset in 0..5 {
+        let Heard::Frame(frame) = connection.hear(LIMIT) else {
+            panic!("no answer for offset {offset}");
+        };
+        let answer = decode_answer::<ProduceRequest>(7, &frame);
+        let partition = &answer.responses[0].partition_responses[0];
+        assert_eq!((partition.error_code, partition.base_offset), (0, offset));
+    }
+}
+
 /// With acks=0, a client does not wait, not even until its batches are decompressed.
 #[test]
 fn what_a_client_sent_before_it_left_is_appended() {

@@ -138,22 +138,6 @@ pub const NAMED: &[Named] = &[
         },
     },
     Named {
-        name: "compressed records are not opened",
-        reason: "They pass through untouched unless ringlog.validate.compressed is set: the checksum and the header are judged, and what is within is the producer's word.",
-        covers: |d| {
-            const WITHIN: &[&str] = &[
-                "garbage behind",
-                "nothing behind",
-                "a lie behind",
-                "gzip claimed",
-                "snappy claimed",
-                "lz4 claimed",
-                "zstd claimed",
-            ];
-            d.is(ApiKey::Produce) && WITHIN.iter().any(|what| d.about(what))
-        },
-    },
-    Named {
         name: "offsets within a batch count up from zero",
         reason: "Kafka takes uncompressed records with any offsets, and then serves offsets twice, or none; Ringlog refuses them as Kafka does within compressed batches.",
         covers: |d| {

@@ -480,8 +480,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The time in which all closed segments are checked for damage once. 0 or less: never.");
     long "ringlog.scrub.max.bytes.per.second" = "2097152", at_least(1),
         in_effect("The most bytes that each core checks for damage in a second.");
-    boolean "ringlog.validate.compressed" = "false",
-        in_effect("Checks the records inside compressed batches before storing them.");
+    boolean "ringlog.validate.compressed" = "true",
+        in_effect("Checks the records inside compressed batches before storing them. false: only if the header is implausible.");
 };
 
 /// Settings that Kafka accepts only at run time, not from a file.

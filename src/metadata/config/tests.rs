@@ -215,8 +215,8 @@ fn topic_settings_are_typed() {
     check(&[("ringlog.durability", "write")], &|c| {
         c.durability == Durability::Write
     });
-    check(&[("ringlog.validate.compressed", "true")], &|c| {
-        c.validate_compressed
+    check(&[("ringlog.validate.compressed", "false")], &|c| {
+        !c.validate_compressed
     });
 }
 

@@ -84,8 +84,8 @@ pub const TOPIC_CONFIGS: &[ConfigDef] = defs! {
         in_effect("Allows share groups to send records here that they cannot process (dead-letter queue).");
     string "ringlog.durability" = "fsync", one_of(&["fsync", "write"]),
         in_effect("acks=all waits for fsync (records survive a power cut) or write (records survive a crash of the process).");
-    boolean "ringlog.validate.compressed" = "false",
-        in_effect("Checks the records inside compressed batches before storing them.");
+    boolean "ringlog.validate.compressed" = "true",
+        in_effect("Checks the records inside compressed batches before storing them. false: only if the header is implausible.");
 };
 
 /// The conversion from the value of a broker setting to that of a topic setting.

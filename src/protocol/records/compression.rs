@@ -2,9 +2,25 @@
 //! always bounded.
 
 use std::borrow::Cow;
-use std::io::{self, Read, Write};
+use std::cell::RefCell;
+use std::io::Read;
+
+use zstd::zstd_safe::{DCtx, InBuffer, OutBuffer, ResetDirective};
 
 use super::{BuildError, InflateError};
+use crate::base::limits::KEPT_DECODER_BYTES_MAX;
+
+mod gzip;
+mod lz4;
+
+/// The bytes that a streaming decoder writes at a time. It is Java's number for zstd, which skips its check of the
+/// window if a whole frame fits.
+const STEP_BYTES: usize = 16 << 10;
+
+thread_local! {
+    /// Creating a decoder costs more than decompressing a small batch.
+    static ZSTD: RefCell<DCtx<'static>> = RefCell::new(DCtx::create());
+}
 
 /// The compression of a batch's records.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -73,17 +89,36 @@ pub fn inflate(
     bytes: &[u8],
     max_bytes: usize,
 ) -> Result<Cow<'_, [u8]>, InflateError> {
-    match codec {
-        Codec::None if bytes.len() > max_bytes => Err(InflateError::TooLarge { max_bytes }),
-        Codec::None => Ok(Cow::Borrowed(bytes)),
-        Codec::Gzip => read_capped(flate2::read::MultiGzDecoder::new(bytes), max_bytes),
-        Codec::Snappy => snappy::inflate(bytes, max_bytes).map(Cow::Owned),
-        Codec::Lz4 => read_capped(lz4_flex::frame::FrameDecoder::new(bytes), max_bytes),
-        Codec::Zstd => {
-            let decoder = zstd::stream::read::Decoder::with_buffer(bytes);
-            read_capped(decoder.map_err(|_| InflateError::Corrupt)?, max_bytes)
+    match inflate_as_java(codec, bytes, max_bytes) {
+        // Logs may hold frames with linked blocks or without an end mark, which other clients can read.
+        Err(InflateError::Corrupt) if codec == Codec::Lz4 => {
+            read_capped(lz4_flex::frame::FrameDecoder::new(bytes), max_bytes)
         }
+        inflated => inflated,
     }
+}
+
+/// Like [`inflate`], but only for bytes that Kafka's Java consumer can read. New batches must pass this.
+pub fn inflate_as_java(
+    codec: Codec,
+    bytes: &[u8],
+    max_bytes: usize,
+) -> Result<Cow<'_, [u8]>, InflateError> {
+    let inflated = match codec {
+        Codec::None if bytes.len() > max_bytes => Err(InflateError::TooLarge { max_bytes }),
+        Codec::None => return Ok(Cow::Borrowed(bytes)),
+        Codec::Gzip => gzip::inflate(bytes, max_bytes),
+        Codec::Snappy => snappy::inflate(bytes, max_bytes),
+        Codec::Lz4 => lz4::inflate(bytes, max_bytes),
+        Codec::Zstd => ZSTD.with_borrow_mut(|decoder| {
+            let inflated = inflate_zstd(decoder, bytes, max_bytes);
+            if decoder.sizeof() > KEPT_DECODER_BYTES_MAX {
+                *decoder = DCtx::create();
+            }
+            inflated
+        }),
+    };
+    inflated.map(Cow::Owned)
 }
 
 /// Compresses `bytes`. `level` has the codec's own range (gzip 1 to 9, zstd up to 22), and `None` is its default. A
@@ -95,9 +130,9 @@ pub fn deflate(
 ) -> Result<Cow<'_, [u8]>, BuildError> {
     let compressed = match codec {
         Codec::None => return Ok(Cow::Borrowed(bytes)),
-        Codec::Gzip => gzip(bytes, level),
+        Codec::Gzip => gzip::deflate(bytes, level),
         Codec::Snappy => snappy::deflate(bytes),
-        Codec::Lz4 => lz4(bytes),
+        Codec::Lz4 => lz4::deflate(bytes),
         Codec::Zstd => {
             zstd::bulk::compress(bytes, level.unwrap_or(zstd::DEFAULT_COMPRESSION_LEVEL))
         }
@@ -118,24 +153,59 @@ fn read_capped(reader: impl Read, max_bytes: usize) -> Result<Cow<'static, [u8]>
     Ok(Cow::Owned(out))
 }
 
-fn gzip(bytes: &[u8], level: Option<i32>) -> io::Result<Vec<u8>> {
-    let level = level.map_or(flate2::Compression::default(), |level| {
-        flate2::Compression::new(level.clamp(1, 9).unsigned_abs())
-    });
-    let mut encoder = flate2::write::GzEncoder::new(Vec::new(), level);
-    encoder.write_all(bytes)?;
-    encoder.finish()
+/// One or more frames, and nothing else.
+fn inflate_zstd(
+    decoder: &mut DCtx<'_>,
+    mut rest: &[u8],
+    max_bytes: usize,
+) -> Result<Vec<u8>, InflateError> {
+    let reset = decoder.reset(ResetDirective::SessionOnly);
+    reset.map_err(|_| InflateError::Corrupt)?;
+    let mut out = Vec::new();
+    let end = append_stream(&mut out, 0, &mut rest, max_bytes, |input, room| {
+        let (mut from, mut to) = (InBuffer::around(input), OutBuffer::around(room));
+        let has_frame_ended = decoder.decompress_stream(&mut to, &mut from).ok()? == 0;
+        let has_ended = has_frame_ended && from.pos() == input.len();
+        Some((from.pos(), to.pos(), has_ended))
+    })?;
+    out.truncate(end);
+    Ok(out)
 }
 
-fn lz4(bytes: &[u8]) -> io::Result<Vec<u8>> {
-    use lz4_flex::frame::{BlockMode, BlockSize, FrameEncoder, FrameInfo};
-    // Java's reader refuses blocks that depend on each other.
-    let info = FrameInfo::new()
-        .block_mode(BlockMode::Independent)
-        .block_size(BlockSize::Max64KB);
-    let mut encoder = FrameEncoder::with_frame_info(info, Vec::new());
-    encoder.write_all(bytes)?;
-    encoder.finish().map_err(io::Error::other)
+/// Decompresses the stream at the start of `rest` into `out`, from `end` on. Returns the new end. `step` gets input and
+/// room. It returns the bytes read, the bytes written, and true at the end of the stream.
+fn append_stream(
+    out: &mut Vec<u8>,
+    mut end: usize,
+    rest: &mut &[u8],
+    max_bytes: usize,
+    mut step: impl FnMut(&[u8], &mut [u8]) -> Option<(usize, usize, bool)>,
+) -> Result<usize, InflateError> {
+    loop {
+        // One byte more than the limit shows that it is exceeded.
+        out.resize(end + STEP_BYTES.min((max_bytes - end).saturating_add(1)), 0);
+        let (read, written, has_ended) =
+            step(rest, &mut out[end..]).ok_or(InflateError::Corrupt)?;
+        take(rest, read)?;
+        end += written;
+        if end > max_bytes {
+            return Err(InflateError::TooLarge { max_bytes });
+        }
+        if has_ended {
+            return Ok(end);
+        }
+        if read == 0 && written == 0 {
+            return Err(InflateError::Corrupt);
+        }
+    }
+}
+
+fn take<'a>(rest: &mut &'a [u8], len: usize) -> Result<&'a [u8], InflateError> {
+    rest.split_off(..len).ok_or(InflateError::Corrupt)
+}
+
+fn take_array<const N: usize>(rest: &mut &[u8]) -> Result<[u8; N], InflateError> {
+    take(rest, N)?.try_into().map_err(|_| InflateError::Corrupt)
 }
 
 /// The framing of snappy-java: a header, and blocks with their lengths. Other clients send a single block without
@@ -143,7 +213,7 @@ fn lz4(bytes: &[u8]) -> io::Result<Vec<u8>> {
 mod snappy {
     use std::io;
 
-    use super::InflateError;
+    use super::{InflateError, take, take_array};
 
     const MAGIC: &[u8; 8] = b"\x82SNAPPY\0";
     const VERSION: [u8; 4] = 1u32.to_be_bytes();
@@ -155,20 +225,21 @@ mod snappy {
             append_block(&mut out, bytes, max_bytes)?;
             return Ok(out);
         };
-        // The two versions after the magic have no effect.
+        // The two versions after the first magic have no effect.
         let mut rest = framed.get(8..).ok_or(InflateError::Corrupt)?;
-        while !rest.is_empty() {
+        // Java takes an incomplete length for the end.
+        while rest.len() >= 4 {
             // The input may hold several streams, each with its own header.
             if let Some(next) = rest.strip_prefix(MAGIC) {
-                rest = next.get(8..).ok_or(InflateError::Corrupt)?;
+                rest = next;
+                if i32::from_be_bytes(take_array(&mut rest)?) < 1 {
+                    return Err(InflateError::Corrupt);
+                }
+                take(&mut rest, VERSION.len())?;
                 continue;
             }
-            let (len, after) = rest.split_first_chunk().ok_or(InflateError::Corrupt)?;
-            let (block, after) = after
-                .split_at_checked(u32::from_be_bytes(*len) as usize)
-                .ok_or(InflateError::Corrupt)?;
-            append_block(&mut out, block, max_bytes)?;
-            rest = after;
+            let len = u32::from_be_bytes(take_array(&mut rest)?);
+            append_block(&mut out, take(&mut rest, len as usize)?, max_bytes)?;
         }
         Ok(out)
     }
@@ -206,3 +277,6 @@ mod snappy {
         Ok(out)
     }
 }
+
+#[cfg(test)]
+mod tests;

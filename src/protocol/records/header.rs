@@ -235,6 +235,30 @@ impl BatchHeader {
         increment_sequence(self.base_sequence, self.last_offset_delta)
     }
 
+    /// False if the header is unlikely to describe the records. For example, sarama before 1.45.1 sends -1 as the
+    /// maximum timestamp. A record needs about a byte even when compressed, because no two have the same offset.
+    pub fn is_plausible(&self) -> bool {
+        let (first, max) = (self.first_timestamp(), self.max_timestamp);
+        let is_only = self.record_count == 1 && first != NO_TIMESTAMP;
+        let has_time = max.0 >= 0 && if is_only { max == first } else { max >= first };
+        has_time && self.record_count <= self.batch_length
+    }
+
+    /// The largest timestamp that the header shows. It is the first record's if the producer has left out the maximum.
+    pub fn latest_timestamp(&self) -> TimestampMs {
+        self.max_timestamp.max(self.first_timestamp())
+    }
+
+    /// The first record's timestamp, or -1 if the base timestamp has another meaning.
+    fn first_timestamp(&self) -> TimestampMs {
+        match self.attributes.timestamp_type() {
+            TimestampType::CreateTime if !self.attributes.has_delete_horizon() => {
+                self.base_timestamp
+            }
+            _ => NO_TIMESTAMP,
+        }
+    }
+
     /// The time from which compaction may remove this batch's tombstones, if compaction has set it.
     pub fn delete_horizon(&self) -> Option<TimestampMs> {
         self.attributes

@@ -1,8 +1,7 @@
 //! Record batches, format v2. Producers send them, the log stores them and consumers read them, all in the same format.
 //!
-//! A produced batch is checked once ([`validate()`]: the checksum, and the structure of uncompressed records) and
-//! stored as received. Only the base offset and the leader epoch are overwritten, which the checksum does not cover;
-//! see [`ValidBatch::stamped_header`].
+//! A produced batch is checked once ([`validate()`]: the checksum and the records) and stored as received. Only the
+//! base offset, the leader epoch and a wrong maximum timestamp are overwritten; see [`ValidBatch::stamped_header`].
 
 use crate::base::{LeaderEpoch, Offset, PartitionIndex, TimestampMs};
 
@@ -17,7 +16,7 @@ mod varint;
 mod view;
 
 pub use build::{BatchBuilder, emptied, recompress};
-pub use compression::{Codec, deflate, inflate};
+pub use compression::{Codec, deflate, inflate, inflate_as_java};
 pub use control::EndTxnMarker;
 pub use fault::{BatchFault, BuildError, InflateError, RecordFault};
 pub use header::{
@@ -27,7 +26,7 @@ pub use header::{
 pub use record::{Header, Headers, Record, RecordIter};
 pub use validate::{
     BatchError, Origin, RecordError, Restamp, TopicCompression, ValidBatch, ValidateOptions,
-    validate,
+    validate, validate_inflated,
 };
 pub use view::{BatchView, Batches};
 

@@ -1,8 +1,8 @@
 //! Validates produced batches. The order of checks, the error codes and the messages are Kafka's
 //! (`ProduceRequest.validateRecords`, `UnifiedLog.analyzeAndValidateRecords`, `LogValidator`).
 //!
-//! Kafka decompresses every batch. Ringlog does so only if the topic asks for it or a feature needs the records.
-//! Otherwise it checks the header and the checksum of a compressed batch.
+//! Like Kafka, this decompresses every batch. A topic may switch that off for batches with a plausible header, unless
+//! one of its features needs the records.
 
 use super::{BatchHeader, BatchView, Codec, HEADER_BYTES, LOG_OVERHEAD, MAGIC, TimestampType};
 use crate::base::{LeaderEpoch, Offset, PartitionIndex, TimestampMs};
@@ -55,7 +55,7 @@ pub struct ValidateOptions<'a> {
     pub compacted: bool,
     /// `compression.type`.
     pub compression: TopicCompression,
-    /// True if compressed batches are opened as well, as with `ringlog.validate.compressed`.
+    /// `ringlog.validate.compressed`: true if compressed batches are opened even if their header is plausible.
     pub validate_compressed: bool,
     /// The largest decompressed size of a batch.
     pub inflated_bytes_max: usize,
@@ -204,7 +204,20 @@ impl ValidBatch {
 ///
 /// # Errors
 /// The error code for the partition, and the refused records.
+#[inline]
 pub fn validate(bytes: &[u8], options: &ValidateOptions<'_>) -> Result<ValidBatch, BatchError> {
+    validate_inflated(bytes, None, options)
+}
+
+/// Like [`validate()`]. The caller may have the batch's records from [`inflate_as_java`](super::inflate_as_java) already.
+///
+/// # Errors
+/// The error code for the partition, and the refused records.
+pub fn validate_inflated(
+    bytes: &[u8],
+    inflated: Option<&[u8]>,
+    options: &ValidateOptions<'_>,
+) -> Result<ValidBatch, BatchError> {
     let batch = the_only_batch(bytes, options).map_err(|error| BatchError {
         reached_log: false,
         ..error
@@ -217,9 +230,10 @@ pub fn validate(bytes: &[u8], options: &ValidateOptions<'_>) -> Result<ValidBatc
     let must_open = codec == Codec::None
         || recompress_to.is_some()
         || options.compacted
-        || options.validate_compressed;
+        || options.validate_compressed
+        || !batch.header().is_plausible();
     let max_timestamp = if must_open {
-        walk::check_records(&batch, options)?
+        walk::check_records(&batch, codec, inflated, options)?
     } else {
         walk::check_header_timestamps(batch.header(), options)?;
         batch.header().max_timestamp

@@ -6,6 +6,7 @@ use super::{
     BatchFault, BatchHeader, HEADER_BYTES, InflateError, LOG_OVERHEAD, Record, RecordIter,
     TimestampType, inflate,
 };
+use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
 use crate::base::{Offset, TimestampMs};
 use crate::protocol::crc;
 
@@ -68,6 +69,15 @@ impl<'a> BatchView<'a> {
     /// The records in `inflated`, which comes from [`inflate`](Self::inflate).
     pub fn records<'r>(&self, inflated: &'r [u8]) -> RecordIter<'r> {
         RecordIter::new(inflated, self.header.record_count)
+    }
+
+    /// The largest timestamp by the header and by those records that can be read. Also returns their decompressed size.
+    pub fn latest_timestamp(&self) -> (TimestampMs, usize) {
+        let inflated = self.inflate(INFLATED_BATCH_BYTES_MAX).unwrap_or_default();
+        let records = self.records(&inflated).flatten();
+        let times = records.map(|record| self.timestamp_of(&record));
+        let latest = times.fold(self.header.latest_timestamp(), Ord::max);
+        (latest, inflated.len())
     }
 
     /// The offset of one of this batch's records.

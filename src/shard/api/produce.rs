@@ -36,7 +36,7 @@ use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
 use crate::shard::coordinators::joining::{Arrival, ClientTransaction, join};
 use crate::shard::coordinators::route::owned;
-use crate::shard::partitions::opening::{open_ahead, opens_batches};
+use crate::shard::partitions::opening::{has_to_be_opened, open_ahead};
 
 /// The client id with which Kafka lets a client write to internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";
@@ -46,7 +46,7 @@ const ABORTABLE_SINCE: i16 = 11;
 const ADDS_PARTITIONS_SINCE: i16 = 12;
 
 /// Answers a Produce request. Appends keep the order of their connection. They are complete after the first poll, or
-/// the connection waits until its batches are decompressed.
+/// the connection waits until its large batches are decompressed.
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let mut plan = match request.decode::<ProduceRequest<'_>>() {
         Ok(produce) => {
@@ -106,7 +106,7 @@ struct Plan {
     topics: Vec<TopicAnswer>,
     results: Vec<Option<ProduceResult>>,
     jobs: Vec<OwnerJob>,
-    /// True if a topic may require that its batches are decompressed.
+    /// True if some batches have to be decompressed.
     opens_batches: bool,
     /// True if the next request must wait for the answer. After a start, Kafka recognizes only the retry of a producer's last
     /// batch, so its replicas must not get a second one without an answer.
@@ -176,7 +176,6 @@ impl Plan {
             true => Ok(()),
             false => request.access.topic(Operation::Write, &name),
         };
-        self.opens_batches |= topic.is_some_and(|topic| opens_batches(&topic.config));
         for partition in &data.partition_data {
             let checked = access
                 .map_err(ProduceResult::failed)
@@ -184,6 +183,8 @@ impl Plan {
             match checked {
                 Ok(route) => {
                     let records = request.slice(partition_records(partition));
+                    self.opens_batches |=
+                        topic.is_some_and(|topic| has_to_be_opened(&topic.config, &records));
                     self.is_exclusive |=
                         image.has_kafka_replica(route.partition) && is_idempotent(&records);
                     self.add_item(

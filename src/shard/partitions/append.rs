@@ -156,7 +156,7 @@ fn append_item(
     store(partitions, &hosted, &batch, &bytes, acks, token)
 }
 
-fn options(
+pub(super) fn options(
     topic: &Topic,
     partition: PartitionIndex,
     now: TimestampMs,

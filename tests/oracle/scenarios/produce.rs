@@ -1,7 +1,9 @@
 //! Produce: accepted and refused batches, with their errors.
 
+use std::io::Write;
 use std::time::Duration;
 
+use lz4_flex::frame::{BlockMode, FrameEncoder, FrameInfo};
 use ringlog::base::{TimestampMs, TopicId};
 use ringlog::protocol::messages::ProduceRequest;
 use ringlog::protocol::messages::produce::{PartitionProduceData, TopicProduceData};
@@ -38,7 +40,14 @@ pub fn run(pair: &mut Pair) {
     );
     for version in pair.versions(ApiKey::Produce) {
         let mut topic = Topic::new(pair, version);
-        let tables = [good(), framing(), lies(), contents(), compressed_lies()];
+        let tables = [
+            good(),
+            framing(),
+            lies(),
+            contents(),
+            compressed_lies(),
+            streams(),
+        ];
         for (what, batch) in tables.concat() {
             topic.judge(pair, what, &batch);
         }
@@ -245,6 +254,41 @@ fn compressed_lies() -> Vec<Case> {
         ("nothing behind zstd", behind(4, b"")),
         ("a lie behind gzip", lie(Codec::Gzip, 3)),
         ("a lie behind zstd", lie(Codec::Zstd, 1)),
+    ]
+}
+
+/// Compressed batches with good headers, whose streams or offsets are unusual.
+#[rustfmt::skip]
+fn streams() -> Vec<Case> {
+    let edited = |codec: Codec, cut: usize, more: &[u8]| {
+        let batch = compressed(codec, &["a"]);
+        with_payload(1, codec.id(), &[&batch[at::RECORDS..batch.len() - cut], more].concat())
+    };
+    let numbered = |deltas: &[i32]| {
+        let builder = BatchBuilder::new().codec(Codec::Gzip, None);
+        let mut builder = builder.spanning_to(deltas.len() as i32 - 1);
+        for delta in deltas {
+            builder.push_at(*delta, TimestampMs(base_time()), None, None, &[]);
+        }
+        builder.build().expect("a batch")
+    };
+    let info = FrameInfo::new().block_mode(BlockMode::Linked);
+    let mut linked = FrameEncoder::with_frame_info(info, Vec::new());
+    linked.write_all(&plain(&["a"])[at::RECORDS..]).expect("memory");
+    let timeless = forged(compressed(Codec::Gzip, &["a", "b"]), at::MAX_TIMESTAMP, &[0xff; 8]);
+    vec![
+        ("gzip without a maximum time", timeless),
+        ("gzip with a delta of 1000", numbered(&[1000])),
+        ("gzip with all deltas 0", numbered(&[0, 0, 0])),
+        ("gzip without its trailer", edited(Codec::Gzip, 8, b"")),
+        ("gzip with more bytes", edited(Codec::Gzip, 0, b"more bytes")),
+        ("snappy with half a length", edited(Codec::Snappy, 0, b"\0\0")),
+        ("snappy with an empty block", edited(Codec::Snappy, 0, b"\0\0\0\0")),
+        ("lz4 with linked blocks", with_payload(1, 3, &linked.finish().expect("memory"))),
+        ("lz4 without its end mark", edited(Codec::Lz4, 4, b"")),
+        ("lz4 with more bytes", edited(Codec::Lz4, 0, b"more bytes")),
+        ("zstd without its last byte", edited(Codec::Zstd, 1, b"")),
+        ("zstd with more bytes", edited(Codec::Zstd, 0, b"more bytes")),
     ]
 }
 

@@ -146,7 +146,8 @@ fn limits_for_records_make_a_topic_open_compressed_batches() {
         ("log.message.timestamp.before.max.ms", "1000", true),
         ("log.message.timestamp.after.max.ms", "1000", false),
     ] {
-        let (config, _) = BrokerConfig::default().with_stored(stored(&[(name, text)]));
+        let unchecked = broker(&[("ringlog.validate.compressed", "false")]);
+        let (config, _) = unchecked.with_stored(stored(&[(name, text)]));
         let topic = TopicConfig::defaults(&config);
         assert_eq!(topic.validate_compressed, opens, "{name}");
     }

@@ -170,6 +170,27 @@ fn compressed_garbage_is_refused_only_when_opened() {
 }
 
 #[test]
+fn an_implausible_header_is_never_believed() {
+    let closed = ValidateOptions {
+        validate_compressed: false,
+        ..options()
+    };
+    for codec in Codec::ALL {
+        let builder = || BatchBuilder::new().codec(codec, None);
+        let two = batch_of(builder(), &[(None, NOW), (None, NOW + 5)]);
+        let one = batch_of(builder(), &[(None, NOW + 5)]);
+        for (batch, claimed) in [(&two, -1), (&two, 0), (&two, NOW - 1), (&one, NOW + 9)] {
+            let batch = patched(batch.clone(), 35, &claimed.to_be_bytes());
+            let max = validate(&batch, &closed).map(|valid| valid.max_timestamp());
+            assert_eq!(max, Ok(TimestampMs(NOW + 5)), "{codec:?} {claimed}");
+        }
+        let countless = patched(two, 23, &(i32::MAX - 1).to_be_bytes());
+        let countless = patched(countless, 57, &i32::MAX.to_be_bytes());
+        assert_eq!(refused(&countless, &closed).code, ErrorCode::InvalidRecord);
+    }
+}
+
+#[test]
 fn records_in_compressed_batches_have_a_limit() {
     // The second record has 13 bytes after its length.
     let records: [(Option<&[u8]>, i64); 2] = [(None, NOW), (Some(b"ab"), NOW)];

@@ -9,24 +9,39 @@ use crate::protocol::ErrorCode;
 use crate::protocol::records::record::record_sizes;
 use crate::protocol::records::{
     BatchHeader, BatchView, Codec, NO_TIMESTAMP, Record, RecordFault, TimestampType,
+    inflate_as_java,
 };
 
 /// Checks the records, and returns their largest timestamp.
 pub(super) fn check_records(
     batch: &BatchView<'_>,
+    codec: Codec,
+    inflated: Option<&[u8]>,
     options: &ValidateOptions<'_>,
 ) -> Result<TimestampMs, BatchError> {
     let structure = |fault: RecordFault| {
         let message = format!("{fault} in topic partition {}", Name(options));
         BatchError::new(ErrorCode::InvalidRecord, message)
     };
-    let inflated = batch
-        .inflate(options.inflated_bytes_max.max(batch.payload().len()))
-        .map_err(|fault| structure(fault.into()))?;
+    let opened;
+    let inflated = match inflated {
+        Some(inflated) => inflated,
+        None if codec == Codec::None => batch.payload(),
+        None => {
+            let payload = batch.payload();
+            opened = inflate_as_java(
+                codec,
+                payload,
+                options.inflated_bytes_max.max(payload.len()),
+            )
+            .map_err(|fault| structure(fault.into()))?;
+            &*opened
+        }
+    };
     let bytes_max = options.inflated_record_bytes_max;
     if inflated.len() > bytes_max
-        && batch.header().attributes.codec() != Some(Codec::None)
-        && let Some(size) = record_sizes(&inflated).find(|size| *size > bytes_max)
+        && codec != Codec::None
+        && let Some(size) = record_sizes(inflated).find(|size| *size > bytes_max)
     {
         let message = format!(
             "Invalid record size: {size} exceeds the configured maximum record size of {bytes_max}."
@@ -35,7 +50,7 @@ pub(super) fn check_records(
     }
     let mut max_timestamp = NO_TIMESTAMP;
     let mut errors = RecordErrors::default();
-    for (index, record) in (0..).zip(batch.records(&inflated)) {
+    for (index, record) in (0..).zip(batch.records(inflated)) {
         let record = record.map_err(structure)?;
         let timestamp = batch.timestamp_of(&record);
         max_timestamp = max_timestamp.max(timestamp);
