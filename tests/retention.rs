@@ -13,7 +13,7 @@ use common::topics::delete_records;
 use common::wire::{Connection, EARLIEST, LATEST};
 use common::{Broker, Options, wait_for};
 use ringlog::base::TimestampMs;
-use ringlog::protocol::records::BatchBuilder;
+use ringlog::protocol::records::{BatchBuilder, BatchHeader, Codec, HEADER_BYTES};
 
 const OFFSET_OUT_OF_RANGE: i16 = 1;
 const TOPIC_RESOURCE: i8 = 2;
@@ -176,6 +176,69 @@ fn by_age_only_the_old_go() {
     assert!(start <= 30, "{start}");
 }
 
+/// sarama before 1.45.1 sends -1 as the maximum timestamp.
+#[test]
+fn times_come_from_the_records_and_not_from_the_header() {
+    let broker = Broker::start(eager());
+    let mut connection = Connection::open(broker.address());
+    let mut topics = vec![("default", None)];
+    if broker.kind() == Kind::Ringlog {
+        topics.push(("unchecked", Some(("ringlog.validate.compressed", "false"))));
+    }
+    let now = now_ms();
+    for (topic, setting) in &topics {
+        connection.create_topic(topic, 1, setting.as_slice());
+        let old = connection.produce(topic, 0, batch(&[now - HOUR_MS], 100));
+        assert_eq!(old, (0, 0));
+        for (at, codec) in (0..).zip(Codec::ALL) {
+            let times = [now + 2 * at, now + 2 * at + 1];
+            let answer = connection.produce(topic, 0, claiming(-1, &times, codec));
+            assert_eq!(answer, (0, 1 + 2 * at), "{codec:?}");
+            assert_eq!(connection.list_offset(topic, 0, times[1]), 2 + 2 * at);
+        }
+        connection.configure(TOPIC_RESOURCE, topic, "retention.ms", Some("600000"));
+    }
+    connection.create_topic("old", 1, &[("retention.ms", "600000")]);
+    let answer = connection.produce("old", 0, claiming(now, &[now - HOUR_MS; 2], Codec::Gzip));
+    assert_eq!(answer, (0, 0));
+    wait_for("the old records to go", LIMIT, || {
+        (connection.list_offset("old", 0, EARLIEST) == 2).then_some(())
+    });
+    for (topic, _) in topics {
+        assert_eq!(connection.list_offset(topic, 0, EARLIEST), 0, "{topic}");
+    }
+}
+
+/// The indexes of these segments say that all their records are old.
+#[test]
+fn stored_batches_that_were_not_checked_expire_by_their_records() {
+    if Kind::under_test() == Kind::Kafka {
+        return;
+    }
+    let mut broker = Broker::start(eager().set("ringlog.validate.compressed", false));
+    let mut connection = Connection::open(broker.address());
+    connection.create_topic("stored", 1, &[("segment.bytes", "1048576")]);
+    let (now, old) = (now_ms(), now_ms() - HOUR_MS);
+    // Two segments of old records. The third has a young one among them.
+    for at in 0..4 {
+        let answer = connection.produce("stored", 0, batch(&[old], 600 << 10));
+        assert_eq!(answer.0, 0);
+        if at == 2 {
+            let young = claiming(old, &[old, now], Codec::Gzip);
+            assert_eq!(connection.produce("stored", 0, young), (0, 3));
+        }
+    }
+    terminate(&mut broker);
+    broker.restart();
+    let mut connection = Connection::open(broker.address());
+    connection.configure(TOPIC_RESOURCE, "stored", "retention.ms", Some("600000"));
+    wait_for("the old segments to go", LIMIT, || {
+        (connection.list_offset("stored", 0, EARLIEST) >= 2).then_some(())
+    });
+    std::thread::sleep(Duration::from_secs(2));
+    assert_eq!(connection.list_offset("stored", 0, EARLIEST), 2);
+}
+
 #[test]
 fn times_find_their_records_in_every_segment_and_after_every_end() {
     let mut broker = Broker::start(Options::default());
@@ -240,6 +303,20 @@ fn batch(times: &[i64], bytes: usize) -> Bytes {
         builder.push(TimestampMs(*time), None, Some(&value), &[]);
     }
     builder.build().expect("a batch").into()
+}
+
+/// A batch with a record for each of these times, whose header claims another maximum.
+fn claiming(max: i64, times: &[i64], codec: Codec) -> Bytes {
+    let mut builder = BatchBuilder::new().codec(codec, None);
+    for time in times {
+        builder.push(TimestampMs(*time), None, Some(b"value"), &[]);
+    }
+    let mut batch = builder.build().expect("a batch");
+    let mut header = BatchHeader::parse(&batch).expect("a header");
+    header.max_timestamp = TimestampMs(max);
+    header.crc = header.checksum(&batch[HEADER_BYTES..]);
+    batch[..HEADER_BYTES].copy_from_slice(&header.encode());
+    batch.into()
 }
 
 /// The size of a partition's segments on disk.

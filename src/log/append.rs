@@ -130,6 +130,7 @@ impl Log {
             && self.reaches(header);
         fits.then(|| {
             let plan = self.store(now, &info, header.base_offset, header.leader_epoch);
+            self.unchecked.note(header);
             if has(Defect::FollowersForgetProducers) {
                 return (plan, None);
             }

@@ -1,7 +1,9 @@
 //! The facts about a validated batch that the log needs.
 
 use crate::base::{ProducerEpoch, ProducerId, TimestampMs};
-use crate::protocol::records::{BatchHeader, NO_SEQUENCE, ValidBatch, increment_sequence};
+use crate::protocol::records::{
+    BatchHeader, BatchView, NO_SEQUENCE, ValidBatch, increment_sequence,
+};
 
 /// The fields of a valid batch's header that the log uses.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -13,7 +15,7 @@ pub struct BatchInfo {
     pub record_count: i32,
     /// The first record's timestamp.
     pub base_timestamp: TimestampMs,
-    /// The largest timestamp, as stored.
+    /// The largest timestamp, as far as it is known.
     pub max_timestamp: TimestampMs,
     /// The idempotent producer, or [`ProducerId::NONE`].
     pub producer_id: ProducerId,
@@ -50,13 +52,24 @@ impl From<&BatchHeader> for BatchInfo {
             last_offset_delta: header.last_offset_delta,
             record_count: header.record_count,
             base_timestamp: header.base_timestamp,
-            max_timestamp: header.max_timestamp,
+            max_timestamp: header.latest_timestamp(),
             producer_id: header.producer_id,
             producer_epoch: header.producer_epoch,
             base_sequence: header.base_sequence,
             transactional: header.attributes.is_transactional(),
             control: header.attributes.is_control(),
         }
+    }
+}
+
+impl From<&BatchView<'_>> for BatchInfo {
+    /// From a stored batch. It is decompressed if its header is implausible, so this is not for a shard's core.
+    fn from(batch: &BatchView<'_>) -> Self {
+        let mut info = BatchInfo::from(batch.header());
+        if !batch.header().is_plausible() {
+            (info.max_timestamp, _) = batch.latest_timestamp();
+        }
+        info
     }
 }
 

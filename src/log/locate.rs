@@ -293,7 +293,9 @@ fn find_timestamp(
     let mut scan = Scan::new(file, extent);
     let (mut promised, mut left) = (None, bytes_max);
     while let Some(batch) = scan.next()? {
-        if batch.header.max_timestamp >= target && batch.header.last_offset() >= start {
+        let latest = batch.header.latest_timestamp();
+        let lacks_maximum = latest != batch.header.max_timestamp;
+        if (latest >= target || lacks_maximum) && batch.header.last_offset() >= start {
             promised.get_or_insert_with(|| promised_by(&batch.header, start));
             let wanted = |found: &RecordAt| found.timestamp >= target && found.offset >= start;
             match scan.first_record(&batch, &mut left, wanted) {
@@ -316,7 +318,7 @@ fn find_timestamp(
 fn promised_by(header: &BatchHeader, start: Offset) -> RecordAt {
     RecordAt {
         offset: header.base_offset.max(start),
-        timestamp: header.max_timestamp,
+        timestamp: header.latest_timestamp(),
         leader_epoch: known(header.leader_epoch),
     }
 }

@@ -15,6 +15,7 @@ mod append;
 mod batch;
 pub mod compaction;
 mod config;
+mod dating;
 pub mod files;
 pub mod index;
 mod inherited;
@@ -39,6 +40,7 @@ pub mod write_plan;
 pub use append::{Append, AppendError, AppendPlan, Duplicate};
 pub use batch::BatchInfo;
 pub use config::{Durability, LogConfig};
+pub use dating::Dating;
 pub use joining::{JoiningProducer, Ticket};
 pub use leader_epochs::{EpochEnd, EpochEntry, LeaderEpochs};
 pub use producer_snapshot::{SnapshotError, fuzz_producer_snapshot};
@@ -64,6 +66,7 @@ pub struct Log {
     epochs: LeaderEpochs,
     producers: Producers,
     inherited: inherited::Inherited,
+    unchecked: dating::Unchecked,
 }
 
 /// The state of a log after recovery.
@@ -108,6 +111,7 @@ impl Log {
             epochs: LeaderEpochs::default(),
             producers: Producers::default(),
             inherited: Default::default(),
+            unchecked: dating::Unchecked::below(base_offset),
         }
     }
 
@@ -123,6 +127,7 @@ impl Log {
             epochs: found.epochs,
             producers: found.producers,
             inherited: Default::default(),
+            unchecked: dating::Unchecked::below(found.log_end_offset),
         };
         log.check_order()?;
         if log.log_start_offset > log.log_end_offset {

@@ -133,7 +133,7 @@ pub fn recover(
         segment.push(
             config,
             modified,
-            &BatchInfo::from(header),
+            &BatchInfo::from(&batch),
             header.last_offset(),
         );
         on_batch(position, &batch);

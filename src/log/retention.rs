@@ -76,8 +76,10 @@ impl Log {
         let Some(keep_ms) = self.config.retention_ms else {
             return;
         };
-        let old = |segment: &Segment, _| {
-            now.wall.0.saturating_sub(segment.largest_timestamp().0) > keep_ms
+        let (unchecked, end) = (self.unchecked, self.log_end_offset);
+        let old = |segment: &Segment, next: Option<Offset>| {
+            let time = unchecked.time_of(segment, next.unwrap_or(end));
+            now.wall.0.saturating_sub(time.0) > keep_ms
         };
         self.delete_oldest(now, written, DeleteReason::Time, old, done);
     }
@@ -118,7 +120,7 @@ impl Log {
     }
 
     /// The base offset of the segment after the one at `index`.
-    fn base_after(&self, index: usize) -> Option<Offset> {
+    pub(super) fn base_after(&self, index: usize) -> Option<Offset> {
         match self.closed.get(index + 1) {
             Some(next) => Some(next.base_offset),
             None if index < self.closed.len() => Some(self.active.segment.base_offset),

@@ -121,7 +121,7 @@ pub fn remaining_part(
     let extent = |from| Extent { from, end };
     if position > 0 {
         let first = Scan::new(file, extent(0)).next()?;
-        kept.segment.first_timestamp = first.map(|batch| batch.header.max_timestamp);
+        kept.segment.first_timestamp = first.map(|batch| batch.header.latest_timestamp());
     }
     let mut scan = Scan::new(file, extent(u64::from(position)));
     // Damage may follow the target.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::log::write_plan::{ReserveOp, SealOp, SyncOp, WriteOp};
-use crate::log::{SealedSegment, SegmentToDelete, Truncation};
+use crate::log::{Dating, SealedSegment, SegmentToDelete, Truncation};
 use crate::protocol::ErrorCode;
 
 /// One thing to do. The driver reports the end of an I/O operation to the `on_` function of the same name.
@@ -19,6 +19,8 @@ pub enum Effect {
     Seal(Box<Seal>),
     /// Delete a segment's files after `file.delete.delay.ms`. Its completion is not reported.
     Delete(SegmentToDelete),
+    /// Read the timestamps of a segment's records, because retention waits for them.
+    Date(Box<Dating>),
     /// Remove the end of the log, from the files and from memory.
     Truncate(Box<Truncate>),
     /// Write the leader epoch checkpoint. Its completion is not reported.

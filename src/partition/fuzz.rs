@@ -244,7 +244,7 @@ impl World {
                 Effect::Wake { token } => self.woken(token),
                 Effect::Delete(deleted) => self.disk.delete(deleted.segment),
                 Effect::Truncate(truncate) => self.truncation = Some(truncate.op),
-                Effect::WriteEpochs => {}
+                Effect::WriteEpochs | Effect::Date(_) => {}
                 Effect::Write(op) => self.disk.start_write(op),
                 Effect::Sync(op) => self.disk.start_sync(op),
                 Effect::Seal(seal) => {

@@ -88,6 +88,9 @@ impl Partition {
         let written = self.role.committed(self.writes.written_offset());
         let bound = written.map_or(self.high_watermark, |end| end.max(self.high_watermark));
         let Retention { roll, deleted } = self.log.retention(now, bound);
+        if let Some(dating) = self.log.begin_dating(now, bound) {
+            out.push(Effect::Date(Box::new(dating)));
+        }
         let start = self.log.log_start_offset();
         if start > self.high_watermark {
             (self.high_watermark, self.high_watermark_place) = (start, Some((start, 0)));

@@ -3,7 +3,7 @@
 use super::Partition;
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, Offset, ProducerId, TimestampMs};
-use crate::log::{EpochEnd, ReadStep, ScanFrom, SparseIndex, TimeSearch};
+use crate::log::{Dating, EpochEnd, ReadStep, ScanFrom, SparseIndex, TimeSearch};
 use crate::protocol::ErrorCode;
 use crate::replication::divergence;
 
@@ -91,6 +91,11 @@ impl Partition {
         self.log
             .lookup_max_timestamp()
             .map(|search| self.placed(search))
+    }
+
+    /// Takes the result of [`Effect::Date`](super::Effect::Date).
+    pub fn on_dated(&mut self, result: Dating) {
+        self.log.dated(result);
     }
 
     fn placed(&self, search: TimeSearch) -> TimeSearch {

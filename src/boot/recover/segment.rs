@@ -138,7 +138,7 @@ impl Opened {
         let mut bytes = [0; HEADER_BYTES];
         let read = self.file.read_at(&mut bytes, 0).ok()?;
         let header = BatchHeader::parse(bytes.get(..read)?).ok()?;
-        Some(header.max_timestamp)
+        Some(header.latest_timestamp())
     }
 }
 

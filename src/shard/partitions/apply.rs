@@ -25,6 +25,8 @@ use crate::shard::partitions::files::{
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::timer::sleep;
 
+mod dating;
+
 /// The pause before the next attempt, if the disk is full or no descriptor is free.
 pub const SPACE_RETRY: Duration = Duration::from_secs(1);
 
@@ -69,6 +71,7 @@ impl Partitions {
                 Effect::Sync(op) => self.sync(hosted, op),
                 Effect::Seal(seal) => self.seal(hosted, *seal),
                 Effect::Delete(segment) => self.delete(hosted, segment),
+                Effect::Date(dating) => self.date(hosted, *dating),
                 Effect::Truncate(truncate) => self.truncate(hosted, *truncate),
                 Effect::WriteEpochs => self.write_epochs(hosted),
                 Effect::Ack { token, result } => self.acks.ready(token, result),
