@@ -1,8 +1,8 @@
 //! Page-aligned memory that mirrors a range of a file. One writer writes it once, and any thread may read it.
 //!
 //! A chunk has one `ChunkWriter`, which only appends. Bytes before its position never change again. So a [`ChunkSlice`]
-//! is plain shared memory on any thread, for as long as it is held. Freed chunks return to a bounded pool, which saves
-//! the kernel from zeroing new pages.
+//! is plain shared memory on any thread and for a write, for as long as it is held. Freed chunks return to a bounded
+//! pool, which saves the kernel from zeroing new pages.
 
 use std::alloc::{Layout, alloc, dealloc, handle_alloc_error};
 use std::fmt;
@@ -126,7 +126,6 @@ impl ChunkPool {
         ChunkWriter {
             chunk: Arc::new(chunk),
             end: 0,
-            defined: 0,
         }
     }
 
@@ -212,8 +211,6 @@ pub(crate) struct ChunkWriter {
     chunk: Arc<Chunk>,
     /// The end of the appended bytes. Bytes below it never change.
     end: usize,
-    /// The end of the initialised bytes: the appended ones, and zeros up to the end of their last page.
-    defined: usize,
 }
 
 impl ChunkWriter {
@@ -240,19 +237,7 @@ impl ChunkWriter {
             std::ptr::copy_nonoverlapping(bytes.as_ptr(), to, len);
         }
         self.end = end;
-        self.define_page();
         len
-    }
-
-    /// Zeroes the rest of the last page once, so that whole pages can be written to the file.
-    fn define_page(&mut self) {
-        let page_end = page_up(self.end);
-        if page_end <= self.defined {
-            return;
-        }
-        // SAFETY: `end <= page_end <= capacity` (a capacity is whole pages), behind every reader.
-        unsafe { std::ptr::write_bytes(self.chunk.start().add(self.end), 0, page_end - self.end) };
-        self.defined = page_end;
     }
 
     /// The appended bytes `from..to`.
@@ -265,19 +250,20 @@ impl ChunkWriter {
         }
     }
 
-    /// The whole pages `from..to`, the last one padded with zeros.
-    pub(crate) fn pages(&self, from: usize, to: usize) -> WritePiece {
-        assert!(
-            from <= to && to <= self.defined,
-            "{from}..{to} of {}",
-            self.defined
-        );
+    /// The pages `from..to`, the last one padded with zeros. If that one is not full, it is a copy, because appends go
+    /// on during the write. btrfs computes a page's checksum before the disk reads it, and a change makes it unreadable.
+    pub(crate) fn pages(&self, from: usize, to: usize) -> impl Iterator<Item = WritePiece> + use<> {
         assert!(from.is_multiple_of(PAGE) && to.is_multiple_of(PAGE));
-        WritePiece {
-            chunk: self.chunk.clone(),
-            from,
-            to,
-        }
+        assert!(to <= page_up(self.end), "{from}..{to} of {}", self.end);
+        let full = to.min(self.end - self.end % PAGE).max(from);
+        let shared = (from < full).then(|| self.slice(from, full));
+        let copied = (full < to).then(|| {
+            let mut page = self.chunk.home.take(ChunkClass::SMALLEST);
+            page.append(&self.slice(full, self.end));
+            page.append(&[0; PAGE]);
+            page.slice(0, PAGE)
+        });
+        shared.into_iter().chain(copied).map(WritePiece)
     }
 }
 
@@ -332,25 +318,18 @@ impl fmt::Debug for ChunkSlice {
     }
 }
 
-/// Whole pages that are being written to a file. It gives no access to the bytes, because the writer may append into
-/// the padding of the last page while the kernel reads it. The next write repeats that page before its new bytes count
-/// as written.
+/// Whole pages that are being written to a file. They never change.
 #[derive(Clone)]
-pub struct WritePiece {
-    chunk: Arc<Chunk>,
-    from: usize,
-    to: usize,
-}
+pub struct WritePiece(ChunkSlice);
 
 impl WritePiece {
     pub(super) fn start(&self) -> *const u8 {
-        // SAFETY: `from` lies inside the allocation.
-        unsafe { self.chunk.start().add(self.from) }
+        self.0.as_ptr()
     }
 
     /// Bytes in the piece, a whole number of pages.
     pub fn len_bytes(&self) -> usize {
-        self.to - self.from
+        self.0.len()
     }
 }
 

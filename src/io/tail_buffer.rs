@@ -125,8 +125,8 @@ impl TailBuffer {
         self.chunks.back().map_or(0, |last| last.writer.capacity())
     }
 
-    /// The whole pages of `from..to` for a write at position `from`; the last page is padded with zeros. `None` if
-    /// `from` is no longer in memory.
+    /// The whole pages of `from..to` for a write at position `from`; the last page is padded with zeros. Nothing that
+    /// happens to the tail later changes them. `None` if `from` is no longer in memory.
     ///
     /// # Panics
     /// If a bound is not a whole number of pages, or `to` is after the page of [`Self::end`].
@@ -136,7 +136,7 @@ impl TailBuffer {
         if from < self.start() {
             return None;
         }
-        let pieces = self.overlapping(from, to).map(|chunk| {
+        let pieces = self.overlapping(from, to).flat_map(|chunk| {
             let (begin, finish) = (chunk.place(from), chunk.place(to));
             chunk.writer.pages(begin, finish)
         });

@@ -13,13 +13,40 @@ fn read(tail: &TailBuffer, from: u64, to: u64) -> Option<Vec<u8>> {
 
 /// The bytes that a write of the pages would put on disk.
 fn written(tail: &TailBuffer, from: u64, to: u64) -> Option<Vec<u8>> {
+    Some(bytes_of(&tail.pages(from, to)?))
+}
+
+/// The bytes that the kernel would read now.
+fn bytes_of(pieces: &[WritePiece]) -> Vec<u8> {
     let mut out = Vec::new();
-    for piece in tail.pages(from, to)? {
-        // SAFETY: no append runs at the same time, and the whole piece is initialised.
+    for piece in pieces {
+        // SAFETY: the piece keeps its memory, and all of it is initialised.
         let bytes = unsafe { std::slice::from_raw_parts(piece.start(), piece.len_bytes()) };
         out.extend_from_slice(bytes);
     }
-    Some(out)
+    out
+}
+
+#[test]
+fn the_bytes_of_a_write_in_flight_never_change() {
+    for len in [1, 100, PAGE, PAGE + 1, 3 * PAGE - 1, 200_000] {
+        let pool = ChunkPool::new(0);
+        let mut tail = TailBuffer::empty(&pool);
+        let mut expected = bytes_at(0, len);
+        tail.append(&[&expected]);
+        expected.resize(len.next_multiple_of(PAGE), 0);
+        let in_flight = tail.pages(0, expected.len() as u64).unwrap();
+        tail.append(&[&[0xee; 10_000]]);
+        assert!(bytes_of(&in_flight) == expected, "{len}: after an append");
+        tail.release_below(tail.end());
+        tail.shrink_to_tail_page();
+        // A truncation begins a new tail, which reuses the memory that is free.
+        tail = TailBuffer::resume(&pool, 1, &[0xdd]);
+        tail.append(&[&vec![0xcc; len]]);
+        assert!(bytes_of(&in_flight) == expected, "{len}: after reuse");
+        drop((tail, in_flight));
+        assert_eq!(pool.held_bytes(), 0);
+    }
 }
 
 #[test]
