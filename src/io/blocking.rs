@@ -31,6 +31,7 @@ struct Pools {
     background: Rc<Pool>,
     logins: Rc<Pool>,
     visits: Rc<Pool>,
+    names: Rc<Pool>,
 }
 
 type Job = Box<dyn FnOnce() + Send>;
@@ -68,6 +69,7 @@ pub(super) fn start(name: &str, spawn: Spawn) -> io::Result<()> {
         background: start_pool(&format!("{name}-back"), 1, work_last, spawn)?,
         logins: start_pool(&format!("{name}-auth"), 1, work, spawn)?,
         visits: start_pool(&format!("{name}-peer"), 1, work, spawn)?,
+        names: start_pool(&format!("{name}-dns"), 2, work, spawn)?,
     };
     POOLS.set(Some(Rc::new(pools)));
     Ok(())
@@ -165,7 +167,8 @@ impl Pool {
     }
 }
 
-/// Runs `job`, which the log needs, on one of the shard's blocking threads, and returns its result.
+/// Runs `job`, which the log needs, on one of the shard's blocking threads, and returns its result. It must wait for
+/// nothing but the disk.
 ///
 /// At most [`BLOCKING_JOBS_MAX`] jobs of a kind run at a time; others wait. A job still runs if its caller is dropped.
 /// If a job panics, only its caller gets an error.
@@ -223,13 +226,23 @@ where
     run_on(|pools| &pools.logins, job).await
 }
 
-/// Like [`run`], for a step of a login at another node. It may wait for a third server, which must not hold up other work.
+/// Like [`run`], for the node's own credentials: a step of a login at another node, or loading a keystore. It may wait for
+/// a third server or derive keys for seconds, which must not hold up other work.
 pub async fn visit<F, R>(job: F) -> io::Result<R>
 where
     F: FnOnce() -> io::Result<R> + Send + 'static,
     R: Send + 'static,
 {
     run_on(|pools| &pools.visits, job).await
+}
+
+/// Like [`run`], for a job that looks up host names. A name server may be silent for many seconds.
+pub async fn look_up<F, R>(job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    run_on(|pools| &pools.names, job).await
 }
 
 /// Like [`run`], for a step of a TLS handshake. It fails if too many are queued. A thousand strangers that wait for a turn

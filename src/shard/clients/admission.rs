@@ -42,7 +42,7 @@ impl Admission {
             return;
         }
         let names = hosts.clone();
-        if let Ok(found) = blocking::read(move || Ok(addresses(&names))).await {
+        if let Ok(found) = blocking::look_up(move || Ok(addresses(&names))).await {
             self.looked_up.replace((hosts, found));
         }
     }

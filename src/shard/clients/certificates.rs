@@ -104,7 +104,7 @@ pub async fn run_reload(shard: Rc<Shard>) {
         );
         // Every core reads the files, but one line in the log is enough.
         let logs = shard.id.index() == 0;
-        if let Ok(after) = blocking::run(move || Ok(reload(before, &config, logs))).await {
+        if let Ok(after) = blocking::visit(move || Ok(reload(before, &config, logs))).await {
             certificates.replace(after);
         }
     }

@@ -78,7 +78,7 @@ impl Link {
             None => Channel::Plain(socket),
             Some(tls) => {
                 let host = endpoint.host.clone();
-                let session = blocking::run(move || client_session(&tls, &host)).await?;
+                let session = blocking::visit(move || client_session(&tls, &host)).await?;
                 within(PEER_CONNECT_MS_MAX, Channel::to_server(socket, session)).await?
             }
         };
