@@ -99,10 +99,7 @@ impl Partition {
             self.rolled(*roll);
         }
         if !deleted.is_empty() {
-            let first = self.log.first_base();
-            self.transactions
-                .aborted
-                .retain(|it| it.last_offset >= first);
+            self.transactions.forget_deleted(&self.log);
         }
         for segment in deleted {
             if self.writes.is_unsealed(segment.segment) {
