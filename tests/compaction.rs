@@ -245,6 +245,33 @@ fn a_damaged_segment_stops_only_the_compaction_of_its_own_log() {
     broker.assert_alive();
 }
 
+/// The scrubber would need weeks for both.
+#[test]
+fn a_failed_read_has_its_place_checked_until_it_is_intact_again() {
+    const CORRUPT_MESSAGE: i16 = 2;
+    let mut broker = Broker::start(Options::default());
+    if broker.kind() == Kind::Kafka {
+        return;
+    }
+    let mut connection = Connection::open(broker.address());
+    connection.create_topic("t", 1, &[]);
+    fill(&mut connection, "t", now_ms());
+    broker.terminate("TERM");
+    broker.restart();
+    let mut connection = Connection::open(broker.address());
+    let active = File::options().write(true).open(&logs(&broker, "t")[0]);
+    let active = active.expect("a file of the broker's");
+    let request = common::wire::fetch_request("t", 0, 0, 1);
+    // The format of the first batch.
+    for (magic, expected) in [(90, CORRUPT_MESSAGE), (2, 0)] {
+        active.write_all_at(&[magic], 16).expect("writable");
+        wait_for("the check", LIMIT, || {
+            let response = connection.call(11, &request);
+            (response.responses[0].partitions[0].error_code == expected).then_some(())
+        });
+    }
+}
+
 #[test]
 fn a_missing_segment_is_not_skipped_in_silence() {
     const CORRUPT_MESSAGE: i16 = 2;

@@ -53,7 +53,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} cannot be compacted"
-          description: A segment is damaged, so the logs keep growing. Repair the file that the log names, then restart the broker.
+          description: A segment is damaged, so the logs keep growing. A cluster repairs it. On one node, restore the file that the log names, with the broker stopped.
 
       - alert: RinglogGroupsUnavailable
         expr: sum without (shard) (ringlog_unreadable_coordinators) > 0

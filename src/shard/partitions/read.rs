@@ -313,7 +313,13 @@ async fn read_pieces(
         };
         let rest_after = |end| Rest::after(&hosted.state.borrow(), at, end, bound.isolation);
         let damages = hosted.damages.get();
-        let step = around(&damages, at, step).map_err(|Damaged| ErrorCode::CorruptMessage)?;
+        let step = around(&damages, at, step).map_err(|Damaged| {
+            // The disk may have failed only for a while.
+            let starts = damages.iter().map(|damage| damage.from.offset);
+            let start = starts.filter(|start| *start <= at).max();
+            partitions.suspect(hosted, start.unwrap_or(at), 0);
+            ErrorCode::CorruptMessage
+        })?;
         let failed = move |error: io::Error| {
             partitions.suspect(hosted, at, bound.max_bytes.into());
             hosted.read_failed(&error)

@@ -90,13 +90,19 @@ async fn acquire_one(
         return Ok(part);
     }
     let batches = pieces::batches(&read.pieces, end.plus(budget.wish.records_max)).await;
-    let batches = batches.map_err(|error| hosted.read_failed(&error))?;
+    let failed = |error| {
+        shard
+            .partitions
+            .suspect(hosted, from, read.record_bytes as u64);
+        hosted.read_failed(&error)
+    };
+    let batches = batches.map_err(failed)?;
     let (rules, mut delays) = (&settings.rules, None);
     if rules.has_delays() {
         let unseen = served.with(|state| state.first_unseen(from));
         let (unseen, now) = (unseen.unwrap_or(from), shard.now().wall);
         let found = delays::find((&read.pieces, &batches), unseen, now, rules).await;
-        delays = found.map_err(|error| hosted.read_failed(&error))?;
+        delays = found.map_err(failed)?;
     }
     // A compaction may have removed aborted transactions of these batches from the log's list.
     if hosted.changes() != changes || !served.has(&job.member) {
