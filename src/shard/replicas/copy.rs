@@ -77,16 +77,27 @@ impl Hosted {
         }
         let now = partitions.now();
         let retention_ms = self.topic.borrow().config.delete_retention_ms;
-        // A copy from the start has old records and gaps, too. It goes on however long it takes, or it might never end.
-        let pause_ms = retention_ms.max(config.replica_lag_ms_max);
-        let last = self.repair.copying_whole.get();
-        let is_whole = log.log_start_offset() == log.log_end_offset()
-            || last.is_some_and(|last| now.mono <= last.plus_ms(pause_ms));
-        self.repair.copying_whole.set(is_whole.then_some(now.mono));
+        if log.log_start_offset() == log.log_end_offset() {
+            self.repair.copying_whole.set(Some(now.mono));
+        }
         let kept_since = TimestampMs(now.wall.0.saturating_sub(retention_ms));
-        !is_whole
+        !self.continue_whole_copy(partitions)
             && log.may_miss_deletions(fetched.records, fetched.high_watermark, kept_since)
             && partitions.image().names_directories()
+    }
+
+    /// Notes that a copy from the start is not interrupted: the leader answers, or the copy waits for a quota or for its turn. Such
+    /// a copy has old records and gaps, too. It goes on however long it takes, or it might never end. False if there is none.
+    pub(super) fn continue_whole_copy(&self, partitions: &Partitions) -> bool {
+        let Some(last) = self.repair.copying_whole.get() else {
+            return false;
+        };
+        let retention_ms = self.topic.borrow().config.delete_retention_ms;
+        let pause_ms = retention_ms.max(self.state.borrow().log().config().replica_lag_ms_max);
+        let now = partitions.now().mono;
+        let goes_on = now <= last.plus_ms(pause_ms);
+        self.repair.copying_whole.set(goes_on.then_some(now));
+        goes_on
     }
 
     fn copy_batch(

@@ -155,7 +155,11 @@ impl Leader {
                 && !it.hosted.is_resting.get()
                 && (failed.is_empty() || !failed.contains(&it.hosted.log_dir().id));
             drop(state);
-            is_ready && !partitions.is_held_up(&it.hosted, Copies::FromLeaders, me)
+            if is_ready && partitions.is_held_up(&it.hosted, Copies::FromLeaders, me) {
+                it.hosted.continue_whole_copy(partitions);
+                return false;
+            }
+            is_ready
         });
         ready.map(|(_, it)| it.asked()).collect()
     }
@@ -242,6 +246,7 @@ impl Leader {
         for asked in asked {
             let key = (asked.id.topic, asked.id.partition.get());
             let Some(data) = results.get(&key) else {
+                asked.hosted.continue_whole_copy(partitions);
                 continue;
             };
             if !asked.is_current() {
