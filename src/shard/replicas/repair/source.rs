@@ -25,6 +25,7 @@ use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::open_files::segment_path;
 use crate::shard::replicas::fetcher::{follower_request, wanted_from};
 use crate::shard::replicas::link::{Answer, Link};
+use crate::shard::replicas::offsets::{LATEST, leaders_offsets};
 use crate::shard::timer::sleep;
 
 /// The leader's log, as a replica reads it for a repair.
@@ -101,7 +102,13 @@ impl Source<'_> {
         offsets: Range<Offset>,
         mut take: impl FnMut(&BatchView<'_>),
     ) -> io::Result<()> {
-        let (mut at, mut end, mut stuck) = (offsets.start, offsets.end, None);
+        // After an unclean election, the leader's log may end earlier. It would answer like a leader with a quota, for ever.
+        let (image, id) = (self.partitions.image(), self.hosted.id);
+        let ends = leaders_offsets(&image, &mut self.link, &[(id, self.epoch)], LATEST).await?;
+        let mut end = ends
+            .get(&id)
+            .map_or(offsets.end, |end| offsets.end.min(*end));
+        let (mut at, mut stuck) = (offsets.start, None);
         while at < end {
             let answer = self.fetch(at).await?;
             let response: FetchResponse<'_> = answer.read()?;
