@@ -10,7 +10,7 @@ use super::checkpoints::{Checkpoints, PartitionCheckpoint};
 use super::turns::{Inflows, Turns};
 use crate::base::{ShardId, TopicId, TopicPartition};
 use crate::log::files::{LOG_START_OFFSETS, future_directory};
-use crate::metadata::{ClusterImage, INCOMPLETE, is_named};
+use crate::metadata::{ClusterImage, INCOMPLETE, LOST, is_named};
 
 /// A data directory with its checkpoint files.
 #[derive(Debug)]
@@ -113,6 +113,7 @@ pub struct LogDirs {
     pub compactions: Turns,
     pub inflows: Inflows,
     incomplete: Mutex<BTreeSet<TopicPartition>>,
+    withheld: Mutex<BTreeSet<TopicPartition>>,
     /// The shards that have reported their partitions in this round of checkpoints.
     round: Mutex<BTreeSet<ShardId>>,
 }
@@ -125,6 +126,7 @@ impl LogDirs {
             compactions: Turns::default(),
             inflows: Inflows::default(),
             incomplete: Mutex::default(),
+            withheld: Mutex::default(),
             round: Mutex::default(),
         }
     }
@@ -146,16 +148,29 @@ impl LogDirs {
             .unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// The replicas that began without one of their segments, and leave the election to an intact one. Their files show that at
+    /// each start, so the cluster need not remember it.
+    pub(crate) fn withheld(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
+        self.withheld.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// True if a replica must not report its real directory yet.
+    pub(crate) fn must_not_lead(&self, id: &TopicPartition) -> bool {
+        self.incomplete().contains(id) || self.withheld().contains(id)
+    }
+
     /// True once the controller knows all replicas that it must not elect. The shards report them. Until then, only the old
     /// checkpoints show that these replicas had records, so they must not be replaced.
     pub fn are_losses_reported(&self, image: &ClusterImage) -> bool {
         let (incomplete, me) = (self.incomplete(), image.settings().node_id);
-        let partitions = incomplete
-            .iter()
-            .filter_map(|id| image.partition(id.topic, id.partition));
-        partitions
-            .filter_map(|info| info.reported_directory(me))
-            .all(|directory| directory == INCOMPLETE)
+        let reported = |id: &TopicPartition| {
+            let info = image.partition(id.topic, id.partition)?;
+            info.reported_directory(me)
+        };
+        let is_aside = |directory| matches!(directory, LOST | INCOMPLETE);
+        let mut marks = incomplete.iter().filter_map(reported);
+        marks.all(|directory| directory == INCOMPLETE)
+            && self.withheld().iter().filter_map(reported).all(is_aside)
     }
 
     /// The directory with this id. Old metadata logs do not name directories. Their partitions are in the first one.

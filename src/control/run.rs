@@ -525,7 +525,10 @@ impl Control {
             _ => image.replicas_by_directory(image.topics(), None),
         };
         for (directory, mut replicas) in replicas {
-            replicas.retain(|id| !self.log_dirs.incomplete().contains(id));
+            replicas.retain(|id| !self.log_dirs.must_not_lead(id));
+            member.assign(directory, replicas.clone());
+            // The controller decides on a leader with the directories from before a report.
+            replicas.retain(|id| image.is_aside(*id));
             member.assign(directory, replicas);
         }
     }

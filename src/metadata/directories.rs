@@ -4,7 +4,8 @@ use std::collections::HashMap;
 
 use super::image::ClusterImage;
 use super::partition_record::moved;
-use crate::base::{PartitionIndex, TopicId, TopicPartition};
+use super::topic::PartitionInfo;
+use crate::base::{NodeId, PartitionIndex, TopicId, TopicPartition};
 use crate::kraft::Record;
 use crate::protocol::messages::metadata_records::BrokerRegistrationChangeRecord;
 
@@ -89,6 +90,12 @@ impl ClusterImage {
         self.metadata_version() >= NAMED_SINCE
     }
 
+    /// True if the replica of this node has reported that it must not be elected.
+    pub(crate) fn is_aside(&self, id: TopicPartition) -> bool {
+        let info = self.partition(id.topic, id.partition);
+        info.is_some_and(|info| info.is_aside(self.settings().node_id))
+    }
+
     /// The partitions without files whose data directory does not belong to this node.
     pub fn lost(&self, places: &Places) -> Vec<String> {
         let me = self.settings().node_id;
@@ -107,6 +114,20 @@ impl ClusterImage {
             }
         }
         lost
+    }
+}
+
+impl PartitionInfo {
+    /// True if a replica has reported that it must not be elected.
+    pub(crate) fn is_aside(&self, node: NodeId) -> bool {
+        matches!(self.reported_directory(node), Some(LOST | INCOMPLETE))
+    }
+
+    /// True if a replica on another node has all committed records, and has not stepped aside. That node may be down.
+    pub(crate) fn may_another_lead(&self, me: NodeId) -> bool {
+        let eligible = self.standing.iter().flat_map(|it| &it.eligible);
+        let mut all = eligible.map(|node| NodeId(*node)).chain(self.isr.clone());
+        all.any(|node| node != me && !self.is_aside(node))
     }
 }
 

@@ -40,7 +40,7 @@ fn replicas_return_with_the_records_of_their_leader() {
     // Transactions need no coordinator then.
     let unverified = "transaction.partition.verification.enable=false\n";
     let cluster = Cluster::with_settings(&format!("{SETTINGS}{unverified}"));
-    let cases: [(&str, Case); 8] = [
+    let cases: [(&str, Case); 13] = [
         ("aborts", old_aborts_remove_no_committed_records),
         ("diverged", a_dead_transaction_does_not_stay_open),
         ("away", a_long_absence_brings_no_deleted_key_back),
@@ -53,6 +53,17 @@ fn replicas_return_with_the_records_of_their_leader() {
         }),
         ("active", a_leader_checks_what_its_follower_cannot_copy),
         ("both", two_damaged_replicas_repair_each_other),
+        ("restored", a_replica_leads_once_its_segment_is_restored),
+        ("unclean", a_repair_ends_at_the_end_of_the_leaders_log),
+        (
+            "accepted",
+            replicas_that_lack_the_same_segment_have_a_leader,
+        ),
+        (
+            "hopeless",
+            a_replica_that_is_aside_leads_if_no_other_one_can,
+        ),
+        ("slow", a_quota_does_not_interrupt_a_whole_copy),
     ];
     let only = std::env::var("REPAIRS_ONLY").unwrap_or_default();
     for (name, case) in cases.iter().filter(|(name, _)| name.contains(&only)) {
@@ -185,6 +196,101 @@ fn two_damaged_replicas_repair_each_other(topic: &Topic<'_>) {
     topic.wait_until_well();
 }
 
+/// The other replica, which could be elected, does not return.
+fn a_replica_leads_once_its_segment_is_restored(topic: &Topic<'_>) {
+    topic.create(&[("min.insync.replicas", "2")]);
+    (0..7).for_each(|key| topic.write(key, Some(LARGE)));
+    topic.stop(2);
+    topic.stop(1);
+    let backup = topic.cluster.home.path().join("backup");
+    std::fs::rename(topic.segment(1, 2), &backup).expect("a segment");
+    topic.start(1);
+    topic.stop(1);
+    std::fs::rename(&backup, topic.segment(1, 2)).expect("a backup");
+    topic.start(1);
+    assert_eq!(topic.keys(1).len(), 7);
+    topic.start(2);
+}
+
+/// Broker 2 is elected without the newest committed records, and gets no new ones.
+fn a_repair_ends_at_the_end_of_the_leaders_log(topic: &Topic<'_>) {
+    topic.create(&[("unclean.leader.election.enable", "true")]);
+    (0..7).for_each(|key| topic.write(key, Some(LARGE)));
+    topic.stop(2);
+    topic.write(7, Some(1));
+    topic.stop(1);
+    std::fs::remove_file(topic.segment(1, 2)).expect("a segment");
+    topic.start(2);
+    assert_eq!(topic.offset(LATEST), 7);
+    topic.start(1);
+    assert_eq!(topic.keys(1).len(), 7);
+    topic.wait_until_well();
+}
+
+/// The one that has tried to repair itself can lead, too, once the operator has accepted the loss.
+fn replicas_that_lack_the_same_segment_have_a_leader(topic: &Topic<'_>) {
+    topic.create(&[("min.insync.replicas", "2")]);
+    (0..7).for_each(|key| topic.write(key, Some(LARGE)));
+    for broker in [2, 1] {
+        topic.stop(broker);
+        std::fs::remove_file(topic.segment(broker, 0)).expect("a segment");
+    }
+    topic.start(1);
+    topic.start(2);
+    topic.wait_for_failed_repair(1);
+    topic.stop(1);
+    topic.stop(2);
+    for broker in [1, 2] {
+        for kind in ["index", "timeindex"] {
+            std::fs::remove_file(topic.segment(broker, 0).with_extension(kind)).expect("an index");
+        }
+    }
+    topic.start(1);
+    assert_eq!(topic.keys(1).len(), 5);
+    topic.start(2);
+    topic.wait_until_well();
+}
+
+/// Both replicas are damaged in the same place, so the follower's repair fails.
+fn a_replica_that_is_aside_leads_if_no_other_one_can(topic: &Topic<'_>) {
+    topic.create(&[("min.insync.replicas", "2")]);
+    (0..7).for_each(|key| topic.write(key, Some(LARGE)));
+    for broker in [2, 1] {
+        topic.stop(broker);
+        topic.damage(broker, 0, 16);
+    }
+    topic.start(1);
+    topic.start(2);
+    topic.wait_until_well();
+    assert_eq!(topic.read(2), None);
+    topic.wait_for_failed_repair(2);
+    topic.stop(1);
+    wait_for("the election", LIMIT, || {
+        (topic.state().leader_id.0 == 2).then_some(())
+    });
+    topic.start(1);
+}
+
+/// After each response, the quota holds the follower up for longer than `delete.retention.ms` and its time to lag. The
+/// settings stay, so this is the last case.
+fn a_quota_does_not_interrupt_a_whole_copy(topic: &Topic<'_>) {
+    topic.create(&COMPACTED);
+    topic.stop(2);
+    for key in [1, 0, 2, 0] {
+        topic.write(key, Some(LARGE));
+    }
+    topic.fill_until_compacted(1, 6);
+    let file = topic.cluster.home.path().join("broker-2/server.properties");
+    let settings = std::fs::read_to_string(&file).expect("the script wrote it");
+    std::fs::write(file, settings + "replica.lag.time.max.ms=1000\n").expect("writable");
+    let rate = "follower.replication.throttled.rate";
+    topic.leader().configure(4, "", rate, Some("150000"));
+    let name = "follower.replication.throttled.replicas";
+    topic.leader().configure(2, topic.name, name, Some("*"));
+    topic.start(2);
+    topic.wait_until_well();
+}
+
 /// A topic with one partition, whose keys are single bytes.
 struct Topic<'a> {
     cluster: &'a Cluster,
@@ -243,6 +349,17 @@ impl Topic<'_> {
         wait_for(&format!("both replicas of {}", self.name), LIMIT, || {
             let state = self.state();
             (state.isr_nodes.len() == 2 && state.offline_replicas.is_empty()).then_some(())
+        });
+    }
+
+    fn wait_for_failed_repair(&self, broker: i32) {
+        let log = format!("broker-{broker}/log");
+        let partition = format!("partition={}-0", self.name);
+        wait_for("a repair that fails", LIMIT, || {
+            let text = std::fs::read_to_string(self.cluster.home.path().join(&log)).ok()?;
+            let mut own = text.lines().filter(|line| line.contains(&partition));
+            own.any(|line| line.contains("cannot read intact records"))
+                .then_some(())
         });
     }
 

@@ -353,9 +353,8 @@ impl Recovery<'_> {
                 let mut state =
                     Partition::recovered(self.now, *log, job.leader_epoch, tail.reserved);
                 state.set_transactions(tail.transactions);
-                // If no other replica can lead, this one has to: it may have the only copy of the newest records.
-                if !tail.damages.is_empty() && self.may_another_lead(job) {
-                    self.note_incomplete(job);
+                if !tail.damages.is_empty() {
+                    self.withhold(job);
                 }
                 let partition = RecoveredPartition {
                     id: job.id,
@@ -408,15 +407,14 @@ impl Recovery<'_> {
         })
     }
 
-    /// True if a replica on another broker has all committed records.
-    fn may_another_lead(&self, job: &Job) -> bool {
-        let me = self.image.settings().node_id.get();
+    /// Keeps a replica without one of its segments from being elected. If no other replica can lead, this one has to: it may have
+    /// the only copy of the newest records.
+    fn withhold(&self, job: &Job) {
+        let me = self.image.settings().node_id;
         let info = self.image.partition(job.id.topic, job.id.partition);
-        info.is_some_and(|info| {
-            let eligible = info.standing.iter().flat_map(|it| &it.eligible).copied();
-            let in_sync = info.isr.iter().map(|node| node.get());
-            in_sync.chain(eligible).any(|node| node != me)
-        })
+        if info.is_some_and(|it| it.may_another_lead(me)) && self.image.names_directories() {
+            self.log_dirs.withheld().insert(job.id);
+        }
     }
 
     /// Keeps a replica from being elected before it has copied the records. `None` if the partition has no other replica.

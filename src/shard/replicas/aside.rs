@@ -7,6 +7,7 @@
 //!
 //! A replica that lacks records is incomplete: it has lost its files, or has removed damaged ones. It reports another directory
 //! that does not exist, which the cluster remembers across a restart. It returns when its copies have brought it into the ISR.
+//! Only a leader can end that state, so a damaged replica enters it as late as possible: just before it removes records.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -64,7 +65,11 @@ struct Watched {
     is_fit: bool,
     /// Its records are damaged or outdated.
     is_damaged: bool,
+    /// The leader has intact records for its repair, so it is about to remove its own.
+    is_proved: bool,
     is_incomplete: bool,
+    /// It began without one of its segments, while another replica could lead.
+    is_withheld: bool,
     /// Its log is online, and does not end at offset 0.
     has_records: bool,
     /// It was outside of the ISR when this broker started.
@@ -75,6 +80,9 @@ struct Watched {
 
 /// Decides what a replica does next. It never steps aside without another replica in sync, because it still serves readers.
 fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
+    if watched.is_withheld && !info.is_aside(me) {
+        return Step::Leave; // The start of the broker waits for this report.
+    }
     let is_marked = |node: &NodeId| info.reported_directory(*node) == Some(INCOMPLETE);
     let (follows, is_in_sync) = (info.is_led_by_another(me), info.isr.contains(&me));
     let may_repair = watched.is_damaged && watched.is_aside && follows && !is_in_sync;
@@ -95,12 +103,13 @@ fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
         // If no replica has more, nobody is left to copy from.
         let may_return = has_copied || info.replicas.iter().all(is_marked);
         return match (is_marked(&me), may_repair, may_return) {
-            (false, ..) => Step::Mark,
-            (true, true, _) => Step::Repair,
-            (true, false, true) => Step::Return,
-            (true, false, false) => Step::Wait,
+            (false, ..) if watched.is_incomplete || watched.is_proved => Step::Mark,
+            (_, true, _) => Step::Repair,
+            (_, false, true) => Step::Return,
+            (_, false, false) => Step::Wait,
         };
     }
+    let yields = watched.is_withheld && info.may_another_lead(me);
     let has_leader = info.leader.get() >= 0;
     let is_replaceable = has_leader && info.isr.iter().any(|node| *node != me);
     let counts = !watched.is_aside || is_in_sync;
@@ -108,7 +117,7 @@ fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
         (true, true) => Step::Return,
         (false, true) => Step::Forget,
         // The others have failed, too, and this one may have all committed records.
-        (true, false) if !has_leader => Step::Return,
+        (true, false) if !has_leader && !yields => Step::Return,
         (_, false) if !watched.is_resting => Step::Rest,
         (_, false) if is_replaceable && counts => Step::Leave,
         (_, false) => Step::Wait,
@@ -141,12 +150,16 @@ impl Partitions {
             let image = self.image();
             let info = image.partition(hosted.id.topic, hosted.id.partition);
             let me = image.settings().node_id;
+            let is_incomplete = self.log_dirs.incomplete().contains(&hosted.id);
+            let is_withheld = self.log_dirs.withheld().contains(&hosted.id);
             let watched = Watched {
                 is_resting: hosted.is_resting.get(),
                 is_aside: hosted.is_aside.get(),
                 is_fit,
                 is_damaged: hosted.redo().is_some(),
-                is_incomplete: self.log_dirs.incomplete().contains(&hosted.id),
+                is_proved: hosted.is_repair_proved(),
+                is_incomplete,
+                is_withheld,
                 has_records: has_records(&hosted),
                 was_outside: self.asides.outsiders.borrow().contains(&hosted.id),
                 is_refilling: hosted.is_refilling.get(),
@@ -174,6 +187,7 @@ impl Partitions {
                 Step::Forget => {
                     hosted.is_resting.set(false);
                     self.log_dirs.incomplete().remove(&hosted.id);
+                    self.log_dirs.withheld().remove(&hosted.id);
                     self.asides.watched.borrow_mut().remove(&hosted.id);
                     continue;
                 }
@@ -187,8 +201,9 @@ impl Partitions {
 /// Runs for as long as the shard does.
 pub async fn run_asides(shard: Rc<Shard>) {
     let asides = &shard.partitions.asides;
-    let incomplete = shard.partitions.log_dirs.incomplete().clone();
-    for hosted in incomplete.iter().filter_map(|id| shard.partitions.get(*id)) {
+    let mut lacking = shard.partitions.log_dirs.incomplete().clone();
+    lacking.extend(shard.partitions.log_dirs.withheld().iter());
+    for hosted in lacking.iter().filter_map(|id| shard.partitions.get(*id)) {
         let image = shard.image();
         let info = image.partition(hosted.id.topic, hosted.id.partition);
         if info.is_some_and(|it| !it.isr.contains(&image.settings().node_id)) {
@@ -213,7 +228,7 @@ pub async fn run_asides(shard: Rc<Shard>) {
 impl Shard {
     /// Reports to the controller where these replicas are. If it refuses, the next check does it again.
     async fn report_directory(&self, directory: TopicId, replicas: &[Rc<Hosted>]) {
-        let moved = MovedReplicas {
+        let moved = || MovedReplicas {
             partitions: replicas.iter().map(|hosted| hosted.id).collect(),
             directory,
         };
@@ -221,8 +236,12 @@ impl Shard {
             // The report may count even if it ends with an error, so they have to return in any case.
             replicas.iter().for_each(|hosted| hosted.is_aside.set(true));
         }
-        if self.ask_control(moved).await != Some(Ok(())) {
+        if self.ask_control(moved()).await != Some(Ok(())) {
             return;
+        }
+        if !matches!(directory, LOST | INCOMPLETE) {
+            // The controller decides on a leader with the directories from before a report. So only another one ends an outage.
+            let _ = self.ask_control(moved()).await;
         }
         let first = replicas.first().map(|hosted| hosted.name());
         let (partitions, first) = (replicas.len(), first.unwrap_or_default());
@@ -253,6 +272,7 @@ impl Partitions {
         hosted.repair.end();
         hosted.is_aside.set(false);
         hosted.is_resting.set(false);
+        self.log_dirs.withheld().remove(&hosted.id);
         let was_incomplete = self.log_dirs.incomplete().remove(&hosted.id);
         let image = self.image();
         let info = image.partition(hosted.id.topic, hosted.id.partition);
@@ -330,7 +350,9 @@ mod tests {
                 is_aside,
                 is_fit,
                 is_damaged: false,
+                is_proved: false,
                 is_incomplete: false,
+                is_withheld: false,
                 has_records: true,
                 was_outside: false,
                 is_refilling: false,
@@ -341,13 +363,55 @@ mod tests {
     }
 
     #[test]
+    fn a_replica_without_a_segment_yields_only_to_an_intact_one() {
+        const REAL: TopicId = TopicId([7; 16]);
+        let watched = Watched {
+            is_resting: true,
+            is_aside: true,
+            is_fit: false,
+            is_damaged: true,
+            is_proved: false,
+            is_incomplete: false,
+            is_withheld: true,
+            has_records: true,
+            was_outside: true,
+            is_refilling: false,
+        };
+        // The leader, and the reported directories. Without a leader, the first two replicas are eligible.
+        for (leader, directories, expected) in [
+            (-1, [REAL, REAL, REAL], Step::Leave),
+            (-1, [REAL, LOST, REAL], Step::Leave),
+            (2, [REAL, REAL, REAL], Step::Leave),
+            (-1, [LOST, REAL, REAL], Step::Wait),
+            (-1, [LOST, LOST, REAL], Step::Return),
+            (-1, [LOST, INCOMPLETE, REAL], Step::Return),
+            (2, [LOST, REAL, REAL], Step::Repair),
+        ] {
+            let standing = Standing {
+                eligible: if leader < 0 { vec![1, 2] } else { Vec::new() },
+                last_known_eligible: Vec::new(),
+                directories: directories.into(),
+            };
+            let info = PartitionInfo {
+                leader: NodeId(leader),
+                isr: Vec::from_iter((leader >= 0).then_some(NodeId(leader))),
+                standing: Some(Arc::new(standing)),
+                ..PartitionInfo::new(vec![NodeId(1), NodeId(2), NodeId(3)], TopicId::ZERO)
+            };
+            assert_eq!(next_step(&info, NodeId(1), watched), expected, "{info:?}");
+        }
+    }
+
+    #[test]
     fn a_replica_that_lacks_records_returns_only_with_them() {
         let empty = Watched {
             is_resting: false,
             is_aside: true,
             is_fit: true,
             is_damaged: false,
+            is_proved: false,
             is_incomplete: true,
+            is_withheld: false,
             has_records: false,
             was_outside: false,
             is_refilling: false,
@@ -371,6 +435,10 @@ mod tests {
             is_incomplete: false,
             ..copying
         };
+        let proved = Watched {
+            is_proved: true,
+            ..damaged
+        };
         let lacking = Watched {
             is_incomplete: true,
             ..damaged
@@ -385,8 +453,9 @@ mod tests {
         };
         // The leader, the ISR, which of the two replicas are marked, and the state of this one.
         for (leader, isr, marked, watched, expected) in [
-            (2, &[2][..], [false, false], damaged, Step::Mark),
-            (2, &[2], [true, false], damaged, Step::Repair),
+            (2, &[2][..], [false, false], damaged, Step::Repair),
+            (2, &[2], [false, false], proved, Step::Mark),
+            (2, &[2], [true, false], proved, Step::Repair),
             (-1, &[2], [true, false], damaged, Step::Return),
             (2, &[1, 2], [true, false], unaware, Step::Rest),
             (2, &[1, 2], [true, false], lacking, Step::Mark),

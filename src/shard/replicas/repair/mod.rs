@@ -29,7 +29,7 @@ use source::Source;
 pub struct Repair {
     /// The leader epoch in which its log was found outdated. The next leader may still have the deletions.
     outdated_in: Cell<Option<LeaderEpoch>>,
-    /// The time of the leader's last response, while a compacted log is copied from its start.
+    /// The time of the last progress or wait for a quota, while a compacted log is copied from its start.
     pub(super) copying_whole: Cell<Option<MonoMs>>,
     stage: Cell<Stage>,
 }
@@ -95,6 +95,12 @@ impl Hosted {
         }
     }
 
+    /// True if the leader has the records that a repair would copy again, so that its next step removes them here.
+    pub(super) fn is_repair_proved(&self) -> bool {
+        let wanted = (self.state.borrow().leader_epoch(), self.redo());
+        matches!(self.repair.stage.get(), Stage::Proved(epoch, redo) if (epoch, Some(redo)) == wanted)
+    }
+
     /// True if the damaged bytes can be replaced in their file. Appends write the last page again, from memory.
     fn can_patch(&self, damage: &Damage) -> bool {
         let written = self.written_end(damage.segment, u32::MAX);
@@ -119,7 +125,8 @@ impl Partitions {
         self.note_unfit(hosted);
     }
 
-    /// Takes the next step of a repair. The caller has just seen that the replica cannot be elected, and is not in the ISR.
+    /// Takes the next step of a repair. The caller has just seen that the replica is not in the ISR. Once the repair is
+    /// [proved](Hosted::is_repair_proved), the cluster must also know that the replica is incomplete.
     pub(super) async fn repair(self: &Rc<Self>, hosted: &Rc<Hosted>, leader: NodeId) {
         let (epoch, is_busy) = {
             let state = hosted.state.borrow();
@@ -132,7 +139,7 @@ impl Partitions {
         match hosted.repair.stage.get() {
             Stage::Reading => {}
             Stage::Failed(then, until) if then == epoch && self.now().mono < until => {}
-            Stage::Proved(then, proved) if (then, proved) == (epoch, redo) => {
+            _ if hosted.is_repair_proved() => {
                 hosted.repair.end();
                 self.log_dirs.incomplete().insert(hosted.id);
                 hosted.copy_again(self, redo).await;
