@@ -244,16 +244,10 @@ impl Loaded {
             .epoch
             .max(state.as_ref().map_or(self.epoch, |state| state.epoch));
         let settings = self.image.settings();
-        let earlier = state.map(|state| state.voters).unwrap_or_default();
-        let is_new = self.image.features().is_empty() && self.first.is_empty();
-        let settled: &[NodeId] = match settings.controllers.as_slice() {
-            // This node is the only controller of a new cluster, even if its settings were made for another one.
-            _ if is_new => &[],
-            [] => &earlier,
-            named => named,
-        };
+        // The settings name no other voter, but they may have been edited since the last election.
+        let settled = state.map(|state| state.voters).unwrap_or_default();
         let quorum = &self.replay.quorum;
-        let checked = quorum.check(settings.node_id, self.image.directory(), settled);
+        let checked = quorum.check(settings.node_id, self.image.directory(), &settled);
         checked.map_err(|why| MetadataLogError::Quorum {
             path: directory.to_owned(),
             why,
@@ -319,8 +313,7 @@ pub(super) fn check_synced(directory: &Path, end: Offset) -> Result<(), Metadata
 fn check_alone(image: &ClusterImage) -> Result<(), MetadataLogError> {
     let me = image.settings().node_id;
     for topic in image.topics() {
-        let tiered = topic.overrides.get("remote.storage.enable");
-        if tiered.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")) {
+        if topic.is_tiered() {
             let topic = topic.name.to_string();
             return Err(MetadataLogError::Tiered { topic });
         }

@@ -518,6 +518,21 @@ fn settings_that_name_only_this_controller_start_a_new_cluster_and_keep_it() {
     }
 }
 
+#[test]
+fn a_voter_of_a_larger_quorum_is_refused_whatever_its_settings_say() {
+    for has_led in [false, true] {
+        let root = tempfile::tempdir().unwrap();
+        let load = || MetadataLog::load(root.path(), only_voter(), NOW);
+        if has_led {
+            drop(load().unwrap().lead(NOW).unwrap());
+        }
+        let state = r#"{"leaderEpoch":1,"currentVoters":[{"voterId":1},{"voterId":2}]}"#;
+        fs::write(root.path().join("quorum-state"), state).unwrap();
+        let error = load().map(drop).unwrap_err().to_string();
+        assert!(error.contains("several controllers"), "{error}");
+    }
+}
+
 /// The empty image of a node whose settings name it as the only controller.
 fn only_voter() -> ClusterImage {
     let given = [("controller.quorum.voters", "1@a:9093")];
