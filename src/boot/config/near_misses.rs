@@ -5,6 +5,7 @@
 
 use super::Given;
 use crate::boot::environment::Variable;
+use crate::metadata::config::security_protocol;
 
 const OF_LISTENER: &str = "listener.name.";
 
@@ -14,18 +15,19 @@ type Asks = fn(&str) -> bool;
 /// The settings without which the broker would start, and protect less.
 const PROTECTIONS: [(&str, Asks); 14] = [
     ("allow.everyone.if.no.acl.found", |it| {
-        it.eq_ignore_ascii_case("false")
+        !it.eq_ignore_ascii_case("true")
     }),
     ("alter.config.policy.class.name", is_plug_in),
     ("authorizer.class.name", |it| it.contains('.')),
     ("client.quota.callback.class", is_plug_in),
+    // Without its voters, each node would be a cluster of its own.
+    ("controller.quorum.voters", |it| !it.is_empty()),
     ("create.topic.policy.class.name", is_plug_in),
     ("listener.security.protocol.map", names_protection),
     ("listeners", names_protection),
     ("principal.builder.class", is_plug_in),
     ("ringlog.admin.listener.name", |it| !it.is_empty()),
     ("ringlog.audit.file", |it| it.contains('/')),
-    ("sasl.server.callback.handler.class", is_plug_in),
     ("ssl.client.auth", |it| {
         ["required", "true"]
             .iter()
@@ -45,47 +47,74 @@ fn names_protection(value: &str) -> bool {
 
 /// The errors for such names. None is needed if the right setting asks for the protection, too.
 pub(super) fn find(given: &[Given], ignored: &[Variable]) -> Vec<String> {
-    let value = |name: &str| {
-        let last = given.iter().rfind(|it| it.name == name);
-        last.map_or("", |it| it.value.trim())
-    };
     let of_variable = |it: &Variable| {
-        // Other images have longer prefixes, and some say TLS.
-        let name = it.setting.replace("tls", "ssl");
-        let (meant, _) = PROTECTIONS.into_iter().find(|(setting, asks)| {
-            let is_meant = resembles(&name, setting) || name.ends_with(&format!(".{setting}"));
-            is_meant && asks(&it.value) && !asks(value(setting))
-        })?;
-        Some(error(&it.variable, meant))
+        let meant = match of_bitnamis_listener(&it.setting) {
+            Some(name) => meant_for_listener(given, &name, &it.value),
+            None => meant_for_all(given, &it.setting, &it.value),
+        };
+        Some(error(&it.variable, &meant?))
     };
-    let listeners = value("listeners")
-        .split(',')
-        .filter_map(|it| it.split_once("://"));
-    let prefixes: Vec<String> = listeners
-        .map(|(name, _)| format!("{OF_LISTENER}{}.", name.trim().to_ascii_lowercase()))
-        .collect();
     let of_listener = |it: &Given| {
-        let dotted = |name: &str| name.to_ascii_lowercase().replace('_', ".");
-        let name = dotted(&it.name);
-        prefixes.iter().find_map(|prefix| {
-            let name = name.strip_prefix(&dotted(prefix))?;
-            let is_meant =
-                |(setting, asks): &(&str, Asks)| resembles(name, setting) && asks(it.value.trim());
-            let (setting, asks) = PROTECTIONS.into_iter().find(is_meant)?;
-            let is_per_listener = ["principal.", "sasl.", "ssl."]
-                .iter()
-                .any(|it| setting.starts_with(it));
-            let meant = format!(
-                "{}{setting}",
-                if is_per_listener { &prefix[..] } else { "" }
-            );
-            (!asks(value(&meant))).then(|| format!("{}: {}", it.place, error(&it.name, &meant)))
-        })
+        // The right name may ask in vain, because a later line replaces it.
+        let meant = meant_for_listener(given, &it.name, it.value.trim());
+        let meant = meant.filter(|meant| *meant != it.name)?;
+        Some(format!("{}: {}", it.place, error(&it.name, &meant)))
     };
     let of_variables = ignored.iter().filter_map(of_variable);
     of_variables
         .chain(given.iter().filter_map(of_listener))
         .collect()
+}
+
+fn value<'a>(given: &'a [Given], name: &str) -> &'a str {
+    let last = given.iter().rfind(|it| it.name == name);
+    last.map_or("", |it| it.value.trim())
+}
+
+/// The setting that Bitnami's image makes of `KAFKA_TLS_<LISTENER>_CLIENT_AUTH`.
+fn of_bitnamis_listener(name: &str) -> Option<String> {
+    let listener = name.strip_prefix("tls.")?.strip_suffix(".client.auth")?;
+    Some(format!("{OF_LISTENER}{listener}.ssl.client.auth"))
+}
+
+/// The setting that is missing, if an unknown name asks for its protection.
+fn meant_for_all(given: &[Given], name: &str, text: &str) -> Option<String> {
+    // Other images have longer prefixes, and some say TLS.
+    let name = name.replace("tls", "ssl");
+    let (meant, _) = PROTECTIONS.into_iter().find(|(setting, asks)| {
+        let is_meant = resembles(&name, setting) || name.ends_with(&format!(".{setting}"));
+        is_meant && asks(text) && !asks(value(given, setting))
+    })?;
+    Some(meant.to_owned())
+}
+
+/// The same for a name that begins like the settings of one of the listeners.
+fn meant_for_listener(given: &[Given], name: &str, text: &str) -> Option<String> {
+    let dotted = |name: &str| name.to_ascii_lowercase().replace('_', ".");
+    let name = dotted(name);
+    let name = name.strip_prefix(OF_LISTENER)?;
+    let listeners = value(given, "listeners").split(',');
+    let listeners = listeners.filter_map(|it| Some(it.split_once("://")?.0.trim()));
+    let readings = listeners.filter_map(|listener| {
+        let rest = name.strip_prefix(&dotted(listener))?.strip_prefix('.')?;
+        let protection = PROTECTIONS.into_iter().find(|(setting, asks)| {
+            // With one more word, it is the setting of a listener such as EXTERNAL_2.
+            resembles(rest, setting) && !rest.ends_with(&format!(".{setting}")) && asks(text)
+        })?;
+        Some((listener, protection))
+    });
+    let (listener, (setting, asks)) = readings.max_by_key(|(listener, _)| listener.len())?;
+    if !setting.starts_with("principal.") && !setting.starts_with("ssl.") {
+        return (!asks(value(given, setting))).then(|| setting.to_owned());
+    }
+    let meant = format!("{OF_LISTENER}{}.{setting}", listener.to_ascii_lowercase());
+    let protocol = security_protocol(value(given, "listener.security.protocol.map"), listener);
+    let in_effect = match value(given, &meant) {
+        // With logins, only the listener's own `ssl.client.auth` counts.
+        "" if protocol.eq_ignore_ascii_case("SSL") => value(given, setting),
+        own => own,
+    };
+    (!asks(in_effect)).then_some(meant)
 }
 
 /// True if a name differs from a setting in a few letters, continues it, or lacks only the last of three or more words.
@@ -128,9 +157,12 @@ mod tests {
         for (name, value) in [
             ("KAFKA_AUTHORIZER_CLASS", STANDARD),
             ("KAFKA_CFG_AUTHORISER_CLASSNAME", STANDARD),
+            ("KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND", "cat /voters"),
             ("KAFKA_SERVER_AUTHORIZER_CLASS_NAME", STANDARD),
             ("KAFKA_SUPER_USER", "User:admin"),
             ("KAFKA_TLS_CLIENT_AUTH", "required"),
+            ("KAFKA_TLS_SSL_CLIENT_AUTH", "required"),
+            ("KAFKA_TLS_SASL_SSL_CLIENT_AUTH", "required"),
             ("KAFKA_SSL_CLIENT_AUTHENTICATION", "required"),
             ("KAFKA_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH", "required"),
             ("RINGLOG_ADMIN_LISTENER", "SSL"),
@@ -149,6 +181,7 @@ mod tests {
     #[test]
     fn other_unknown_names_do_not() {
         for (name, value) in [
+            ("KAFKA_ALLOW_EVERYONE_IF_NO_ACLS_FOUND", "false"),
             ("KAFKA_AUTHORIZER_LOG_LEVEL", "DEBUG"),
             ("KAFKA_CFG_MAX_REQUEST_SIZE", "1"),
             ("KAFKA_CLIENT_LISTENER_NAME", "SSL"),
@@ -157,6 +190,7 @@ mod tests {
             ("KAFKA_SSL_CLIENT_CERT", "/a.pem"),
             ("KAFKA_TLS_CLIENT_AUTH", "none"),
             ("listener.name.sasl_ssl.ssl.client.auth", "required"),
+            ("listener.name.ssl_2.ssl.client.auth", "required"),
             ("listener.name.ssl_other.ssl.client.auth", "required"),
             ("listener.name.ssl.sasl.mechanism", "PLAIN"),
         ] {
@@ -164,6 +198,39 @@ mod tests {
         }
         let protected = format!("{FILE}ssl.client.auth=required");
         assert_eq!(error(&protected, "KAFKA_TLS_CLIENT_AUTH", "required"), None);
+    }
+
+    #[test]
+    fn the_value_in_effect_decides() {
+        let for_all = format!("{FILE}ssl.client.auth=required\n");
+        let refuses = |name| error(&for_all, name, "required").is_some();
+        assert!(!refuses("listener.name.SSL.ssl.client.auth"));
+        assert!(!refuses("KAFKA_TLS_SSL_CLIENT_AUTH"));
+        assert!(refuses("KAFKA_TLS_SASL_SSL_CLIENT_AUTH"));
+
+        let own = "listener.name.ssl.ssl.client.auth";
+        assert_eq!(error(&format!("{FILE}{own}=required\n"), own, "none"), None);
+        let open = format!("{FILE}allow.everyone.if.no.acl.found=true");
+        assert!(error(&open, "KAFKA_ALLOW_EVERYONE_IF_NO_ACLS_FOUND", "false").is_some());
+    }
+
+    #[test]
+    fn the_advice_leads_to_the_protection() {
+        let file = format!(
+            "{FILE}listeners=SSL://:1,SSL_2://:2\nlistener.security.protocol.map=SSL:SSL,SSL_2:SSL\n"
+        );
+        let right = "listener.name.ssl_2.ssl.client.auth";
+        assert_eq!(error(&file, right, "required"), None);
+        let told = error(&file, "listener.name.ssl_2.ssl.client.auht", "required");
+        assert!(told.unwrap().contains(&format!("set {right},")));
+
+        let file = format!(
+            "{FILE}sasl.enabled.mechanisms=PLAIN\n\
+             listener.name.sasl_ssl.plain.sasl.jaas.config=a.PlainLoginModule required user_a=b;\n"
+        );
+        let handler = "listener.name.sasl_ssl.plain.sasl.server.callback.handler.class";
+        let told = error(&file, handler, "com.example.Ldap").unwrap();
+        assert!(told.contains("cannot load Java classes"), "{told}");
     }
 
     #[test]
