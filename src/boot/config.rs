@@ -159,6 +159,9 @@ fn with_environment(file: &Path, written: Vec<Property>, flags: &Flags) -> Vec<G
     };
     let mut given: Vec<Given> = written.into_iter().map(of_file).collect();
     for it in &flags.environment.variables {
+        if !it.overrides() && given.iter().any(|earlier| earlier.name == it.setting) {
+            continue;
+        }
         given.retain(|earlier| earlier.name != it.setting);
         given.push(Given {
             place: it.variable.clone(),
@@ -281,6 +284,24 @@ mod tests {
         assert_eq!(config.log_dirs, ["/data"]);
         assert_eq!(config.listeners.len(), 1);
         assert_eq!(config.advertised_listeners[0].to_string(), "A://box:11");
+    }
+
+    #[test]
+    fn an_empty_variable_of_bitnamis_image_removes_no_setting() {
+        let value = |text: &str, variable: &str| {
+            let flags = Flags {
+                environment: Environment::of(vec![(variable.into(), String::new())]),
+                ..Flags::default()
+            };
+            let written = properties::parse(text).unwrap();
+            let given = with_environment(Path::new("s"), written, &flags);
+            given.last().unwrap().value.clone()
+        };
+        let file = "authorizer.class.name=a.B";
+        assert_eq!(value(file, "KAFKA_CFG_AUTHORIZER_CLASS_NAME"), "a.B");
+        assert_eq!(value(file, "KAFKA_AUTHORIZER_CLASS_NAME"), "");
+        let over_a_default = "KAFKA_CFG_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM";
+        assert_eq!(value(file, over_a_default), "");
     }
 
     #[test]

@@ -16,6 +16,14 @@ pub struct Variable {
     pub value: String,
 }
 
+impl Variable {
+    /// False for an empty variable of Bitnami's, as Compose makes of an undefined `${NAME}`. That image ignores its variables if
+    /// a file is mounted, so there it cannot remove the file's authorizer.
+    pub(super) fn overrides(&self) -> bool {
+        !(self.value.is_empty() && self.variable.starts_with(BITNAMI_PREFIX))
+    }
+}
+
 /// The settings in an environment.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Environment {
