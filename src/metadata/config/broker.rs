@@ -234,6 +234,7 @@ impl BrokerConfig {
         let listeners = config.listeners.iter().chain([&config.controller_listener]);
         let idle = security::of_missing_listeners(listeners, pairs).into_iter();
         let idle = idle.chain(security::misleading(&config.security, pairs));
+        let idle = idle.chain(config.other_controller(pairs));
         given.warnings.extend(idle.map(|(pair, why)| ConfigWarning {
             pair,
             instead: Some(why),

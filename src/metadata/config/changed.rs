@@ -121,7 +121,8 @@ impl BrokerConfig {
     pub fn check_stored_protection(&self) -> Result<(), String> {
         if let Some(why) = refusal(&self.dynamic) {
             return Err(format!(
-                "the stored setting {why}. Remove it with kafka-configs.sh while Kafka runs, or keep Kafka on this node"
+                "the stored setting {why}. Remove it with kafka-configs.sh while Kafka or the earlier release of Ringlog runs, \
+                 or keep Kafka on this node"
             ));
         }
         let differs = |(name, text): &(&String, &String)| {

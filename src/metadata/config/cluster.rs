@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::broker::BrokerConfig;
+use super::listener::Listener;
 use crate::base::limits::{FOLLOWER_FETCH_BYTES_MAX, FOLLOWER_WAIT_MS_MAX, HEARTBEAT_MS_IN_CHANGE};
 
 /// The limits in the fetch of a follower.
@@ -67,6 +68,28 @@ impl BrokerConfig {
         }
     }
 
+    /// Finds the address of one controller that seems to be another node's: in Kafka, this node would join that one. It is no
+    /// error, because a node can have other names, and Kafka's only controller needs no right address. Returns its index, and a text.
+    pub(super) fn other_controller(&self, pairs: &[(&str, &str)]) -> Option<(usize, String)> {
+        const NAME: &str = "controller.quorum.bootstrap.servers";
+        let pair = pairs.iter().rposition(|(name, _)| *name == NAME)?;
+        let address = pairs[pair].1.trim();
+        let named = Listener::parse(&format!("CONTROLLER://{address}")).ok()?;
+        let of_listeners = pairs.iter().filter(|(name, _)| name.ends_with("listeners"));
+        let texts = of_listeners.flat_map(|(_, text)| text.split(','));
+        let mut own = texts.filter_map(|text| Listener::parse(text.trim()).ok());
+        let is_own_host = ["localhost", "127.0.0.1", "::1"].contains(&named.host.as_str())
+            || own.any(|it| it.host.eq_ignore_ascii_case(&named.host));
+        let is_own = is_own_host && named.port == self.controller_listener.port;
+        (self.is_controller() && !is_own).then(|| {
+            let why = format!(
+                "{NAME} is {address}, which seems to be another node, but this one is a cluster of its own: to join Kafka's \
+                 controllers, use process.roles=broker"
+            );
+            (pair, why)
+        })
+    }
+
     /// Checks what a broker needs that joins a cluster.
     pub(super) fn check_cluster(&self) -> Result<(), String> {
         if self.is_controller() {
@@ -124,6 +147,28 @@ mod tests {
                 error.is_none_or(|it| it[0].message.contains(name)),
                 "{text}"
             );
+        }
+    }
+
+    #[test]
+    fn a_controller_says_that_it_joins_no_other_one() {
+        for (roles, address, is_warned) in [
+            ("broker,controller", "localhost:9093", false),
+            ("broker,controller", "kafka-2:9093", false),
+            ("broker,controller", "", false),
+            ("broker,controller", "kafka-1:9093", true),
+            ("broker,controller", "localhost:19093", true),
+            ("broker", "kafka-1:9093", false),
+        ] {
+            let (_, warnings) = BrokerConfig::parse(&[
+                ("controller.quorum.bootstrap.servers", address),
+                ("process.roles", roles),
+                ("controller.listener.names", "CONTROLLER"),
+                ("advertised.listeners", "PLAINTEXT://kafka-2:9092"),
+            ])
+            .unwrap();
+            let found = warnings.iter().any(|it| it.pair == 0);
+            assert_eq!(found, is_warned, "{roles} {address}");
         }
     }
 
