@@ -134,6 +134,7 @@ try_service() {
     says inactive inside systemctl is-active ringlog
     diff /dev/null <(inside systemd-analyze verify ringlog.service ringlog-tuning.service 2>&1)
     says 'root ringlog 750' inside stat -c '%U %G %a' /etc/ringlog
+    says 'root ringlog 640' inside stat -c '%U %G %a' /etc/ringlog/server.properties
     says ringlog-topic-create inside man ringlog-topic-create
 
     # With Type=notify, nothing has to wait after the start.

@@ -61,5 +61,5 @@ fi
 %doc /usr/share/doc/ringlog
 %doc /usr/share/man/man1/*
 %dir %attr(0750, root, ringlog) /etc/ringlog
-%config(noreplace) /etc/ringlog/server.properties
-%config(noreplace) /etc/ringlog/environment
+%config(noreplace) %attr(0640, root, ringlog) /etc/ringlog/server.properties
+%config(noreplace) %attr(0640, root, ringlog) /etc/ringlog/environment
