@@ -17,7 +17,7 @@ use crate::partition::{Acks, Appended, Effects};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{
     BatchError, BatchHeader, BatchView, HEADER_BYTES, Origin, ValidBatch, ValidateOptions,
-    recompress, validate,
+    recompress, validate, validate_inflated,
 };
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
 use crate::shard::partitions::Partitions;
@@ -156,7 +156,7 @@ fn append_item(
     store(partitions, &hosted, &batch, &bytes, acks, token)
 }
 
-pub(super) fn options(
+fn options(
     topic: &Topic,
     partition: PartitionIndex,
     now: TimestampMs,
@@ -189,8 +189,20 @@ pub fn check(
     produce_version: i16,
     records: &Bytes,
 ) -> Checked {
+    check_inflated(topic, partition, now, produce_version, records, None)
+}
+
+/// The same if the caller may have decompressed the batch already.
+pub(super) fn check_inflated(
+    topic: &Topic,
+    partition: PartitionIndex,
+    now: TimestampMs,
+    produce_version: i16,
+    records: &Bytes,
+    inflated: Option<&[u8]>,
+) -> Checked {
     let options = options(topic, partition, now, Origin::Client { produce_version });
-    let batch = validate(records, &options)?;
+    let batch = validate_inflated(records, inflated, &options)?;
     let Some(codec) = batch.recompress_to else {
         return Ok((batch, records.slice(..batch.size_bytes())));
     };

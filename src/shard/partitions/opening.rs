@@ -1,14 +1,17 @@
 //! Decompresses or recompresses batches before they are appended. The connection's core checks small ones at once. A
-//! blocking thread takes the others, because a request of 100 KB can take a second.
+//! blocking thread takes the others, because a request of 100 KB can take a second. Requests take turns there.
 
 use std::borrow::Cow;
+use std::collections::VecDeque;
+use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
 
 use crate::base::limits::{
     INFLATED_ON_CORE_BYTES_MAX, INFLATED_ON_CORE_PER_REQUEST_BYTES_MAX, INFLATED_ON_CORE_RATIO_MAX,
-    RECOMPRESSED_GROWTH_BYTES_MAX, RECORD_ERRORS_PER_REQUEST_MAX,
+    INFLATED_PER_TURN_BYTES, OPENED_PER_TURN_MAX, RECOMPRESSED_GROWTH_BYTES_MAX,
+    RECORD_ERRORS_PER_REQUEST_MAX,
 };
 use crate::base::{PartitionIndex, TimestampMs};
 use crate::calls::shard::{Checked, ProduceItem};
@@ -17,14 +20,13 @@ use crate::metadata::Topic;
 use crate::metadata::config::TopicConfig;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{
-    BatchError, BatchHeader, BatchView, Codec, Origin, TopicCompression, inflate_as_java,
-    validate_inflated,
+    BatchError, BatchHeader, BatchView, Codec, TopicCompression, inflate_as_java,
 };
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::oneshot;
 use crate::shard::clients::peer::Peer;
 use crate::shard::clients::pressure::Held;
-use crate::shard::partitions::append::{check, keep_errors, options};
+use crate::shard::partitions::append::{check_inflated, keep_errors};
 
 /// True if the check of these records needs them decompressed, or compressed with another codec.
 pub fn has_to_be_opened(topic: &TopicConfig, records: &[u8]) -> bool {
@@ -49,7 +51,7 @@ pub async fn open_ahead(
     held: Held,
 ) -> Option<Held> {
     let (image, now) = (shard.image(), shard.now().wall);
-    let (mut opened, mut batches) = (Vec::new(), Vec::new());
+    let (mut opened, mut batches) = (Vec::new(), VecDeque::new());
     let mut errors_left = RECORD_ERRORS_PER_REQUEST_MAX;
     let mut bytes_left = INFLATED_ON_CORE_PER_REQUEST_BYTES_MAX;
     for item in items {
@@ -65,7 +67,7 @@ pub async fn open_ahead(
                 item.checked = Some(Box::new(checked));
             }
             None => {
-                batches.push((
+                batches.push_back((
                     topic.clone(),
                     item.partition.partition,
                     item.records.clone(),
@@ -77,27 +79,10 @@ pub async fn open_ahead(
     if batches.is_empty() {
         return Some(held);
     }
-    let job = move || {
-        let mut growth_left = RECOMPRESSED_GROWTH_BYTES_MAX;
-        let check = |(topic, partition, records): &(Arc<Topic>, PartitionIndex, Bytes)| {
-            if growth_left == 0 {
-                return Err(one_too_many());
-            }
-            let mut checked = check(topic, *partition, now, version, records);
-            match &mut checked {
-                Ok((_, bytes)) => {
-                    let growth = bytes.len().saturating_sub(records.len());
-                    growth_left = growth_left.saturating_sub(growth);
-                }
-                Err(error) => keep_errors(&mut error.record_errors, &mut errors_left),
-            }
-            checked
-        };
-        Ok(batches.iter().map(check).collect::<Vec<Checked>>())
-    };
+    let opening = Opening::new(batches, now, version, errors_left);
     let (sender, receiver) = oneshot();
     shard.spawn(async move {
-        let checked = blocking::open(job).await;
+        let checked = opening.run().await;
         sender.send((checked, held));
     });
     peer.is_exclusive.set(true);
@@ -109,6 +94,83 @@ pub async fn open_ahead(
         item.checked = Some(Box::new(checked));
     }
     held
+}
+
+/// A batch with its topic and its partition.
+type Unchecked = (Arc<Topic>, PartitionIndex, Bytes);
+
+/// The batches of a request that the blocking thread checks.
+struct Opening {
+    waiting: VecDeque<Unchecked>,
+    checked: Vec<Checked>,
+    now: TimestampMs,
+    version: i16,
+    errors_left: usize,
+    growth_left: usize,
+}
+
+impl Opening {
+    fn new(
+        waiting: VecDeque<Unchecked>,
+        now: TimestampMs,
+        version: i16,
+        errors_left: usize,
+    ) -> Opening {
+        Opening {
+            checked: Vec::with_capacity(waiting.len()),
+            waiting,
+            now,
+            version,
+            errors_left,
+            growth_left: RECOMPRESSED_GROWTH_BYTES_MAX,
+        }
+    }
+
+    /// Each turn is a job of its own, so it queues behind the batches of other clients.
+    async fn run(mut self) -> io::Result<Vec<Checked>> {
+        while !self.waiting.is_empty() {
+            let turn = move || {
+                self.take_turn();
+                Ok(self)
+            };
+            self = blocking::open(turn).await?;
+        }
+        Ok(self.checked)
+    }
+
+    fn take_turn(&mut self) {
+        let (mut bytes, end) = (0, self.checked.len() + OPENED_PER_TURN_MAX);
+        while bytes < INFLATED_PER_TURN_BYTES
+            && self.checked.len() < end
+            && let Some(batch) = self.waiting.pop_front()
+        {
+            bytes += self.check(&batch);
+        }
+    }
+
+    /// Returns the decompressed bytes. A batch that is broken, or larger than a turn, counts as a whole turn.
+    fn check(&mut self, (topic, partition, records): &Unchecked) -> usize {
+        if self.growth_left == 0 {
+            self.checked.push(Err(one_too_many()));
+            return 0;
+        }
+        let inflated = BatchView::first(records).ok().and_then(|batch| {
+            let codec = batch.header().attributes.codec()?;
+            inflate_as_java(codec, batch.payload(), INFLATED_PER_TURN_BYTES).ok()
+        });
+        let inflated = inflated.as_deref();
+        let mut checked =
+            check_inflated(topic, *partition, self.now, self.version, records, inflated);
+        match &mut checked {
+            Ok((_, bytes)) => {
+                let growth = bytes.len().saturating_sub(records.len());
+                self.growth_left = self.growth_left.saturating_sub(growth);
+            }
+            Err(error) => keep_errors(&mut error.record_errors, &mut self.errors_left),
+        }
+        self.checked.push(checked);
+        inflated.map_or(INFLATED_PER_TURN_BYTES, |it| it.len().max(records.len()))
+    }
 }
 
 /// Checks a batch, unless that would take too long for the core.
@@ -126,10 +188,15 @@ fn check_if_small(
         return None;
     }
     let inflated = inflate_if_small(codec, batch.payload(), bytes_left)?;
-    let origin = Origin::Client { produce_version };
-    let options = options(topic, item.partition.partition, now, origin);
-    let valid = validate_inflated(records, Some(&inflated), &options);
-    Some(valid.map(|batch| (batch, records.slice(..batch.size_bytes()))))
+    let (partition, inflated) = (item.partition.partition, Some(inflated.as_slice()));
+    Some(check_inflated(
+        topic,
+        partition,
+        now,
+        produce_version,
+        records,
+        inflated,
+    ))
 }
 
 /// Decompresses within the bounds of the core, and subtracts the work from `bytes_left`, even if it was in vain.
@@ -163,7 +230,9 @@ fn one_too_many() -> BatchError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::records::deflate;
+    use crate::base::TopicId;
+    use crate::metadata::testing::{empty_image, partition, topic};
+    use crate::protocol::records::{BatchBuilder, deflate};
 
     /// Compressed bytes that decompress to `len` bytes. The first `varied` ones hardly shrink.
     fn payload(len: usize, varied: u64) -> Vec<u8> {
@@ -187,5 +256,33 @@ mod tests {
         assert_eq!(opened_of_ten(payload(16 << 10, 0)).0, 0, "highly inflated");
         let untouched = (0, INFLATED_ON_CORE_PER_REQUEST_BYTES_MAX);
         assert_eq!(opened_of_ten(payload(LARGEST, 200_000)), untouched);
+    }
+
+    /// The number of batches in each turn, for a request with batches of this size.
+    fn turns(batches: usize, value_bytes: usize) -> Vec<usize> {
+        let (id, now) = (TopicId([1; 16]), TimestampMs(1));
+        let image = empty_image(1)
+            .apply(&[topic(id, "t"), partition(id, 0, 0)])
+            .unwrap();
+        let topic = image.topic_by_id(id).unwrap();
+        let mut batch = BatchBuilder::new().codec(Codec::Zstd, None);
+        batch.push(now, None, Some(vec![0u8; value_bytes].as_slice()), &[]);
+        let records = Bytes::from(batch.build().unwrap());
+        let waiting = vec![(Arc::clone(topic), PartitionIndex(0), records); batches];
+        let (mut opening, mut turns) = (Opening::new(waiting.into(), now, 9, 0), Vec::new());
+        while !opening.waiting.is_empty() {
+            let before = opening.checked.len();
+            opening.take_turn();
+            turns.push(opening.checked.len() - before);
+        }
+        assert!(opening.checked.iter().all(Result::is_ok));
+        turns
+    }
+
+    #[test]
+    fn a_request_has_the_thread_for_one_turn_at_a_time() {
+        assert_eq!(turns(2, INFLATED_PER_TURN_BYTES + 1), [1, 1]);
+        assert_eq!(turns(6, INFLATED_PER_TURN_BYTES / 4), [4, 2]);
+        assert_eq!(turns(OPENED_PER_TURN_MAX + 1, 0), [OPENED_PER_TURN_MAX, 1]);
     }
 }
