@@ -19,6 +19,8 @@ use crate::shard::timer::sleep;
 
 /// The bytes of the log that one step replays. The core does other work between two steps.
 const STEP_BYTES: usize = 1024 * 1024;
+/// A step ends early once its batches have this size decompressed. The records of large groups shrink a hundredfold.
+const STEP_INFLATED_BYTES: usize = 8 * STEP_BYTES;
 /// The keys of which one step replays the latest record. This takes about a millisecond.
 const STEP_KEYS: usize = 1_000;
 /// The interval at which the load checks if a truncation has ended.
@@ -203,7 +205,7 @@ impl<M: Machine> Host<M> {
 }
 
 /// Replays batches from the beginning of `bytes`, and moves `next` to the end of them. Stops early if the latest records must
-/// be replayed first. A damaged batch is an error only if it is the first one.
+/// be replayed first, or if the step has done enough. A damaged batch is an error only if it is the first one.
 fn replay<M: Machine>(
     machine: &mut M,
     bytes: &[u8],
@@ -212,13 +214,14 @@ fn replay<M: Machine>(
     fate: impl Fn(&BatchHeader) -> Fate,
     mut skipped: impl FnMut(Offset, M::ReplayError),
 ) -> io::Result<()> {
-    let from = progress.next;
+    let (from, mut inflated_bytes) = (progress.next, 0);
     for batch in Batches::new(bytes) {
         let replayed = batch.map_err(io::Error::other).and_then(|batch| {
             let fate = fate(batch.header());
             // The marker of an aborted transaction is as aborted as its records.
             if fate != Fate::Aborted || batch.header().attributes.is_control() {
-                replay_batch(machine, &batch, fate, progress, topic_ids, &mut skipped)?;
+                inflated_bytes +=
+                    replay_batch(machine, &batch, fate, progress, topic_ids, &mut skipped)?;
             }
             if !progress.is_full {
                 progress.next = batch.header().next_offset();
@@ -226,7 +229,7 @@ fn replay<M: Machine>(
             Ok(())
         });
         match replayed {
-            Ok(()) if progress.is_full => return Ok(()),
+            Ok(()) if progress.is_full || inflated_bytes >= STEP_INFLATED_BYTES => return Ok(()),
             Ok(()) => {}
             Err(_) if progress.next > from => return Ok(()),
             Err(damage) => return Err(damage),
@@ -238,6 +241,7 @@ fn replay<M: Machine>(
     }
 }
 
+/// Returns the bytes that it has decompressed.
 fn replay_batch<M: Machine>(
     machine: &mut M,
     batch: &BatchView<'_>,
@@ -245,19 +249,19 @@ fn replay_batch<M: Machine>(
     progress: &mut Progress,
     topic_ids: TopicIds<'_>,
     skipped: &mut impl FnMut(Offset, M::ReplayError),
-) -> io::Result<()> {
+) -> io::Result<usize> {
     batch.verify_checksum().map_err(io::Error::other)?;
     let producer = batch.header().producer_id;
     if batch.header().attributes.is_control() {
         if let Some(marker) = end_of_transaction(&BatchInfo::from(batch.header()), batch.bytes()) {
             machine.replay_end(producer, marker.committed);
         }
-        return Ok(());
+        return Ok(0);
     }
     if fate == Fate::Open {
         progress.is_full = progress.has_records();
         if progress.is_full {
-            return Ok(());
+            return Ok(0);
         }
         progress.latest = None;
     }
@@ -277,7 +281,7 @@ fn replay_batch<M: Machine>(
             (_, Some(latest)) => {
                 if !latest.push(offset, key, record.value) {
                     (progress.next, progress.is_full) = (offset, true);
-                    return Ok(());
+                    return Ok(inflated.len());
                 }
                 Ok(())
             }
@@ -286,7 +290,7 @@ fn replay_batch<M: Machine>(
             skipped(offset, error);
         }
     }
-    Ok(())
+    Ok(inflated.len())
 }
 
 #[cfg(test)]
@@ -298,7 +302,7 @@ mod tests {
     use crate::coordinator::{Effect, Effects, ReplyToken};
     use crate::group::records::{CommittedOffset, offset_record};
     use crate::group::{Coordinator, GroupConfig, ListGroups, Memory, Request, Response};
-    use crate::protocol::records::BatchBuilder;
+    use crate::protocol::records::{BatchBuilder, Codec};
 
     /// A batch with the first commit of a group.
     fn batch(offset: i64, group: &str) -> Vec<u8> {
@@ -409,5 +413,27 @@ mod tests {
             assert_eq!(offsets, taken);
         }
         assert!(progress.latest.is_none());
+    }
+
+    #[test]
+    fn a_step_is_as_long_as_its_batches_are_decompressed() {
+        let value = vec![0u8; STEP_INFLATED_BYTES / 2];
+        let batch = |offset| {
+            let batch = BatchBuilder::new().codec(Codec::Zstd, None);
+            let mut batch = batch.base_offset(Offset(offset));
+            batch.push(TimestampMs(0), None, Some(value.as_slice()), &[]);
+            batch.build().expect("a small batch")
+        };
+        let mut progress = Progress::new(Offset(0));
+        replay(
+            &mut Coordinator::new(GroupConfig::default(), Memory::default()),
+            &[0, 1, 2].map(batch).concat(),
+            &mut progress,
+            &|_| None,
+            |_| Fate::Committed,
+            |_, error| panic!("{error}"),
+        )
+        .expect("a whole log");
+        assert_eq!((progress.next, progress.is_full), (Offset(2), false));
     }
 }
