@@ -3,12 +3,15 @@
 //! - Returns the transactional ids whose coordinator is this broker (KIP-664).
 //! - Filters by state and producer id; from version 1 by duration (KIP-994), and from version 2 by a pattern for the id
 //!   (KIP-1152). Unknown states are returned.
+//! - A broker can have millions of ids. Each step keeps only those that the client gets, and too many are POLICY_VIOLATION.
 
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::access::{Operation, ResourceType};
-use crate::base::limits::{PATTERN_STEPS_MAX, PATTERN_STEPS_PER_TURN};
+use crate::access::{Access, Operation, ResourceType};
+use crate::base::limits::{
+    PATTERN_STEPS_MAX, PATTERN_STEPS_PER_TURN, TRANSACTIONS_ANSWER_BYTES_MAX,
+};
 use crate::base::{PartitionIndex, ProducerId};
 use crate::io::executor::yield_to_io;
 use crate::metadata::Route;
@@ -21,17 +24,18 @@ use crate::protocol::messages::list_transactions::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::calls::oneshot::join_all;
 use crate::shard::clients::peer::Port;
 use crate::shard::coordinators::route::ask_transactions_at;
 use crate::transaction::{ListSome, ListTransactions, Listed, State};
+
+/// A transaction in the response, without its id.
+const ENTRY_BYTES: usize = 24;
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<ListTransactionsRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),
     };
-    let of_this_core = request.peer.port == Port::OfThisCore;
     let state = |name: &str| State::ALL.iter().find(|state| state.name() == name);
     let known = State::ALL.iter();
     let known = known.filter(|it| asked.state_filters.contains(&it.name()));
@@ -45,13 +49,9 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         .transactional_id_pattern
         .filter(|text| !text.is_empty());
     let listed = match pattern.map(Pattern::parse).transpose() {
-        Ok(pattern) => list(&shard, of_this_core, &filter, pattern.as_ref()).await,
+        Ok(pattern) => list(&shard, &request, &filter, pattern.as_ref()).await,
         Err(_) => Err(ErrorCode::InvalidRegularExpression),
     };
-    let visible = listed.iter().flatten().filter(|it| {
-        let (resource, id) = (ResourceType::TransactionalId, &it.transactional_id);
-        request.access.shows(Operation::Describe, resource, id)
-    });
     let mut unknown = asked.state_filters;
     unknown.retain(|name| state(name).is_none());
     unknown.sort_unstable();
@@ -59,7 +59,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let response = ListTransactionsResponse {
         error_code: listed.as_ref().err().unwrap_or(&ErrorCode::None).code(),
         unknown_state_filters: unknown,
-        transaction_states: visible.map(encode).collect(),
+        transaction_states: listed.iter().flatten().map(encode).collect(),
         ..Default::default()
     };
     Response::encode(&request.header, &response)
@@ -67,7 +67,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
 
 async fn list(
     shard: &Rc<Shard>,
-    of_this_core: bool,
+    request: &Request,
     filter: &ListTransactions,
     pattern: Option<&Pattern>,
 ) -> Result<Vec<Listed>, ErrorCode> {
@@ -77,35 +77,72 @@ async fn list(
     };
     let partitions = (0..).map(PartitionIndex).take(topic.partitions.len());
     let routes = partitions.filter_map(|partition| image.route(topic, partition).ok());
-    let meant = routes.filter(|route| !of_this_core || route.owner == shard.id);
-    let mut all = Vec::new();
-    for listed in join_all(meant.map(|coordinator| list_at(shard, coordinator, filter))).await {
-        all.extend(listed?);
+    let of_this_core = request.peer.port == Port::OfThisCore;
+    let mut answer = Answer::default();
+    // One after the other, because the steps of all coordinators together would take the core for too long.
+    for coordinator in routes.filter(|route| !of_this_core || route.owner == shard.id) {
+        list_at(
+            shard,
+            coordinator,
+            filter,
+            pattern,
+            &request.access,
+            &mut answer,
+        )
+        .await?;
     }
-    if let Some(pattern) = pattern {
-        all = matching(all, pattern).await;
-    }
-    Ok(all)
+    Ok(answer.listed)
 }
 
 async fn list_at(
     shard: &Rc<Shard>,
     coordinator: Route,
     filter: &ListTransactions,
-) -> Result<Vec<Listed>, ErrorCode> {
-    let (mut all, mut after) = (Vec::new(), None);
+    pattern: Option<&Pattern>,
+    access: &Access,
+    answer: &mut Answer,
+) -> Result<(), ErrorCode> {
+    let mut after = None;
     loop {
         let filter = filter.clone();
-        let part = match ask_transactions_at(shard, coordinator, ListSome { filter, after }).await {
-            Err(ErrorCode::NotCoordinator) => return Ok(Vec::new()),
-            part => part?,
-        };
-        all.extend(part.0);
-        after = part.1;
-        if after.is_none() {
-            return Ok(all);
+        let (mut part, last) =
+            match ask_transactions_at(shard, coordinator, ListSome { filter, after }).await {
+                Err(ErrorCode::NotCoordinator) => return Ok(()),
+                part => part?,
+            };
+        part.retain(|it| {
+            let (resource, id) = (ResourceType::TransactionalId, &it.transactional_id);
+            access.shows(Operation::Describe, resource, id)
+        });
+        if let Some(pattern) = pattern {
+            part = matching(part, pattern).await;
         }
+        answer.add(part)?;
         yield_to_io().await;
+        after = last;
+        if after.is_none() {
+            return Ok(());
+        }
+    }
+}
+
+#[derive(Default)]
+struct Answer {
+    listed: Vec<Listed>,
+    bytes: usize,
+}
+
+impl Answer {
+    fn add(&mut self, part: Vec<Listed>) -> Result<(), ErrorCode> {
+        let sizes = part
+            .iter()
+            .map(|it| ENTRY_BYTES + it.transactional_id.len());
+        self.bytes += sizes.sum::<usize>();
+        if self.bytes > TRANSACTIONS_ANSWER_BYTES_MAX {
+            return Err(ErrorCode::PolicyViolation);
+        }
+        self.listed.extend(part);
+        Ok(())
     }
 }
 
@@ -130,5 +167,24 @@ fn encode(listed: &Listed) -> TransactionState<'_> {
         transactional_id: &listed.transactional_id,
         producer_id: listed.producer_id.get(),
         transaction_state: listed.state.name(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_answer_is_bounded_however_many_ids_the_budgets_allow() {
+        const BYTES: usize = 16 << 10;
+        let one = Listed {
+            transactional_id: Arc::from("x".repeat(BYTES - ENTRY_BYTES)),
+            producer_id: ProducerId(1),
+            state: State::Ongoing,
+        };
+        let (mut answer, most) = (Answer::default(), TRANSACTIONS_ANSWER_BYTES_MAX / BYTES);
+        assert_eq!(answer.add(vec![one.clone(); most]), Ok(()));
+        assert_eq!(answer.add(vec![one]), Err(ErrorCode::PolicyViolation));
+        assert_eq!(answer.listed.len(), most);
     }
 }
