@@ -69,6 +69,13 @@ pub(crate) struct Edition {
     pub(crate) descriptions: [i32; 2],
 }
 
+/// The memory of a task in a target, and in the group's indexes once its member has it.
+pub(super) const TARGET_TASK_BYTES: usize = 320;
+
+fn target_bytes(target: &Target) -> usize {
+    (target.active.len() + target.standby.len()) * TARGET_TASK_BYTES
+}
+
 #[derive(Debug)]
 pub(crate) struct StreamsGroup {
     pub(crate) id: Arc<str>,
@@ -85,6 +92,7 @@ pub(crate) struct StreamsGroup {
     pub(crate) static_members: BTreeMap<Arc<str>, Arc<str>>,
     /// The tasks that each member should have.
     pub(crate) targets: BTreeMap<Arc<str>, Target>,
+    pub(super) target_bytes: CountedBytes,
     /// The group's epoch for which the targets were computed.
     pub(crate) assignment_epoch: i32,
     /// The time when they were computed; 0 if that does not delay the next computation.
@@ -127,6 +135,7 @@ impl StreamsGroup {
             members: BTreeMap::new(),
             static_members: BTreeMap::new(),
             targets: BTreeMap::new(),
+            target_bytes: memory.hold(0),
             assignment_epoch: FIRST_EPOCH,
             assigned_at: TimestampMs(0),
             active: BTreeMap::new(),
@@ -180,10 +189,13 @@ impl StreamsGroup {
     }
 
     pub(crate) fn set_target(&mut self, member_id: &Arc<str>, target: Option<Target>) {
-        match target {
+        let bytes = self.target_bytes.bytes() + target.as_ref().map_or(0, target_bytes);
+        let before = match target {
             Some(target) => self.targets.insert(Arc::clone(member_id), target),
             None => self.targets.remove(member_id),
         };
+        self.target_bytes
+            .set(bytes - before.as_ref().map_or(0, target_bytes));
         self.unwritten.insert(Key::Target(Arc::clone(member_id)));
     }
 
@@ -320,6 +332,8 @@ impl StreamsGroup {
         assert_eq!(self.static_members, again.static_members);
         assert_eq!(self.active, again.active);
         assert_eq!(self.standby, again.standby);
+        let targets: usize = self.targets.values().map(target_bytes).sum();
+        assert_eq!(self.target_bytes.bytes(), targets);
     }
 
     /// Panics if a task has two active members, or a member no timer that ends its session. This holds once the group is

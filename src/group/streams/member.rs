@@ -9,8 +9,8 @@ use crate::group::repeat::Repeat;
 
 /// The memory of a member, without its texts and tasks.
 const MEMBER_BYTES: usize = 768;
-/// The memory of a member's task, with the group's indexes of it.
-const TASK_BYTES: usize = 128;
+/// The memory of a member's task. The group's indexes of it count with the targets.
+const TASK_BYTES: usize = 64;
 
 /// A partition of a subtopology.
 pub type Task = (Arc<str>, i32);

@@ -5,8 +5,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use super::assignor::{Subject, Tasks, assign};
-use super::group::{Edition, NO_TOPOLOGY, StreamsGroup};
+use super::group::{Edition, NO_TOPOLOGY, StreamsGroup, TARGET_TASK_BYTES};
 use super::topology::{ASSIGNMENT_DELAYED, Configured, Status};
+use crate::base::limits::GROUP_MEMBER_ORDINARY_BYTES;
 use crate::group::consumer::hash::hash_topics;
 use crate::group::context::Context;
 use crate::group::story::{Cause, Reason};
@@ -114,6 +115,9 @@ impl StreamsGroup {
                 })
             })
             .collect();
+        if !self.has_room_for(&tasks, settings.standby_replicas) {
+            return delayed("ringlog.group.members.max.bytes");
+        }
         let members = self.members.values().map(|member| Subject {
             process_id: &member.details.process_id,
             owned: &member.current.assigned,
@@ -128,5 +132,18 @@ impl StreamsGroup {
         }
         self.set_assigned(self.edition.epoch, cx.now.wall);
         None
+    }
+
+    /// True if the memory has room for the tasks that the targets lack. A small topology can have a hundred thousand. Those of
+    /// an ordinary member need no room, so that they still move when the memory is full.
+    fn has_room_for(&self, tasks: &[Tasks<'_>], replicas: usize) -> bool {
+        let replicas = replicas.min(self.members.len().saturating_sub(1));
+        let copies = |it: &Tasks<'_>| 1 + usize::from(it.has_state) * replicas;
+        let all: usize = tasks
+            .iter()
+            .map(|it| it.count.max(0) as usize * copies(it))
+            .sum();
+        let more = (all * TARGET_TASK_BYTES).saturating_sub(self.target_bytes.bytes());
+        more <= GROUP_MEMBER_ORDINARY_BYTES || self.memory.has_spare(more)
     }
 }

@@ -332,3 +332,40 @@ fn topologies_count_as_memory() {
     // An ordinary application still finds room.
     desk.streams_beat(entering("a")).unwrap();
 }
+
+#[test]
+fn many_tasks_wait_until_the_memory_has_room() {
+    let (mut desk, [members, _]) = Desk::within(500_000);
+    desk.create("lines", LINES, 100);
+    let reader = Subtopology {
+        sources: vec!["lines".into()],
+        ..Subtopology::default()
+    };
+    let subtopologies = (0..10).map(|id| (id.to_string().into(), reader.clone()));
+    let topology = Topology {
+        epoch: 0,
+        subtopologies: subtopologies.collect(),
+    };
+    for group_id in ["first", "second"] {
+        let request = StreamsHeartbeat {
+            group_id: group_id.into(),
+            topology: Some(topology.clone()),
+            ..entering("a")
+        };
+        desk.streams_beat(request).unwrap();
+    }
+    desk.wait(DELAY_MS);
+    let mut beat = |group_id: &str| {
+        let request = StreamsHeartbeat {
+            group_id: group_id.into(),
+            ..running("a", 1, &[])
+        };
+        let heard = desk.streams_beat(request).unwrap();
+        let status: Vec<i8> = heard.status.iter().map(|it| it.code).collect();
+        (heard.tasks.map_or(0, |[active, _]| active.len()), status)
+    };
+    assert_eq!(beat("first"), (1_000, vec![]));
+    assert_eq!(beat("second"), (0, vec![DELAYED]));
+    members.set_max(1_000_000);
+    assert_eq!(beat("second"), (1_000, vec![]));
+}
