@@ -5,8 +5,7 @@ use std::sync::Arc;
 use crate::base::TimestampMs;
 use crate::group::subscriptions::Topics;
 
-/// The key of a group's record, without the group. Kafka replays values in this order, and tombstones in the opposite
-/// one.
+/// The key of a group's record, without the group. Kafka replays tombstones only in the opposite of this order.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Key {
     /// The group's epoch.

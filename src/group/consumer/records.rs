@@ -215,6 +215,9 @@ impl ConsumerGroup {
 }
 
 /// The records with these keys: first the deletions, then the values.
+///
+/// They may need several appends, of which a crash keeps only the first ones. So the epoch of the targets follows the targets:
+/// without it, the next coordinator computes them again.
 pub(crate) fn in_order(
     keys: &BTreeSet<Key>,
     record: impl Fn(&Key) -> Result<CoordinatorRecord, EncodeError>,
@@ -227,10 +230,11 @@ pub(crate) fn in_order(
         };
         match record.value {
             None => records.push(record),
-            Some(_) => values.push(record),
+            Some(_) => values.push((key, record)),
         }
     }
-    records.extend(values.into_iter().rev());
+    values.sort_by_key(|(key, _)| (matches!(key, Key::Targets | Key::Current(_)), *key));
+    records.extend(values.into_iter().map(|(_, record)| record));
     records
 }
 

@@ -12,7 +12,7 @@ use crate::base::TimestampMs;
 use crate::coordinator::CoordinatorRecord;
 use crate::group::consumer::key::Key;
 use crate::group::consumer::member::{EPOCH_LEFT, MemberState};
-use crate::group::consumer::records::{read, write};
+use crate::group::consumer::records::{in_order, read, write};
 use crate::group::records::ReplayError;
 use crate::protocol::messages::consumer_group_records::{ConsumerGroupKey, ConsumerGroupMemberKey};
 use crate::protocol::messages::streams_group_records as wire;
@@ -103,16 +103,7 @@ impl StreamsGroup {
     /// The records that the log lacks, which it has from now on.
     pub(crate) fn take_unwritten(&mut self) -> (Vec<CoordinatorRecord>, BTreeSet<Key>) {
         let keys = std::mem::take(&mut self.unwritten);
-        let (mut records, mut values) = (Vec::with_capacity(keys.len()), Vec::new());
-        for key in keys.iter().rev() {
-            match self.record(key) {
-                Ok(record) if record.value.is_none() => records.push(record),
-                Ok(record) => values.push(record),
-                Err(_) => debug_assert!(false, "the record {key:?} cannot be encoded"),
-            }
-        }
-        records.extend(values.into_iter().rev());
-        (records, keys)
+        (in_order(&keys, |key| self.record(key)), keys)
     }
 
     /// The records that delete the group.
