@@ -222,6 +222,10 @@ impl ConsumerGroup {
         match member {
             None if is_joining => Ok(sender(None)),
             None => Err(unknown_instance(instance_id)),
+            // It repeats its join, because the response was lost or the append has failed.
+            Some(member) if is_joining && member.current.epoch >= 0 && *member.id == *id => {
+                Ok(sender(None))
+            }
             Some(member) if is_joining => {
                 let has_left = member.current.epoch == EPOCH_LEFT_FOR_A_MOMENT;
                 if !has_left && !member.uses_classic_protocol() {

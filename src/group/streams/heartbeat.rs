@@ -236,6 +236,10 @@ impl StreamsGroup {
         match self.find_static(instance_id) {
             None if is_joining => Ok(sender(None)),
             None => Err(unknown_instance(instance_id)),
+            // It repeats its join, because the response was lost or the append has failed.
+            Some(member) if is_joining && member.current.epoch >= 0 && *member.id == *id => {
+                Ok(sender(None))
+            }
             Some(member) if is_joining => match member.current.epoch == EPOCH_LEFT_FOR_A_MOMENT {
                 true => Ok(sender(Some(Arc::clone(&member.id)))),
                 false => {

@@ -4,6 +4,7 @@ mod administration;
 mod cleanup;
 mod consumer;
 mod consumer_random;
+mod interrupted;
 mod joining;
 mod large;
 mod memory;
