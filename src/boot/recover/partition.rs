@@ -182,6 +182,8 @@ struct Work<'a> {
     /// The segments that were scanned. Newer ones cannot have been sealed.
     scanned: Vec<PathBuf>,
     damages: Vec<Damage>,
+    /// The end of the last segment whose aborts were rebuilt, and the producers there.
+    rebuilt: Option<(Offset, Producers)>,
 }
 
 /// The state that spans segments: leader epochs and producers.
@@ -245,6 +247,7 @@ impl<'a> Work<'a> {
             trusted: trusted_end(job, directory),
             scanned: Vec::new(),
             damages: Vec::new(),
+            rebuilt: None,
         })
     }
 
@@ -318,11 +321,20 @@ impl<'a> Work<'a> {
     fn scan(&mut self, opened: Opened, base: Offset) -> Result<Sound, Refusal> {
         let path = opened.file.path();
         self.scanned.push(path.to_owned());
+        // The history replays only what follows its snapshot. An earlier segment without indexes may lack its aborts, too.
+        let is_bare = base < self.history.snapshot && !self.directory.indexes.contains(&base);
+        let mut earlier = is_bare.then(|| self.producers_at(base));
         let history = &mut self.history;
         let found = opened.scan(base, &self.job.config, |_, batch| {
-            history.note(batch.header(), batch.bytes());
+            let (header, bytes) = (batch.header(), batch.bytes());
+            history.note(header, bytes);
+            let replay = |producers: &mut Producers| producers.replay_batch(header, bytes);
+            if let Some(txn) = earlier.as_mut().and_then(replay) {
+                history.aborted.entry(txn.last_offset).or_insert(txn);
+            }
         });
         let found = found.map_err(|why| Refusal::io(path, why))?;
+        self.rebuilt = earlier.map(|producers| (found.next_offset, producers));
         let aborted = self.history.aborted.range(base..found.next_offset);
         let written = self
             .directory
@@ -334,6 +346,15 @@ impl<'a> Work<'a> {
             cut: found.cut,
             opened,
         })
+    }
+
+    /// The producers at the beginning of a segment, as far as its snapshot or the segment before it shows them.
+    fn producers_at(&mut self, base: Offset) -> Producers {
+        let stored = std::fs::read(self.directory.file(base, FileKind::Snapshot)).ok();
+        let stored = stored.and_then(|bytes| Producers::decode_snapshot(&bytes).ok());
+        let rebuilt = self.rebuilt.take().filter(|(end, _)| *end == base);
+        let rebuilt = rebuilt.map(|(_, producers)| producers);
+        stored.or(rebuilt).unwrap_or_default()
     }
 
     /// Rebuilds epochs and producer state from the batch headers of a sealed segment.

@@ -1,3 +1,4 @@
+mod aborts;
 mod compaction;
 mod crashes;
 mod kafka;

@@ -1,0 +1,79 @@
+//! Aborted transactions whose `.txnindex` files are missing.
+
+use super::*;
+use crate::protocol::records::EndTxnMarker;
+
+/// One batch for each letter: a record of a transaction, its abort, or its commit.
+fn segment(base: i64, letters: &str) -> Vec<u8> {
+    let (id, epoch) = (ProducerId(9), ProducerEpoch(0));
+    let batch = |(offset, letter): (i64, char)| {
+        let mut bytes = if letter == 'r' {
+            let batch = BatchBuilder::new().producer(id, epoch, offset as i32);
+            let mut batch = batch.transactional();
+            batch.push(NOW.wall, None, None, &[]);
+            batch.build().unwrap()
+        } else {
+            let marker = EndTxnMarker {
+                committed: letter == 'c',
+                coordinator_epoch: 0,
+            };
+            marker.batch(NOW.wall, id, epoch).unwrap()
+        };
+        bytes[..8].copy_from_slice(&offset.to_be_bytes());
+        bytes[12..16].fill(0); // The leader epoch.
+        bytes
+    };
+    (base..).zip(letters.chars()).flat_map(batch).collect()
+}
+
+/// The first and the last offset of each aborted transaction.
+fn aborted(bench: &Bench) -> Vec<(i64, i64)> {
+    let (_, tail) = bench.recover(None).unwrap();
+    let all = tail.transactions.aborted.iter();
+    all.map(|it| (it.first_offset.0, it.last_offset.0))
+        .collect()
+}
+
+/// A start without the oldest segments removes their other files.
+#[test]
+fn a_restored_segment_has_its_aborts_again() {
+    let segments = [(0, "rar"), (3, "rarc"), (7, "ra"), (9, "rc")];
+    let all = [(0, 1), (2, 4), (7, 8)];
+    for away in [1, 2] {
+        let bench = Bench::new();
+        let restore = |segments: &[(i64, &str)]| {
+            for (base, letters) in segments {
+                bench.write(*base, FileKind::Log, &segment(*base, letters));
+            }
+        };
+        restore(&segments);
+        assert_eq!(aborted(&bench), all);
+        let nobody = Producers::default().encode_snapshot();
+        bench.write(9, FileKind::Snapshot, &nobody);
+        for (base, _) in &segments[..away] {
+            fs::remove_file(bench.path(*base, FileKind::Log)).unwrap();
+        }
+        assert_eq!(aborted(&bench), all[away..]);
+        restore(&segments[..away]);
+        for _ in 0..2 {
+            assert_eq!(aborted(&bench), all, "{away}");
+        }
+    }
+}
+
+#[test]
+fn a_snapshot_shows_where_an_aborted_transaction_began() {
+    let bench = Bench::new();
+    for (base, letters) in [(0, "rcr"), (3, "ra"), (5, "rc")] {
+        bench.write(base, FileKind::Log, &segment(base, letters));
+    }
+    bench.seal(0, 3);
+    let mut producers = Producers::default();
+    for batch in crate::protocol::records::Batches::new(&segment(0, "rcr")).flatten() {
+        producers.replay_batch(batch.header(), batch.bytes());
+    }
+    bench.write(3, FileKind::Snapshot, &producers.encode_snapshot());
+    let nobody = Producers::default().encode_snapshot();
+    bench.write(5, FileKind::Snapshot, &nobody);
+    assert_eq!(aborted(&bench), [(2, 4)]);
+}
