@@ -4,12 +4,17 @@
 use std::collections::BTreeMap;
 use std::os::unix::fs::FileExt;
 
+use kafka_protocol::messages::alter_replica_log_dirs_request::{
+    AlterReplicaLogDir, AlterReplicaLogDirTopic,
+};
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
 use kafka_protocol::messages::write_txn_markers_request::{
     WritableTxnMarker, WritableTxnMarkerTopic,
 };
-use kafka_protocol::messages::{ListOffsetsRequest, WriteTxnMarkersRequest};
+use kafka_protocol::messages::{
+    AlterReplicaLogDirsRequest, ListOffsetsRequest, WriteTxnMarkersRequest,
+};
 use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
 use ringlog::protocol::records::{BatchBuilder, Batches};
 
@@ -40,7 +45,7 @@ fn replicas_return_with_the_records_of_their_leader() {
     // Transactions need no coordinator then.
     let unverified = "transaction.partition.verification.enable=false\n";
     let cluster = Cluster::with_settings(&format!("{SETTINGS}{unverified}"));
-    let cases: [(&str, Case); 13] = [
+    let cases: [(&str, Case); 14] = [
         ("aborts", old_aborts_remove_no_committed_records),
         ("diverged", a_dead_transaction_does_not_stay_open),
         ("away", a_long_absence_brings_no_deleted_key_back),
@@ -64,6 +69,8 @@ fn replicas_return_with_the_records_of_their_leader() {
             a_replica_that_is_aside_leads_if_no_other_one_can,
         ),
         ("slow", a_quota_does_not_interrupt_a_whole_copy),
+        // The last one, because it changes the settings of broker 2.
+        ("moved", a_move_does_not_bring_repaired_damage_back),
     ];
     let only = std::env::var("REPAIRS_ONLY").unwrap_or_default();
     for (name, case) in cases.iter().filter(|(name, _)| name.contains(&only)) {
@@ -193,6 +200,47 @@ fn two_damaged_replicas_repair_each_other(topic: &Topic<'_>) {
             (topic.read(broker)?.len() == 7).then_some(())
         });
     }
+    topic.wait_until_well();
+}
+
+/// The move has copied the damaged bytes before anyone notices them.
+fn a_move_does_not_bring_repaired_damage_back(topic: &Topic<'_>) {
+    const BROKER: i8 = 4;
+    const RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
+    topic.create(&[]);
+    // More than one step of a move.
+    (0..14).for_each(|key| topic.write(key, Some(LARGE)));
+    topic.stop(2);
+    topic.damage(2, 0, 16);
+    topic.leader().configure(BROKER, "", RATE, Some("1000"));
+    let first = topic.cluster.data_dir(2);
+    let second = first.with_file_name("second");
+    let file = first.with_file_name("server.properties");
+    let settings = std::fs::read_to_string(&file).expect("the script wrote it");
+    let (from, to) = (first.display(), second.display());
+    let settings = format!("{settings}log.dirs={from},{to}\n");
+    std::fs::write(file, settings).expect("writable");
+    topic.start(2);
+    topic.wait_until_well();
+    let moved = AlterReplicaLogDirTopic::default()
+        .with_name(TopicName(text(topic.name)))
+        .with_partitions(vec![0]);
+    let directory = AlterReplicaLogDir::default()
+        .with_path(text(&to.to_string()))
+        .with_topics(vec![moved]);
+    let request = AlterReplicaLogDirsRequest::default().with_dirs(vec![directory]);
+    let response = topic.cluster.connect(2).call(2, &request);
+    assert_eq!(response.results[0].partitions[0].error_code, 0);
+    wait_for("the copy of the first segment", LIMIT, || {
+        let mut entries = std::fs::read_dir(&second).ok()?.flatten();
+        entries.find(|it| it.path().join(format!("{:020}.index", 0)).exists())
+    });
+    assert_eq!(topic.keys(2).len(), 14);
+    topic.leader().configure(BROKER, "", RATE, None);
+    let copy = second.join(format!("{}-0/{:020}.log", topic.name, 0));
+    let copy = wait_for("the move", LIMIT, || std::fs::read(&copy).ok());
+    let intact = std::fs::read(topic.segment(1, 0)).expect("a segment");
+    assert!(copy == intact, "the damage is back");
     topic.wait_until_well();
 }
 

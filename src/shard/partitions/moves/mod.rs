@@ -160,6 +160,13 @@ impl Move {
     }
 }
 
+impl Hosted {
+    /// True while its files are copied to another data directory, or wait for that.
+    pub(crate) fn is_moving(&self) -> bool {
+        self.moving.borrow().is_some()
+    }
+}
+
 impl Moves {
     fn next(&self, waiting: &Waiting) -> Option<TopicPartition> {
         match self.ends.get() {

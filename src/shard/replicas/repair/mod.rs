@@ -101,12 +101,14 @@ impl Hosted {
         matches!(self.repair.stage.get(), Stage::Proved(epoch, redo) if (epoch, Some(redo)) == wanted)
     }
 
-    /// True if the damaged bytes can be replaced in their file. Appends write the last page again, from memory.
+    /// True if the damaged bytes can be replaced in their file. Appends write the last page again, from memory. A move to another
+    /// data directory may have copied them already.
     fn can_patch(&self, damage: &Damage) -> bool {
         let written = self.written_end(damage.segment, u32::MAX);
         let bytes = damage.to.position.saturating_sub(damage.from.position);
         (1..=PATCH_BYTES_MAX).contains(&bytes)
             && damage.to.position <= written - written % PAGE_BYTES as u32
+            && !self.is_moving()
     }
 }
 

@@ -75,7 +75,8 @@ impl Source<'_> {
         };
         self.read(from.offset..to.offset, take).await?;
         let fits = (bytes.len(), end) == (len, to.offset) && hosted.changes() == changes;
-        let Some(job) = hosted.begin_job().filter(|_| fits) else {
+        // A move that begins later waits for the job.
+        let Some(job) = hosted.begin_job().filter(|_| fits && !hosted.is_moving()) else {
             return Ok(());
         };
         let path = segment_path(&hosted.directory(), damage.segment, FileKind::Log);
