@@ -69,9 +69,13 @@ impl<'a> Directory<'a> {
                 None => directory.is_half_compacted |= compaction::is_interrupted(&name),
             }
         }
+        // A compaction leaves all old files of a segment beside the new ones. They do not explain why the new `.log` is missing.
+        let replaced = deleted.iter().filter(|it| it.kind == FileKind::TimeIndex);
+        let replaced: BTreeSet<Offset> = replaced.map(|it| it.offset).collect();
         for file in deleted {
-            // A deletion renames the `.log` first. Without that file, the indexes would be those of a lost segment.
-            if file.kind == FileKind::Log && directory.is_orphan(&file.offset) {
+            // Kafka and earlier releases rename the `.log` first. Without that file, the indexes would be those of a lost segment.
+            let is_interrupted = file.kind == FileKind::Log && !replaced.contains(&file.offset);
+            if is_interrupted && directory.is_orphan(&file.offset) {
                 directory.remove_indexes(file.offset);
                 directory.indexes.remove(&file.offset);
                 directory.txn_indexes.remove(&file.offset);

@@ -248,10 +248,11 @@ fn write_beside(
 /// Renames a segment's files, so that they are not part of the log after a restart. Returns the new names.
 pub fn rename_deleted(directory: &Path, base: Offset) -> io::Result<Vec<PathBuf>> {
     let mut renamed = Vec::new();
+    // After a crash, recovery can build the first two again. Without their `.log`, they would be those of a lost segment.
     for kind in [
-        FileKind::Log,
         FileKind::Index,
         FileKind::TimeIndex,
+        FileKind::Log,
         FileKind::TxnIndex,
         FileKind::Snapshot,
     ] {

@@ -49,6 +49,16 @@ fn a_missing_segment_is_damage_at_every_start() {
 }
 
 #[test]
+fn the_old_files_of_a_compaction_do_not_hide_a_loss() {
+    let bench = without(100);
+    for extension in ["log.deleted", "index.deleted", "timeindex.deleted"] {
+        let old = bench.path(100, FileKind::Log).with_extension(extension);
+        fs::write(old, "").unwrap();
+    }
+    assert_eq!(found(&bench.job(None)), (0, vec![(100, 200)]));
+}
+
+#[test]
 fn a_segment_that_was_deleted_on_purpose_is_no_loss() {
     let among_others = |bench: &Bench| Job {
         has_others: true,
