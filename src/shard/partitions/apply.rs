@@ -394,13 +394,27 @@ impl Partitions {
             "deleted a segment: {:?}", segment.reason
         );
         self.files.forget((hosted.id, segment.segment));
+        hosted.to_delete.borrow_mut().push(segment.segment);
         let (partitions, hosted, job) = (self.clone(), hosted.clone(), hosted.job());
         self.spawn(async move {
             let Some(job) = job.await else {
                 return; // The files are deleted with their directory.
             };
-            let directory = hosted.directory().to_owned();
-            let renamed = blocking::run(move || rename_deleted(&directory, segment.segment)).await;
+            // The oldest segments go first. Otherwise a crash would leave older records without the tombstones and the aborts
+            // that belong to them.
+            let _turn = hosted.deleting.lock().await;
+            let (directory, bases) = (hosted.directory().to_owned(), hosted.to_delete.take());
+            if bases.is_empty() {
+                return;
+            }
+            let rename = move || {
+                let mut paths = Vec::new();
+                for base in bases {
+                    paths.extend(rename_deleted(&directory, base)?);
+                }
+                Ok(paths)
+            };
+            let renamed = blocking::run(rename).await;
             drop(job);
             match renamed {
                 Ok(paths) => partitions.remove_later(&hosted, paths),

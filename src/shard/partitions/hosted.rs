@@ -88,6 +88,10 @@ pub struct Hosted {
     pub is_resting: Cell<bool>,
     /// It has removed damaged records, and has not reached the high watermark of a leader since.
     pub is_refilling: Cell<bool>,
+    /// The deleted segments whose files still have their names, oldest first.
+    pub(super) to_delete: RefCell<Vec<Offset>>,
+    /// Held while such files are renamed.
+    pub(super) deleting: tokio::sync::Mutex<()>,
     /// The controller knows that, so the other replicas do without this one.
     pub is_aside: Cell<bool>,
     /// Its directory may have segments that a truncation has kept.
@@ -172,6 +176,8 @@ impl Hosted {
             meter: Meter::default(),
             is_resting: Cell::default(),
             is_refilling: Cell::default(),
+            to_delete: RefCell::default(),
+            deleting: Default::default(),
             is_aside: Cell::default(),
             may_have_removed: Cell::default(),
             has_left: Cell::default(),
