@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use clap::Args;
 use tracing_subscriber::filter::Targets;
@@ -12,6 +12,7 @@ use tracing_subscriber::prelude::*;
 
 use crate::base::defects::{self, Defect};
 use crate::io::{clock, executor};
+use crate::sim::cluster::mix::Mix;
 use crate::sim::{cluster, run};
 
 /// The options of a simulation.
@@ -26,16 +27,19 @@ pub struct SimArgs {
     /// Also simulate the following seeds, for this number of minutes.
     #[arg(long, value_name = "M")]
     minutes: Option<f64>,
+    /// Also simulate the following seeds, up to this number in all.
+    #[arg(long, value_name = "COUNT", conflicts_with = "minutes")]
+    seeds: Option<u64>,
     /// Simulate a cluster of three brokers.
     #[arg(long)]
     cluster: bool,
     /// A defect that the simulation should find, such as AckBeforeSync.
     #[arg(long, value_name = "NAME", value_parser = parse_defect)]
     defect: Option<Defect>,
-    /// Check for each defect of replication that one of so many seeds finds it in a cluster.
+    /// Check for each defect of replication, or only for that of --defect, that one of so many seeds finds it in a cluster.
     #[arg(long, value_name = "SEEDS")]
     prove: Option<u64>,
-    /// The log level of the simulated broker.
+    /// The log level of the simulated broker. With it, a seed that fails also leaves its files behind.
     #[arg(long, value_name = "LEVEL")]
     log_level: Option<Targets>,
 }
@@ -60,10 +64,14 @@ impl FormatTime for SimulatedTime {
 
 /// Simulates one seed or many.
 pub fn sim(args: &SimArgs) -> ExitCode {
-    match (args.prove, args.minutes) {
-        (Some(seeds), _) => prove(args, seeds),
-        (None, Some(minutes)) => many(args, Duration::from_secs_f64(minutes * 60.0)),
-        (None, None) => one(args),
+    let begin = Instant::now();
+    match (args.prove, args.seeds, args.minutes) {
+        (Some(seeds), ..) => prove(args, seeds),
+        (None, Some(seeds), _) => many(args, |count| count >= seeds),
+        (None, None, Some(minutes)) => {
+            many(args, |_| begin.elapsed().as_secs_f64() >= minutes * 60.0)
+        }
+        (None, None, None) => one(args),
     }
 }
 
@@ -84,20 +92,33 @@ fn one(args: &SimArgs) -> ExitCode {
         true => (" --cluster", cluster::run::simulate),
         false => ("", run::simulate),
     };
+    let title = match args.cluster {
+        true => format!("seed {seed} with {}", Mix::draw(seed)),
+        false => format!("seed {seed}"),
+    };
+    let defect = args.defect.map(|it| format!(" --defect {it:?}"));
+    let options = format!(
+        "{kind} --seed {seed} --hours {hours}{}",
+        defect.unwrap_or_default()
+    );
     let directory = place(std::process::id());
     std::fs::create_dir_all(&directory).expect("there is room in memory");
-    let to_remove = directory.clone();
+    let (files, failed) = (directory.clone(), title.clone());
+    let keeps_files = args.log_level.is_some();
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         let at = clock::mono_us() as f64 / 1e6;
-        eprintln!("seed {seed} failed after {at} simulated seconds:");
+        eprintln!("{failed} failed after {at} simulated seconds:");
         report(panic);
-        eprintln!("replay it: ringlog sim{kind} --seed {seed} --hours {hours}");
-        let _ = std::fs::remove_dir_all(&to_remove);
+        eprintln!("replay it: ringlog sim{options}");
+        match keeps_files {
+            true => eprintln!("its files are in {}", files.display()),
+            false => drop(std::fs::remove_dir_all(&files)),
+        }
         std::process::abort(); // End the process, so that no other code of the simulated broker runs.
     }));
     let summary = simulate(seed, hours, &directory);
-    println!("seed {seed}: {summary:?}");
+    println!("{title}: {summary:?}");
     let _ = std::fs::remove_dir_all(&directory);
     ExitCode::SUCCESS
 }
@@ -127,14 +148,14 @@ fn command(args: &SimArgs, seed: u64, defect: Option<Defect>) -> Command {
     command
 }
 
-/// Simulates the following seeds, too.
-fn many(args: &SimArgs, span: Duration) -> ExitCode {
-    let (begin, mut seed) = (Instant::now(), args.seed);
+/// Simulates the following seeds, too. `is_enough` gets the number of seeds so far.
+fn many(args: &SimArgs, is_enough: impl Fn(u64) -> bool) -> ExitCode {
+    let mut seed = args.seed;
     println!(
         "the first seed is {seed}, with {} simulated hours each",
         args.hours
     );
-    while begin.elapsed() < span {
+    while !is_enough(seed - args.seed) {
         let status = command(args, seed, args.defect).status();
         if !status.is_ok_and(|status| status.success()) {
             return ExitCode::FAILURE;
@@ -154,8 +175,11 @@ fn prove(args: &SimArgs, seeds: u64) -> ExitCode {
         ..args.clone()
     };
     let mut missed = 0;
-    let all = Defect::OF_CLUSTERS.iter().copied();
-    for defect in all.filter(|it| args.defect.is_none_or(|only| only == *it)) {
+    let defects = match &args.defect {
+        Some(only) => std::slice::from_ref(only),
+        None => Defect::OF_CLUSTERS,
+    };
+    for &defect in defects {
         let finds = |seed| {
             let why = failure(&args, seed, Some(defect))?;
             // A seed that also fails without the defect proves nothing.

@@ -9,9 +9,7 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::create_topics::{
     CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
 };
-use crate::protocol::messages::delete_records::{
-    DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopic,
-};
+use crate::protocol::messages::delete_records::DeleteRecordsResponse;
 use crate::protocol::messages::delete_topics::{
     DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse,
 };
@@ -24,7 +22,9 @@ use crate::protocol::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestTopic, OffsetFetchResponse,
 };
 use crate::protocol::records::BatchBuilder;
-use crate::sim::client::{Client, Lost, has_succeeded, pause, produce, topic_id};
+use crate::sim::client::{
+    Client, Lost, delete_records_request, has_succeeded, pause, produce, topic_id,
+};
 use crate::sim::consumer::Consumer;
 use crate::sim::history::{Fact, Record};
 use crate::sim::world::World;
@@ -243,16 +243,7 @@ impl Churn {
     }
 
     async fn trim(&mut self, client: &mut Client, offset: i64) -> Result<bool, Lost> {
-        let request = DeleteRecordsRequest {
-            topics: vec![DeleteRecordsTopic {
-                name: &self.name,
-                partitions: vec![DeleteRecordsPartition {
-                    partition_index: 0,
-                    offset,
-                }],
-            }],
-            timeout_ms: 30_000,
-        };
+        let request = delete_records_request(&self.name, offset);
         let answer = client.call(2, &request).await?;
         let response: DeleteRecordsResponse<'_> = answer.read();
         let result = &response.topics[0].partitions[0];

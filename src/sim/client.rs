@@ -21,6 +21,10 @@ use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES};
 use crate::protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
 };
+use crate::protocol::messages::delete_records::{
+    DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
+};
+use crate::protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use crate::protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use crate::protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse,
@@ -39,6 +43,8 @@ use crate::sim::history::Place;
 const ANSWER_WITHIN: Duration = Duration::from_secs(180);
 /// The version of Produce with topic ids.
 pub const PRODUCE: i16 = 13;
+/// A version of Fetch with topic ids.
+pub(crate) const FETCH: i16 = 16;
 /// The largest frame of a broker.
 const FRAME_BYTES_MAX: usize = 1 << 30;
 
@@ -302,6 +308,39 @@ pub fn produce_request(place: Place, acks: i16, batch: &[u8]) -> ProduceRequest<
             ..TopicProduceData::default()
         }],
         ..ProduceRequest::default()
+    }
+}
+
+/// A request to read a partition without waiting.
+pub(crate) fn fetch_request(place: Place, from: i64, max_bytes: i32) -> FetchRequest<'static> {
+    FetchRequest {
+        max_bytes: 1 << 20,
+        session_epoch: -1,
+        topics: vec![FetchTopic {
+            topic_id: place.0,
+            partitions: vec![FetchPartition {
+                partition: place.1,
+                fetch_offset: from,
+                partition_max_bytes: max_bytes,
+                ..FetchPartition::default()
+            }],
+            ..FetchTopic::default()
+        }],
+        ..FetchRequest::default()
+    }
+}
+
+/// A request to delete the records below an offset, in the first partition of a topic.
+pub(crate) fn delete_records_request(name: &str, offset: i64) -> DeleteRecordsRequest<'_> {
+    DeleteRecordsRequest {
+        topics: vec![DeleteRecordsTopic {
+            name,
+            partitions: vec![DeleteRecordsPartition {
+                partition_index: 0,
+                offset,
+            }],
+        }],
+        timeout_ms: 30_000,
     }
 }
 

@@ -8,12 +8,9 @@ use crate::protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData,
 };
 use crate::protocol::records::Batches;
-use crate::sim::client::{Client, Lost, has_succeeded, pause};
+use crate::sim::client::{Client, FETCH, Lost, has_succeeded, pause};
 use crate::sim::history::{Fact, Reading, Record};
 use crate::sim::world::World;
-
-/// A version with topic ids.
-const FETCH: i16 = 16;
 
 /// A consumer of all partitions of one topic.
 pub struct Consumer {

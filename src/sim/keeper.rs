@@ -6,9 +6,11 @@ use std::rc::Rc;
 
 use crate::base::{ProducerEpoch, ProducerId, TopicId};
 use crate::io::{clock, random};
-use crate::protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
+use crate::protocol::messages::fetch::FetchResponse;
 use crate::protocol::records::{BatchBuilder, BatchView, Batches, Codec, Header};
-use crate::sim::client::{Client, Lost, create_topic, has_succeeded, pause, produce, producer_id};
+use crate::sim::client::{
+    Client, FETCH, Lost, create_topic, fetch_request, has_succeeded, pause, produce, producer_id,
+};
 use crate::sim::history::{Fact, Record};
 use crate::sim::world::{SECOND_US, World};
 
@@ -196,21 +198,8 @@ impl Keeper {
         reading: &mut Reading,
     ) -> Result<bool, Lost> {
         let safe_end = self.world.safe_end((topic, 0));
-        let request = FetchRequest {
-            max_bytes: 1 << 20,
-            session_epoch: -1,
-            topics: vec![FetchTopic {
-                topic_id: topic,
-                partitions: vec![FetchPartition {
-                    fetch_offset: reading.next,
-                    partition_max_bytes: 1 << random::between(8, 16),
-                    ..FetchPartition::default()
-                }],
-                ..FetchTopic::default()
-            }],
-            ..FetchRequest::default()
-        };
-        let answer = client.call(16, &request).await?;
+        let request = fetch_request((topic, 0), reading.next, 1 << random::between(8, 16));
+        let answer = client.call(FETCH, &request).await?;
         let response: FetchResponse<'_> = answer.read();
         let partition = &response.responses[0].partitions[0];
         if !has_succeeded(partition.error_code) {

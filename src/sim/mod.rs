@@ -3,11 +3,12 @@
 //!
 //! | to see | look at |
 //! | --- | --- |
-//! | what must hold | [`history`] |
+//! | what must hold | [`history`], [`model`] |
 //! | what happens to the broker: kills, power cuts, disk troubles | [`run`] |
 //! | how the broker is put together | [`broker`] |
 //! | what clients do | [`client`], [`producer`], [`consumer`], [`churn`], [`keeper`], [`member`] |
 //! | exactly-once pipelines | [`transactions`] |
+//! | topics with keys, whose replicas are compared with a model | `tables` |
 //! | a cluster of several brokers | [`cluster`] |
 //! | the simulated system: clock, tasks, disk, network | the files of `src/io/sim` |
 
@@ -26,10 +27,13 @@ pub mod history;
 pub mod keeper;
 #[cfg(feature = "sim")]
 pub mod member;
+pub(crate) mod model;
 #[cfg(feature = "sim")]
 pub mod producer;
 #[cfg(feature = "sim")]
 pub mod run;
+#[cfg(feature = "sim")]
+pub(crate) mod tables;
 #[cfg(feature = "sim")]
 pub mod transactions;
 #[cfg(feature = "sim")]

@@ -30,6 +30,10 @@ pub struct Summary {
     /// The number of records that clients know.
     pub records: usize,
     pub transactions: Counts,
+    /// The number of times that a replica was compared with its model.
+    pub audits: u64,
+    /// The number of times that a replica was damaged.
+    pub damages: u32,
     /// A checksum, which is equal for equal simulations.
     pub trace: u64,
 }
@@ -61,6 +65,7 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         busy_second: random::below(60),
         calm_ms: 1 << random::between(9, 13),
         process: Cell::new(1),
+        audits: Cell::new(0),
     });
     executor::start(OUTSIDE, join_all(world.clone()));
     let end_us = (hours * 3600.0 * SECOND_US as f64) as u64;
@@ -104,6 +109,8 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         power_cuts,
         records,
         transactions: world.ledger.borrow().counts,
+        audits: 0,
+        damages: 0,
         trace,
     }
 }

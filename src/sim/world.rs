@@ -31,6 +31,8 @@ pub struct World {
     pub brokers: u32,
     /// The number of the broker's process. It changes only after a crash, because a clean shutdown loses nothing.
     pub process: Cell<u32>,
+    /// The number of times that a replica was read to its end and compared with its model.
+    pub audits: Cell<u64>,
 }
 
 impl World {

@@ -35,9 +35,13 @@ struct Disk {
     changes: u64,
     /// The process ends after this number of changes.
     ends_after: Option<u64>,
+    /// The process ends before it renames a file with this extension.
+    ends_at_rename: Option<&'static str>,
     /// True once the process has ended. It then changes nothing.
     has_ended: bool,
     trouble: Trouble,
+    /// All writes and syncs within this directory fail, until the next process starts.
+    failed: Option<PathBuf>,
 }
 
 /// The problems of a disk, each with its end time.
@@ -72,6 +76,11 @@ pub fn end_after(changes: Option<u64>) {
     with(|disk| disk.ends_after = changes);
 }
 
+/// Lets the process end just before it next renames a file with this extension.
+pub(crate) fn end_at_rename(extension: &'static str) {
+    with(|disk| disk.ends_at_rename = Some(extension));
+}
+
 /// Ends the process: it changes nothing any more, not even while its tasks are dropped.
 pub fn end() {
     with(|disk| disk.has_ended = true);
@@ -86,10 +95,32 @@ pub fn trouble(trouble: Trouble) {
     with(|disk| disk.trouble = trouble);
 }
 
+/// Lets all writes and syncs within a directory fail.
+pub(crate) fn fail_directory(path: PathBuf) {
+    with(|disk| disk.failed = Some(path));
+}
+
+/// Flips a bit of a file, in the page cache and on the disk.
+pub(crate) fn flip_bit(path: &Path, position: u64) -> io::Result<()> {
+    let (mask, mut byte) = (1 << random::below(8), [0]);
+    let file = OpenOptions::new().read(true).write(true).open(path)?;
+    file.read_exact_at(&mut byte, position)?;
+    file.write_all_at(&[byte[0] ^ mask], position)?;
+    with(|disk| {
+        let id = disk.find(path).ok_or(io::ErrorKind::NotFound)?;
+        let synced = disk.file(id).map(|it| &mut it.synced);
+        if let Some(byte) = synced.and_then(|it| it.get_mut(position as usize)) {
+            *byte ^= mask;
+        }
+        disk.date(id, path)
+    })
+}
+
 /// True if the disk is full, or has failed since the process has started.
 pub fn is_failing() -> bool {
     let now = clock::mono_us();
-    with(|disk| disk.trouble.full_until_us > now || disk.trouble.broken_until_us > 0)
+    let has_failed = |disk: &Disk| disk.trouble.broken_until_us > 0 || disk.failed.is_some();
+    with(|disk| disk.trouble.full_until_us > now || has_failed(disk))
 }
 
 /// Makes the disk ready for the next process.
@@ -97,6 +128,8 @@ pub fn restart() -> io::Result<()> {
     with(|disk| {
         disk.has_ended = false;
         disk.ends_after = None;
+        disk.ends_at_rename = None;
+        disk.failed = None;
         disk.date(ROOT, &disk.root.clone())
     })
 }
@@ -192,8 +225,9 @@ impl Disk {
         }
     }
 
-    fn is_failing(&self) -> bool {
-        self.trouble.broken_until_us > clock::mono_us() && random::one_in(20)
+    fn is_failing(&self, path: &Path) -> bool {
+        self.failed.as_ref().is_some_and(|it| path.starts_with(it))
+            || self.trouble.broken_until_us > clock::mono_us() && random::one_in(20)
     }
 
     fn directory(&mut self, id: u64) -> Option<&mut Directory> {
@@ -264,9 +298,9 @@ impl Disk {
         }
     }
 
-    fn sync(&mut self, id: u64, until: u64) -> io::Result<()> {
+    fn sync(&mut self, id: u64, path: &Path, until: u64) -> io::Result<()> {
         self.step()?;
-        let is_failing = self.is_failing();
+        let is_failing = self.is_failing(path);
         match self.nodes.get_mut(&id) {
             Some(Node::File(contents)) if is_failing => {
                 contents.unsynced.retain(|(number, _)| *number > until);
@@ -389,6 +423,10 @@ pub fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
     let (from, to) = (from.as_ref(), to.as_ref());
     assert_eq!(from.parent(), to.parent(), "renames stay in a directory");
     with(|disk| {
+        let is_kind = |it: &str| from.extension().is_some_and(|own| own == it);
+        if disk.ends_at_rename.is_some_and(is_kind) && from.exists() {
+            disk.ends_after = Some(0);
+        }
         disk.step()?;
         fs::rename(from, to)?;
         let new = to.file_name().and_then(|name| name.to_str());
@@ -412,7 +450,7 @@ pub fn sync(path: &Path) -> io::Result<()> {
     with(|disk| {
         let all = disk.changes;
         match disk.find(path) {
-            Some(id) => disk.sync(id, all),
+            Some(id) => disk.sync(id, path, all),
             None => disk.step(),
         }
     })
@@ -437,6 +475,7 @@ pub fn sync_file_system(_path: &Path) -> io::Result<()> {
 pub struct WriteFile {
     file: File,
     id: u64,
+    path: PathBuf,
 }
 
 impl WriteFile {
@@ -453,6 +492,7 @@ impl WriteFile {
         Ok(WriteFile {
             file: OpenOptions::new().read(true).write(true).open(path)?,
             id: with(|disk| disk.open(path))?,
+            path: path.to_owned(),
         })
     }
 
@@ -474,7 +514,7 @@ impl WriteFile {
                 true => disk.step_with_space()?,
                 false => disk.step()?,
             }
-            if disk.is_failing() {
+            if disk.is_failing(&self.path) {
                 return Err(failure(libc::EIO));
             }
             self.file.write_all_at(bytes, position)?;
@@ -540,6 +580,6 @@ impl WriteFile {
 
     /// Makes the first `until` changes durable.
     pub(super) fn sync_until(&self, until: u64) -> io::Result<()> {
-        with(|disk| disk.sync(self.id, until))
+        with(|disk| disk.sync(self.id, &self.path, until))
     }
 }

@@ -72,7 +72,10 @@ impl Hosted {
     fn is_outdated_by(&self, partitions: &Partitions, fetched: &FetchedRecords<'_>) -> bool {
         let state = self.state.borrow();
         let (log, config) = (state.log(), state.log().config());
-        if !config.cleanup_compact || has(Defect::AbsenceKeepsPrefix) {
+        // After a repair that has kept a prefix, this check would find the gap and hide that defect.
+        let is_off = has(Defect::AbsenceKeepsPrefix)
+            || has(Defect::RepairKeepsPrefix) && self.is_refilling.get();
+        if !config.cleanup_compact || is_off {
             return false;
         }
         let now = partitions.now();

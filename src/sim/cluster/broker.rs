@@ -10,8 +10,9 @@ use std::time::Duration;
 use tokio::sync::mpsc::unbounded_channel;
 use tokio::sync::watch;
 
+use super::mix::{Ingredient, Mix};
 use super::office::Office;
-use super::port_of;
+use super::{port_of, rack_of};
 use crate::base::NodeId;
 use crate::base::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::boot::join::Joining;
@@ -27,6 +28,10 @@ use crate::metadata::{Broker, Endpoint};
 use crate::sim::broker::shard_starts;
 use crate::sim::client::within;
 
+const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+/// The names of the data directories on a disk. The first one also has the metadata.
+pub(super) const DATA_DIRS: [&str; 2] = ["data", "more"];
+
 /// The facts about a broker that stay the same for all of its processes.
 #[derive(Clone)]
 pub struct Plan {
@@ -35,6 +40,7 @@ pub struct Plan {
     pub shards: usize,
     /// `replica.lag.time.max.ms`.
     pub lag_ms_max: u64,
+    pub(super) mix: Mix,
 }
 
 /// The progress of a broker's process, for the simulation.
@@ -69,16 +75,30 @@ pub fn start(process: Process, plan: Plan) -> Rc<Progress> {
 
 fn settings(process: Process, plan: &Plan) -> BrokerConfig {
     let (id, lag_ms_max) = (process.host.to_string(), plan.lag_ms_max.to_string());
-    let data_dir = plan.data_dir.to_string_lossy();
-    let settings = [
+    let mut log_dirs = plan.data_dir.display().to_string();
+    if plan.mix.has(Ingredient::FailedDirectories) {
+        let second = plan.data_dir.with_file_name(DATA_DIRS[1]);
+        log_dirs = format!("{log_dirs},{}", second.display());
+    }
+    let rack = rack_of(process.host);
+    let mut settings = vec![
         ("process.roles", "broker"),
         ("node.id", &*id),
         ("controller.quorum.bootstrap.servers", "controller:9093"),
         ("controller.listener.names", "CONTROLLER"),
-        ("log.dirs", &*data_dir),
+        ("log.dirs", &*log_dirs),
         ("log.segment.bytes", "1048576"),
         ("replica.lag.time.max.ms", &*lag_ms_max),
+        ("broker.rack", &*rack),
+        ("replica.selector.class", RACK_AWARE),
+        ("log.initial.task.delay.ms", "2000"),
+        ("log.retention.check.interval.ms", "3000"),
+        ("log.cleaner.backoff.ms", "3000"),
     ];
+    if plan.mix.has(Ingredient::Damage) {
+        // About two segments a second.
+        settings.push(("ringlog.scrub.interval.ms", "1"));
+    }
     BrokerConfig::parse(&settings)
         .expect("the settings are valid")
         .0
@@ -90,7 +110,7 @@ async fn run(process: Process, plan: Plan, progress: &Progress) -> Result<(), Bo
     let broker = Broker {
         id: NodeId(process.host as i32),
         endpoints: vec![Endpoint::plaintext(&host, port_of(process.host))],
-        rack: None,
+        rack: Some(rack_of(process.host)),
     };
     let joining = Joining::begin(&config, broker, plan.shards, || "cluster".to_owned())?;
     let (mut member, work) = Member::new(&config, joining.cluster_id());

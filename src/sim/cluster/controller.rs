@@ -21,7 +21,6 @@ use crate::protocol::messages::broker_heartbeat::{
 use crate::protocol::messages::metadata_records::{
     BrokerRegistrationChangeRecord, ConfigRecord, RegisterBrokerRecord, TopicRecord,
 };
-use crate::sim::client::Settings;
 use crate::sim::world::SECOND_US;
 
 /// `broker.session.timeout.ms`.
@@ -39,8 +38,8 @@ struct Broker {
     applied: i64,
     /// The end of the log when the broker began its shutdown.
     left_at: i64,
-    /// Its disk has failed.
-    is_broken: bool,
+    /// Its data directories that have failed.
+    failed: Vec<TopicId>,
 }
 
 impl Broker {
@@ -51,11 +50,15 @@ impl Broker {
     /// True if the directory of a replica is online.
     fn has_replica(&self, partition: &Partition) -> bool {
         let directory = partition.directory_of(self.registration.broker_id);
-        directory.is_some_and(|it| self.registration.log_dirs.contains(&it))
+        directory.is_some_and(|it| self.is_online(it))
+    }
+
+    fn is_online(&self, directory: TopicId) -> bool {
+        self.registration.log_dirs.contains(&directory) && !self.failed.contains(&directory)
     }
 
     fn may_lead(&self, partition: &Partition) -> bool {
-        self.is_active() && !self.is_broken && self.has_replica(partition)
+        self.is_active() && self.has_replica(partition)
     }
 
     fn has_session(&self) -> bool {
@@ -72,6 +75,15 @@ struct Event {
     arriving: Option<i32>,
     /// It may have lost records.
     damaged: Option<i32>,
+}
+
+impl Event {
+    fn leaving(id: i32) -> Event {
+        Event {
+            leaving: Some(id),
+            ..Event::default()
+        }
+    }
 }
 
 pub struct Controller {
@@ -143,7 +155,7 @@ impl Controller {
     }
 
     /// Creates a topic with one partition on these brokers.
-    pub fn create(&mut self, name: &str, replicas: Vec<i32>, settings: Settings) -> TopicId {
+    pub fn create(&mut self, name: &str, replicas: Vec<i32>, settings: &[(&str, &str)]) -> TopicId {
         let topic_id = TopicId(random::bytes());
         let partition = Partition {
             directories: replicas.iter().map(|it| self.directory_of(*it)).collect(),
@@ -174,8 +186,10 @@ impl Controller {
         topic_id
     }
 
+    /// The data directories of a broker get new replicas in turn.
     fn directory_of(&self, broker: i32) -> TopicId {
-        self.brokers[&broker].registration.log_dirs[0]
+        let all = &self.brokers[&broker].registration.log_dirs;
+        all[(self.partitions.len() + broker as usize) % all.len()]
     }
 
     /// True if these brokers serve clients.
@@ -187,6 +201,26 @@ impl Controller {
     pub fn is_in_sync(&self) -> bool {
         let mut partitions = self.partitions.values();
         partitions.all(|it| it.isr.len() == it.replicas.len() && it.leader != NOBODY)
+    }
+
+    /// True if all replicas of a partition are in the ISR, and may lead.
+    pub(super) fn is_whole(&self, key: Key) -> bool {
+        let it = self.partition(key);
+        let is_fit = |id| it.isr.contains(id) && self.brokers[id].may_lead(it);
+        it.replicas.iter().all(is_fit)
+    }
+
+    /// The followers that are in an ISR, although their data directory has failed.
+    pub(super) fn offline_in_sync(&self) -> Vec<(Key, i32)> {
+        let mut found = Vec::new();
+        for (key, it) in self.partitions.iter().filter(|it| it.1.leader != NOBODY) {
+            let has_failed = |id: &&i32| {
+                let directory = it.directory_of(**id);
+                directory.is_some_and(|it| self.brokers[*id].failed.contains(&it))
+            };
+            found.extend(it.isr.iter().filter(has_failed).map(|id| (*key, *id)));
+        }
+        found
     }
 
     /// True if a broker could be elected with the records that it has. Until it is fenced, it may still join an ISR.
@@ -228,10 +262,7 @@ impl Controller {
         if let Some(known) = known {
             let is_clean = self.has_eligible && known.registration.broker_epoch == previous_epoch;
             let event = match is_clean {
-                true => Event {
-                    leaving: Some(id),
-                    ..Event::default()
-                },
+                true => Event::leaving(id),
                 false => Event {
                     damaged: Some(id),
                     ..Event::default()
@@ -253,7 +284,7 @@ impl Controller {
             last_contact_us: clock::mono_us(),
             applied: -1,
             left_at: i64::MAX,
-            is_broken: false,
+            failed: Vec::new(),
         };
         self.brokers.insert(id, broker);
         self.append(records);
@@ -282,10 +313,7 @@ impl Controller {
         }
         broker.last_contact_us = clock::mono_us();
         broker.applied = request.current_metadata_offset;
-        let has_failed = !request.offline_log_dirs.is_empty();
-        if has_failed && !std::mem::replace(&mut broker.is_broken, true) {
-            self.replace(id);
-        }
+        self.note_failed(id, &request.offline_log_dirs);
         let broker = &self.brokers[&id];
         let is_leaving = broker.registration.in_controlled_shutdown;
         let is_fenced = broker.registration.fenced;
@@ -307,13 +335,27 @@ impl Controller {
         }
     }
 
-    /// Has other brokers take over the replicas of a broker whose disk has failed.
-    fn replace(&mut self, id: i32) {
-        let event = Event {
-            leaving: Some(id),
-            ..Event::default()
+    /// Has other brokers take over the replicas in data directories that have failed.
+    fn note_failed(&mut self, id: i32, failed: &[TopicId]) {
+        let broker = self.brokers.get_mut(&id).expect("it is known");
+        let mut new = failed.to_vec();
+        new.retain(|it| broker.is_online(*it));
+        if new.is_empty() {
+            return;
+        }
+        broker.failed.extend(&new);
+        let mut log_dirs = broker.registration.log_dirs.clone();
+        log_dirs.retain(|it| broker.is_online(*it));
+        let change = BrokerRegistrationChangeRecord {
+            broker_id: id,
+            broker_epoch: broker.registration.broker_epoch,
+            log_dirs,
+            ..BrokerRegistrationChangeRecord::default()
         };
-        let records = self.elect(event, |it| it.isr.contains(&id));
+        let mut records = self.elect(Event::leaving(id), |it| {
+            it.isr.contains(&id) && it.directory_of(id).is_some_and(|it| new.contains(&it))
+        });
+        records.push(Record::BrokerRegistrationChange(change));
         self.append(records);
     }
 
@@ -331,10 +373,7 @@ impl Controller {
     }
 
     fn fence(&mut self, id: i32) {
-        let event = Event {
-            leaving: Some(id),
-            ..Event::default()
-        };
+        let event = Event::leaving(id);
         let mut records = self.elect(event, |it| it.isr.contains(&id));
         records.push(self.change_registration(id, 1, 0));
         self.append(records);
@@ -352,10 +391,7 @@ impl Controller {
 
     /// Has other brokers take over everything that a broker leads.
     fn send_away(&mut self, id: i32, end: i64) {
-        let event = Event {
-            leaving: Some(id),
-            ..Event::default()
-        };
+        let event = Event::leaving(id);
         let mut records = vec![self.change_registration(id, 0, 1)];
         records.extend(self.elect(event, |it| it.isr.contains(&id)));
         self.append(records);
@@ -539,11 +575,8 @@ impl Controller {
                 records.push(partition.change_from(&earlier, key.0, key.1));
             }
         }
-        let event = Event {
-            leaving: Some(broker),
-            ..Event::default()
-        };
-        let is_online = |it: &Broker| it.registration.log_dirs.contains(&directory);
+        let event = Event::leaving(broker);
+        let is_online = |it: &Broker| it.is_online(directory);
         if !self.brokers.get(&broker).is_some_and(is_online) {
             let is_lost = |it: &Partition| {
                 it.isr.contains(&broker) && it.directory_of(broker) == Some(directory)

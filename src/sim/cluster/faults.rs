@@ -4,7 +4,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::CONTROLLER;
-use super::broker::{self, Plan, Progress};
+use super::broker::{self, DATA_DIRS, Plan, Progress};
+use super::mix::Ingredient;
 use super::office::Office;
 use super::run::{BROKERS, Cluster};
 use crate::io::alarm::sleep;
@@ -12,6 +13,7 @@ use crate::io::executor::{self, OUTSIDE, Process};
 use crate::io::fs::{self, Trouble};
 use crate::io::{clock, random, wire};
 use crate::sim::client::pause;
+use crate::sim::history::Place;
 use crate::sim::world::SECOND_US;
 
 /// The longest interruption of the network, of a process or of the controller. Clients wait longer for an answer.
@@ -29,19 +31,30 @@ impl Cluster {
     /// Starts the faults that concern more than one host.
     pub fn start_faults(self: &Rc<Self>) {
         executor::start(OUTSIDE, self.clone().run_controller());
-        executor::start(OUTSIDE, self.clone().run_network());
-        executor::start(OUTSIDE, self.clone().run_blackouts());
-        executor::start(OUTSIDE, self.clone().run_elections());
-        executor::start(OUTSIDE, self.clone().run_repairs());
+        if self.mix.has(Ingredient::NetworkTroubles) {
+            executor::start(OUTSIDE, self.clone().run_network());
+        }
+        if self.mix.has(Ingredient::Blackouts) {
+            executor::start(OUTSIDE, self.clone().run_blackouts());
+        }
+        if self.mix.has(Ingredient::Elections) {
+            executor::start(OUTSIDE, self.clone().run_elections());
+        }
+        if self.mix.has(Ingredient::NewDisks) {
+            executor::start(OUTSIDE, self.clone().run_repairs());
+        }
+        executor::start(OUTSIDE, self.clone().run_damage());
+        executor::start(OUTSIDE, self.clone().watch_failed_directories());
     }
 
     /// Starts the processes of a host, one after the other, and ends them.
     pub async fn keep_alive(self: Rc<Self>, host: u32) {
         let plan = Plan {
             office: Office::new(self.controller.clone()),
-            data_dir: self.disk(host).join("data"),
+            data_dir: self.disk(host).join(DATA_DIRS[0]),
             shards: random::between(1, 2) as usize,
             lag_ms_max: 1000 * random::between(3, 12),
+            mix: self.mix,
         };
         for life in 1.. {
             let process = Process { host, life };
@@ -69,7 +82,8 @@ impl Cluster {
         let has_ended = || progress.has_stopped.get() || executor::within(process, fs::has_ended);
         let until_us = clock::mono_us() + random::below(random::between(20, 300) * SECOND_US);
         let is_repaired = || self.in_repair.get() == Some(process.host);
-        let is_due = || clock::mono_us() >= until_us || is_repaired();
+        let is_due =
+            || clock::mono_us() >= until_us.max(self.spared_until_us.get()) || is_repaired();
         while !has_ended() && !is_due() && !self.world.is_ending() {
             sleep(Duration::from_millis(20)).await;
             if !is_disturbed && progress.has_started.get() {
@@ -83,7 +97,7 @@ impl Cluster {
                 fs::end_after(None);
             });
             sleep(Duration::from_millis(100)).await;
-            if !has_ended() {
+            if !has_ended() && !self.needs_restart(process.host).await {
                 return true;
             }
         }
@@ -92,6 +106,9 @@ impl Cluster {
         }
         if end == End::Stop && !has_ended() {
             self.stop(process, &progress).await;
+        }
+        if end != End::Stop && !has_ended() && random::one_in(2) {
+            end_amid_changes(process).await;
         }
         if self.blackouts.get() > blackouts || is_broken {
             // After a disk error, the page cache may have bytes that are not on the disk. So the host is rebooted.
@@ -113,8 +130,26 @@ impl Cluster {
             fs::restart().expect("the simulated disk works");
         });
         sleep(Duration::from_micros(down_us)).await;
+        self.stay_away(process).await;
         self.replace_disk(process);
+        if !self.controller.borrow().trusts(process.host as i32) && random::one_in(2) {
+            self.damage(process.host, true);
+        }
         false
+    }
+
+    /// Sometimes keeps one broker down until the others have deleted or compacted the records after its log.
+    async fn stay_away(&self, process: Process) {
+        let may = self.mix.has(Ingredient::Absences) && self.in_repair.get().is_none();
+        if !may || self.is_damaged() || random::one_in(3) || self.is_one_away.replace(true) {
+            return;
+        }
+        let until_us = clock::mono_us() + random::between(20, 120) * SECOND_US;
+        tracing::debug!(process.host, until_us, "a broker stays away");
+        while clock::mono_us() < until_us && !self.world.is_ending() {
+            sleep(Duration::from_secs(1)).await;
+        }
+        self.is_one_away.set(false);
     }
 
     /// Gives a host an empty disk, if the controller does not trust the old one anyway.
@@ -124,7 +159,8 @@ impl Cluster {
         if is_repaired {
             self.in_repair.set(None);
         }
-        if !is_trusted && (is_repaired || random::one_in(3)) {
+        let may = self.mix.has(Ingredient::NewDisks) && !self.is_damaged();
+        if may && !is_trusted && (is_repaired || random::one_in(3)) {
             tracing::debug!(process.host, "a disk is replaced");
             let disk = self.disk(process.host);
             std::fs::remove_dir_all(&disk).expect("the old disk is there");
@@ -149,11 +185,20 @@ impl Cluster {
             true => clock::mono_us() + random::below(100 * SECOND_US),
             false => 0,
         };
-        let trouble = Trouble {
-            slow_until_us: until(4),
-            full_until_us: until(8),
-            broken_until_us: until(12),
+        let trouble = match self.mix.has(Ingredient::DiskTroubles) {
+            true => Trouble {
+                slow_until_us: until(4),
+                full_until_us: until(8),
+                broken_until_us: until(12),
+            },
+            false => Trouble::default(),
         };
+        let fails = self.mix.has(Ingredient::FailedDirectories) && until(4) > 0;
+        if fails {
+            let directory = self.disk(process.host).join(DATA_DIRS[1]);
+            let fail = move || fs::fail_directory(directory);
+            executor::after_in(process, random::below(30 * SECOND_US), fail);
+        }
         executor::within(process, || fs::trouble(trouble));
         let mut delays_us = progress.delays_us.borrow_mut();
         delays_us.push(0..trouble.slow_until_us);
@@ -165,8 +210,14 @@ impl Cluster {
             let from_us = clock::mono_us() + after_us;
             delays_us.push(from_us..from_us + span_us);
         }
-        tracing::debug!(?process, ?trouble, ?delays_us, "a process has started");
-        trouble.broken_until_us > 0
+        tracing::debug!(
+            ?process,
+            ?trouble,
+            ?delays_us,
+            fails,
+            "a process has started"
+        );
+        trouble.broken_until_us > 0 || fails
     }
 
     /// Cuts the power of all hosts at the same time, now and then.
@@ -196,10 +247,7 @@ impl Cluster {
             let span_us = random::below(FAULT_US_MAX);
             let host = random::between(1, BROKERS.into()) as u32;
             if random::one_in(3) {
-                // Clients still reach the broker, which may believe that it leads.
-                others(host)
-                    .filter(|it| *it != OUTSIDE.host)
-                    .for_each(|it| cut(host, it, span_us));
+                isolate(host, span_us);
                 continue;
             }
             let peers: Vec<u32> = others(host).collect();
@@ -251,6 +299,20 @@ impl Cluster {
         }
     }
 
+    /// Isolates the leader of a partition and returns its host, unless the cluster has other problems or has just had this one.
+    /// No process ends meanwhile, so that the other two brokers go on without it.
+    pub(super) fn isolate_leader(&self, place: Place) -> Option<u32> {
+        let (controller, now_us) = (self.controller.borrow(), clock::mono_us());
+        let has_rested = now_us > self.spared_until_us.get() + FAULT_US_MAX;
+        if !has_rested || !controller.is_in_sync() || self.world.is_ending() {
+            return None;
+        }
+        let leader = u32::try_from(controller.partition(place).leader).ok()?;
+        isolate(leader, FAULT_US_MAX);
+        self.spared_until_us.set(now_us + FAULT_US_MAX);
+        Some(leader)
+    }
+
     /// Replaces the disk of a follower, while the network holds back its last fetch. That fetch reaches the leader after the
     /// restart, and promises records that the broker no longer has (KIP-903).
     async fn run_repairs(self: Rc<Self>) {
@@ -292,6 +354,26 @@ impl Cluster {
             }
         }
     }
+}
+
+/// Lets a process end between two changes of its disk, if it makes them soon. The files of a segment get their new names one
+/// by one, and that short time has the most intricate states.
+async fn end_amid_changes(process: Process) {
+    executor::within(process, || match random::below(4) {
+        0 => fs::end_after(Some(random::below(100))),
+        1 => fs::end_at_rename("index"),
+        _ => fs::end_at_rename("txnindex"),
+    });
+    let latest_us = clock::mono_us() + 20 * SECOND_US;
+    while !executor::within(process, fs::has_ended) && clock::mono_us() < latest_us {
+        sleep(Duration::from_millis(20)).await;
+    }
+}
+
+/// Cuts a broker off from the cluster. Clients still reach it, and it may believe that it leads.
+fn isolate(host: u32, span_us: u64) {
+    let cluster = others(host).filter(|it| *it != OUTSIDE.host);
+    cluster.for_each(|it| cut(host, it, span_us));
 }
 
 /// All hosts that a broker talks to.

@@ -3,7 +3,9 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | a simulation from its start to its end | [`run`] |
-//! | what happens to the brokers and the network | [`faults`] |
+//! | which features and faults a seed has | [`mix`] |
+//! | what happens to the brokers, the network and the files | [`faults`], [`damage`] |
+//! | how consumers read from followers | [`racks`] |
 //! | how a broker is put together | [`broker`] |
 //! | how a broker reaches its controller | [`office`] |
 //! | what the controller decides | [`controller`], [`partition`] |
@@ -12,10 +14,13 @@
 
 pub mod broker;
 pub mod controller;
+mod damage;
 pub mod epochs;
 pub mod faults;
+pub(crate) mod mix;
 pub mod office;
 pub mod partition;
+mod racks;
 pub mod replicas;
 pub mod run;
 
@@ -25,4 +30,9 @@ pub const CONTROLLER: u32 = 100;
 /// The port on which the broker of a host listens.
 pub fn port_of(host: u32) -> u16 {
     9092 + host as u16
+}
+
+/// The rack of the broker of a host.
+fn rack_of(host: u32) -> String {
+    format!("rack-{host}")
 }

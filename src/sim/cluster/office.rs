@@ -303,7 +303,7 @@ fn record_of(registration: &Registration) -> RegisterBrokerRecord {
         incarnation_id: registration.incarnation,
         end_points: end_points.collect(),
         log_dirs: registration.log_dirs.iter().map(|it| it.id).collect(),
-        rack: None,
+        rack: broker.rack.clone(),
         ..RegisterBrokerRecord::default()
     }
 }

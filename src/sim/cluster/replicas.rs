@@ -1,7 +1,7 @@
 //! Reads the logs of replicas on their disks.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::io::fs::with_synced;
 use crate::protocol::records::Batches;
@@ -10,14 +10,19 @@ use crate::sim::history::Record;
 /// A batch, by its offset, its leader epoch and its checksum.
 type Known = (i64, i32, u32);
 
-/// The batches in the directory of a partition.
-pub fn read(directory: &Path) -> Vec<Known> {
+/// The `.log` files in the directory of a partition, in order.
+pub(super) fn segments(directory: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     let mut segments: Vec<_> = entries.map(|entry| entry.path()).collect();
     segments.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
     segments.sort();
+    segments
+}
+
+/// The batches in the directory of a partition.
+pub fn read(directory: &Path) -> Vec<Known> {
     let mut all = Vec::new();
-    for segment in segments {
+    for segment in segments(directory) {
         let bytes = fs::read(segment).expect("the simulated disk works");
         // Zeros follow the last batch.
         for batch in Batches::new(&bytes).map_while(Result::ok) {

@@ -6,8 +6,10 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::broker::DATA_DIRS;
 use super::controller::Controller;
-use super::replicas;
+use super::mix::{Ingredient, Mix};
+use super::{racks, replicas};
 use crate::base::TopicId;
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, OUTSIDE, Process};
@@ -17,6 +19,7 @@ use crate::sim::client::{IN_CLUSTER, Settings};
 use crate::sim::consumer::Consumer;
 use crate::sim::producer::Producer;
 use crate::sim::run::Summary;
+use crate::sim::tables::Table;
 use crate::sim::transactions::{self, COMPACTED, OUTPUTS, Topics};
 use crate::sim::world::{SECOND_US, World};
 
@@ -26,11 +29,15 @@ pub const BROKERS: u32 = 3;
 const CALM_US: u64 = 900 * SECOND_US;
 /// The topics. Each has one partition.
 const TOPICS: [&str; 2] = ["first", "second"];
+const TABLES: [&str; 2] = ["stock", "prices"];
+/// Topics without records, one in each data directory. No failed write tells their replicas that the directory has failed.
+const IDLE: [&str; 2] = ["idle", "unused"];
 
 /// The state that all tasks of the simulation share.
 pub struct Cluster {
     pub world: Rc<World>,
     pub controller: Rc<RefCell<Controller>>,
+    pub(super) mix: Mix,
     directory: PathBuf,
     /// The newest process of each host.
     pub processes: RefCell<BTreeMap<u32, Process>>,
@@ -42,9 +49,21 @@ pub struct Cluster {
     pub in_repair: Cell<Option<u32>>,
     /// The number of brokers that run until the end.
     pub settled: Cell<u32>,
+    /// True while a broker stays down for long.
+    pub(super) is_one_away: Cell<bool>,
+    /// No process is due to end before this time.
+    pub(super) spared_until_us: Cell<u64>,
+    pub(super) damaged: RefCell<Option<Damaged>>,
+    tables: RefCell<Vec<Rc<Table>>>,
     topics: RefCell<Vec<Topic>>,
     /// The end of the metadata log at the last check of the replicas.
     checked: Cell<i64>,
+}
+
+/// A damaged replica.
+pub(super) struct Damaged {
+    pub host: u32,
+    pub table: Rc<Table>,
 }
 
 /// A topic whose replicas are checked.
@@ -60,7 +79,7 @@ struct Topic {
 /// # Panics
 /// If the cluster breaks a rule.
 pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
-    random::seed(seed);
+    let mix = Mix::draw(seed);
     IN_CLUSTER.set(true);
     let world = Rc::new(World {
         brokers: BROKERS,
@@ -74,10 +93,12 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         busy_second: random::below(60),
         calm_ms: 1 << random::between(7, 12),
         process: Cell::new(1),
+        audits: Cell::new(0),
     });
     let cluster = Rc::new(Cluster {
         world: world.clone(),
         controller: Rc::new(RefCell::new(Controller::new())),
+        mix,
         directory: directory.to_owned(),
         processes: RefCell::default(),
         starts: Cell::new(0),
@@ -85,6 +106,10 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         blackouts: Cell::new(0),
         in_repair: Cell::new(None),
         settled: Cell::new(0),
+        is_one_away: Cell::new(false),
+        spared_until_us: Cell::new(0),
+        damaged: RefCell::default(),
+        tables: RefCell::default(),
         topics: RefCell::default(),
         checked: Cell::new(0),
     });
@@ -111,6 +136,12 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
     executor::run(|| clock::mono_us() > still_us);
     cluster.compare();
     let records = world.history.borrow().record_count();
+    let damages = cluster
+        .tables
+        .borrow()
+        .iter()
+        .map(|it| it.damages.get())
+        .sum();
     let trace = executor::trace();
     executor::forget();
     Summary {
@@ -118,6 +149,8 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         power_cuts: cluster.power_cuts.get(),
         records,
         transactions: world.ledger.borrow().counts,
+        audits: world.audits.get(),
+        damages,
         trace,
     }
 }
@@ -133,6 +166,13 @@ impl Cluster {
         let topics = self.topics.borrow();
         let topic = topics.get(random::below(topics.len().max(1) as u64) as usize)?;
         u32::try_from(self.controller.borrow().partition((topic.id, 0)).leader).ok()
+    }
+
+    pub(super) fn any_table(&self) -> Option<Rc<Table>> {
+        let tables = self.tables.borrow();
+        tables
+            .get(random::below(TABLES.len() as u64) as usize)
+            .cloned()
     }
 
     /// Runs until `is_over`. Checks the replicas whenever a client learns of a record or the controller decides something.
@@ -177,21 +217,24 @@ impl Cluster {
     }
 
     /// The directory of a host's replica.
-    fn replica(&self, host: u32, topic: &str) -> PathBuf {
-        self.disk(host).join(format!("data/{topic}-0"))
+    pub(super) fn replica(&self, host: u32, topic: &str) -> PathBuf {
+        let [first, second] = DATA_DIRS.map(|it| self.disk(host).join(format!("{it}/{topic}-0")));
+        if second.exists() { second } else { first }
     }
 
     fn is_done(&self) -> bool {
         self.world.clients.get() == 0
             && self.settled.get() == BROKERS
+            && !self.is_damaged()
             && self.controller.borrow().is_in_sync()
     }
 
     fn state(&self) -> String {
         format!(
-            "{} clients, {} brokers, {}",
+            "{} clients, {} brokers, {}, {}",
             self.world.clients.get(),
             self.settled.get(),
+            self.damage_state(),
             self.controller.borrow().state()
         )
     }
@@ -209,14 +252,17 @@ impl Cluster {
         }
     }
 
-    /// Creates a topic. Replicas compact their logs at different times, so only other topics are compared.
-    fn create(&self, name: &'static str, settings: Settings) -> TopicId {
+    /// Creates a topic on all brokers.
+    fn place(&self, name: &str, settings: &[(&str, &str)]) -> TopicId {
         let first = random::below(BROKERS.into()) as i32;
         let replicas = (0..3).map(|it| 1 + (first + it) % 3).collect();
-        let id = self
-            .controller
-            .borrow_mut()
-            .create(name, replicas, settings);
+        let mut controller = self.controller.borrow_mut();
+        controller.create(name, replicas, settings)
+    }
+
+    /// Creates a topic. Replicas compact their logs at different times, so only other topics are compared.
+    fn create(&self, name: &'static str, settings: Settings) -> TopicId {
+        let id = self.place(name, settings);
         tracing::debug!(name, ?id, "created a topic");
         if settings != COMPACTED {
             let checked = (-1, -1);
@@ -245,16 +291,39 @@ impl Cluster {
             let consumer = Consumer::new(world.clone(), topic, 1, 0);
             executor::start(OUTSIDE, consumer.run());
         }
-        if !random::one_in(4) {
-            let topics = Topics {
-                input_name: TOPICS[0],
-                input: topics[0],
-                outputs: OUTPUTS.map(|(name, settings)| self.create(name, settings)),
-                offsets: self.create(CONSUMER_OFFSETS, COMPACTED),
-                states: self.create(TRANSACTION_STATE, COMPACTED),
-            };
-            world.clients.update(|it| it + 1);
-            executor::start(OUTSIDE, transactions::run(world.clone(), topics));
+        let has = |ingredient| self.mix.has(ingredient);
+        let has_transactions = has(Ingredient::Pipelines) || has(Ingredient::Transactions);
+        let topics = has_transactions.then(|| Topics {
+            input_name: TOPICS[0],
+            input: topics[0],
+            outputs: OUTPUTS.map(|(name, settings)| self.create(name, settings)),
+            offsets: self.create(CONSUMER_OFFSETS, COMPACTED),
+            states: self.create(TRANSACTION_STATE, COMPACTED),
+        });
+        if let Some(topics) = topics.filter(|_| has(Ingredient::Pipelines)) {
+            self.join(transactions::run(world.clone(), topics));
         }
+        for name in TABLES {
+            let create = |settings: &[(&str, &str)]| self.place(name, settings);
+            let table = Rc::new(Table::new(world.clone(), name, self.mix, create));
+            self.tables.borrow_mut().push(table.clone());
+            let (cluster, place) = (self.clone(), table.place);
+            self.join(table.run(self.mix, topics, move || cluster.isolate_leader(place)));
+        }
+        if has(Ingredient::FollowerReads) {
+            let place = (self.create("nearby", &[]), 0);
+            self.join(racks::read_nearby(world.clone(), place));
+        }
+        if has(Ingredient::FailedDirectories) {
+            for name in IDLE {
+                self.create(name, &[]);
+            }
+        }
+    }
+
+    /// Starts a client that must finish after the last fault.
+    fn join(&self, client: impl Future<Output = ()> + 'static) {
+        self.world.clients.update(|it| it + 1);
+        executor::start(OUTSIDE, client);
     }
 }

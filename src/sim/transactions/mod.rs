@@ -116,18 +116,7 @@ async fn create() -> Result<[Option<TopicId>; 4], Lost> {
 
 /// Runs pipelines and readers until the world ends, and then checks all their results. Together they count as one client.
 pub async fn run(world: Rc<World>, topics: Topics) {
-    let pipeline = |number| {
-        Rc::new(Pipeline {
-            world: world.clone(),
-            topics,
-            number,
-            name: format!("pipeline-{number}"),
-            is_version_2: random::one_in(2),
-            claimant: Cell::new(0),
-            owner: Cell::new(0),
-            copiers: Cell::new(0),
-        })
-    };
+    let pipeline = |it| Pipeline::new(world.clone(), topics, it, format!("pipeline-{it}"));
     let pipelines: Vec<_> = (0..random::between(1, 4) as u32).map(pipeline).collect();
     let reader = |index| Reader::new(world.clone(), topics.output(index));
     for index in 0..OUTPUTS.len() {
@@ -147,6 +136,20 @@ pub async fn run(world: Rc<World>, topics: Topics) {
 }
 
 impl Pipeline {
+    /// The seed decides its version of transactions.
+    pub(crate) fn new(world: Rc<World>, topics: Topics, number: u32, name: String) -> Rc<Pipeline> {
+        Rc::new(Pipeline {
+            world,
+            topics,
+            number,
+            name,
+            is_version_2: random::one_in(2),
+            claimant: Cell::new(0),
+            owner: Cell::new(0),
+            copiers: Cell::new(0),
+        })
+    }
+
     /// Starts a copier when the last one has ended, and sometimes while it still works.
     async fn run(self: Rc<Self>) {
         while !self.world.is_ending() {

@@ -5,11 +5,9 @@ use std::rc::Rc;
 
 use super::links::Links;
 use crate::io::{clock, random};
-use crate::protocol::messages::fetch::{
-    FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData,
-};
-use crate::protocol::records::{Batches, EndTxnMarker};
-use crate::sim::client::{has_succeeded, pause};
+use crate::protocol::messages::fetch::{FetchRequest, FetchResponse, PartitionData};
+use crate::protocol::records::{self, Batches, EndTxnMarker};
+use crate::sim::client::{FETCH, fetch_request, has_succeeded, pause};
 use crate::sim::history::{Place, Record};
 use crate::sim::world::{SECOND_US, World};
 
@@ -91,39 +89,40 @@ impl Reader {
 /// Repeats a fetch until it succeeds.
 pub async fn fetch(links: &mut Links, place: Place, from: i64, max_wait_ms: i32) -> Fetched {
     loop {
-        let partition = FetchPartition {
-            partition: place.1,
-            current_leader_epoch: links.get(place).await.1,
-            fetch_offset: from,
-            partition_max_bytes: 1 << random::between(8, 17),
-            ..Default::default()
-        };
-        let request = FetchRequest {
+        let epoch = links.get(place).await.1;
+        let mut request = FetchRequest {
             max_wait_ms,
             min_bytes: 1,
-            max_bytes: 1 << 20,
             isolation_level: 1,
-            session_epoch: -1,
-            topics: vec![FetchTopic {
-                topic_id: place.0,
-                partitions: vec![partition],
-                ..Default::default()
-            }],
-            ..Default::default()
+            ..fetch_request(place, from, 1 << random::between(8, 17))
         };
-        if let Some(answer) = links.call(place, 16, &request).await {
+        request.topics[0].partitions[0].current_leader_epoch = epoch;
+        if let Some(answer) = links.call(place, FETCH, &request).await {
             let response: FetchResponse<'_> = answer.read();
             let data = &response.responses[0].partitions[0];
             if has_succeeded(data.error_code) {
-                return unpack(data, from);
+                let identify = |it: &records::Record<'_>| {
+                    Record::with_key(it.key).expect("one of our records")
+                };
+                let (records, next) = unpack(data, from, identify);
+                return Fetched {
+                    records,
+                    next,
+                    high_watermark: data.high_watermark,
+                };
             }
         }
         links.back_off(place).await;
     }
 }
 
-/// Decides which records are aborted (Kafka's `CompletedFetch`).
-fn unpack(data: &PartitionData<'_>, from: i64) -> Fetched {
+/// Decides which records are aborted (Kafka's `CompletedFetch`). Returns each record with its offset, and false if it is
+/// aborted, and then the offset of the next fetch.
+pub(crate) fn unpack<T>(
+    data: &PartitionData<'_>,
+    from: i64,
+    identify: impl Fn(&records::Record<'_>) -> T,
+) -> (Vec<(i64, T, bool)>, i64) {
     let listed = data.aborted_transactions.iter().flatten();
     let mut listed: BTreeSet<_> = listed.map(|it| (it.first_offset, it.producer_id)).collect();
     let (mut aborting, mut records, mut next) = (BTreeSet::new(), Vec::new(), from);
@@ -148,14 +147,9 @@ fn unpack(data: &PartitionData<'_>, from: i64) -> Fetched {
                     aborting.remove(&producer);
                 }
             } else if offset >= from {
-                let record = Record::with_key(record.key).expect("one of our records");
-                records.push((offset, record, !aborting.contains(&producer)));
+                records.push((offset, identify(&record), !aborting.contains(&producer)));
             }
         }
     }
-    Fetched {
-        records,
-        next,
-        high_watermark: data.high_watermark,
-    }
+    (records, next)
 }

@@ -47,6 +47,8 @@ pub struct Session {
     sequences: [i32; 2],
     /// The outputs in the current transaction.
     added: [bool; 2],
+    /// True once a leader has refused a sequence number. The producer has ended then.
+    pub(crate) is_out_of_order: bool,
 }
 
 impl Session {
@@ -63,6 +65,7 @@ impl Session {
             deadline_ms: u64::MAX,
             sequences: [0; 2],
             added: [false; 2],
+            is_out_of_order: false,
         };
         let request = InitProducerIdRequest {
             transactional_id: Some(&pipeline.name),
@@ -88,21 +91,36 @@ impl Session {
         record: Record,
         value: &str,
     ) -> Result<(), Ended> {
-        let pipeline = self.pipeline.clone();
-        if !pipeline.is_version_2 && !std::mem::replace(&mut self.added[output], true) {
-            self.add_partition(OUTPUTS[output].0).await?;
-        }
-        let (id, epoch) = (ProducerId(self.id), ProducerEpoch(self.epoch));
-        let mut batch = BatchBuilder::new().producer(id, epoch, self.sequences[output]);
-        self.sequences[output] += 1;
-        let key = record.to_string();
+        let (mut batch, key) = (BatchBuilder::new(), record.to_string());
         let (key, value) = (Some(key.as_bytes()), Some(value.as_bytes()));
         batch.push(clock::now().wall, key, value, &[]);
+        let appended = self.append(output, OUTPUTS[output].0, batch).await;
+        assert!(!self.is_out_of_order, "a leader has lost a sequence number");
+        let offset = appended?;
+        let (world, place) = (&self.pipeline.world, self.pipeline.topics.output(output));
+        world.learn_transactional(place, offset, record);
+        Ok(())
+    }
+
+    /// Appends records to the output with this index and name. Returns their first offset.
+    pub(crate) async fn append(
+        &mut self,
+        output: usize,
+        name: &str,
+        records: BatchBuilder,
+    ) -> Result<i64, Ended> {
+        let pipeline = self.pipeline.clone();
+        if !pipeline.is_version_2 && !std::mem::replace(&mut self.added[output], true) {
+            self.add_partition(name).await?;
+        }
+        let (id, epoch) = (ProducerId(self.id), ProducerEpoch(self.epoch));
+        let batch = records.producer(id, epoch, self.sequences[output]);
+        self.sequences[output] += batch.record_count() as i32;
         let batch = batch.transactional().build().expect("the batch is small");
         let place = pipeline.topics.output(output);
         let mut request = produce_request(place, -1, &batch);
         request.transactional_id = Some(&pipeline.name);
-        request.topic_data[0].name = OUTPUTS[output].0;
+        request.topic_data[0].name = name;
         let result = |answer: &Answer| {
             let response: ProduceResponse<'_> = answer.read();
             let result = &response.responses[0].partition_responses[0];
@@ -110,9 +128,7 @@ impl Session {
         };
         let version = if pipeline.is_version_2 { PRODUCE } else { 9 };
         let answer = self.ask(place, version, &request, |it| result(it).0);
-        let offset = result(&answer.await?).1;
-        pipeline.world.learn_transactional(place, offset, record);
-        Ok(())
+        Ok(result(&answer.await?).1)
     }
 
     async fn add_partition(&mut self, name: &str) -> Result<(), Ended> {
@@ -234,6 +250,10 @@ impl Session {
                         self.may_be_fenced(place),
                         "{name} gets {code:?} for {api:?} in epoch {epoch} without a reason"
                     );
+                    break Err(Ended);
+                }
+                E::OutOfOrderSequenceNumber if api == Some(ApiKey::Produce) => {
+                    self.is_out_of_order = true;
                     break Err(Ended);
                 }
                 _ if has_succeeded(code.code()) => break Ok(answer),

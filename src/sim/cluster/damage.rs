@@ -1,0 +1,161 @@
+//! Damage to the files of tables, and the rule for failed data directories.
+//!
+//! Only one replica is damaged at a time, and only while an intact one has all committed records. Until the repair, no disk
+//! is replaced and no broker stays away for long. So no loss has an excuse, and the repair must come.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::mix::Ingredient;
+use super::partition::NOBODY;
+use super::replicas::segments;
+use super::run::{BROKERS, Cluster, Damaged};
+use crate::io::alarm::sleep;
+use crate::io::executor::{self, Process};
+use crate::io::{clock, fs, random};
+use crate::protocol::records::{BatchView, Batches};
+use crate::sim::world::SECOND_US;
+
+/// The position of the checksum in a batch. Nothing protects the bytes before it, so they are left alone.
+const CHECKSUM_AT: usize = 17;
+/// The time within which a replica on a failed directory leaves the ISR for good. It is longer than a fault of the network.
+const LEAVES_WITHIN_US: u64 = 70 * SECOND_US;
+
+impl Cluster {
+    /// Flips bits under running brokers, and notices repairs.
+    pub(super) async fn run_damage(self: Rc<Self>) {
+        loop {
+            sleep(Duration::from_secs(1)).await;
+            let repaired = self.damaged.borrow_mut().take_if(|it| self.is_repaired(it));
+            if let Some(Damaged { host, table }) = repaired {
+                tracing::debug!(host, table.name, "the damage is gone");
+                table.flipped.set(None);
+            }
+            if random::one_in(60) && self.controller.borrow().is_in_sync() {
+                self.damage(random::between(1, BROKERS.into()) as u32, false);
+            }
+        }
+    }
+
+    /// Damages a table on a host, if no other replica is damaged. Files vanish only while their broker is down.
+    pub(super) fn damage(&self, host: u32, is_down: bool) {
+        let is_due = self.mix.has(Ingredient::Damage) && !self.world.is_ending();
+        let process = Process { host, life: 0 };
+        let has_power = !executor::within(process, fs::has_ended);
+        let may = is_due && has_power && !self.is_damaged();
+        let Some(table) = self.any_table().filter(|_| may) else {
+            return;
+        };
+        let directory = self.replica(host, table.name);
+        let mut segments = segments(&directory);
+        if !is_down {
+            segments.pop(); // The broker still writes to it.
+        }
+        if segments.is_empty() {
+            return;
+        }
+        let segment = any(&segments);
+        if is_down && random::one_in(2) {
+            tracing::debug!(host, ?segment, "a segment is lost");
+            let lose = || fs::remove_file(segment).and_then(|()| fs::sync(&directory));
+            executor::within(process, lose).expect("the simulated disk works");
+        } else if let Some(position) = committed_byte(segment, table.model.borrow().end()) {
+            tracing::debug!(host, ?segment, position, "a bit flips");
+            let flip = || fs::flip_bit(segment, position);
+            executor::within(process, flip).expect("the simulated disk works");
+            table.flipped.set(Some(host));
+        } else {
+            return;
+        }
+        table.damages.update(|it| it + 1);
+        self.damaged.replace(Some(Damaged { host, table }));
+    }
+
+    /// Waits for the repair of a host's replica. True if the replica is offline instead: a broker replaces files that it
+    /// cannot recover only if their partition has a leader at its start. Otherwise its operator restarts it.
+    pub(super) async fn needs_restart(&self, host: u32) -> bool {
+        loop {
+            match &*self.damaged.borrow() {
+                Some(Damaged { host: at, table }) if *at == host => {
+                    let has_leader =
+                        self.controller.borrow().partition(table.place).leader != NOBODY;
+                    if has_leader && table.offline.borrow_mut().remove(&host) {
+                        return true;
+                    }
+                }
+                _ => return false,
+            }
+            sleep(Duration::from_secs(1)).await;
+        }
+    }
+
+    pub(super) fn is_damaged(&self) -> bool {
+        self.damaged.borrow().is_some()
+    }
+
+    /// The damaged replica, for people.
+    pub(super) fn damage_state(&self) -> String {
+        match &*self.damaged.borrow() {
+            Some(it) => format!("{} is damaged on broker {}", it.table.name, it.host),
+            None => "no damage".to_owned(),
+        }
+    }
+
+    /// True if all replicas are in sync, and the files of the damaged one are intact, also after a power cut.
+    fn is_repaired(&self, Damaged { host, table }: &Damaged) -> bool {
+        let is_intact = |bytes: &[u8]| batches(bytes).all(|it| it.verify_checksum().is_ok());
+        let directory = self.replica(*host, table.name);
+        let is_durable = || {
+            fs::with_synced(&directory, |files| {
+                (files.iter()).all(|(name, bytes)| !name.ends_with(".log") || is_intact(bytes))
+            })
+        };
+        let (host, life) = (*host, 0);
+        self.controller.borrow().is_whole(table.place)
+            && (segments(&directory).iter()).all(|it| is_intact(&read(it)))
+            && (self.world.is_ending() || executor::within(Process { host, life }, is_durable))
+    }
+
+    /// Checks that replicas on failed directories stay out of the ISR. They would count for `min.insync.replicas`, and the
+    /// next produce would wait for them.
+    pub(super) async fn watch_failed_directories(self: Rc<Self>) {
+        let mut since_us = BTreeMap::new();
+        loop {
+            sleep(Duration::from_secs(1)).await;
+            let offline = self.controller.borrow().offline_in_sync();
+            since_us.retain(|it, _| offline.contains(it));
+            for (place, broker) in offline {
+                let since_us = *since_us.entry((place, broker)).or_insert(clock::mono_us());
+                assert!(
+                    clock::mono_us() < since_us + LEAVES_WITHIN_US,
+                    "broker {broker} is in the ISR of {place:?}, although its data directory has failed"
+                );
+            }
+        }
+    }
+}
+
+fn any<T>(all: &[T]) -> &T {
+    &all[random::below(all.len() as u64) as usize]
+}
+
+fn read(segment: &Path) -> Vec<u8> {
+    std::fs::read(segment).expect("the simulated disk works")
+}
+
+/// The batches of a segment. Zeros or a torn write may follow them.
+fn batches(bytes: &[u8]) -> impl Iterator<Item = BatchView<'_>> {
+    Batches::new(bytes).map_while(Result::ok)
+}
+
+/// The position of any byte that a checksum protects, in a batch that ends at `committed` or before.
+fn committed_byte(segment: &Path, committed: i64) -> Option<u64> {
+    let (bytes, mut position, mut protected) = (read(segment), 0, Vec::new());
+    for batch in batches(&bytes).take_while(|it| it.header().next_offset().get() <= committed) {
+        protected.extend(position + CHECKSUM_AT..position + batch.bytes().len());
+        position += batch.bytes().len();
+    }
+    (!protected.is_empty()).then(|| *any(&protected) as u64)
+}
