@@ -1,0 +1,38 @@
+#!/bin/bash
+# Runs the simulation (docs/internals/simulation.md).
+#
+#   ./scripts/simulate.sh            fixed seeds, and proofs that it finds defects: the same result on every machine
+#   ./scripts/simulate.sh MINUTES    fresh seeds for so long, three quarters of the time in clusters
+#
+# RINGLOG_SIM names a program that was built with the feature `sim`. Without it, the script builds one.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+# Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
+proofs=(
+    StaleAbortsCount:1
+    AbsenceKeepsPrefix:1
+    CutKeepsProducers:49
+)
+
+if [[ -z ${RINGLOG_SIM:-} ]]; then
+    # Without optimization, the seeds take longer than the build saves.
+    CARGO_PROFILE_DEV_OPT_LEVEL=1 CARGO_PROFILE_DEV_DEBUG=0 cargo build --quiet --features sim
+    RINGLOG_SIM=${CARGO_TARGET_DIR:-target}/debug/ringlog
+fi
+sim() { "$RINGLOG_SIM" sim "$@"; }
+
+if [[ $# -gt 0 ]]; then
+    [[ $1 =~ ^[1-9][0-9]*$ ]] || { echo "usage: $0 [MINUTES]" >&2; exit 2; }
+    seed=$(($(date +%s) * 1000))
+    quarters() { echo "$(($1 / 4)).$(($1 % 4 * 25))"; }
+    sim --cluster --seed "$seed" --hours 0.2 --minutes "$(quarters $((3 * $1)))"
+    sim --seed "$seed" --hours 0.5 --minutes "$(quarters "$1")"
+    exit
+fi
+
+sim --seeds 15 --hours 0.1
+sim --cluster --seeds 25 --hours 0.1
+for proof in "${proofs[@]}"; do
+    sim --defect "${proof%:*}" --seed "${proof#*:}" --prove 200 --hours 0.1
+done
