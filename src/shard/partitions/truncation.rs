@@ -73,9 +73,8 @@ impl Partitions {
                 }
             };
             let mut effects = Effects::new();
-            let mut state = hosted.state.borrow_mut();
-            state.on_truncated(partitions.now(), result, &mut effects);
-            drop(state);
+            let now = partitions.now();
+            hosted.state.borrow_mut().on_truncated(now, result, &mut effects);
             partitions.recovery_point_moved(&hosted);
             partitions.apply(&hosted, &mut effects);
             partitions.apply_acks();
