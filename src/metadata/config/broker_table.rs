@@ -477,7 +477,7 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     boolean "ringlog.ssl.kernel.enable" = "true",
         in_effect("Lets the kernel encrypt responses with TLS 1.3, if it can.");
     long "ringlog.scrub.interval.ms" = "2419200000",
-        in_effect("The time in which all closed segments are checked for damage once. 0 or less: never.");
+        in_effect("The time in which all segments are checked for damage once. 0 or less: only after failures.");
     long "ringlog.scrub.max.bytes.per.second" = "2097152", at_least(1),
         in_effect("The most bytes that each core checks for damage in a second.");
     boolean "ringlog.validate.compressed" = "true",
