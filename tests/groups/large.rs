@@ -37,8 +37,7 @@ fn rebalance(broker: &Broker) -> i16 {
         .with_session_timeout_ms(600_000)
         .with_rebalance_timeout_ms(600_000)
         .with_protocol_type("consumer".into())
-        .with_protocols(vec![protocol.with_metadata(subscription())]);
-    // The group waits for all members that have got an id.
+        .with_protocols(vec![protocol.clone().with_metadata(subscription())]);
     let promise = |connection: &mut Connection| {
         wait_for("a member id", LIMIT, || {
             let answer = connection.call(5, &join);
@@ -46,6 +45,10 @@ fn rebalance(broker: &Broker) -> i16 {
         })
     };
     let ids: Vec<StrBytes> = connections.iter_mut().map(promise).collect();
+    // Only a later rebalance waits for all members that have got an id. The first one ends with its delay.
+    let alone = join.clone().with_member_id(ids[0].clone());
+    let alone = connections[0].call(5, &alone.with_protocols(vec![protocol]));
+    assert_eq!((alone.error_code, alone.generation_id), (0, 1));
     for (connection, id) in connections.iter_mut().zip(&ids) {
         let frame = connection.frame(5, &join.clone().with_member_id(id.clone()));
         connection.send_raw(&frame);
@@ -58,7 +61,7 @@ fn rebalance(broker: &Broker) -> i16 {
     assert!(
         joined
             .iter()
-            .all(|it| (it.error_code, it.generation_id) == (0, 1))
+            .all(|it| (it.error_code, it.generation_id) == (0, 2))
     );
     let assignment = |id: &StrBytes| {
         SyncGroupRequestAssignment::default()
@@ -68,7 +71,7 @@ fn rebalance(broker: &Broker) -> i16 {
     let sync = |id: &StrBytes| {
         SyncGroupRequest::default()
             .with_group_id(group_id("sink"))
-            .with_generation_id(1)
+            .with_generation_id(2)
             .with_member_id(id.clone())
     };
     let all = sync(&joined[0].leader).with_assignments(ids.iter().map(assignment).collect());
