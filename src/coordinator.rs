@@ -69,6 +69,7 @@ pub struct CoordinatorRecord {
 }
 
 /// A request, and the principal that pays for the state that it adds.
+#[doc(hidden)]
 pub struct Paid<R>(pub Payer, pub R);
 
 /// Returns the id of the topic that currently has this name, if it exists.
@@ -91,6 +92,7 @@ pub trait Machine: 'static {
     fn on_image(&mut self, _image: &Arc<ClusterImage>) {}
 
     /// The payer of the [`Paid`] request that follows. After that request, it is unknown again.
+    #[doc(hidden)]
     fn on_payer(&mut self, _payer: Payer) {}
 
     /// Rebuilds state from one record of the partition, in log order. A record with an error is skipped.

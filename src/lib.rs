@@ -59,6 +59,9 @@
 //! Not supported yet: tiered storage.
 //! docs/compatibility.md lists what is missing, by API.
 
+// Crate-private items that only the broker uses. The build with the broker finds the code that nothing uses.
+#![cfg_attr(not(feature = "broker"), expect(dead_code))]
+
 pub mod access;
 pub mod audit;
 pub mod base;

@@ -17,7 +17,7 @@ mod transactions;
 
 pub use audit::*;
 pub use batches::*;
-pub use budgets::*;
+pub(crate) use budgets::*;
 pub use cleaning::*;
 pub use cluster::*;
 pub use console::*;

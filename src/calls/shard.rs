@@ -254,8 +254,10 @@ pub struct FetchResult {
     /// A part for each item.
     pub parts: Vec<FetchPart>,
     /// For each item, the offset from which on records are new to the read: the high watermark, or for a follower the log's end.
+    #[doc(hidden)]
     pub ends: Vec<Offset>,
     /// The bytes that count towards `min_bytes`. They include those that a limit has kept out of the parts.
+    #[doc(hidden)]
     pub available_bytes: usize,
 }
 

@@ -17,7 +17,7 @@ const KEY_CERT_SIGN: u8 = 0x80 >> 5;
 ///
 /// Version 1 has no extensions. Java then takes every certificate for an authority, but here it must be its own issuer: many
 /// recipes give clients certificates of that version.
-pub fn is_authority(certificate: &[u8]) -> bool {
+pub(crate) fn is_authority(certificate: &[u8]) -> bool {
     if is_version_1(certificate) {
         let subject = subject_bytes(certificate);
         return subject.is_some() && subject == issuer_bytes(certificate);

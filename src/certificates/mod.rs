@@ -10,7 +10,7 @@ mod pkcs12;
 mod rules;
 mod subject;
 
-pub use authority::is_authority;
+pub(crate) use authority::is_authority;
 pub use rules::Rules;
 pub(crate) use rules::expand;
 pub use subject::{alternative_names, subject};
@@ -60,7 +60,7 @@ pub fn read(bytes: &[u8], password: &str, key_password: Option<&str>) -> Result<
 
 /// Reads the certificates that a truststore vouches for, as Java does. A private key gives only its own certificate: its chain
 /// says who has signed the key, not whom its owner trusts. PEM has no entries, so all its certificates count, as in Kafka.
-pub fn read_trusted(bytes: &[u8], password: &str) -> Result<Vec<Vec<u8>>, String> {
+pub(crate) fn read_trusted(bytes: &[u8], password: &str) -> Result<Vec<Vec<u8>>, String> {
     Ok(contents(bytes, password, None)?.trusted)
 }
 

@@ -174,6 +174,7 @@ pub enum CliError {
 
 impl CliError {
     /// Prints the error to stderr. Only wrong settings have several lines: other messages can have a client's line feeds.
+    #[doc(hidden)]
     pub fn print(&self) {
         let message = format!("ringlog: {self}");
         match self {

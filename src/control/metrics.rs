@@ -200,6 +200,7 @@ pub(crate) struct LimitCells {
 
 /// The cells of each limit that clients can use up.
 #[derive(Debug, Default)]
+#[doc(hidden)]
 pub struct Limits([LimitCells; Limit::ALL.len()]);
 
 impl Limits {
@@ -302,6 +303,7 @@ pub struct ShardMetrics {
     pub throttled: QuotaCells,
     /// The sum of their throttle times.
     pub throttled_ms: QuotaCells,
+    #[doc(hidden)]
     pub limits: Limits,
 }
 

@@ -90,7 +90,7 @@ impl Unchecked {
 
 impl Log {
     /// Begins a search if only its result can let the oldest segment expire. Records at or after `written` cannot be read.
-    pub fn begin_dating(&mut self, now: Now, written: Offset) -> Option<Dating> {
+    pub(crate) fn begin_dating(&mut self, now: Now, written: Offset) -> Option<Dating> {
         let config = &self.config;
         let keep_ms = config.retention_ms.filter(|_| config.cleanup_delete)?;
         let has_expired = |time: TimestampMs| now.wall.0.saturating_sub(time.0) > keep_ms;
@@ -114,7 +114,7 @@ impl Log {
     }
 
     /// Takes the result of a search. An incomplete one begins anew.
-    pub fn dated(&mut self, result: Dating) {
+    pub(crate) fn dated(&mut self, result: Dating) {
         let is_awaited = |it: Dating| (it.segment, it.end) == (result.segment, result.end);
         if self.unchecked.dating.is_some_and(is_awaited) {
             self.unchecked.dating = result.is_complete().then_some(result);

@@ -146,7 +146,7 @@ pub fn find_range(
 }
 
 /// The same for followers. A batch without records still has a producer's sequence number, or the epoch that fences it.
-pub fn find_range_to_copy(
+pub(crate) fn find_range_to_copy(
     file: &impl ReadAt,
     from: u32,
     read: &ColdRead,

@@ -40,7 +40,7 @@ pub mod write_plan;
 pub use append::{Append, AppendError, AppendPlan, Duplicate};
 pub use batch::BatchInfo;
 pub use config::{Durability, LogConfig};
-pub use dating::Dating;
+pub(crate) use dating::Dating;
 pub use joining::{JoiningProducer, Ticket};
 pub use leader_epochs::{EpochEnd, EpochEntry, LeaderEpochs};
 pub use producer_snapshot::{SnapshotError, fuzz_producer_snapshot};

@@ -20,6 +20,7 @@ pub enum Effect {
     /// Delete a segment's files after `file.delete.delay.ms`. Its completion is not reported.
     Delete(SegmentToDelete),
     /// Read the timestamps of a segment's records, because retention waits for them.
+    #[doc(hidden)]
     Date(Box<Dating>),
     /// Remove the end of the log, from the files and from memory.
     Truncate(Box<Truncate>),

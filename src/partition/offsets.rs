@@ -94,7 +94,7 @@ impl Partition {
     }
 
     /// Takes the result of [`Effect::Date`](super::Effect::Date).
-    pub fn on_dated(&mut self, result: Dating) {
+    pub(crate) fn on_dated(&mut self, result: Dating) {
         self.log.dated(result);
     }
 

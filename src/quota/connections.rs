@@ -129,13 +129,13 @@ impl ConnectionCounts {
 
     /// Counts a share session until the result is dropped. One principal may have `max` of them, as in Kafka. Others then get
     /// a reserve.
-    pub fn admit_share_session(&self, payer: &Payer, max: usize) -> Option<Charge> {
+    pub(crate) fn admit_share_session(&self, payer: &Payer, max: usize) -> Option<Charge> {
         let budget = &self.lock().share_sessions;
         budget.set_max(with_reserve(max));
         budget.admits(payer, 1).then(|| budget.charge(payer, 1))
     }
 
-    pub fn share_sessions(&self) -> Usage {
+    pub(crate) fn share_sessions(&self) -> Usage {
         self.lock().share_sessions.usage()
     }
 

@@ -29,6 +29,7 @@ type Effects = crate::coordinator::Effects<Response>;
 pub enum Request {
     Operate(ShareKey, Operation),
     /// The same for a client of this broker. Other brokers do not name their clients, so there the group itself pays.
+    #[doc(hidden)]
     OperateFor(Payer, ShareKey, Operation),
     /// Writes snapshots of some share-partitions, from this bound on. Once all have one, the log needs no older records.
     Renew(Bound<ShareKey>),
@@ -201,7 +202,7 @@ impl Coordinator {
     }
 
     /// The same empty coordinator, with a budget that it shares with others.
-    pub fn within(self, budget: Budget) -> Coordinator {
+    pub(crate) fn within(self, budget: Budget) -> Coordinator {
         Coordinator { budget, ..self }
     }
 

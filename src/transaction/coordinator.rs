@@ -212,7 +212,7 @@ impl Coordinator {
     }
 
     /// The same empty coordinator, with a budget that it shares with others.
-    pub fn within(self, budget: Budget) -> Coordinator {
+    pub(crate) fn within(self, budget: Budget) -> Coordinator {
         Coordinator { budget, ..self }
     }
 

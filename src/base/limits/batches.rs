@@ -20,14 +20,14 @@ pub const LOG_BATCH_BYTES_MAX: usize = 256 << 20;
 
 /// The largest decompressed size of a batch that a shard checks on its own core. A batch of Java's default size fits, and
 /// needs less time than the way to a blocking thread and back.
-pub const INFLATED_ON_CORE_BYTES_MAX: usize = 256 << 10;
+pub(crate) const INFLATED_ON_CORE_BYTES_MAX: usize = 256 << 10;
 
 /// The same for all batches of a request: a few milliseconds with the slowest codec.
-pub const INFLATED_ON_CORE_PER_REQUEST_BYTES_MAX: usize = 1 << 20;
+pub(crate) const INFLATED_ON_CORE_PER_REQUEST_BYTES_MAX: usize = 1 << 20;
 
 /// How many times its own size a batch may grow on the core. So the work follows the bytes that have arrived, however many
 /// requests bring them. Text shrinks to a tenth or so.
-pub const INFLATED_ON_CORE_RATIO_MAX: usize = 32;
+pub(crate) const INFLATED_ON_CORE_RATIO_MAX: usize = 32;
 
 /// The decompressed bytes after which a request lets the batches of other clients have the blocking thread. A request of
 /// 1 MiB can decompress to 30 GiB. That of an ordinary producer needs one or two turns.
@@ -38,8 +38,8 @@ pub const OPENED_PER_TURN_MAX: usize = 256;
 
 /// The memory of the zstd decoder that a thread keeps for the next batch. It covers windows of 8 MiB, the most that zstd's
 /// usual levels need. A frame may ask for 128 MiB.
-pub const KEPT_DECODER_BYTES_MAX: usize = 10 << 20;
+pub(crate) const KEPT_DECODER_BYTES_MAX: usize = 10 << 20;
 
 /// The bytes that are read and decompressed in one step, before retention deletes a segment with unchecked batches. A step
 /// delays other work of the same thread, such as a compaction.
-pub const DATING_STEP_BYTES: usize = 4 << 20;
+pub(crate) const DATING_STEP_BYTES: usize = 4 << 20;

@@ -2,39 +2,37 @@
 //! and is for one core. No memory is reserved in advance.
 
 /// Transactional ids: about five million. They stay for a week, and Flink takes one for each subtask and checkpoint.
-pub const TRANSACTIONAL_IDS_BUDGET_BYTES: usize = 2 << 30;
+pub(crate) const TRANSACTIONAL_IDS_BUDGET_BYTES: usize = 2 << 30;
 
 /// The members of groups: hundreds of thousands of ordinary size.
-pub const GROUP_MEMBERS_BUDGET_BYTES: usize = 1 << 30;
+pub(crate) const GROUP_MEMBERS_BUDGET_BYTES: usize = 1 << 30;
 
 /// Committed offsets: more than ten million.
-pub const GROUP_OFFSETS_BUDGET_BYTES: usize = 2 << 30;
+pub(crate) const GROUP_OFFSETS_BUDGET_BYTES: usize = 2 << 30;
 
 /// The share-partitions of share coordinators, without their batches: about four million.
-pub const SHARE_PARTITIONS_BUDGET_BYTES: usize = 1 << 30;
+pub(crate) const SHARE_PARTITIONS_BUDGET_BYTES: usize = 1 << 30;
 
 /// A principal must leave this part of what the others have left. It is small, because all clients of a broker without logins
 /// are one principal.
-pub const BUDGET_RESERVE_DIVISOR: usize = 10;
+pub(crate) const BUDGET_RESERVE_DIVISOR: usize = 10;
 
 /// Loaded state leaves a reserve however large it is, so each restart can add a tenth of a budget. That ends at this multiple.
-pub const BUDGET_OVERDRAFT_FACTOR: usize = 2;
+pub(crate) const BUDGET_OVERDRAFT_FACTOR: usize = 2;
 
 /// The log warns from this use of a limit on. A single principal is refused at 90%.
-pub const LIMIT_WARNING_PERCENT: usize = 70;
+pub(crate) const LIMIT_WARNING_PERCENT: usize = 70;
 
 /// The time in which a core warns once about a limit, and in which it reports its refusals once.
-pub const LIMIT_WARNING_WINDOW_MS: u64 = 3_600_000;
-pub const LIMIT_REFUSAL_WINDOW_MS: u64 = 60_000;
+pub(crate) const LIMIT_WARNING_WINDOW_MS: u64 = 3_600_000;
+pub(crate) const LIMIT_REFUSAL_WINDOW_MS: u64 = 60_000;
 
 /// The share-partitions with delayed records that are counted before other tasks get their turn. Each takes up to 0.1 ms.
-pub const DELAYS_COUNTED_PER_TURN: usize = 8;
+pub(crate) const DELAYS_COUNTED_PER_TURN: usize = 8;
 
-/// The producers that one partition remembers, at about 300 bytes each. Beyond that, it forgets the longest idle ones.
-pub const PARTITION_PRODUCERS_DEFAULT: usize = 1_000_000;
-
-/// The highest value of that setting. It also holds during a recovery, and between two checks.
-pub const PARTITION_PRODUCERS_MAX: usize = 20_000_000;
+/// The highest value of `ringlog.partition.producers.max`, at about 300 bytes for each producer. It also holds during a
+/// recovery, and between two checks.
+pub(crate) const PARTITION_PRODUCERS_MAX: usize = 20_000_000;
 
 /// The time between two such checks. Each visits all partitions.
-pub const PRODUCERS_CHECK_INTERVAL_MS: i64 = 5_000;
+pub(crate) const PRODUCERS_CHECK_INTERVAL_MS: i64 = 5_000;

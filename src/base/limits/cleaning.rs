@@ -51,4 +51,4 @@ pub const CUT_FILE_BYTES_MAX: u64 = 64 << 20;
 
 /// The batches at the end of a segment that a start searches for messages from before Kafka 0.11. With the default
 /// `index.interval.bytes`, fewer follow the last entry of the index. Without an index, this bounds the reads.
-pub const OLD_FORMAT_BATCHES_MAX: usize = 128;
+pub(crate) const OLD_FORMAT_BATCHES_MAX: usize = 128;

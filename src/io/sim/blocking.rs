@@ -50,5 +50,5 @@ pub use run as open;
 pub use run as background;
 pub use run as login;
 pub use run as visit;
-pub use run as look_up;
+pub(crate) use run as look_up;
 pub use run as handshake;

@@ -99,7 +99,7 @@ pub fn inflate(
 }
 
 /// Like [`inflate`], but only for bytes that Kafka's Java consumer can read. New batches must pass this.
-pub fn inflate_as_java(
+pub(crate) fn inflate_as_java(
     codec: Codec,
     bytes: &[u8],
     max_bytes: usize,

@@ -16,7 +16,8 @@ mod varint;
 mod view;
 
 pub use build::{BatchBuilder, emptied, recompress};
-pub use compression::{Codec, deflate, inflate, inflate_as_java};
+pub(crate) use compression::inflate_as_java;
+pub use compression::{Codec, deflate, inflate};
 pub use control::EndTxnMarker;
 pub use fault::{BatchFault, BuildError, InflateError, RecordFault};
 pub use header::{
@@ -24,9 +25,11 @@ pub use header::{
     TimestampType, decrement_sequence, increment_sequence,
 };
 pub use record::{Header, Headers, Record, RecordIter};
+#[cfg(feature = "broker")]
+pub(crate) use validate::validate_inflated;
 pub use validate::{
     BatchError, Origin, RecordError, Restamp, TopicCompression, ValidBatch, ValidateOptions,
-    validate, validate_inflated,
+    validate,
 };
 pub use view::{BatchView, Batches};
 

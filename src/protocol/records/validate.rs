@@ -213,7 +213,7 @@ pub fn validate(bytes: &[u8], options: &ValidateOptions<'_>) -> Result<ValidBatc
 ///
 /// # Errors
 /// The error code for the partition, and the refused records.
-pub fn validate_inflated(
+pub(crate) fn validate_inflated(
     bytes: &[u8],
     inflated: Option<&[u8]>,
     options: &ValidateOptions<'_>,

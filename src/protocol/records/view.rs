@@ -72,7 +72,7 @@ impl<'a> BatchView<'a> {
     }
 
     /// The largest timestamp by the header and by those records that can be read. Also returns their decompressed size.
-    pub fn latest_timestamp(&self) -> (TimestampMs, usize) {
+    pub(crate) fn latest_timestamp(&self) -> (TimestampMs, usize) {
         let inflated = self.inflate(INFLATED_BATCH_BYTES_MAX).unwrap_or_default();
         let records = self.records(&inflated).flatten();
         let times = records.map(|record| self.timestamp_of(&record));

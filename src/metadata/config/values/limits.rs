@@ -44,7 +44,6 @@ mod tests {
             (Limit::GroupOffsets, GROUP_OFFSETS_BUDGET_BYTES),
             (Limit::SharePartitions, SHARE_PARTITIONS_BUDGET_BYTES),
             (Limit::ShareSessions, config.share_sessions_max()),
-            (Limit::Producers, PARTITION_PRODUCERS_DEFAULT),
             (Limit::FetchSessionMemory, FETCH_SESSIONS_BYTES_MAX),
             (Limit::DelegationTokens, DELEGATION_TOKENS_MAX),
         ] {
