@@ -17,7 +17,8 @@ proofs=(
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then
     # Without optimization, the seeds take longer than the build saves.
-    CARGO_PROFILE_DEV_OPT_LEVEL=1 CARGO_PROFILE_DEV_DEBUG=0 cargo build --quiet --features sim
+    # With any one test, the dependencies have the features of `cargo test`, which then does not build them again.
+    CARGO_PROFILE_DEV_OPT_LEVEL=1 CARGO_PROFILE_DEV_DEBUG=0 cargo build --quiet --features sim --bins --test vs_kafka
     RINGLOG_SIM=${CARGO_TARGET_DIR:-target}/debug/ringlog
 fi
 sim() { "$RINGLOG_SIM" sim "$@"; }

@@ -6,6 +6,7 @@
 #
 # It uses the system's package manager as root, or with sudo if that needs no password. Everything else goes into
 # .test-deps. It reports dependencies that it cannot install, and skips their tests. With CI=true, that is a failure.
+# RINGLOG_LONG_TRIALS=1 gives the trials their long forms.
 # RINGLOG_TEST_BROKER=kafka runs the client tests with Apache Kafka instead.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -13,7 +14,7 @@ cd "$(dirname "$0")/.."
 readonly deps=$PWD/.test-deps
 readonly go_version=1.26.8 node_major=18 kafka_version=4.4.0
 readonly python_packages=(confluent-kafka==2.16.1 kafka-python==3.0.12 aiokafka==0.14.0
-    lz4==4.4.5 python-snappy==0.7.3 zstandard==0.25.0 cramjam==2.14.0)
+    lz4==4.4.5 python-snappy==0.7.3 zstandard==0.25.0 cramjam==2.14.0 ruff==0.17.8 mypy==2.5.0)
 missing=()
 
 have() { command -v "$1" > /dev/null; }
@@ -66,6 +67,7 @@ system_packages() {
 	make     make                 make                make            make
 	curl     curl                 curl                curl            curl
 	kcat     kcat                 kcat                kcat            kcat
+	shellcheck shellcheck         ShellCheck          shellcheck      shellcheck
 	valgrind valgrind             valgrind            valgrind        valgrind
 	mkfs.xfs xfsprogs             xfsprogs            xfsprogs        xfsprogs
 	krb5kdc  krb5-kdc             krb5-server         krb5            krb5-server

@@ -486,12 +486,15 @@ fn run_trial(test: &str, script: &str, arguments: &[&str]) {
 #[test]
 fn clients_lose_nothing_when_nodes_fail() {
     let test = "clients_lose_nothing_when_nodes_fail";
-    inject_faults(test, &["--faults", "4"]);
+    inject_faults(test, &["--faults", if deps::is_long() { "4" } else { "1" }]);
 }
 
 #[test]
 fn a_cluster_moves_from_kafka_to_ringlog_and_back() {
     let test = "a_cluster_moves_from_kafka_to_ringlog_and_back";
+    if deps::skips_long(test) {
+        return;
+    }
     let brokers = ["--brokers", "kafka,kafka", "--controllers", "1"];
     let replaced = ["--kinds", "replace", "--faults", "4"];
     inject_faults(test, &[brokers, replaced].concat());

@@ -33,6 +33,9 @@ const COMPACTED: [(&str, &str); 3] = [
     ("delete.retention.ms", "1"),
 ];
 
+/// The cases of the short form. The others mostly wait, for elections and quotas.
+const SHORT_CASES: usize = 8;
+
 type Case = fn(&Topic<'_>);
 
 /// `REPAIRS_ONLY=missing` runs the cases whose name contains that.
@@ -73,7 +76,11 @@ fn replicas_return_with_the_records_of_their_leader() {
         ("moved", a_move_does_not_bring_repaired_damage_back),
     ];
     let only = std::env::var("REPAIRS_ONLY").unwrap_or_default();
-    for (name, case) in cases.iter().filter(|(name, _)| name.contains(&only)) {
+    let is_short = only.is_empty() && !deps::is_long();
+    let cases = cases
+        .into_iter()
+        .take(if is_short { SHORT_CASES } else { usize::MAX });
+    for (name, case) in cases.filter(|(name, _)| name.contains(&only)) {
         let cluster = &cluster;
         case(&Topic { cluster, name });
     }

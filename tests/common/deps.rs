@@ -56,3 +56,18 @@ pub fn skip(test: &str, missing: &str) {
         "SKIPPED {test}: needs {missing} (./scripts/test.sh installs it)"
     ));
 }
+
+/// True if trials run in their long form, as with `.ci/run --long`.
+pub fn is_long() -> bool {
+    std::env::var_os("RINGLOG_LONG_TRIALS").is_some()
+}
+
+/// True if `test`, which takes minutes on a slow machine, is left out of this run. It is then reported as skipped.
+pub fn skips_long(test: &str) -> bool {
+    if !is_long() {
+        super::announce(&format!(
+            "SKIPPED {test}: a long trial (set RINGLOG_LONG_TRIALS=1)"
+        ));
+    }
+    !is_long()
+}

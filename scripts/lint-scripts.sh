@@ -1,0 +1,16 @@
+#!/bin/bash
+# Checks Python files with ruff, those that are no tests with mypy, and shell scripts with shellcheck. scripts/unlinted.txt
+# lists the exempt files. Run scripts/test.sh once before: it installs the tools.
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit 1
+
+readonly tools=.test-deps/python/bin
+checked() { git ls-files "$@" | grep --invert-match --line-regexp --fixed-strings --file scripts/unlinted.txt; }
+
+status=0
+checked '*.py' | xargs -r $tools/ruff check --quiet --no-cache --line-length 130 --extend-select E501,B,I,UP || status=1
+# The exempt modules have no annotations, so their functions may return anything.
+checked '*.py' ':!tests' | xargs -r $tools/mypy --strict --allow-untyped-calls --follow-imports silent \
+    --ignore-missing-imports --cache-dir /dev/null --no-error-summary || status=1
+checked '*.sh' .ci/run 'packaging/deb/*' | xargs -r shellcheck || status=1
+exit $status
