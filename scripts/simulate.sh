@@ -10,7 +10,7 @@ cd "$(dirname "$0")/.."
 
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
-    StaleAbortsCount:1
+    StaleAbortsCount:33
     AbsenceKeepsPrefix:1
     CutKeepsProducers:49
 )
