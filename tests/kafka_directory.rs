@@ -285,6 +285,9 @@ fn a_kafka_that_is_started_by_mistake_does_no_harm() {
 
 #[test]
 fn clients_lose_nothing_when_the_brokers_change() {
+    if deps::skips_long("clients_lose_nothing_when_the_brokers_change") {
+        return;
+    }
     let python = deps::python("confluent_kafka").filter(|_| deps::kafka_class_path().is_some());
     let Some(mut python) = python else {
         return deps::skip("kafka_directory", "Apache Kafka and confluent-kafka");
