@@ -1,5 +1,5 @@
 #!/bin/bash
-# Installs the dependencies of the tests, and runs all tests.
+# Installs the dependencies of the tests, and runs all tests but the long trials.
 #
 #   ./scripts/test.sh                  everything
 #   ./scripts/test.sh --test hostile   any arguments of `cargo test`
