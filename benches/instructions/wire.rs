@@ -17,7 +17,7 @@ use ringlog::protocol::records::{
 use ringlog::protocol::{FrameSplitter, Message, Reader, Records, RequestHeader, encode_request};
 use ringlog::shard::clients::connection::frame_len;
 
-use crate::inputs::{BATCH_BYTES, NOW, batch};
+use crate::inputs::{BATCH_BYTES, NOW, batch, batch_of_text};
 
 /// The newest version that names topics, as most clients send.
 const PRODUCE_VERSION: i16 = 12;
@@ -110,16 +110,33 @@ fn records_of_1_kib() -> &'static [u8] {
     batch(BATCH_BYTES, 1024, Codec::None).leak()
 }
 
-fn compressed() -> &'static [u8] {
+fn lz4_of_noise() -> &'static [u8] {
     batch(BATCH_BYTES, 1024, Codec::Lz4).leak()
 }
 
+fn lz4_of_text() -> &'static [u8] {
+    batch_of_text(BATCH_BYTES, 1024, Codec::Lz4).leak()
+}
+
+// With the default settings, which decompress a batch.
 #[library_benchmark]
 #[bench::one_record(setup = one_record)]
 #[bench::records_of_100_bytes(setup = records_of_100_bytes)]
 #[bench::records_of_1_kib(setup = records_of_1_kib)]
-#[bench::compressed(setup = compressed)]
+#[bench::lz4_of_text(setup = lz4_of_text)]
 fn batch_check_and_stamp(batch: &'static [u8]) -> [u8; HEADER_BYTES] {
+    check_and_stamp(batch, true)
+}
+
+// With `ringlog.validate.compressed=false`: only the header and the checksum of a compressed batch.
+#[library_benchmark]
+#[bench::lz4_of_noise(setup = lz4_of_noise)]
+fn batch_stamp_unopened(batch: &'static [u8]) -> [u8; HEADER_BYTES] {
+    check_and_stamp(batch, false)
+}
+
+#[inline(always)]
+fn check_and_stamp(batch: &[u8], validate_compressed: bool) -> [u8; HEADER_BYTES] {
     let options = ValidateOptions {
         topic: "orders",
         partition: PartitionIndex(0),
@@ -133,7 +150,7 @@ fn batch_check_and_stamp(batch: &'static [u8]) -> [u8; HEADER_BYTES] {
         after_max_ms: 3_600_000,
         compacted: false,
         compression: TopicCompression::Producer,
-        validate_compressed: false,
+        validate_compressed,
         inflated_bytes_max: INFLATED_BATCH_BYTES_MAX,
         inflated_record_bytes_max: INFLATED_BATCH_BYTES_MAX,
     };
@@ -146,5 +163,10 @@ fn batch_check_and_stamp(batch: &'static [u8]) -> [u8; HEADER_BYTES] {
 
 library_benchmark_group!(
     name = wire_scenarios,
-    benchmarks = [frame_split, produce_decode, batch_check_and_stamp]
+    benchmarks = [
+        frame_split,
+        produce_decode,
+        batch_check_and_stamp,
+        batch_stamp_unopened
+    ]
 );
