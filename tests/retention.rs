@@ -13,7 +13,7 @@ use common::topics::delete_records;
 use common::wire::{Connection, EARLIEST, LATEST};
 use common::{Broker, Options, wait_for};
 use ringlog::base::TimestampMs;
-use ringlog::protocol::records::{BatchBuilder, BatchHeader, Codec, HEADER_BYTES};
+use ringlog::protocol::records::{BatchBuilder, BatchHeader, Batches, Codec, HEADER_BYTES};
 
 const OFFSET_OUT_OF_RANGE: i16 = 1;
 const TOPIC_RESOURCE: i8 = 2;
@@ -239,6 +239,65 @@ fn stored_batches_that_were_not_checked_expire_by_their_records() {
     assert_eq!(connection.list_offset("stored", 0, EARLIEST), 2);
 }
 
+/// Earlier releases stored sarama's batches as they were, and made the time index from their headers.
+#[test]
+fn stored_batches_without_a_maximum_are_found_by_time_and_compacted_late() {
+    if Kind::under_test() == Kind::Kafka {
+        return;
+    }
+    let options = eager().set("log.cleaner.backoff.ms", 100);
+    let mut broker = Broker::start(options.set("ringlog.validate.compressed", false));
+    let mut connection = Connection::open(broker.address());
+    connection.create_topic("stored", 1, &[("segment.bytes", "1048576")]);
+    let (now, old) = (now_ms(), now_ms() - HOUR_MS);
+    let large = |key| keyed(&[(old, key)], 600 << 10, Codec::None);
+    let late = |time, key| keyed(&[(old, key), (time, "late")], 1, Codec::Gzip);
+    // Three segments. The second and the active one end with a batch that hides a young record.
+    for batch in [
+        keyed(&[(old, "a"), (old, "b")], 1, Codec::None),
+        large("a"),
+        large("c"),
+        with_maximum(old, late(now, "b")),
+        large("d"),
+        with_maximum(old, late(now + 1, "e")),
+    ] {
+        assert_eq!(connection.produce("stored", 0, batch).0, 0);
+    }
+    terminate(&mut broker);
+    for path in files(&broker, "stored-0", "log") {
+        let stored = fs::read(&path).expect("a segment");
+        let batches = Batches::new(&stored).flatten().map(|batch| {
+            let bytes = Bytes::copy_from_slice(batch.bytes());
+            match batch.header().attributes.codec() {
+                Some(Codec::None) => bytes,
+                _ => with_maximum(-1, bytes),
+            }
+        });
+        fs::write(&path, batches.collect::<Vec<_>>().concat()).expect("a segment");
+    }
+    broker.restart();
+    let mut connection = Connection::open(broker.address());
+    let by_time = |connection: &mut Connection| {
+        [now, now + 1, now + 2].map(|time| connection.list_offset("stored", 0, time))
+    };
+    assert_eq!(by_time(&mut connection), [5, 8, -1]);
+    // The first record that stays is "b" while its successor is young, and then the second "a".
+    for (name, value, first) in [
+        ("min.cleanable.dirty.ratio", "0", 0),
+        ("min.compaction.lag.ms", "1800000", 0),
+        ("cleanup.policy", "compact", 1),
+        ("min.compaction.lag.ms", "0", 2),
+    ] {
+        connection.configure(TOPIC_RESOURCE, "stored", name, Some(value));
+        let found = wait_for("a compaction", LIMIT, || {
+            let found = connection.fetch("stored", 0, 0).1.first()?.offset;
+            (found >= first).then_some(found)
+        });
+        assert_eq!(found, first, "{name}={value}");
+    }
+    assert_eq!(by_time(&mut connection), [5, 8, -1]);
+}
+
 #[test]
 fn times_find_their_records_in_every_segment_and_after_every_end() {
     let mut broker = Broker::start(Options::default());
@@ -311,7 +370,22 @@ fn claiming(max: i64, times: &[i64], codec: Codec) -> Bytes {
     for time in times {
         builder.push(TimestampMs(*time), None, Some(b"value"), &[]);
     }
-    let mut batch = builder.build().expect("a batch");
+    with_maximum(max, builder.build().expect("a batch").into())
+}
+
+/// A batch with these times and keys, and with values of this size.
+fn keyed(records: &[(i64, &str)], bytes: usize, codec: Codec) -> Bytes {
+    let value = vec![b'v'; bytes];
+    let mut builder = BatchBuilder::new().codec(codec, None);
+    for (time, key) in records {
+        builder.push(TimestampMs(*time), Some(key.as_bytes()), Some(&value), &[]);
+    }
+    builder.build().expect("a batch").into()
+}
+
+/// The batch with another maximum timestamp in its header.
+fn with_maximum(max: i64, batch: Bytes) -> Bytes {
+    let mut batch = Vec::from(batch);
     let mut header = BatchHeader::parse(&batch).expect("a header");
     header.max_timestamp = TimestampMs(max);
     header.crc = header.checksum(&batch[HEADER_BYTES..]);

@@ -128,7 +128,7 @@ mod tests {
     use crate::base::{LeaderEpoch, MonoMs};
     use crate::log::locate::find_record_at;
     use crate::log::recovery::recover;
-    use crate::log::{ActiveSegment, LogConfig, RecoveredLog};
+    use crate::log::{ActiveSegment, LogConfig, RecoveredLog, remaining_part};
     use crate::protocol::records::{BatchBuilder, BatchView, Codec, HEADER_BYTES};
 
     /// The time of all appends.
@@ -260,5 +260,14 @@ mod tests {
         let largest = |log: Log| log.active().segment.max_timestamp.0;
         assert_eq!(largest(recovered(&batches.concat())), 500);
         assert_eq!(largest(replicated(&batches)), 20, "without decompressing");
+    }
+
+    #[test]
+    fn a_truncation_keeps_the_times_that_a_header_leaves_out() {
+        let file = mix([20, 500], -1).concat();
+        let log = recovered(&file);
+        let ActiveSegment { segment, index, .. } = log.active();
+        let (kept, end) = remaining_part(&file, segment, index, Offset(3), &config()).unwrap();
+        assert_eq!((kept.segment.max_timestamp.0, end.0), (500, 3));
     }
 }

@@ -8,7 +8,7 @@ use std::io;
 
 use thiserror::Error;
 
-use super::{ColdRead, TimeSearch};
+use super::{BatchInfo, ColdRead, TimeSearch};
 use crate::base::limits::LOG_BATCH_BYTES_MAX;
 use crate::base::{LeaderEpoch, Offset, TimestampMs};
 use crate::protocol::records::{
@@ -366,6 +366,16 @@ impl<'f, R: ReadAt + ?Sized> Scan<'f, R> {
         let fault = |fault| LocateError::Batch { position, fault };
         view.verify_checksum().map_err(fault)?;
         Ok(Some(view))
+    }
+
+    /// The facts about a batch by its records. `None` if its header is plausible, if it has no records, or if it is damaged.
+    pub(crate) fn open_implausible(&mut self, batch: &BatchAt) -> Option<BatchInfo> {
+        if batch.header.is_plausible() || batch.header.record_count == 0 {
+            return None;
+        }
+        let view = self.whole(batch).ok()?;
+        view.verify_checksum().ok()?;
+        Some(BatchInfo::from(&view))
     }
 
     fn whole(&mut self, batch: &BatchAt) -> Result<BatchView<'_>, LocateError> {

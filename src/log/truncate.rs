@@ -134,7 +134,8 @@ pub fn remaining_part(
             break;
         }
         next = last_offset.next();
-        let info = BatchInfo::from(&batch.header);
+        let info = scan.open_implausible(&batch);
+        let info = info.unwrap_or_else(|| BatchInfo::from(&batch.header));
         kept.push(config, segment.last_modified, &info, last_offset);
     }
     // Compaction may have left a gap before the target. Recovery finds the end by the last batch.

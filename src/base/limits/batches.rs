@@ -43,3 +43,7 @@ pub(crate) const KEPT_DECODER_BYTES_MAX: usize = 10 << 20;
 /// The bytes that are read and decompressed in one step, before retention deletes a segment with unchecked batches. A step
 /// delays other work of the same thread, such as a compaction.
 pub(crate) const DATING_STEP_BYTES: usize = 4 << 20;
+
+/// The last entries of a segment's offset index whose batches the start compares with the time index. That is 32 KiB of small
+/// batches, or as many headers of large ones. All batches of all segments would take hours.
+pub(crate) const CHECKED_INDEX_ENTRIES: u64 = 8;

@@ -7,6 +7,7 @@ use std::time::UNIX_EPOCH;
 
 use super::directory::Directory;
 use super::old_format;
+use crate::base::limits::CHECKED_INDEX_ENTRIES;
 use crate::base::{Offset, TimestampMs};
 use crate::io::files::replace;
 use crate::io::segment_file::SegmentFile;
@@ -85,7 +86,10 @@ impl Opened {
         let largest = times.largest().ok()?;
         let (max_timestamp, max_timestamp_offset) = largest.unwrap_or((NO_TIMESTAMP, base));
         let is_reserved = times.entries() > 1 && max_timestamp <= TimestampMs(0);
-        (max_timestamp_offset < next_base && !is_reserved).then_some(Segment {
+        let fits = max_timestamp_offset < next_base
+            && !is_reserved
+            && !self.has_unindexed_times(&offsets, &times)?;
+        fits.then_some(Segment {
             base_offset: base,
             size_bytes,
             first_timestamp: None,
@@ -93,6 +97,32 @@ impl Opened {
             max_timestamp_offset,
             last_modified: self.modified,
         })
+    }
+
+    /// True if one of the last batches has a later record than the time index allows. An index that was made from headers
+    /// lacks the times that those leave out. `None` if an index cannot be read.
+    fn has_unindexed_times(
+        &self,
+        offsets: &OffsetIndexFile<&SegmentFile>,
+        times: &TimeIndexFile<&SegmentFile>,
+    ) -> Option<bool> {
+        let from = match offsets.entries().checked_sub(CHECKED_INDEX_ENTRIES) {
+            Some(first) => u64::from(offsets.entry(first).ok()?.position),
+            None => 0,
+        };
+        let end = self.len;
+        let mut scan = Scan::new(&self.file, Extent { from, end });
+        // Damage is left to the scrubber, which keeps the other records readable.
+        while let Ok(Some(batch)) = scan.next() {
+            let Some(latest) = scan.open_implausible(&batch).map(|it| it.max_timestamp) else {
+                continue;
+            };
+            let largest = times.largest().ok()?.map_or(NO_TIMESTAMP, |(time, _)| time);
+            if latest > largest || times.offset_before(latest).ok()? > batch.header.last_offset() {
+                return Some(true);
+            }
+        }
+        Some(false)
     }
 
     /// The newest segment after a clean shutdown at `end`, if its indexes and its last batches match that offset.

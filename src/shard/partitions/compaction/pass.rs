@@ -374,7 +374,7 @@ fn note(written: &mut ActiveSegment, batch: &[u8], config: &LogConfig) -> Result
     written.push(
         config,
         modified,
-        &BatchInfo::from(header),
+        &BatchInfo::from(&view),
         header.last_offset(),
     );
     Ok(())
