@@ -3,10 +3,9 @@
 //! They come from the request and its response. So they are the same whether this node or a controller of Kafka has decided.
 //! Requests with `validate_only` change nothing, and have no events. No event has a secret.
 
+mod codes;
 mod markers;
 mod tokens;
-
-use std::collections::HashMap;
 
 use serde_json::{Map, Value, json};
 
@@ -20,6 +19,7 @@ use crate::protocol::messages::create_topics::CreatableTopic;
 use crate::protocol::{ApiKey, LossyStrings, Message, Reader, decode_header_for, messages as m};
 use crate::sasl::Mechanism;
 use crate::sasl::scram::Hash;
+use codes::Codes;
 
 /// The result of a request without a response. It may have taken effect.
 const UNKNOWN: &str = "UNKNOWN";
@@ -181,7 +181,7 @@ impl Exchange<'_> {
 /// The error codes of a response, by the fields that name a resource.
 macro_rules! codes {
     ($results:expr, $($key:ident),+) => {
-        $results.iter().map(|it| (($(it.$key),+), it.error_code)).collect::<HashMap<_, _>>()
+        $results.iter().map(|it| (($(it.$key),+), it.error_code)).collect::<Codes<_>>()
     };
 }
 
@@ -194,16 +194,16 @@ macro_rules! partition_codes {
                 let partitions = topic.$partitions.iter();
                 partitions.map(|it| ((topic.$name, it.$index), it.error_code))
             })
-            .collect::<HashMap<_, _>>()
+            .collect::<Codes<_>>()
     };
 }
 
 fn create_topics(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
     let (asked, told): (m::CreateTopicsRequest<'_>, m::CreateTopicsResponse<'_>) =
         exchange.read()?;
-    let codes = codes!(told.topics, name);
+    let mut codes = codes!(told.topics, name);
     for it in asked.topics.iter().filter(|_| !asked.validate_only) {
-        changes.add_topic(it, codes.get(it.name).copied());
+        changes.add_topic(it, codes.take(&it.name));
     }
     Some(())
 }
@@ -237,10 +237,10 @@ fn create_partitions(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<(
         m::CreatePartitionsRequest<'_>,
         m::CreatePartitionsResponse<'_>,
     ) = exchange.read()?;
-    let codes = codes!(told.results, name);
+    let mut codes = codes!(told.results, name);
     for it in asked.topics.iter().filter(|_| !asked.validate_only) {
         let details = || json!({"partitions": it.count});
-        changes.add(("Topic", it.name), codes.get(it.name).copied(), details);
+        changes.add(("Topic", it.name), codes.take(&it.name), details);
     }
     Some(())
 }
@@ -248,10 +248,10 @@ fn create_partitions(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<(
 fn delete_records(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
     let (asked, told): (m::DeleteRecordsRequest<'_>, m::DeleteRecordsResponse<'_>) =
         exchange.read()?;
-    let codes = partition_codes!(told.topics, name, partitions, partition_index);
+    let mut codes = partition_codes!(told.topics, name, partitions, partition_index);
     for topic in &asked.topics {
         for it in &topic.partitions {
-            let code = codes.get(&(topic.name, it.partition_index)).copied();
+            let code = codes.take(&(topic.name, it.partition_index));
             let details = || json!({"partition": it.partition_index, "before": it.offset});
             changes.add(("Topic", topic.name), code, details);
         }
@@ -352,10 +352,10 @@ fn settings<'a>(
 fn alter_configs(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
     let (asked, told): (m::AlterConfigsRequest<'_>, m::AlterConfigsResponse<'_>) =
         exchange.read()?;
-    let codes = codes!(told.responses, resource_type, resource_name);
+    let mut codes = codes!(told.responses, resource_type, resource_name);
     for it in asked.resources.iter().filter(|_| !asked.validate_only) {
         let resource = configured(it.resource_type);
-        let code = codes.get(&(it.resource_type, it.resource_name)).copied();
+        let code = codes.take(&(it.resource_type, it.resource_name));
         changes.add((resource, it.resource_name), code, || {
             let configs = it.configs.iter();
             let configs = configs.map(|it| (it.name, operation::SET, it.value));
@@ -370,10 +370,10 @@ fn incremental_alter_configs(exchange: &Exchange<'_>, changes: &mut Changes) -> 
         m::IncrementalAlterConfigsRequest<'_>,
         m::IncrementalAlterConfigsResponse<'_>,
     ) = exchange.read()?;
-    let codes = codes!(told.responses, resource_type, resource_name);
+    let mut codes = codes!(told.responses, resource_type, resource_name);
     for it in asked.resources.iter().filter(|_| !asked.validate_only) {
         let resource = configured(it.resource_type);
-        let code = codes.get(&(it.resource_type, it.resource_name)).copied();
+        let code = codes.take(&(it.resource_type, it.resource_name));
         changes.add((resource, it.resource_name), code, || {
             let configs = it.configs.iter();
             let configs = configs.map(|it| (it.name, it.config_operation, it.value));
@@ -388,14 +388,14 @@ fn alter_credentials(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<(
         m::AlterUserScramCredentialsRequest<'_>,
         m::AlterUserScramCredentialsResponse<'_>,
     ) = exchange.read()?;
-    let codes = codes!(told.results, user);
+    let mut codes = codes!(told.results, user);
     let removed = asked.deletions.iter();
     let removed = removed.map(|it| (it.name, "remove", it.mechanism));
     let set = asked.upsertions.iter();
     for (name, how, mechanism) in removed.chain(set.map(|it| (it.name, "set", it.mechanism))) {
         let mechanism = Hash::by_code(mechanism).map(|hash| Mechanism::Scram(hash).name());
         let details = || json!({how: mechanism});
-        changes.add(("User", name), codes.get(name).copied(), details);
+        changes.add(("User", name), codes.take(&name), details);
     }
     Some(())
 }
@@ -415,10 +415,10 @@ fn alter_quotas(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
         let parts = it.entity.iter().map(|it| (it.entity_type, it.entity_name));
         (name(parts), it.error_code)
     });
-    let codes: HashMap<_, _> = codes.collect();
+    let mut codes: Codes<_> = codes.collect();
     for it in asked.entries.iter().filter(|_| !asked.validate_only) {
         let name = name(it.entity.iter().map(|it| (it.entity_type, it.entity_name)));
-        changes.add(("Quota", &name), codes.get(&name).copied(), || {
+        changes.add(("Quota", &name), codes.take(&name), || {
             let ops = it.ops.iter().take(AUDIT_SETTINGS_MAX);
             ops.map(|op| (short(op.key), (!op.remove).then_some(op.value)))
                 .collect()
@@ -430,9 +430,9 @@ fn alter_quotas(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
 fn delete_groups(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
     let (asked, told): (m::DeleteGroupsRequest<'_>, m::DeleteGroupsResponse<'_>) =
         exchange.read()?;
-    let codes = codes!(told.results, group_id);
+    let mut codes = codes!(told.results, group_id);
     for name in asked.groups_names {
-        changes.add(("Group", name), codes.get(name).copied(), || Value::Null);
+        changes.add(("Group", name), codes.take(&name), || Value::Null);
     }
     Some(())
 }
@@ -440,10 +440,10 @@ fn delete_groups(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
 fn delete_offsets(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
     let (asked, told): (m::OffsetDeleteRequest<'_>, m::OffsetDeleteResponse<'_>) =
         exchange.read()?;
-    let codes = partition_codes!(told.topics, name, partitions, partition_index);
+    let mut codes = partition_codes!(told.topics, name, partitions, partition_index);
     for topic in &asked.topics {
         for it in &topic.partitions {
-            let code = codes.get(&(topic.name, it.partition_index)).copied();
+            let code = codes.take(&(topic.name, it.partition_index));
             let code = exchange.refusal(told.error_code).or(code);
             let details = || json!({"topic": text(topic.name), "partition": it.partition_index});
             changes.add(("Group", asked.group_id), code, details);
@@ -457,10 +457,10 @@ fn alter_share_offsets(exchange: &Exchange<'_>, changes: &mut Changes) -> Option
         m::AlterShareGroupOffsetsRequest<'_>,
         m::AlterShareGroupOffsetsResponse<'_>,
     ) = exchange.read()?;
-    let codes = partition_codes!(told.responses, topic_name, partitions, partition_index);
+    let mut codes = partition_codes!(told.responses, topic_name, partitions, partition_index);
     for topic in &asked.topics {
         for it in &topic.partitions {
-            let code = codes.get(&(topic.topic_name, it.partition_index)).copied();
+            let code = codes.take(&(topic.topic_name, it.partition_index));
             let code = exchange.refusal(told.error_code).or(code);
             changes.add(("Group", asked.group_id), code, || {
                 json!({
@@ -479,9 +479,9 @@ fn delete_share_offsets(exchange: &Exchange<'_>, changes: &mut Changes) -> Optio
         m::DeleteShareGroupOffsetsRequest<'_>,
         m::DeleteShareGroupOffsetsResponse<'_>,
     ) = exchange.read()?;
-    let codes = codes!(told.responses, topic_name);
+    let mut codes = codes!(told.responses, topic_name);
     for it in &asked.topics {
-        let code = codes.get(it.topic_name).copied();
+        let code = codes.take(&it.topic_name);
         let code = exchange.refusal(told.error_code).or(code);
         let details = || json!({"topic": text(it.topic_name)});
         changes.add(("Group", asked.group_id), code, details);
@@ -494,10 +494,10 @@ fn reassign(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
         m::AlterPartitionReassignmentsRequest<'_>,
         m::AlterPartitionReassignmentsResponse<'_>,
     ) = exchange.read()?;
-    let codes = partition_codes!(told.responses, name, partitions, partition_index);
+    let mut codes = partition_codes!(told.responses, name, partitions, partition_index);
     for topic in &asked.topics {
         for it in &topic.partitions {
-            let code = codes.get(&(topic.name, it.partition_index)).copied();
+            let code = codes.take(&(topic.name, it.partition_index));
             let code = exchange.refusal(told.error_code).or(code);
             changes.add(("Topic", topic.name), code, || {
                 let replicas = it.replicas.as_deref();
@@ -514,11 +514,11 @@ fn move_replicas(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
         m::AlterReplicaLogDirsRequest<'_>,
         m::AlterReplicaLogDirsResponse<'_>,
     ) = exchange.read()?;
-    let codes = partition_codes!(told.results, topic_name, partitions, partition_index);
+    let mut codes = partition_codes!(told.results, topic_name, partitions, partition_index);
     for dir in &asked.dirs {
         for topic in &dir.topics {
             for index in &topic.partitions {
-                let code = codes.get(&(topic.name, *index)).copied();
+                let code = codes.take(&(topic.name, *index));
                 let details = || json!({"partition": index, "directory": text(dir.path)});
                 changes.add(("Topic", topic.name), code, details);
             }
@@ -552,13 +552,13 @@ fn elect_leaders(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
 fn update_features(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
     let (asked, told): (m::UpdateFeaturesRequest<'_>, m::UpdateFeaturesResponse<'_>) =
         exchange.read()?;
-    let codes = codes!(told.results, feature);
+    let mut codes = codes!(told.results, feature);
     for it in asked
         .feature_updates
         .iter()
         .filter(|_| !asked.validate_only)
     {
-        let code = codes.get(it.feature).copied();
+        let code = codes.take(&it.feature);
         let code = exchange.refusal(told.error_code).or(code);
         let details = || json!({"level": it.max_version_level});
         changes.add(("Feature", it.feature), code.or(exchange.code(0)), details);

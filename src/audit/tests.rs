@@ -141,6 +141,35 @@ fn failures_in_a_request_hide_no_change() {
 }
 
 #[test]
+fn a_repeated_entry_hides_no_change() {
+    let results = |answered: &[ErrorCode]| {
+        let request = groups::DeleteGroupsRequest {
+            groups_names: vec!["a"; 3],
+        };
+        let results = answered.iter().map(|error| groups::DeletableGroupResult {
+            group_id: "a",
+            error_code: error.code(),
+            ..Default::default()
+        });
+        let response = groups::DeleteGroupsResponse {
+            results: results.collect(),
+            ..Default::default()
+        };
+        let (request, response) = (request.to_bytes(2), encode_response(7, 2, &response));
+        let (request, response) = (request.unwrap(), response.unwrap().buf);
+        let changes = Changes::of(ApiKey::DeleteGroups, 2, &request, Some(&response));
+        let results = changes.events.iter().map(|it| it.result);
+        results.collect::<Vec<_>>()
+    };
+    let refused = ErrorCode::InvalidRequest;
+    assert_eq!(
+        results(&[refused, ErrorCode::None, refused]),
+        [refused.name(), OK, refused.name()]
+    );
+    assert_eq!(results(&[ErrorCode::None]), [OK; 3]);
+}
+
+#[test]
 fn a_token_has_its_id_but_not_its_hmac() {
     let request = m::CreateDelegationTokenRequest::default();
     let response = m::CreateDelegationTokenResponse {
