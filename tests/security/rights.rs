@@ -12,6 +12,7 @@ use crate::{log_in, protected, start};
 
 const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
 const CLUSTER_AUTHORIZATION_FAILED: i16 = 31;
+const INVALID_REQUEST: i16 = 42;
 const UNKNOWN_TOPIC_ID: i16 = 100;
 
 #[test]
@@ -35,6 +36,10 @@ fn loggers_need_the_right_to_alter_configs() {
         admin.add_cluster_rule("User:ann", right, true);
         assert_eq!(ann.call(1, &request).responses[0].error_code, expected);
     }
+    let twice = vec![request.resources[0].clone(); 2];
+    let responses = ann.call(1, &request.with_resources(twice)).responses;
+    let errors: Vec<i16> = responses.iter().map(|it| it.error_code).collect();
+    assert_eq!(errors, [INVALID_REQUEST; 2]);
 }
 
 #[test]

@@ -77,6 +77,21 @@ impl AlterResource {
     pub(crate) fn is_checked_by_controller(&self) -> bool {
         matches!(self.kind, resource::TOPIC | resource::CLIENT_METRICS)
     }
+
+    /// The first check of the resources of a request, by type and name. It refuses all entries of one that appears twice.
+    pub(crate) fn check_once<'a>(
+        keys: impl Iterator<Item = (i8, &'a str)> + Clone,
+    ) -> Vec<Result<(), ApiError>> {
+        let mut times: HashMap<(i8, &str), usize> = HashMap::new();
+        for key in keys.clone() {
+            *times.entry(key).or_default() += 1;
+        }
+        let check = |key| match times.get(&key) {
+            Some(1) => Ok(()),
+            _ => invalid_request("Each resource must appear at most once."),
+        };
+        keys.map(check).collect()
+    }
 }
 
 /// The resource of a request.
@@ -127,21 +142,16 @@ pub fn alter_configs(
     replace: bool,
     validate_only: bool,
 ) -> Outcome<Vec<Result<(), ApiError>>> {
-    let mut times: HashMap<(i8, &str), usize> = HashMap::new();
-    for resource in resources {
-        *times.entry((resource.kind, &resource.name)).or_default() += 1;
-    }
+    let once = AlterResource::check_once(resources.iter().map(|it| (it.kind, &*it.name)));
     let (mut records, mut room) = (Vec::new(), Room::of(image));
-    let mut alter = |resource: &AlterResource| {
-        if times.get(&(resource.kind, &*resource.name)) != Some(&1) {
-            return invalid_request("Each resource must appear at most once.");
-        }
+    let alter = |(resource, once): (&AlterResource, Result<(), ApiError>)| {
+        once?;
         let changes = alter(image, resource, replace)?;
         room.take(resource, &changes)?;
         records.extend(changes);
         Ok(())
     };
-    let result = resources.iter().map(&mut alter).collect();
+    let result = resources.iter().zip(once).map(alter).collect();
     if let Err(error) = batch_too_large(records.len()) {
         return Outcome::unchanged(vec![Err(error); resources.len()]);
     }

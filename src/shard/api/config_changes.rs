@@ -34,11 +34,17 @@ macro_rules! handler {
                 drop(asked);
                 return to_control::handle(shard, request).await;
             }
+            let keys = asked.resources.iter();
+            let once =
+                AlterResource::check_once(keys.map(|it| (it.resource_type, it.resource_name)));
             let mut checked = Vec::new();
-            for it in std::mem::take(&mut asked.resources) {
-                let refusal = check(&shard, &request, &$resource(&it), $replace)
-                    .await
-                    .err();
+            for (it, once) in std::mem::take(&mut asked.resources).into_iter().zip(once) {
+                let refusal = match once {
+                    Ok(()) => check(&shard, &request, &$resource(&it), $replace)
+                        .await
+                        .err(),
+                    Err(repeated) => Some(repeated),
+                };
                 let key = (it.resource_type, it.resource_name);
                 if refusal.is_none() {
                     asked.resources.push(it);

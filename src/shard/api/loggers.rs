@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use crate::access::{Operation, ResourceType};
 use crate::io::loggers::{self, NAMES};
-use crate::metadata::controller::{ApiError, alter_resource, check_loggers};
+use crate::metadata::controller::{AlterResource, ApiError, alter_resource, check_loggers};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterConfigsResourceResponse, IncrementalAlterConfigsRequest,
@@ -53,7 +53,12 @@ fn answer(
         }
         Ok(())
     };
-    let results: Vec<_> = asked.resources.iter().map(change).collect();
+    let keys = asked.resources.iter();
+    let once = AlterResource::check_once(keys.map(|it| (it.resource_type, it.resource_name)));
+    let resources = asked.resources.iter().zip(once);
+    let results: Vec<_> = resources
+        .map(|(resource, once)| once.and_then(|()| change(resource)))
+        .collect();
     let responses = asked.resources.iter().zip(&results);
     let response = IncrementalAlterConfigsResponse {
         responses: responses
