@@ -23,6 +23,7 @@ use crate::protocol::messages::produce::{
 };
 use crate::protocol::records::BatchBuilder;
 use crate::shard::Shard;
+use crate::shard::api::creation::Creator;
 use crate::shard::replicas::link::Link;
 use crate::shard::timer::sleep;
 
@@ -142,7 +143,11 @@ impl Producer<'_> {
         let missing = MissingTopics(vec![self.name.to_owned()]);
         let results = self.shard.ask_control(missing).await.unwrap_or_default();
         match results.first().map(|(_, error)| *error) {
-            Some(ErrorCode::None | ErrorCode::TopicAlreadyExists) => Ok(()),
+            Some(ErrorCode::None) => {
+                Creator::broker(self.shard, "audit").record_created(self.shard, self.name);
+                Ok(())
+            }
+            Some(ErrorCode::TopicAlreadyExists) => Ok(()),
             error => Err(failure(error.unwrap_or(ErrorCode::RequestTimedOut))),
         }
     }

@@ -34,9 +34,11 @@ fn file_and_topic_say_who_did_what() {
     let guess = begin(&mut guesser, "admin", "guess");
     guesser.send_raw(&guesser.frame(1, &guess));
     drop(guesser);
-    wait_for("the first event", LIMIT, || {
-        written().ends_with('\n').then_some(())
-    });
+    wait_for(
+        "the first event, and the creation of its topic",
+        LIMIT,
+        || (written().matches('\n').count() == 2).then_some(()),
+    );
     let mut admin = log_in(&broker, "admin");
     assert_eq!(topics::create(&mut admin, "orders", 1), 0);
     for offset in 0..3 {
@@ -52,6 +54,7 @@ fn file_and_topic_say_who_did_what() {
     let written = written();
     let expected = [
         "login user \"admin\": wrong password AUTHENTICATION_FAILED",
+        "change CreateTopics audit OK",
         "login User:admin OK",
         "change User:admin CreateTopics orders OK",
         "write User:admin Produce orders OK",

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use crate::access::{CLUSTER, Operation, ResourceType};
 use crate::audit::Actor;
 use crate::audit::changes::{Changes, is_change};
+use crate::base::NodeId;
 use crate::control::audit::Audit;
 use crate::io::send_queue::Piece;
 use crate::metadata::config::AuditKind;
@@ -54,7 +55,16 @@ fn is_from_coordinator(shard: &Shard, request: &Request) -> bool {
         && !shard.image().is_alone()
         && *request.peer.listener == *shard.config().inter_broker_listener
         && access.shows(Operation::ClusterAction, ResourceType::Cluster, CLUSTER)
-        && name.is_some_and(|name| name.starts_with("broker-"))
+        && name
+            .and_then(marker_sender)
+            .is_some_and(|node| shard.image().broker(node).is_some())
+}
+
+/// The broker whose coordinator has this client id, in Ringlog or in Kafka.
+fn marker_sender(client_id: &str) -> Option<NodeId> {
+    let (node, role) = client_id.strip_prefix("broker-")?.split_once('-')?;
+    let node = NodeId(node.parse().ok()?);
+    matches!(role, "txn" | "txn-marker-sender").then_some(node)
 }
 
 /// The id of the token that a request names by its HMAC. After the request, the token may be gone.

@@ -77,14 +77,19 @@ impl Creator {
         shard.spawn(async move {
             let result = own.ask_control(CoordinatorTopic(name)).await;
             if result == Some(Ok(())) {
-                let mut changes = Changes::new(self.api);
-                changes.add(("Topic", name), Some(0), || Value::Null);
-                self.record(&own, &changes);
+                self.record_created(&own, name);
             }
             sender.send(result);
         });
         let result = shard.briefly(decided).await.flatten();
         matches!(result, Some(Ok(()) | Err(ErrorCode::TopicAlreadyExists)))
+    }
+
+    /// Records that the broker has created one of its own topics.
+    pub fn record_created(&self, shard: &Shard, name: &str) {
+        let mut changes = Changes::new(self.api);
+        changes.add(("Topic", name), Some(0), || Value::Null);
+        self.record(shard, &changes);
     }
 
     /// Returns the controller's response.
