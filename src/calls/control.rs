@@ -97,6 +97,9 @@ pub struct ForwardedRequest {
     /// The version, which is a supported one.
     pub version: i16,
     pub correlation_id: i32,
+    /// The client's name. A cluster's controller finds the client's quota by it.
+    #[doc(hidden)]
+    pub client_id: Option<String>,
     /// The bytes after the header.
     pub body: Bytes,
     /// Who the client is.

@@ -28,11 +28,27 @@ impl<'a> RequestHeader<'a> {
             correlation_id: r.i32()?,
             client_id: client_id(r)?,
         };
-        if ApiKey::from_code(header.api_key).is_some_and(|api| api.is_flexible(header.api_version))
-        {
+        if header.is_flexible() {
             r.skip_tagged_fields()?;
         }
         Ok(header)
+    }
+
+    /// Encodes the header of a request that this broker passes on, without the length before it.
+    pub(crate) fn encode(&self) -> Result<Vec<u8>, EncodeError> {
+        let mut w = Writer::new();
+        w.i16(self.api_key);
+        w.i16(self.api_version);
+        w.i32(self.correlation_id);
+        w.nullable_string(false, self.client_id)?;
+        if self.is_flexible() {
+            w.uvarint(0);
+        }
+        Ok(w.into_bytes())
+    }
+
+    fn is_flexible(&self) -> bool {
+        ApiKey::from_code(self.api_key).is_some_and(|api| api.is_flexible(self.api_version))
     }
 }
 
@@ -89,17 +105,15 @@ pub fn encode_response<'a, M: Message<'a>>(
     Ok(w.finish())
 }
 
-/// Encodes the header of a request that this broker passes on, without the length before it.
+/// Encodes the header of a request without a client id, and without the length before it.
 pub fn encode_header(api: ApiKey, version: i16, correlation_id: i32) -> Vec<u8> {
-    let mut w = Writer::new();
-    w.i16(api.code());
-    w.i16(version);
-    w.i32(correlation_id);
-    w.i16(-1); // The client's name. The controller logs the broker's, too.
-    if api.is_flexible(version) {
-        w.uvarint(0);
-    }
-    w.into_bytes()
+    let header = RequestHeader {
+        api_key: api.code(),
+        api_version: version,
+        correlation_id,
+        client_id: None,
+    };
+    header.encode().expect("only a client id can be too long")
 }
 
 /// Encodes a complete request frame, for clients.

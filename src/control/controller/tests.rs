@@ -96,6 +96,7 @@ fn forward<'a>(api: ApiKey, version: i16, body: &impl Message<'a>) -> ControlCal
         api,
         version,
         correlation_id: 5,
+        client_id: None,
         body: body.to_bytes(version).unwrap().into(),
         mutations: Mutations::unlimited(),
     })
@@ -330,6 +331,7 @@ fn a_malformed_body_is_the_peers_fault() {
         api: ApiKey::CreateTopics,
         version: 7,
         correlation_id: 5,
+        client_id: None,
         body: vec![0xff; 3].into(),
         mutations: Mutations::unlimited(),
     });

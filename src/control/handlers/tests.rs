@@ -30,6 +30,7 @@ fn ask<'a>(draft: &mut Draft, api: ApiKey, version: i16, body: &impl Message<'a>
         api,
         version,
         correlation_id: 9,
+        client_id: None,
         body: body.to_bytes(version).unwrap().into(),
         mutations: Mutations::unlimited(),
     };
@@ -319,6 +320,7 @@ fn an_api_of_the_shards_is_our_fault_here() {
         api: ApiKey::Fetch,
         version: 4,
         correlation_id: 1,
+        client_id: None,
         body: bytes::Bytes::new(),
         mutations: Mutations::unlimited(),
     };

@@ -32,7 +32,7 @@ use crate::protocol::messages::create_topics::{
     CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
 };
 use crate::protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
-use crate::protocol::{Encoded, ErrorCode, Message, Writer, encode_header};
+use crate::protocol::{Encoded, ErrorCode, Message, RequestHeader, Writer};
 
 /// Replicas in one request, as in Kafka.
 const ASSIGNED_TOGETHER_MAX: usize = 2_000;
@@ -148,7 +148,14 @@ impl Asker<'_> {
             IpAddr::V4(address) => address.octets().to_vec(),
             IpAddr::V6(address) => address.octets().to_vec(),
         };
-        let mut whole = encode_header(request.api, request.version, request.correlation_id);
+        let header = RequestHeader {
+            api_key: request.api.code(),
+            api_version: request.version,
+            correlation_id: request.correlation_id,
+            client_id: request.client_id.as_deref(),
+        };
+        let whole = header.encode();
+        let mut whole = whole.map_err(|_| ForwardError::Failed(ErrorCode::InvalidRequest))?;
         whole.extend_from_slice(&request.body);
         let principal = encoded(&request.principal);
         let envelope = EnvelopeRequest {

@@ -108,6 +108,7 @@ impl Creator {
             api: ApiKey::CreateTopics,
             version: VERSION,
             correlation_id: 0,
+            client_id: self.actor.client_id.clone(),
             body: request.to_bytes(VERSION).ok()?.into(),
             principal,
             host: self.address,

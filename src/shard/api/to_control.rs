@@ -71,6 +71,7 @@ pub async fn forward(
         api: request.header.api,
         version: request.header.api_version,
         correlation_id: request.header.correlation_id,
+        client_id: request.header.client_id.as_deref().map(str::to_owned),
         body,
         principal: request.peer.principal(),
         host: request.peer.address(),
