@@ -1,10 +1,9 @@
 //! Which certificates may sign others.
 
-use super::der::{CONTEXT, Der, SEQUENCE};
+use super::der::{BITS, CONTEXT, Der, SEQUENCE};
 use super::subject::{extension, issuer_bytes, subject_bytes};
 
 const BOOLEAN: u8 = 0x01;
-const BITS: u8 = 0x03;
 
 /// 2.5.29.19
 const BASIC_CONSTRAINTS: &[u8] = &[0x55, 0x1d, 19];

@@ -1,12 +1,24 @@
-//! A reader of DER, the encoding of certificates and keys.
+//! DER, the encoding of certificates and keys.
 
 pub(super) const INTEGER: u8 = 0x02;
+pub(super) const BITS: u8 = 0x03;
 pub(super) const OCTETS: u8 = 0x04;
 pub(super) const OID: u8 = 0x06;
 pub(super) const SEQUENCE: u8 = 0x30;
 pub(super) const SET: u8 = 0x31;
 /// `[0]`, with a value inside.
 pub(super) const CONTEXT: u8 = 0xa0;
+
+/// A value with its tag and length.
+pub(super) fn encoded(tag: u8, contents: &[u8]) -> Vec<u8> {
+    let len = contents.len().to_be_bytes();
+    let zeros = len.iter().take_while(|byte| **byte == 0).count();
+    let len = match contents.len() {
+        short @ 0..=0x7f => vec![short as u8],
+        _ => [&[0x80 + (len.len() - zeros) as u8][..], &len[zeros..]].concat(),
+    };
+    [&[tag][..], &len, contents].concat()
+}
 
 /// The values that follow each other in these bytes.
 #[derive(Clone, Copy)]

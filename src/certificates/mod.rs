@@ -2,6 +2,7 @@
 
 mod authority;
 mod der;
+mod ec;
 pub mod fuzz;
 mod jks;
 mod pbe;
@@ -55,7 +56,11 @@ pub struct Store {
 /// key is that of the store, unless it is given.
 pub fn read(bytes: &[u8], password: &str, key_password: Option<&str>) -> Result<Store, String> {
     let key_password = key_password.unwrap_or(password);
-    Ok(contents(bytes, password, Some(key_password))?.store)
+    let mut store = contents(bytes, password, Some(key_password))?.store;
+    let own = store.key.as_ref().zip(store.certificates.first());
+    let completed = own.and_then(|(key, certificate)| ec::completed(key, certificate));
+    store.key = completed.or(store.key);
+    Ok(store)
 }
 
 /// Reads the certificates that a truststore vouches for, as Java does. A private key gives only its own certificate: its chain

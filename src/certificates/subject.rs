@@ -1,6 +1,6 @@
 //! The name in a certificate, written as Java does (RFC 2253), because access control lists contain it.
 
-use super::der::{CONTEXT, Der, INTEGER, OCTETS, OID, SEQUENCE};
+use super::der::{BITS, CONTEXT, Der, INTEGER, OCTETS, OID, SEQUENCE};
 
 /// The keywords of RFC 2253, by the last bytes of their object identifiers.
 const KEYWORDS: [(&[u8], &str); 9] = [
@@ -64,6 +64,15 @@ pub(super) fn subject_bytes(certificate: &[u8]) -> Option<&[u8]> {
     let mut fields = after_issuer(certificate)?.1;
     fields.field(SEQUENCE)?; // The dates between which it is valid.
     fields.field(SEQUENCE)
+}
+
+/// The bits of the public key, after the count of unused ones.
+pub(super) fn public_key(certificate: &[u8]) -> Option<&[u8]> {
+    // The dates and the subject come first, and the algorithm comes before the key.
+    let (_, info) = after_issuer(certificate)?.1.nth(2)?;
+    let mut info = Der(info);
+    info.field(SEQUENCE)?;
+    info.field(BITS)
 }
 
 /// The encoded name of the issuer.

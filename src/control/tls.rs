@@ -37,7 +37,7 @@ pub fn server_config(settings: &Tls) -> Result<ServerConfig, String> {
         }
     };
     let config = builder.with_single_cert(chain, key);
-    let mut config = config.map_err(|why| format!("ssl.keystore: {why}"))?;
+    let mut config = config.map_err(unusable)?;
     // Clients stay connected, so a short second handshake is not worth a table that all cores share.
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
@@ -74,7 +74,7 @@ pub fn client_config(settings: &PeerTls) -> Result<ClientConfig, String> {
     };
     let (chain, key) = identity(store)?;
     let config = builder.with_client_auth_cert(chain, key);
-    config.map_err(|why| format!("ssl.keystore: {why}"))
+    config.map_err(unusable)
 }
 
 /// Tries in memory whether a node with these settings could connect to a listener on this host.
@@ -138,6 +138,20 @@ fn identity(
     let key = identity.key.ok_or("ssl.keystore has no private key")?;
     let chain = identity.certificates.into_iter().map(CertificateDer::from);
     Ok((chain.collect(), private_key(key)))
+}
+
+/// Explains why rustls refuses a key or its certificate.
+fn unusable(why: rustls::Error) -> String {
+    let advice = match why {
+        rustls::Error::InvalidCertificate(_) => {
+            "the certificate needs X.509 version 3, so sign it with an extension such as subjectAltName"
+        }
+        _ => {
+            "the private key must belong to the first certificate, and be RSA with 2048 to 4096 bits, EC with P-256 or P-384, \
+             or Ed25519"
+        }
+    };
+    format!("ssl.keystore: {advice} ({why})")
 }
 
 fn nothing_left(why: rustls::Error) -> String {

@@ -56,6 +56,9 @@ const CASES: &[(&str, &str, bool)] = &[
     ("no-signer.pem", "by-no-signer.pem", false),
     ("keytool.pem", "keytool.pem", true),
     ("keytool.pem", "by-keytool.pem", false),
+    ("keytool-p256.p12", "keytool-p256.p12", true),
+    ("keytool-p256.p12", "keytool-p256.pem", true),
+    ("keytool-p384.jks", "keytool-p384.jks", true),
     ("leaf.pem", "leaf.pem", true),
     ("leaf.pem", "by-leaf.pem", false),
     ("leaf.pem", "by-root.pem", false),
@@ -121,6 +124,20 @@ fn a_client_needs_a_certificate_only_where_it_is_required() {
     assert!(!connects(&client, "localhost", &listener));
     listener.client_certificates = ClientCertificates::Requested;
     assert!(connects(&client, "localhost", &listener));
+}
+
+#[test]
+fn a_keystore_that_cannot_work_is_refused_with_advice() {
+    let refusal = |listener: &Tls| server_config(listener).map(drop).unwrap_err();
+    let mut listener = listener("leaf-v1.pem", None);
+    assert!(refusal(&listener).contains("version 3"));
+
+    // The first key counts. It lacks its public key, and must not get that of a stranger.
+    let key = include_str!("../../../tests/certificates/trust/keytool-p256.pem");
+    let (key, _) = key.split_once("-----BEGIN CERTIFICATE").unwrap();
+    let other = include_str!("../../../tests/certificates/trust/leaf.pem");
+    listener.identity.place = Place::Text(Secret([key, other].concat()));
+    assert!(refusal(&listener).contains("must belong to the first certificate"));
 }
 
 /// Certificates are public, so anyone can show one.

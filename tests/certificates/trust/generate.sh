@@ -31,6 +31,12 @@ issue root-v1 self
 issue no-signer self basicConstraints=CA:TRUE keyUsage=digitalSignature
 self_signed keytool -validity 36500
 self_signed expired -startdate -2d -validity 1
+# Java writes keys on elliptic curves without their public keys.
+for store in 256.p12:PKCS12 384.jks:JKS; do
+    keytool -genkeypair -keystore "keytool-p${store%:*}" -storetype "${store#*:}" -keypass secret -alias ec -keyalg EC \
+        -groupname "secp${store%.*}r1" -dname CN=ec -ext san=dns:localhost -validity 36500
+done
+openssl pkcs12 -in keytool-p256.p12 -passin pass:secret -nodes | sed -n '/BEGIN/,/END/p' > keytool-p256.pem
 issue leaf root basicConstraints=CA:FALSE $HOST
 issue leaf-v1 root
 issue middle root basicConstraints=CA:TRUE keyUsage=keyCertSign
