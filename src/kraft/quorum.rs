@@ -37,6 +37,12 @@ pub enum QuorumError {
         "kraft.version {0} is unknown: start the newer release of Kafka or Ringlog that wrote it"
     )]
     Version(i16),
+    /// It would be a second cluster with the id of the first.
+    #[error(
+        "the directory was formatted without initial controllers, to join those in controller.quorum.bootstrap.servers, but \
+         Ringlog can be the controller of one node only: use process.roles=broker, or format it with --standalone"
+    )]
+    Joining,
 }
 
 /// The voters that the log names.

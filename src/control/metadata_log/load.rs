@@ -8,8 +8,8 @@ use super::MetadataLogError;
 use crate::base::{LeaderEpoch, NodeId, Offset, TimestampMs};
 use crate::io::segment_file::SegmentFile;
 use crate::kraft::{
-    Batch, METADATA_VERSION, METADATA_VERSIONS, QuorumState, Record, RecordError, Replay,
-    SnapshotName, is_supported,
+    Batch, METADATA_VERSION, METADATA_VERSIONS, QuorumError, QuorumState, Record, RecordError,
+    Replay, SnapshotName, is_supported,
 };
 use crate::log::files::{FileKind, FileName, RECOVERY_POINT, parse_recovery_point};
 use crate::log::recovery::{Cut, recover};
@@ -247,7 +247,10 @@ impl Loaded {
         // The settings name no other voter, but they may have been edited since the last election.
         let settled = state.map(|state| state.voters).unwrap_or_default();
         let quorum = &self.replay.quorum;
-        let checked = quorum.check(settings.node_id, self.image.directory(), &settled);
+        let checked = match self.is_formatted_to_join() && quorum.named(&settled).is_empty() {
+            true => Err(QuorumError::Joining),
+            false => quorum.check(settings.node_id, self.image.directory(), &settled),
+        };
         checked.map_err(|why| MetadataLogError::Quorum {
             path: directory.to_owned(),
             why,
@@ -256,6 +259,14 @@ impl Loaded {
         check_alone(&self.image)?;
         check_synced(directory, self.end)?;
         self.check_writable(directory)
+    }
+
+    /// True before the first start on a formatted directory, if the settings have an address of a controller but no voters.
+    /// Unless the directory names the voters, Kafka would then learn them from that controller.
+    fn is_formatted_to_join(&self) -> bool {
+        let settings = self.image.settings();
+        let is_unused = self.image.features().is_empty() && !self.first.is_empty();
+        is_unused && settings.controllers.is_empty() && !settings.bootstrap_controllers.is_empty()
     }
 
     /// Checks that the start can continue the log. Its files belong to another user if Kafka ran as that one.

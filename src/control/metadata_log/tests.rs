@@ -533,10 +533,35 @@ fn a_voter_of_a_larger_quorum_is_refused_whatever_its_settings_say() {
     }
 }
 
+#[test]
+fn a_node_that_was_formatted_to_join_a_quorum_founds_no_cluster() {
+    let by_address = || node_with("controller.quorum.bootstrap.servers", "a:9093");
+    // A start that ends before its first batch leaves what `kafka-storage format` writes.
+    let formatted = |image| {
+        let root = tempfile::tempdir().unwrap();
+        let loaded = MetadataLog::load(root.path(), image, NOW).unwrap();
+        drop(loaded.lead(NOW).unwrap());
+        assert!(MetadataLog::load(root.path(), by_address(), NOW).is_ok());
+        for name in [FIRST, QUORUM_STATE, RECOVERY_POINT] {
+            let _ = fs::remove_file(root.path().join(name));
+        }
+        root
+    };
+    let (standalone, without_voters) = (formatted(by_address()), formatted(only_voter()));
+    assert!(MetadataLog::load(standalone.path(), by_address(), NOW).is_ok());
+    assert!(MetadataLog::load(without_voters.path(), only_voter(), NOW).is_ok());
+    let refused = MetadataLog::load(without_voters.path(), by_address(), NOW);
+    let error = refused.map(drop).unwrap_err().to_string();
+    assert!(error.contains("without initial controllers"), "{error}");
+}
+
 /// The empty image of a node whose settings name it as the only controller.
 fn only_voter() -> ClusterImage {
-    let given = [("controller.quorum.voters", "1@a:9093")];
-    let settings = BrokerConfig::parse(&given).unwrap().0;
+    node_with("controller.quorum.voters", "1@a:9093")
+}
+
+fn node_with(setting: &str, value: &str) -> ClusterImage {
+    let settings = BrokerConfig::parse(&[(setting, value)]).unwrap().0;
     let empty = ClusterImage::empty(Arc::new(settings));
     empty.on_node("c", testing::broker("h"), TopicId([0xd1; 16]), 1)
 }
