@@ -29,3 +29,10 @@ pub(super) fn append_bytes_max(image: &ClusterImage) -> usize {
         limits::COORDINATOR_BATCH_BYTES_MAX,
     )
 }
+
+/// The bytes of keys and values in one append of a group that may use several. The other half of a small batch is for the
+/// headers of its records.
+pub(super) fn records_bytes_per_append(image: &ClusterImage) -> usize {
+    let half = batch_bytes_max(image).map_or(usize::MAX, |it| it / 2);
+    half.min(limits::GROUP_RECORDS_BYTES_PER_APPEND)
+}

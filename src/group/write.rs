@@ -14,9 +14,10 @@ use bytes::Bytes;
 use super::appends::{InFlight, Then};
 use super::coordinator::Coordinator;
 use super::groups::Group;
+use super::sizes::records_bytes_per_append;
 use super::{Effects, Response};
-use crate::base::limits::GROUP_RECORDS_BYTES_PER_APPEND;
 use crate::coordinator::{CoordinatorRecord, Effect, ReplyToken};
+use crate::metadata::ClusterImage;
 
 impl Coordinator {
     /// Writes what has changed in a group, and then sends the reply. The reply also waits for earlier changes of the group,
@@ -30,7 +31,7 @@ impl Coordinator {
         let (id, (records, keys), last_append) = match self.groups.get_mut(group_id) {
             Some(Group::Consumer(group)) => (
                 Arc::clone(&group.id),
-                group.take_unwritten(),
+                group.take_unwritten(&self.image),
                 &mut group.last_append,
             ),
             Some(Group::Streams(group)) => (
@@ -48,7 +49,7 @@ impl Coordinator {
                 return;
             }
         };
-        let mut appends = divided(records);
+        let mut appends = divided(records, &self.image);
         if let Some(last) = appends.pop() {
             for records in appends {
                 let mut in_flight = InFlight::default();
@@ -69,14 +70,14 @@ impl Coordinator {
 }
 
 /// The records of each append.
-fn divided(records: Vec<CoordinatorRecord>) -> Vec<Vec<CoordinatorRecord>> {
+fn divided(records: Vec<CoordinatorRecord>, image: &ClusterImage) -> Vec<Vec<CoordinatorRecord>> {
     let mut appends: Vec<Vec<CoordinatorRecord>> = Vec::new();
     let mut bytes = 0;
     for record in records {
         let size = record.key.len() + record.value.as_ref().map_or(0, Bytes::len);
         bytes += size;
         match appends.last_mut() {
-            Some(append) if bytes <= GROUP_RECORDS_BYTES_PER_APPEND => append.push(record),
+            Some(append) if bytes <= records_bytes_per_append(image) => append.push(record),
             _ => {
                 appends.push(vec![record]);
                 bytes = size;

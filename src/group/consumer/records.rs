@@ -9,7 +9,6 @@ use super::group::ConsumerGroup;
 use super::key::{Key, Resolved};
 use super::member::{Assignment, Classic, Current, Details, Member, MemberState, Owned};
 use super::requests::Refusal;
-use crate::base::limits::GROUP_MEMBER_RECORD_BYTES_MAX;
 use crate::base::{PartitionIndex, TimestampMs};
 use crate::coordinator::CoordinatorRecord;
 use crate::group::Protocol;
@@ -118,9 +117,12 @@ impl ConsumerGroup {
     }
 
     /// The records that the log lacks, which it has from now on.
-    pub(crate) fn take_unwritten(&mut self) -> (Vec<CoordinatorRecord>, BTreeSet<Key>) {
+    pub(crate) fn take_unwritten(
+        &mut self,
+        image: &ClusterImage,
+    ) -> (Vec<CoordinatorRecord>, BTreeSet<Key>) {
         let keys = std::mem::take(&mut self.unwritten);
-        (in_order(&keys, |key| self.record(key)), keys)
+        (in_order(&keys, |key| self.record(key, image)), keys)
     }
 
     /// The keys of all records of the group. Those of members that have just left may not be deleted yet.
@@ -180,7 +182,7 @@ impl ConsumerGroup {
     }
 
     /// The present record with this key.
-    fn record(&self, key: &Key) -> Result<CoordinatorRecord, EncodeError> {
+    fn record(&self, key: &Key, image: &ClusterImage) -> Result<CoordinatorRecord, EncodeError> {
         let value = match key {
             Key::Classic | Key::Topics => None,
             Key::Group => Some(write(&ConsumerGroupMetadataValue {
@@ -193,11 +195,8 @@ impl ConsumerGroup {
             })?),
             Key::Pattern(pattern) => {
                 // A record that is larger than a batch is left out. After a restart, the group searches again.
-                let bytes =
-                    |it: &Resolved| it.topics.iter().map(|name| name.len() + 3).sum::<usize>();
-                let resolved = self.resolved.get(pattern);
-                let resolved = resolved.filter(|it| bytes(it) <= GROUP_MEMBER_RECORD_BYTES_MAX);
-                resolved.map(pattern_value).transpose()?
+                let value = self.resolved.get(pattern).map(pattern_value).transpose()?;
+                value.filter(|it| it.len() <= record_bytes_max(image))
             }
             Key::Details(member) => {
                 let member = self.members.get(member);

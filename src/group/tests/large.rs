@@ -1,6 +1,6 @@
 //! Groups with thousands of topics or tasks. Kafka serves all of them.
 
-use super::consumer::{joining, steady};
+use super::consumer::{ORDERS, joining, matching, steady};
 use super::streams::entering;
 use super::*;
 use crate::base::limits;
@@ -124,6 +124,41 @@ fn a_subscription_may_be_as_large_as_a_batch() {
     );
     desk.limit_batches(2_000_000);
     desk.beat(naming("a", &names(30_000))).unwrap();
+}
+
+/// If the log refused the record, the group could never write again, and would fail all heartbeats.
+#[test]
+fn a_pattern_may_match_more_names_than_fit_into_a_batch() {
+    let mut desk = Desk::new();
+    desk.create_all(&names(260));
+    desk.limit_batches(10_000);
+    desk.beat(matching("a", "[0-9]+")).unwrap();
+    for _ in 0..2 {
+        desk.wait(1_000);
+        let heard = desk.beat(matching("a", "[0-9]+")).unwrap();
+        assert_eq!(heard.assignment.unwrap().len(), 260);
+        assert!(desk.largest_record() < 10_000);
+        desk = desk.restarted(GroupConfig::default());
+        desk.beat(matching("a", "[0-9]+")).unwrap();
+    }
+}
+
+#[test]
+fn the_targets_of_many_members_are_written_in_batches_that_the_log_takes() {
+    let mut desk = Desk::among(&[("orders", ORDERS, 300)]);
+    desk.limit_batches(10_000);
+    for member in names(200) {
+        desk.beat(joining(&member, &["orders"])).unwrap();
+    }
+    desk.wait(1_000);
+    desk.is_prompt = false;
+    let last = joining("last", &["orders"]);
+    desk.ask(|c, now, token, out| c.consumer_heartbeat(now, last, token, out));
+    let size = |it: &CoordinatorRecord| it.key.len() + it.value.as_ref().map_or(0, Bytes::len);
+    let appends = desk.in_flight.values();
+    let sizes: Vec<usize> = appends.map(|it| it.iter().map(size).sum()).collect();
+    assert!(sizes.iter().sum::<usize>() > 10_000, "{sizes:?}");
+    assert!(sizes.iter().all(|it| *it <= 5_000), "{sizes:?}");
 }
 
 #[test]
