@@ -103,11 +103,22 @@ impl ConsumerGroup {
             group.set_current(&member.id, current);
         }
         group.set_assigned(epoch, TimestampMs(0));
-        // During a rebalance, the assignments are incomplete. Without the hash, the next heartbeat begins a new epoch.
-        let hash = (classic.state == State::Stable).then(|| group.hash_topics(image));
+        // The assignments are incomplete during a rebalance, and until the leader notices new partitions. Without the hash,
+        // the next heartbeat begins a new epoch.
+        let is_complete = classic.state == State::Stable && group.owns_all_partitions(image);
+        let hash = is_complete.then(|| group.hash_topics(image));
         group.set_epoch(epoch, hash.unwrap_or(0));
         group.unwritten.insert(Key::Classic);
         Ok(group)
+    }
+
+    /// True if each partition of the subscribed topics has a member.
+    fn owns_all_partitions(&self, image: &ClusterImage) -> bool {
+        let names = self.subscriptions.names();
+        names.filter_map(|name| image.topic(name)).all(|topic| {
+            let mut indexes = (0..).map(PartitionIndex).take(topic.partitions.len());
+            indexes.all(|index| self.is_owned(topic.id, index))
+        })
     }
 
     /// The classic group in place of this one, if all its members use the classic protocol.

@@ -206,3 +206,27 @@ fn a_new_consumer_joins_a_classic_group_in_its_initial_delay() {
         assert_eq!(desk.rejoin(&old), (2, assignment("orders", ours)));
     }
 }
+
+/// A classic leader notices new partitions only with its next request for metadata.
+#[test]
+fn a_static_member_that_returns_with_the_new_protocol_gets_partitions_that_nobody_has() {
+    for (partitions, epoch, expected) in [(2, 1, "0 1"), (3, 2, "0 1 2")] {
+        let mut desk = Desk::among(&[("orders", ORDERS, partitions)]);
+        let token = desk.join(JoinGroup {
+            group_instance_id: Some("i".into()),
+            ..join("", &[("range", &subscription("orders", &[]))])
+        });
+        desk.wait(JOINING_MS);
+        let old = desk.joined(token).member_id.to_string();
+        desk.sync(SyncGroup {
+            assignments: vec![(old.clone(), assignment("orders", &[0, 1]).into())],
+            ..sync(&old, 1)
+        });
+        assert_eq!(desk.state(), "Stable");
+        let request = ConsumerHeartbeat {
+            instance_id: Some("i".into()),
+            ..joining("new", &["orders"])
+        };
+        desk.check(request, epoch, Some(expected));
+    }
+}
