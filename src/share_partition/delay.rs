@@ -129,6 +129,7 @@ impl SharePartition {
         if self.next_due.take_if(|it| is_due(*it)).is_none() {
             return false;
         }
+        self.unpack_if(self.end(), is_due);
         let mut has_news = false;
         for run in self.runs.values_mut() {
             match run.state {
@@ -147,6 +148,7 @@ impl SharePartition {
     /// Waiting records that the log no longer has need no place.
     pub fn drop_waiting_before(&mut self, log_start: Offset) {
         if self.next_due.is_some() {
+            self.unpack_if(log_start, |_| true);
             let runs = self.runs.range_mut(..log_start).map(|(_, run)| run);
             for run in runs.filter(|run| matches!(run.state, State::Waiting(_))) {
                 run.state = State::Archived;
@@ -176,23 +178,23 @@ impl SharePartition {
         for first in merged {
             self.runs.remove(&first);
         }
+        self.pack();
     }
 
     /// The records that count for [`SHARE_UNFINISHED_MAX`].
     #[cfg(feature = "broker")]
     pub(crate) fn unfinished(&self) -> i64 {
-        let finished = self.runs.values().filter(|run| run.state.is_finished());
-        self.end().get() - self.start.get() - finished.map(|run| run.span.count()).sum::<i64>()
+        let finished: i64 = self.runs.values().map(Run::finished).sum();
+        self.end().get() - self.start.get() - finished
     }
 
     /// The number of further records that may be delivered, and that may be unfinished at all.
     pub(super) fn rooms(&self, rules: &Rules) -> (i64, i64) {
         let (mut unfinished, mut waiting) = (self.end().get() - self.start.get(), 0);
         for run in self.runs.values() {
-            match run.state {
-                State::Acknowledged | State::Archived => unfinished -= run.span.count(),
-                State::Waiting(_) => waiting += run.span.count(),
-                State::Available | State::Acquired { .. } | State::Archiving(_) => {}
+            unfinished -= run.finished();
+            if run.due().is_some() {
+                waiting += run.span.count() - run.finished();
             }
         }
         (

@@ -19,6 +19,7 @@ pub mod dead_letter;
 pub mod delay;
 pub mod digest;
 pub mod overdue;
+mod pack;
 pub mod sender;
 pub mod session;
 #[cfg(test)]
@@ -32,6 +33,7 @@ pub use acquire::{AcquireMode, Acquired, LogBatch, Wish};
 
 use crate::base::{LeaderEpoch, MonoMs, Offset, TimestampMs};
 use crate::share_state::{ShareState, StateBatch};
+use pack::Pack;
 
 /// Neighbouring offsets, including both ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -155,6 +157,8 @@ struct Run {
     state: State,
     delivery_count: i16,
     change: Option<Change>,
+    /// The runs for which this one stands while they wait.
+    pack: Option<Box<Pack>>,
 }
 
 /// A new state that is not durable yet. Nothing else happens to its records meanwhile.
@@ -179,6 +183,7 @@ impl Run {
             state,
             delivery_count,
             change: None,
+            pack: None,
         }
     }
 
@@ -325,7 +330,7 @@ impl SharePartition {
             match state.is_finished() {
                 true if run.span.first == start => start = run.span.last.next(),
                 true => finished += run.span.count(),
-                false => {}
+                false => finished += run.finished(),
             }
             let Some(change) = &mut run.change else {
                 continue;
@@ -444,6 +449,12 @@ impl SharePartition {
     }
 
     fn split(&mut self, at: Offset) {
+        if let Some(run) = self.floor(at).filter(|run| run.pack.is_some())
+            && run.span.first < at
+            && at <= run.span.last
+        {
+            self.unpack(run.span.first);
+        }
         if let Some((_, run)) = self.runs.range_mut(..at).next_back()
             && run.span.last >= at
         {

@@ -42,6 +42,28 @@ pub(crate) fn merge<'a>(
     merged
 }
 
+/// The same for batches that are a result of [`merge`], and changes. Thousands may lie behind delayed records, so it sorts only
+/// those near the changes.
+pub(super) fn merge_changes(
+    merged: &[StateBatch],
+    changes: &[StateBatch],
+    start: Offset,
+) -> Vec<StateBatch> {
+    let kept = &merged[merged.partition_point(|it| it.last_offset < start)..];
+    let mut all = kept.to_vec();
+    if let Some(first) = all.first_mut() {
+        first.first_offset = first.first_offset.max(start);
+    }
+    let changes = merge(changes, start);
+    if let (Some(head), Some(tail)) = (changes.first(), changes.last()) {
+        let from = all.partition_point(|it| it.last_offset.next() < head.first_offset);
+        let to = all.partition_point(|it| it.first_offset <= tail.last_offset.next());
+        let near = merge(all[from..to].iter().chain(&changes), start);
+        all.splice(from..to, near);
+    }
+    all
+}
+
 fn extend(merged: &mut Vec<StateBatch>, first_offset: Offset, last_offset: Offset, rank: Rank) {
     match merged.last_mut() {
         Some(last)
@@ -76,6 +98,7 @@ mod tests {
         fn each_record_gets_its_highest_state(
             drawn in prop::collection::vec((0..30i64, -2..8i64, 0..3i8, 0..3i16), 0..12),
             start in -1..20i64,
+            (split, earlier_start) in (0..12usize, 0..20i64),
         ) {
             let batch = |(first, more, delivery_state, delivery_count): (i64, i64, i8, i16)| StateBatch {
                 first_offset: Offset(first),
@@ -85,6 +108,9 @@ mod tests {
             };
             let batches: Vec<StateBatch> = drawn.into_iter().map(batch).collect();
             let merged = merge(&batches, Offset(start));
+            let (earlier, changes) = batches.split_at(split.min(batches.len()));
+            let earlier = merge(earlier, Offset(earlier_start.min(start)));
+            prop_assert_eq!(&merge_changes(&earlier, changes, Offset(start)), &merged);
             for offset in 0..40 {
                 let expected = rank_at(&batches, offset).filter(|_| offset >= start);
                 prop_assert_eq!(rank_at(&merged, offset), expected);

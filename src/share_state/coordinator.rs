@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{self, Excluded, Unbounded};
 use std::sync::Arc;
 
+use super::batches::merge;
 use super::operation::{Operation, Outcome, Stored};
 use super::records::{self, Record};
 use super::state::{ShareKey, ShareState};
@@ -87,7 +88,9 @@ impl Machine for Coordinator {
         _topic_ids: TopicIds<'_>,
     ) -> Result<(), DecodeError> {
         match records::decode(key, value)? {
-            Some((key, Record::Snapshot(epoch, state))) => {
+            Some((key, Record::Snapshot(epoch, mut state))) => {
+                // Later changes rely on the order, whoever has written the snapshot.
+                state.batches = merge(&state.batches, state.start_offset);
                 self.insert(&Payer::UNKNOWN, key, state).snapshot_epoch = epoch;
             }
             Some((key, Record::Update(_, update))) => {

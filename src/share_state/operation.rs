@@ -1,6 +1,6 @@
 //! The operations on one share-partition. The checks are in Kafka's order.
 
-use super::batches::merge;
+use super::batches::{merge, merge_changes};
 use super::state::{NO_START_OFFSET, ShareKey, ShareState, StateError};
 use crate::base::limits::SHARE_STATE_BATCHES_MAX;
 use crate::base::{LeaderEpoch, Offset};
@@ -127,7 +127,7 @@ impl Stored {
             (change.start_offset, change.delivery_complete_count),
         );
         let is_small = change.batches.len() <= SHARE_STATE_BATCHES_MAX;
-        let merged = is_small.then(|| merge(state.batches.iter().chain(&change.batches), start));
+        let merged = is_small.then(|| merge_changes(&state.batches, &change.batches, start));
         let Some(merged) = merged.filter(|it| it.len() <= SHARE_STATE_BATCHES_MAX) else {
             return invalid("The share partition has too many state batches.");
         };
@@ -150,10 +150,7 @@ impl Stored {
             state.leader_epoch = update.leader_epoch;
         }
         state.delivery_complete_count = update.delivery_complete_count;
-        state.batches = merge(
-            state.batches.iter().chain(&update.batches),
-            state.start_offset,
-        );
+        state.batches = merge_changes(&state.batches, &update.batches, state.start_offset);
         self.fence = self.fence.max(update.leader_epoch);
         self.updates = self.updates.saturating_add(1);
     }

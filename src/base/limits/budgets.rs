@@ -30,6 +30,10 @@ pub(crate) const LIMIT_REFUSAL_WINDOW_MS: u64 = 60_000;
 /// The share-partitions with delayed records that are counted before other tasks get their turn. Each takes up to 0.1 ms.
 pub(crate) const DELAYS_COUNTED_PER_TURN: usize = 8;
 
+/// The runs of waiting and finished records that a share-partition treats as one. Each job visits all such packs, and a record
+/// that is due opens its own. This is about the square root of the most runs.
+pub(crate) const DELAYS_PACKED_RUNS_MAX: usize = 128;
+
 /// The highest value of `ringlog.partition.producers.max`, at about 300 bytes for each producer. It also holds during a
 /// recovery, and between two checks.
 pub(crate) const PARTITION_PRODUCERS_MAX: usize = 20_000_000;

@@ -143,6 +143,28 @@ fn the_state_behind_a_waiting_record_stays_small() {
 }
 
 #[test]
+fn a_job_visits_few_runs_however_many_records_wait() {
+    let mut queue = Queue::new((0..18_000).map(|at| if at % 2 == 0 { 1 + at / 2 } else { 0 }));
+    assert_eq!(queue.drain(0, ACCEPT).len(), 9_000);
+    for (now, delivered) in [(0, 0), (1_000, 1_000)] {
+        assert_eq!(queue.drain(now, ACCEPT).len(), delivered);
+        (0..3).for_each(|_| queue.write());
+        assert!(queue.partition.runs.len() < 600);
+        assert_eq!(queue.partition.next_due(), Some(TimestampMs(now + 1)));
+        let waiting = 9_000 - now;
+        let rooms = (RULES.in_flight_max, SHARE_UNFINISHED_MAX - waiting);
+        assert_eq!(queue.partition.rooms(&RULES), rooms);
+        queue.partition.ask_for_write();
+        let write = queue.partition.next_write().unwrap();
+        assert_eq!(i64::from(write.delivery_complete_count), waiting);
+        queue.partition.written(true);
+    }
+    queue.partition.skip_to(Offset(2_051));
+    queue.partition.drop_waiting_before(Offset(2_051));
+    assert_eq!(queue.drain(1_027, ACCEPT), [(2_052, 1)]);
+}
+
+#[test]
 fn too_many_waiting_records_hold_back_later_ones() {
     let due = (0..=SHARE_UNFINISHED_MAX).map(|at| i64::from(at < SHARE_UNFINISHED_MAX));
     let mut queue = Queue::new(due);
