@@ -77,7 +77,8 @@ impl Coordinator {
             State::PreparingRebalance => Err(ErrorCode::RebalanceInProgress),
             State::CompletingRebalance if group.is_leader(&request.member_id) => {
                 let bytes = request.assignments.iter().map(|(_, it)| it.len());
-                group.memory.check_beside(0, 0, bytes.sum())
+                let replaced = group.members.values().map(|it| it.assignment.len());
+                group.memory.check_beside(replaced.sum(), 0, bytes.sum())
             }
             State::CompletingRebalance | State::Stable => Ok(()),
         }

@@ -200,3 +200,16 @@ fn assignments_need_memory_too() {
         assert_eq!(desk.answer(request).error, expected);
     }
 }
+
+#[test]
+fn a_new_assignment_takes_the_memory_of_the_old_one() {
+    let (mut desk, _) = Desk::within(100_000);
+    let (leader, _) = desk.enter(&[("range", b"")]);
+    desk.wait(JOINING_MS);
+    for generation in 1..=2 {
+        let mut request = sync(&leader, generation);
+        request.assignments = vec![(leader.clone(), vec![0; 60_000].into())];
+        assert_eq!(desk.answer(request).error, ErrorCode::None);
+        desk.join(join(&leader, &[("range", b"")]));
+    }
+}
