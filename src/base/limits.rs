@@ -310,7 +310,7 @@ pub const CROWDED_WATCH_MS: u64 = 1000;
 /// Batches of messages from other cores that a shard handles before its own work gets a turn.
 pub const MESH_TURNS: u32 = 4;
 
-/// The requests that wait for one coordinator in a cluster. While too few replicas are in sync, clients add their retries.
+/// The requests that wait for one coordinator while its replicas commit nothing. Clients then give up, and add their retries.
 pub const COORDINATOR_WAITING_MAX: usize = 50_000;
 
 /// The largest gap between two batches that a follower accepts: a year of a million records a second. It needs a segment for

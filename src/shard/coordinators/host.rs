@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
 use crate::base::limits::{COORDINATOR_BATCH_BYTES_MAX, COORDINATOR_WAITING_MAX, STORY_WINDOW_MS};
-use crate::base::{LogLimit, MonoMs, ProducerId};
+use crate::base::{LogLimit, MonoMs, Offset, ProducerId};
 use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Effects, Machine, ReplyToken};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
@@ -38,7 +38,9 @@ pub struct Host<M: Machine> {
     /// Producers with records that the load has read before their transaction ended.
     pub(super) open_while_loading: RefCell<HashSet<ProducerId>>,
     next_token: Cell<u64>,
-    replies: RefCell<HashMap<ReplyToken, Sender<Answer<M>>>>,
+    pub(super) replies: RefCell<HashMap<ReplyToken, Sender<Answer<M>>>>,
+    /// The records before this offset were not committed in time for a client.
+    overdue: Cell<Offset>,
     too_large: RefCell<LogLimit<1, STORY_WINDOW_MS>>,
 }
 
@@ -115,6 +117,7 @@ impl<M: Machine> Host<M> {
             open_while_loading: RefCell::default(),
             next_token: Cell::new(0),
             replies: RefCell::default(),
+            overdue: Cell::new(Offset::ZERO),
             too_large: RefCell::default(),
         })
     }
@@ -148,9 +151,7 @@ impl<M: Machine> Host<M> {
         request: M::Request,
     ) -> impl Future<Output = Option<Answer<M>>> + use<M> {
         let timeout_ms = shard.config().commit_timeout_ms();
-        let is_full =
-            timeout_ms.is_some() && self.replies.borrow().len() >= COORDINATOR_WAITING_MAX;
-        let answer = (!is_full).then(|| self.ask(shard, request));
+        let answer = (!self.is_full()).then(|| self.ask(shard, request));
         async move {
             match (answer, timeout_ms) {
                 (None, _) => Some(Err(ErrorCode::CoordinatorNotAvailable)),
@@ -160,14 +161,26 @@ impl<M: Machine> Host<M> {
         }
     }
 
+    /// True if retries pile up behind a log that commits nothing. Members that wait for a rebalance must not keep other groups
+    /// out, and their memory has a budget.
+    fn is_full(&self) -> bool {
+        self.replies.borrow().len() >= COORDINATOR_WAITING_MAX
+            && self.partition.state.borrow().high_watermark() < self.overdue.get()
+    }
+
     /// Waits for an answer while the log commits its records in time. A rebalance may take much longer.
-    async fn unless_stalled(&self, mut answer: Receiver<Answer<M>>, ms: u64) -> Option<Answer<M>> {
+    pub(super) async fn unless_stalled(
+        &self,
+        mut answer: Receiver<Answer<M>>,
+        ms: u64,
+    ) -> Option<Answer<M>> {
         loop {
             let end = self.partition.state.borrow().log().log_end_offset();
             if let Some(answer) = in_time(ms, &mut answer).await {
                 return answer;
             }
             if self.partition.state.borrow().high_watermark() < end {
+                self.overdue.update(|known| known.max(end));
                 return Some(Err(ErrorCode::CoordinatorNotAvailable));
             }
         }

@@ -5,12 +5,14 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::base::limits::COORDINATOR_WAITING_MAX;
 use crate::base::{
     GenerationId, LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerEpoch, ProducerId, ShardId,
     TopicId, TopicPartition,
 };
 use crate::calls::shard::{GroupJob, JoinTransaction, TxnMarker};
 use crate::control::log_dirs::LogDirs;
+use crate::coordinator::ReplyToken;
 use crate::group::{
     CommitPartition, CommitTopic, FetchTopic, JoinGroup, OffsetCommit, OffsetFetch, Protocol,
     Request, Response, TxnOffsetCommit,
@@ -25,6 +27,7 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::metadata_records::PartitionRecord;
 use crate::protocol::records::{BatchBuilder, EndTxnMarker};
 use crate::shard::Shard;
+use crate::shard::calls::oneshot::oneshot;
 use crate::shard::clients::Clients;
 use crate::shard::metrics::Metrics;
 use crate::shard::partitions::Partitions;
@@ -65,11 +68,15 @@ fn start(data_dir: &Path) -> ShardStart {
 
 /// Applies an image with a new leader of the partition.
 fn elect(shard: &Rc<Shard>, leader: NodeId, epoch: i32) {
+    elect_among(shard, leader, epoch, &[ME]);
+}
+
+fn elect_among(shard: &Rc<Shard>, leader: NodeId, epoch: i32, isr: &[NodeId]) {
     let partition = PartitionRecord {
         partition_id: PARTITION.partition.get(),
         topic_id: PARTITION.topic,
         replicas: vec![ME.get(), OTHER.get()],
-        isr: vec![ME.get()],
+        isr: isr.iter().map(|it| it.get()).collect(),
         leader: leader.get(),
         leader_epoch: epoch,
         partition_epoch: epoch,
@@ -278,6 +285,29 @@ fn on_shard<F: Future<Output = ()> + 'static>(check: fn(Rc<Shard>) -> F) {
 #[test]
 fn a_coordinator_knows_every_commit_after_each_election() {
     on_shard(check_elections);
+}
+
+#[test]
+fn waiting_requests_keep_others_out_only_while_nothing_is_committed() {
+    on_shard(|shard| async move {
+        elect_among(&shard, ME, 1, &[ME, OTHER]);
+        assert_eq!(committed(&shard).await, Ok(-1));
+        let host = shard.coordinators.groups.borrow()[&PARTITION].clone();
+        let tokens = (1 << 32..).map(ReplyToken).take(COORDINATOR_WAITING_MAX);
+        let waiting = tokens.map(|token| (token, oneshot().0));
+        host.replies.borrow_mut().extend(waiting);
+        assert_eq!(committed(&shard).await, Ok(-1));
+
+        let unavailable = ErrorCode::CoordinatorNotAvailable;
+        let answer = host.unless_stalled(host.ask(&shard, commit(5)), 1).await;
+        assert_eq!(answer, Some(Err(unavailable)));
+        assert_eq!(committed(&shard).await, Err(unavailable));
+
+        elect(&shard, ME, 2);
+        while committed(&shard).await != Ok(5) {
+            sleep(Duration::from_millis(1)).await;
+        }
+    });
 }
 
 #[test]
