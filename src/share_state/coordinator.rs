@@ -243,7 +243,7 @@ impl Coordinator {
                 stored,
             ) => {
                 let payer = payer.unwrap_or_else(|| group_as_payer(key));
-                if stored.is_none() && !self.budget.admits(&payer, key_bytes(key)) {
+                if stored.is_none() && !self.budget.admits(&payer, stored_bytes(&key.group)) {
                     return Err(ErrorCode::PolicyViolation.into());
                 }
                 let state = ShareState::initial(state_epoch, start_offset);
@@ -287,7 +287,7 @@ impl Coordinator {
             fence: state.leader_epoch,
             snapshot_epoch: -1,
             updates: 0,
-            _charge: self.budget.charge(payer, key_bytes(key)),
+            _charge: self.budget.charge(payer, stored_bytes(&key.group)),
         });
         stored.fence = stored.fence.max(state.leader_epoch);
         stored.state = state;
@@ -301,7 +301,7 @@ impl Coordinator {
         let next = self.stored.range((from, Unbounded));
         let next = next.take_while(|(key, stored)| {
             let has_room = bytes < SHARE_STATE_STEP_BYTES;
-            bytes += key_bytes(key) + size_of_val(&*stored.state.batches);
+            bytes += stored_bytes(&key.group) + size_of_val(&*stored.state.batches);
             has_room
         });
         next.map(|(key, _)| key.clone()).collect()
@@ -333,8 +333,9 @@ impl Coordinator {
     }
 }
 
-fn key_bytes(key: &ShareKey) -> usize {
-    STORED_BYTES + key.group.len()
+/// The memory of a share-partition of this group, without its batches.
+pub(crate) fn stored_bytes(group: &str) -> usize {
+    STORED_BYTES + group.len()
 }
 
 fn group_as_payer(key: &ShareKey) -> Payer {

@@ -15,6 +15,7 @@ mod tests;
 
 #[cfg(test)]
 pub(crate) use batches::merge;
+pub(crate) use coordinator::stored_bytes;
 pub use coordinator::{Coordinator, Request, Response};
 pub use operation::{Operation, Outcome};
 pub use state::{NO_START_OFFSET, ShareKey, ShareState, StateBatch, StateError, general_message};

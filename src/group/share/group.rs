@@ -125,7 +125,7 @@ impl ShareGroup {
     /// Call it after each change of the share-partitions.
     pub(super) fn partitions_changed(&mut self) {
         self.held
-            .set(GROUP_BYTES + self.id.len() + self.partitions.size().memory);
+            .set(GROUP_BYTES + self.id.len() + self.partitions.size().memory(&self.id));
         self.unwritten.insert(Key::Topics);
         self.is_stale = true;
     }
@@ -135,7 +135,7 @@ impl ShareGroup {
         let record = self
             .memory
             .check_record(present.record + more.record, image);
-        record.is_ok() && self.memory.has_spare(more.memory)
+        record.is_ok() && self.memory.has_spare(more.memory(&self.id))
     }
 
     pub(super) fn session_timer(&self, member_id: &Arc<str>) -> Timer {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use crate::base::{MonoMs, Offset, PartitionIndex, TopicId, TopicPartition};
 use crate::group::consumer::member::Assignment;
 use crate::metadata::{ClusterImage, Topic};
-use crate::share_state::{NO_START_OFFSET, Operation};
+use crate::share_state::{NO_START_OFFSET, Operation, stored_bytes};
 
 /// The memory of a topic in one index, without its name and its partitions.
 const TOPIC_BYTES: usize = 96;
@@ -22,8 +22,9 @@ const PARTITION_RECORD_BYTES: usize = 4;
 /// The bytes of share-partitions in memory, and in the one record that has them all.
 #[derive(Clone, Copy, Default, Debug)]
 pub(super) struct Size {
-    pub(super) memory: usize,
+    memory: usize,
     pub(super) record: usize,
+    partitions: usize,
 }
 
 impl Size {
@@ -32,13 +33,21 @@ impl Size {
         Size {
             memory: 2 * TOPIC_BYTES + topic.len() + partitions * PARTITION_BYTES,
             record: TOPIC_RECORD_BYTES + topic.len() + partitions * PARTITION_RECORD_BYTES,
+            partitions,
         }
+    }
+
+    /// The memory that counts for the group, including that of the share coordinators. Those of other brokers do not learn the
+    /// principal, so only this count keeps one with many groups from filling them.
+    pub(super) fn memory(self, group: &str) -> usize {
+        self.memory + self.partitions * stored_bytes(group)
     }
 
     pub(super) fn plus(self, other: Size) -> Size {
         Size {
             memory: self.memory + other.memory,
             record: self.record + other.record,
+            partitions: self.partitions + other.partitions,
         }
     }
 }
