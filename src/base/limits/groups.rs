@@ -1,10 +1,9 @@
 //! The bounds of groups, their members and their offsets.
 
-use super::{GROUP_MEMBERS_BUDGET_BYTES, GROUP_OFFSETS_BUDGET_BYTES};
+use super::{GROUP_MEMBERS_BUDGET_BYTES, GROUP_OFFSETS_BUDGET_BYTES, RESPONSE_BYTES_DEFAULT};
 
-/// Member ids of one group that clients have received but not joined with yet. A client that never joins uses one until
-/// its session ends. A real group needs one for each member that starts at the same time, and its record has no room for
-/// this many.
+/// The member ids that nobody has joined with yet, which earlier releases allowed in one group. They count as memory of its
+/// members now.
 pub const GROUP_PENDING_JOINS_MAX: usize = 100_000;
 
 /// The memory limit for one group member: names, metadata for each protocol, and its assignment. The metadata of all

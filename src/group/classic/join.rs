@@ -224,8 +224,6 @@ impl ClassicGroup {
             }
         } else if request.api_version < VERSION_KNOWN_MEMBER_ID {
             self.add_member(new_id, request, token, cx);
-        } else if self.pending_joins.len() >= limits::GROUP_PENDING_JOINS_MAX {
-            refuse("", ErrorCode::GroupMaxSizeReached, token, cx.out);
         } else {
             let held = self.memory.hold(PENDING_JOIN_BYTES + new_id.len());
             self.pending_joins.insert(Arc::clone(&new_id), held);
