@@ -7,11 +7,13 @@
 //! Many changes need several appends, because the log refuses large batches. Without that, a group with many changes could never
 //! write again.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
 
 use super::appends::{InFlight, Then};
+use super::consumer::key::Key;
 use super::coordinator::Coordinator;
 use super::groups::Group;
 use super::sizes::records_bytes_per_append;
@@ -29,16 +31,26 @@ impl Coordinator {
         out: &mut Effects,
     ) {
         let (id, (records, keys), last_append) = match self.groups.get_mut(group_id) {
-            Some(Group::Consumer(group)) => (
-                Arc::clone(&group.id),
-                group.take_unwritten(&self.image),
-                &mut group.last_append,
-            ),
-            Some(Group::Streams(group)) => (
-                Arc::clone(&group.id),
-                group.take_unwritten(),
-                &mut group.last_append,
-            ),
+            Some(Group::Consumer(group)) => {
+                let mut unwritten = group.take_unwritten(&self.image);
+                if needs_epoch(&unwritten, &self.image) {
+                    group.unwritten = unwritten.1;
+                    group.set_epoch(group.epoch.saturating_add(1), group.metadata_hash);
+                    unwritten = group.take_unwritten(&self.image);
+                }
+                (Arc::clone(&group.id), unwritten, &mut group.last_append)
+            }
+            Some(Group::Streams(group)) => {
+                let mut unwritten = group.take_unwritten();
+                if needs_epoch(&unwritten, &self.image) {
+                    group.unwritten = unwritten.1;
+                    let mut edition = group.edition.clone();
+                    edition.epoch = edition.epoch.saturating_add(1);
+                    group.set_edition(edition);
+                    unwritten = group.take_unwritten();
+                }
+                (Arc::clone(&group.id), unwritten, &mut group.last_append)
+            }
             Some(Group::Share(group)) => (
                 Arc::clone(&group.id),
                 group.take_unwritten(),
@@ -69,12 +81,28 @@ impl Coordinator {
     }
 }
 
+/// True if a crash between two appends could lose a target for good, as when a large static member replaces another one. After
+/// a new epoch, which is in the first append, the next coordinator computes the targets again.
+fn needs_epoch(
+    (records, keys): &(Vec<CoordinatorRecord>, BTreeSet<Key>),
+    image: &ClusterImage,
+) -> bool {
+    records.iter().map(size).sum::<usize>() > records_bytes_per_append(image)
+        && keys.iter().any(|key| matches!(key, Key::Target(_)))
+        && !keys.contains(&Key::Group)
+        && !keys.contains(&Key::Targets)
+}
+
+fn size(record: &CoordinatorRecord) -> usize {
+    record.key.len() + record.value.as_ref().map_or(0, Bytes::len)
+}
+
 /// The records of each append.
 fn divided(records: Vec<CoordinatorRecord>, image: &ClusterImage) -> Vec<Vec<CoordinatorRecord>> {
     let mut appends: Vec<Vec<CoordinatorRecord>> = Vec::new();
     let mut bytes = 0;
     for record in records {
-        let size = record.key.len() + record.value.as_ref().map_or(0, Bytes::len);
+        let size = size(&record);
         bytes += size;
         match appends.last_mut() {
             Some(append) if bytes <= records_bytes_per_append(image) => append.push(record),

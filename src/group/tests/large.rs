@@ -114,6 +114,39 @@ fn one_member_gets_twelve_thousand_topics() {
 }
 
 #[test]
+fn a_large_static_member_gets_its_partitions_whichever_appends_of_its_return_are_lost() {
+    let mut topics = names(13_000);
+    topics.push("orders".into());
+    let of_instance = |request| ConsumerHeartbeat {
+        instance_id: Some("i".into()),
+        ..request
+    };
+    let mut desk = Desk::among(&[("orders", TopicId([7; 16]), 4)]);
+    desk.check(of_instance(naming("a", &topics)), 2, Some("0 1 2 3"));
+    desk.beat(of_instance(steady("a", -2))).unwrap();
+    desk.wait(1_000);
+    desk.is_prompt = false;
+    let request = of_instance(naming("b", &topics));
+    desk.ask(|c, now, token, out| c.consumer_heartbeat(now, request.clone(), token, out));
+    assert!(desk.in_flight.len() > 1);
+    while let Some((_, records)) = desk.in_flight.pop_first() {
+        desk.log.extend(records);
+        let heard = desk.restarted(GroupConfig::default()).beat(request.clone());
+        let assignment = heard.unwrap().assignment.unwrap();
+        assert_eq!(assignment.values().map(BTreeSet::len).sum::<usize>(), 4);
+    }
+}
+
+/// The share coordinators of other brokers do not learn the principal.
+#[test]
+fn share_partitions_count_where_their_group_is() {
+    let (mut desk, [members, _]) = Desk::within(1_000_000);
+    desk.create("jobs", TopicId([7; 16]), 1_000);
+    desk.share("a", 0, &["jobs".into()]);
+    assert!(members.usage().used > 1_000 * crate::share_state::stored_bytes("g"));
+}
+
+#[test]
 fn a_subscription_may_be_as_large_as_a_batch() {
     let mut desk = Desk::new();
     desk.limit_batches(10_000);
