@@ -187,7 +187,7 @@ pub const CLIENT_LABELS_MAX: usize = 10;
 pub const CLIENT_TEXT_BYTES_MAX: usize = 200;
 /// Bytes of all labels of a client's metric. With it, the largest metrics page has about 50 MB.
 pub const CLIENT_LABELS_BYTES_MAX: usize = 600;
-/// Client metrics subscriptions. The patterns of all of them are checked for each new client.
+/// The default limit for client metrics subscriptions. The patterns of all of them are checked for each new client.
 pub const SUBSCRIPTIONS_MAX: usize = 1_000;
 /// The states of a subscription's pattern. These patterns stay in memory, with up to 32 KiB each.
 pub const SUBSCRIPTION_PATTERN_SIZE_MAX: usize = 1_024;

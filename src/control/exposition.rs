@@ -15,6 +15,7 @@ use super::client_metrics::OfClients;
 use super::families::OfBroker;
 use super::metrics::{Cell, ShardMetrics};
 use super::surveyor::Findings;
+use crate::io::memory::resident_bytes;
 use crate::protocol::ApiKey;
 use crate::quota::Quota;
 use crate::telemetry::Telemetry;
@@ -373,15 +374,6 @@ fn process(encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
         .ok()
         .map(|entries| entries.count() as u64);
     gauge("process_open_fds", "Open file descriptors", open_files)
-}
-
-fn resident_bytes() -> Option<u64> {
-    let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let line = status
-        .lines()
-        .find_map(|line| line.strip_prefix("VmRSS:"))?;
-    let kib: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
-    Some(kib * 1024)
 }
 
 #[cfg(test)]

@@ -103,11 +103,18 @@ impl OfBroker {
             let cells = self.shards.iter().map(|shard| shard.limits.of(*limit));
             ([("limit", limit.label())], cells)
         });
-        let used =
-            (limits.clone()).map(|(at, all)| (at, all.fold(0, |n, it| it.used.get().max(n))));
+        // A budget can have another size on each core, so both figures must come from the same one.
+        let closest = limits.clone().map(|(at, all)| {
+            let readings = all.map(|it| (it.used.get(), it.max.get()));
+            let share = |(used, max): (u64, u64)| (u128::from(used) << 32) / u128::from(max.max(1));
+            let closest = readings.max_by_key(|it| (share(*it), it.1));
+            (at, closest.unwrap_or_default())
+        });
+        let closest: Vec<_> = closest.collect();
+        let used = closest.iter().map(|(at, (used, _))| (*at, *used));
         let help = "Use of a limit, on the core or in the partition that is closest to it";
         page.gauges("ringlog_limit_used", help, used)?;
-        let max = (limits.clone()).map(|(at, all)| (at, all.fold(0, |n, it| it.max.get().max(n))));
+        let max = closest.iter().map(|(at, (_, max))| (*at, *max));
         page.gauges("ringlog_limit_max", "That limit, in the same unit", max)?;
         let refusals = limits.map(|(at, all)| (at, all.map(|it| it.refusals.get()).sum::<u64>()));
         let help = "Times that a client has met a limit";

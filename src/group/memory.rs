@@ -5,6 +5,7 @@
 //! same principal, and the log stores none.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::sizes::record_bytes_max;
@@ -13,6 +14,7 @@ use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
 use crate::quota::budget::{Budget, Charge, Payer};
 use crate::quota::limit::Usage;
+use crate::quota::peak::Peak;
 
 /// The memory of a group's members, of all groups of the shard, and of the shard's offsets.
 #[derive(Clone, Debug)]
@@ -27,59 +29,51 @@ pub struct Memory {
 struct OfShard {
     /// The sender of the request that is being handled.
     client: Payer,
-    group: Largest,
-    record: Largest,
+    group: Peak,
+    record: Peak,
 }
+
+/// The number of a shard's large groups with each size and payer.
+type Sizes = Rc<RefCell<BTreeMap<(usize, Payer), usize>>>;
 
 /// The memory of one group's members.
 #[derive(Debug)]
 struct Account {
     bytes: usize,
     charge: Charge,
+    sizes: Sizes,
 }
 
 impl Account {
-    fn new(budget: &Budget, payer: &Payer) -> Rc<RefCell<Account>> {
-        let charge = budget.charge(payer, 0);
-        Rc::new(RefCell::new(Account { bytes: 0, charge }))
+    fn new(budget: &Budget, payer: &Payer, sizes: &Sizes) -> Rc<RefCell<Account>> {
+        Rc::new(RefCell::new(Account {
+            bytes: 0,
+            charge: budget.charge(payer, 0),
+            sizes: Rc::clone(sizes),
+        }))
     }
 
     /// The charge is rounded up by at most 3%, so that few changes of a large group reach the budget.
     fn set(&mut self, bytes: usize) {
         self.bytes = bytes;
-        let step = bytes.next_power_of_two().div_ceil(64);
-        self.charge.set(bytes.next_multiple_of(step));
-    }
-}
-
-/// The use of a limit on the size of single things: the largest one since the start, and the refusals.
-#[derive(Default, Debug)]
-struct Largest {
-    bytes: usize,
-    of: Payer,
-    refusals: u64,
-    refused: Payer,
-}
-
-impl Largest {
-    fn note(&mut self, bytes: usize, is_allowed: bool, payer: &Payer) -> Result<(), ErrorCode> {
-        if !is_allowed {
-            (self.refusals, self.refused) = (self.refusals + 1, payer.clone());
-            return Err(ErrorCode::GroupMaxSizeReached);
+        let rounded = bytes.next_multiple_of(bytes.next_power_of_two().div_ceil(64));
+        if rounded != self.charge.bytes() {
+            self.change(|charge| charge.set(rounded));
         }
-        if bytes > self.bytes {
-            (self.bytes, self.of) = (bytes, payer.clone());
-        }
-        Ok(())
     }
 
-    fn usage(&self, max: usize) -> Usage {
-        Usage {
-            used: self.bytes,
-            max,
-            largest: self.of.to_string(),
-            refusals: self.refusals,
-            refused: self.refused.to_string(),
+    fn change(&mut self, change: impl FnOnce(&mut Charge)) {
+        let place = |charge: &Charge| {
+            let is_large = charge.bytes() >= limits::GROUP_WATCHED_BYTES_MIN;
+            is_large.then(|| (charge.bytes(), charge.payer().clone()))
+        };
+        let mut sizes = self.sizes.borrow_mut();
+        if let Some(before) = place(&self.charge) {
+            discount(&mut sizes, &before);
+        }
+        change(&mut self.charge);
+        if let Some(after) = place(&self.charge) {
+            *sizes.entry(after).or_default() += 1;
         }
     }
 }
@@ -88,7 +82,7 @@ impl Default for Memory {
     fn default() -> Memory {
         let members = Budget::new(limits::SHARD_MEMBERS_BYTES_MAX);
         Memory {
-            account: Account::new(&members, &Payer::UNKNOWN),
+            account: Account::new(&members, &Payer::UNKNOWN, &Sizes::default()),
             members,
             offsets: Budget::new(limits::SHARD_OFFSETS_BYTES_MAX),
             shard: Rc::default(),
@@ -100,7 +94,7 @@ impl Memory {
     /// The memory of the same shard, with these budgets for members and for offsets.
     pub(crate) fn within(&self, members: &Budget, offsets: &Budget) -> Memory {
         Memory {
-            account: Account::new(members, &Payer::UNKNOWN),
+            account: Account::new(members, &Payer::UNKNOWN, &self.account.borrow().sizes),
             members: members.clone(),
             offsets: offsets.clone(),
             shard: Rc::clone(&self.shard),
@@ -110,7 +104,7 @@ impl Memory {
     /// The count for a new group on the same shard.
     pub(super) fn of_new_group(&self) -> Memory {
         Memory {
-            account: Account::new(&self.members, &self.client()),
+            account: Account::new(&self.members, &self.client(), &self.account.borrow().sizes),
             ..self.clone()
         }
     }
@@ -158,7 +152,10 @@ impl Memory {
         let (bytes, budget) = (account.bytes + more, self.members.max());
         let is_allowed = member <= scaled(limits::GROUP_MEMBER_BYTES_MAX, budget)
             && bytes <= scaled(limits::GROUP_MEMBERS_BYTES_MAX, budget);
-        shard.group.note(bytes, is_allowed, payer)?;
+        if !is_allowed {
+            shard.group.note(bytes, is_allowed, payer);
+            return Err(ErrorCode::GroupMaxSizeReached);
+        }
         let reserve = match is_ordinary {
             true => 0,
             false => (self.members.used_by(payer) + more) / limits::GROUP_ORDINARY_RESERVE_DIVISOR,
@@ -168,7 +165,7 @@ impl Memory {
         }
         if payer != account.charge.payer() {
             let charge = self.members.charge(payer, account.charge.bytes());
-            account.charge = charge;
+            account.change(|it| *it = charge);
         }
         Ok(())
     }
@@ -177,22 +174,34 @@ impl Memory {
     pub(super) fn check_record(&self, bytes: usize, image: &ClusterImage) -> Result<(), ErrorCode> {
         let shard = &mut *self.shard.borrow_mut();
         let is_allowed = bytes <= record_bytes_max(image);
-        shard.record.note(bytes, is_allowed, &shard.client)
+        shard.record.note(bytes, is_allowed, &shard.client);
+        is_allowed
+            .then_some(())
+            .ok_or(ErrorCode::GroupMaxSizeReached)
     }
 
     /// Notes a batch that the log has taken, or has refused for its size. A classic group or a commit needs a single one.
     pub(crate) fn note_batch(&self, bytes: usize, is_taken: bool) {
         let shard = &mut *self.shard.borrow_mut();
-        shard.record.note(bytes, is_taken, &Payer::UNKNOWN).ok();
+        shard.record.note(bytes, is_taken, &Payer::UNKNOWN);
+    }
+
+    /// Lets old records drop out of [`record_usage`](Self::record_usage).
+    pub(crate) fn age_records(&self) {
+        self.shard.borrow_mut().record.age();
     }
 
     /// The largest group, under a budget of this size.
     pub(crate) fn group_usage(&self, budget: usize) -> Usage {
         let max = scaled(limits::GROUP_MEMBERS_BYTES_MAX, budget);
-        self.shard.borrow().group.usage(max)
+        let (mut usage, account) = (self.shard.borrow().group.usage(max), self.account.borrow());
+        if let Some(((bytes, payer), _)) = account.sizes.borrow().last_key_value() {
+            (usage.used, usage.largest) = (*bytes, payer.to_string());
+        }
+        usage
     }
 
-    /// The largest record or batch.
+    /// The largest recent record or batch.
     pub(crate) fn record_usage(&self, image: &ClusterImage) -> Usage {
         self.shard.borrow().record.usage(record_bytes_max(image))
     }
@@ -217,6 +226,17 @@ impl Memory {
         };
         held.set(bytes);
         held
+    }
+}
+
+/// Counts one less. Returns true if that was the last one.
+pub(super) fn discount<K: Ord>(counts: &mut BTreeMap<K, usize>, key: &K) -> bool {
+    match counts.get_mut(key) {
+        Some(count) if *count > 1 => {
+            *count -= 1;
+            false
+        }
+        _ => counts.remove(key).is_some(),
     }
 }
 

@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::memory::{CountedBytes, Memory};
+use super::memory::{CountedBytes, Memory, discount};
 
 /// The memory of a name in the index, without its text.
 const NAME_BYTES: usize = 64;
@@ -153,16 +153,5 @@ impl Subscriptions {
         assert_eq!((&self.lists, &self.names), (&lists, &names));
         let bytes: usize = self.names().map(|name| name_bytes(name)).sum();
         assert_eq!(self.held.bytes(), bytes);
-    }
-}
-
-/// Counts one less. Returns true if that was the last one.
-fn discount<K: Ord>(counts: &mut BTreeMap<K, usize>, key: &K) -> bool {
-    match counts.get_mut(key) {
-        Some(count) if *count > 1 => {
-            *count -= 1;
-            false
-        }
-        _ => counts.remove(key).is_some(),
     }
 }

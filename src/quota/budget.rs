@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::limit::Usage;
 use crate::access::Principal;
-use crate::base::limits::{BUDGET_OVERDRAFT_FACTOR, BUDGET_RESERVE_DIVISOR};
+use crate::base::limits::{BUDGET_FLOOR_DIVISOR, BUDGET_OVERDRAFT_FACTOR, BUDGET_RESERVE_DIVISOR};
 
 /// The most that one principal may have of `max`, beside what others have.
 pub(crate) fn allowance(max: usize, of_others: usize) -> usize {
@@ -24,6 +24,24 @@ pub(crate) fn allowance(max: usize, of_others: usize) -> usize {
 /// The size of a budget of which a single principal gets exactly `promised`.
 pub(crate) fn with_reserve(promised: usize) -> usize {
     promised.saturating_add(promised / (BUDGET_RESERVE_DIVISOR - 1))
+}
+
+/// The memory that the budgets of all cores share, like Kafka's heap.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Pool {
+    pub(crate) max: usize,
+    pub(crate) used: usize,
+    pub(crate) cores: usize,
+}
+
+impl Pool {
+    /// The size of a budget that has this part of the used memory. It may grow by its core's share of the free memory, so all
+    /// cores may grow at once without asking each other.
+    pub(crate) fn size_for(self, used: usize) -> usize {
+        let share = self.max / self.cores;
+        let size = (used.saturating_add(share)).saturating_sub(self.used / self.cores);
+        size.max(share / BUDGET_FLOOR_DIVISOR)
+    }
 }
 
 /// The principal whose use is counted. The default is [`Payer::UNKNOWN`].
@@ -256,6 +274,42 @@ mod tests {
         drop(charges);
         let ledger = budget.ledger();
         assert_eq!((ledger.used, ledger.by_payer.len()), (0, 0));
+    }
+
+    /// A principal takes all that it gets on some of 32 cores. Returns the pool, and the budget of its first core.
+    fn fill_pool(busy_cores: usize) -> (Pool, Budget) {
+        let (max, cores) = (320_000, 32);
+        let budgets = Vec::from_iter((0..busy_cores).map(|_| Budget::default()));
+        let (mut charges, mut used) = (Vec::new(), 0);
+        for _ in 0..100 {
+            let pool = Pool { max, used, cores };
+            for budget in &budgets {
+                budget.set_max(pool.size_for(budget.usage().used));
+                charges.push(take_all(budget, &Payer::user("greedy")));
+            }
+            used = charges.iter().map(Charge::bytes).sum();
+        }
+        (Pool { max, used, cores }, budgets[0].clone())
+    }
+
+    #[test]
+    fn all_cores_together_stay_within_the_pool_and_leave_a_reserve() {
+        let (pool, budget) = fill_pool(32);
+        assert_eq!(pool.used, 288_000);
+        assert!(budget.admits(&Payer::user("other"), 900));
+        assert_eq!(pool.size_for(0), 1_000, "for another kind of state");
+    }
+
+    #[test]
+    fn one_core_gets_more_than_its_share_of_the_pool() {
+        assert_eq!(fill_pool(1).0.used / 10_000, 7);
+    }
+
+    #[test]
+    fn an_overdrawn_pool_leaves_something_for_each_budget() {
+        let (max, used, cores) = (10_000, 12_000, 1);
+        let pool = Pool { max, used, cores };
+        assert_eq!([pool.size_for(used), pool.size_for(0)], [max, 500]);
     }
 
     #[test]

@@ -77,6 +77,8 @@ pub struct ConnectionCounts(Mutex<Counts>);
 #[derive(Debug, Default)]
 struct Counts {
     all: usize,
+    /// The connections that `max.connections` has refused.
+    refusals: u64,
     by_listener: BTreeMap<Arc<str>, usize>,
     by_address: BTreeMap<IpAddr, usize>,
     share_sessions: Budget,
@@ -112,6 +114,7 @@ impl ConnectionCounts {
             return Err(Excess::Address(address_max));
         }
         if counts.all >= limits.of_broker(listener).open {
+            counts.refusals += 1;
             return Err(Excess::Broker(counts.all));
         }
         if of_listener >= limits.of_listener(listener).open {
@@ -125,6 +128,17 @@ impl ConnectionCounts {
             listener: listener.clone(),
             address,
         })
+    }
+
+    /// The use of `max.connections`.
+    pub(crate) fn usage(&self, max: usize) -> Usage {
+        let counts = self.lock();
+        Usage {
+            used: counts.all,
+            max,
+            refusals: counts.refusals,
+            ..Usage::default()
+        }
     }
 
     /// Counts a share session until the result is dropped. One principal may have `max` of them, as in Kafka. Others then get
@@ -220,6 +234,7 @@ mod tests {
         assert_eq!(admit("OUT").unwrap_err(), Excess::Broker(2));
         let _broker = admit("IN").unwrap();
         assert_eq!(admit("IN").unwrap_err(), Excess::Listener(1));
+        assert_eq!((counts.usage(2).used, counts.usage(2).refusals), (3, 1));
         drop((small, other));
         assert!(admit("SMALL").is_ok());
     }

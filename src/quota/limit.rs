@@ -35,6 +35,10 @@ macro_rules! limits {
 }
 
 limits! {
+    Memory "memory", None,
+        "the kernel ends the process";
+    State "state", Some("ringlog.state.max.bytes"),
+        "new transactional ids, members and offsets are refused";
     TransactionalIds "transactional_ids", Some("ringlog.transactional.ids.max.bytes"),
         "new transactional ids are refused";
     GroupMembers "group_members", Some("ringlog.group.members.max.bytes"),
@@ -57,10 +61,16 @@ limits! {
         "the partition forgets its longest idle producers, and stores their retries twice";
     Connections "connections", None,
         "new connections are closed";
+    MaxConnections "max_connections", Some("max.connections"),
+        "new connections are closed";
     DelayedRecords "delayed_records", None,
         "later records are not delivered until delayed ones are finished";
     DelegationTokens "delegation_tokens", Some("ringlog.delegation.tokens.max"),
         "new delegation tokens are refused";
+    Subscriptions "client_metrics_subscriptions", Some("ringlog.client.metrics.subscriptions.max"),
+        "new subscriptions to the metrics of clients are refused";
+    Response "response", Some("ringlog.response.max.bytes"),
+        "large groups, offsets or transactions cannot be described";
 }
 
 /// One reading of a limit.

@@ -9,6 +9,7 @@ pub(crate) mod budget;
 mod connections;
 mod entity;
 pub(crate) mod limit;
+pub(crate) mod peak;
 mod strangers;
 
 pub use bucket::{Bucket, Rate};

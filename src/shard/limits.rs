@@ -6,28 +6,39 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::limits::{
-    DELAYS_COUNTED_PER_TURN, LIMIT_REFUSAL_WINDOW_MS, LIMIT_WARNING_PERCENT,
-    LIMIT_WARNING_WINDOW_MS, PRODUCERS_CHECK_INTERVAL_MS, SHARE_UNFINISHED_MAX, SURVEY_STEP,
-    UPKEEP_INTERVAL_MS,
+    DELAYS_COUNTED_PER_TURN, LIMIT_PEAK_WINDOW_MS, LIMIT_REFUSAL_WINDOW_MS, LIMIT_WARNING_PERCENT,
+    LIMIT_WARNING_WINDOW_MS, PRODUCERS_CHECK_INTERVAL_MS, SHARE_UNFINISHED_MAX,
+    STATE_MEMORY_DIVISOR, SURVEY_STEP, UPKEEP_INTERVAL_MS,
 };
 use crate::base::{LogLimit, MonoMs};
 use crate::io::executor::yield_to_io;
+use crate::io::memory;
+use crate::quota::budget::{Budget, Payer, Pool};
 use crate::quota::limit::{Limit, Usage};
+use crate::quota::peak::Peak;
 use crate::shard::Shard;
+use crate::shard::api::request::Request;
 use crate::shard::timer::sleep;
+
+/// The message for a group that does not fit into the [`Room`] of its response.
+pub(crate) const NO_ROOM: &str =
+    "The response would be too large: describe fewer groups, or raise ringlog.response.max.bytes.";
 
 /// The refusals of the limits that have no budget to count them.
 #[derive(Default)]
-pub(crate) struct Refusals(RefCell<[(u64, String); Limit::ALL.len()]>);
+pub(crate) struct Refusals {
+    counts: RefCell<[(u64, String); Limit::ALL.len()]>,
+    responses: RefCell<Peak>,
+}
 
 impl Refusals {
     pub(crate) fn count(&self, limit: Limit, refused: String) {
-        let known = &mut self.0.borrow_mut()[limit as usize];
+        let known = &mut self.counts.borrow_mut()[limit as usize];
         *known = (known.0 + 1, refused);
     }
 
     fn usage(&self, limit: Limit, used: usize, max: usize, largest: String) -> Usage {
-        let (refusals, refused) = self.0.borrow()[limit as usize].clone();
+        let (refusals, refused) = self.counts.borrow()[limit as usize].clone();
         Usage {
             used,
             max,
@@ -38,10 +49,48 @@ impl Refusals {
     }
 }
 
+/// The bytes that a response about groups, offsets or transactions may still get.
+pub(crate) struct Room<'a> {
+    responses: &'a RefCell<Peak>,
+    payer: Payer,
+    used: usize,
+    max: usize,
+}
+
+impl<'a> Room<'a> {
+    pub(crate) fn of(shard: &'a Shard, request: &Request) -> Room<'a> {
+        Room {
+            responses: &shard.refusals.responses,
+            payer: Payer::from(request.peer.principal()),
+            used: 0,
+            max: shard.config().limit(Limit::Response),
+        }
+    }
+
+    /// Returns false, and takes nothing, if the bytes do not fit.
+    pub(crate) fn take(&mut self, bytes: usize) -> bool {
+        let used = self.used + bytes;
+        let fits = used <= self.max;
+        self.responses.borrow_mut().note(used, fits, &self.payer);
+        if fits {
+            self.used = used;
+        }
+        fits
+    }
+}
+
 pub(crate) async fn run_limits(shard: Rc<Shard>) {
     let mut logs: [Log; Limit::ALL.len()] = Default::default();
-    let mut producers_due = shard.now().mono;
+    let (mut producers_due, mut aging_due) = (shard.now().mono, shard.now().mono);
+    // The limit of an unknown memory is never near, and still fits into a gauge.
+    let memory_max = memory::allowed_bytes().map_or(isize::MAX as usize, |it| it as usize);
     loop {
+        if shard.now().mono >= aging_due {
+            aging_due = shard.now().mono.plus_ms(LIMIT_PEAK_WINDOW_MS);
+            shard.coordinators.group_memory.age_records();
+            shard.refusals.responses.borrow_mut().age();
+        }
+        let pool = size_budgets(&shard, memory_max);
         for (&limit, log) in Limit::ALL.iter().zip(&mut logs) {
             if limit == Limit::Producers {
                 if shard.now().mono < producers_due {
@@ -49,51 +98,95 @@ pub(crate) async fn run_limits(shard: Rc<Shard>) {
                 }
                 producers_due = shard.now().mono.plus_ms(PRODUCERS_CHECK_INTERVAL_MS);
             }
-            if let Some(usage) = read(&shard, limit).await {
+            if let Some(usage) = read(&shard, limit, pool, memory_max).await {
                 let cells = shard.metrics.limits.of(limit);
                 cells.used.set(usage.used as u64);
                 cells.max.set(usage.max as u64);
                 cells.refusals.set(usage.refusals);
-                log.tell(limit, &usage, shard.now().mono);
+                let is_cut =
+                    budget(&shard, limit).is_some() && usage.max < shard.config().limit(limit);
+                let cause = if is_cut { Limit::State } else { limit };
+                log.tell(limit, cause, &usage, shard.now().mono);
             }
         }
         sleep(Duration::from_millis(UPKEEP_INTERVAL_MS)).await;
     }
 }
 
-/// Applies the setting of a limit, and reads its use. `None` if the first shard does that for the whole broker.
-async fn read(shard: &Shard, limit: Limit) -> Option<Usage> {
-    let (max, is_first) = (shard.config().limit(limit), shard.id.index() == 0);
+/// The budget of a limit that is part of the [`Pool`].
+fn budget(shard: &Shard, limit: Limit) -> Option<Budget> {
     let budgets = &shard.coordinators.budgets;
-    let groups = &shard.coordinators.group_memory;
-    let budget = match limit {
-        Limit::TransactionalIds => &budgets.transactional_ids,
-        Limit::GroupMembers => &budgets.members,
-        Limit::GroupSize => return Some(groups.group_usage(max)),
-        Limit::GroupRecord => return Some(groups.record_usage(&shard.image())),
-        Limit::GroupOffsets => &budgets.offsets,
-        Limit::SharePartitions => &budgets.share_partitions,
-        Limit::ShareSessions => {
-            let usage = || shard.clients.counts.share_sessions();
-            return is_first.then(|| Usage { max, ..usage() });
-        }
-        Limit::FetchSessions => return Some(shard.clients.sessions.borrow().slot_usage()),
-        Limit::FetchSessionMemory => &shard.clients.sessions.borrow().memory.clone(),
-        Limit::Producers => return Some(producers(shard, max).await),
-        Limit::Connections => {
-            let (used, max) = (shard.clients.connections.len(), shard.clients.descriptors);
-            return Some(shard.refusals.usage(limit, used, max, String::new()));
-        }
-        Limit::DelayedRecords => return Some(delayed_records(shard).await),
+    Some(match limit {
+        Limit::TransactionalIds => budgets.transactional_ids.clone(),
+        Limit::GroupMembers => budgets.members.clone(),
+        Limit::GroupOffsets => budgets.offsets.clone(),
+        Limit::SharePartitions => budgets.share_partitions.clone(),
+        Limit::FetchSessionMemory => shard.clients.sessions.borrow().memory.clone(),
+        _ => return None,
+    })
+}
+
+/// Gives each budget the size of its setting, as far as the pool has room. The cores learn each other's use from the metrics.
+fn size_budgets(shard: &Shard, memory_max: usize) -> Pool {
+    let (config, shards) = (shard.config(), shard.metrics.of_all_shards());
+    let budgets = (Limit::ALL.iter()).filter_map(|&limit| Some((limit, budget(shard, limit)?)));
+    let mut pool = Pool {
+        max: config.limit_or(Limit::State, memory_max / STATE_MEMORY_DIVISOR),
+        used: 0,
+        cores: shards.len(),
+    };
+    for (limit, budget) in budgets.clone() {
+        let own = budget.ledger().used;
+        shard.metrics.limits.of(limit).used.set(own as u64);
+        let of_shards = shards.iter().map(|it| it.limits.of(limit).used.get());
+        pool.used += of_shards.sum::<u64>() as usize;
+    }
+    for (limit, budget) in budgets {
+        let own = budget.ledger().used;
+        budget.set_max(config.limit(limit).min(pool.size_for(own)));
+    }
+    pool
+}
+
+/// Reads the use of a limit. `None` if the first shard does that for the whole broker.
+async fn read(shard: &Shard, limit: Limit, pool: Pool, memory_max: usize) -> Option<Usage> {
+    let (max, is_first) = (shard.config().limit(limit), shard.id.index() == 0);
+    let (groups, counts) = (&shard.coordinators.group_memory, &shard.clients.counts);
+    let plain = |used, max| shard.refusals.usage(limit, used, max, String::new());
+    match limit {
+        Limit::Memory if is_first => Some(plain(memory::resident_bytes()? as usize, memory_max)),
+        Limit::Memory => None,
+        Limit::State => is_first.then(|| plain(pool.used, pool.max)),
+        Limit::TransactionalIds
+        | Limit::GroupMembers
+        | Limit::GroupOffsets
+        | Limit::SharePartitions
+        | Limit::FetchSessionMemory => budget(shard, limit).map(|it| it.usage()),
+        Limit::GroupSize => Some(groups.group_usage(shard.coordinators.budgets.members.max())),
+        Limit::GroupRecord => Some(groups.record_usage(&shard.image())),
+        Limit::ShareSessions => is_first.then(|| Usage {
+            max,
+            ..counts.share_sessions()
+        }),
+        Limit::FetchSessions => Some(shard.clients.sessions.borrow().slot_usage()),
+        Limit::Producers => Some(producers(shard, max).await),
+        Limit::Connections => Some(plain(
+            shard.clients.connections.len(),
+            shard.clients.descriptors,
+        )),
+        Limit::MaxConnections => is_first.then(|| counts.usage(max)),
+        Limit::DelayedRecords => Some(delayed_records(shard).await),
         Limit::DelegationTokens => {
             let image = shard.image();
-            let used = image.tokens().iter().len();
-            let usage = shard.refusals.usage(limit, used, max, String::new());
-            return (image.is_alone() && (is_first || usage.refusals > 0)).then_some(usage);
+            let usage = plain(image.tokens().iter().len(), max);
+            (image.is_alone() && (is_first || usage.refusals > 0)).then_some(usage)
         }
-    };
-    budget.set_max(max);
-    Some(budget.usage())
+        Limit::Subscriptions => {
+            let image = shard.image();
+            (image.is_alone() && is_first).then(|| plain(image.subscriptions().count(), max))
+        }
+        Limit::Response => Some(shard.refusals.responses.borrow().usage(max)),
+    }
 }
 
 /// Makes partitions forget the producers beyond the limit, which counts as a refusal. Returns the use of the fullest one.
@@ -149,11 +242,13 @@ struct Log {
 }
 
 impl Log {
-    fn tell(&mut self, limit: Limit, usage: &Usage, now: MonoMs) {
+    /// `cause` is the limit that has given this one its size.
+    fn tell(&mut self, limit: Limit, cause: Limit, usage: &Usage, now: MonoMs) {
         let (used, max, effect) = (usage.used, usage.max, limit.effect());
-        let advice = || match limit.setting() {
+        let advice = || match cause.setting() {
             Some(setting) => format!("raise {setting}"),
             None if limit == Limit::Connections => "raise the limit of open files".to_owned(),
+            None if limit == Limit::Memory => "give the broker more memory".to_owned(),
             None => "spread the records over more partitions".to_owned(),
         };
         let percent = used.saturating_mul(100).checked_div(max).unwrap_or(0);

@@ -55,6 +55,10 @@ impl Metrics {
         }
     }
 
+    pub(crate) fn of_all_shards(&self) -> &[ShardMetrics] {
+        &self.all
+    }
+
     /// Chooses the shard with the fewest connections for a new one. Prefers this shard if several have the same number.
     /// Simultaneous calls on several shards count each other's choices.
     pub fn place(&self) -> ShardId {

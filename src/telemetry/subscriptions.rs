@@ -145,6 +145,10 @@ impl Subscriptions {
         }
     }
 
+    pub(crate) fn count(&self) -> usize {
+        self.all.len()
+    }
+
     /// Grows with each change.
     pub fn edition(&self) -> u64 {
         self.edition

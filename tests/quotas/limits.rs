@@ -3,7 +3,8 @@
 use bytes::BytesMut;
 use kafka_protocol::messages::alter_share_group_offsets_request as alter;
 use kafka_protocol::messages::{
-    AlterShareGroupOffsetsRequest, FindCoordinatorRequest, GroupId, InitProducerIdRequest,
+    AlterShareGroupOffsetsRequest, ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest,
+    FindCoordinatorRequest, GroupId, InitProducerIdRequest, ListTransactionsRequest,
     SaslAuthenticateRequest, SaslHandshakeRequest, ShareFetchRequest, TopicName, TransactionalId,
 };
 use kafka_protocol::records::{Compression, RecordBatchEncoder, RecordEncodeOptions};
@@ -82,14 +83,8 @@ fn one_tenant_cannot_use_up_the_transactional_ids() {
         &broker,
         r#"ringlog_limit_refusals_total{limit="transactional_ids"} 1"#,
     );
-    for parts in [["of a limit is in use", IDS], ["is reached", IDS]] {
-        wait_for("the log line", LIMIT, || {
-            let is_it = |line: &str| parts.iter().all(|it| line.contains(it));
-            let log = broker.log();
-            let mut lines = log.lines().filter(|line| line.contains("User:ann"));
-            lines.any(is_it).then_some(())
-        });
-    }
+    await_log(&broker, &["of a limit is in use", "User:ann", IDS]);
+    await_log(&broker, &["is reached", "User:ann", IDS]);
 
     broker.kill();
     broker.restart();
@@ -101,6 +96,65 @@ fn one_tenant_cannot_use_up_the_transactional_ids() {
     wait_for("the new limit", LIMIT, || {
         (init(&mut ann, &"c".repeat(30_000)) == 0).then_some(())
     });
+}
+
+fn await_log(broker: &Broker, parts: &[&str]) {
+    wait_for(&format!("{parts:?}"), LIMIT, || {
+        let is_it = |line: &str| parts.iter().all(|it| line.contains(it));
+        broker.log().lines().any(is_it).then_some(())
+    });
+}
+
+#[test]
+fn all_budgets_together_have_a_limit() {
+    const STATE: &str = "ringlog.state.max.bytes";
+    let broker = with_logins(STATE, 1_000_000);
+    await_metric(&broker, r#"ringlog_limit_max{limit="state"} 1000000"#);
+    assert!((1..30).contains(&take_all(&mut log_in(&broker, "ann"), "a")));
+    assert_eq!(init(&mut log_in(&broker, "admin"), "first"), 0);
+    await_log(&broker, &["is reached", "transactional_ids", STATE]);
+}
+
+#[test]
+fn the_size_of_responses_is_a_setting() {
+    const RESPONSE: &str = "ringlog.response.max.bytes";
+    let broker = with_logins(RESPONSE, 1_000);
+    let (mut ann, long) = (log_in(&broker, "ann"), "x".repeat(1_001));
+    assert_eq!(init(&mut ann, &long), 0);
+    let joining = ConsumerGroupHeartbeatRequest::default()
+        .with_group_id(GroupId(text("g")))
+        .with_member_id(text(&long))
+        .with_rebalance_timeout_ms(60_000)
+        .with_subscribed_topic_names(Some(vec![TopicName(text("t"))]))
+        .with_topic_partitions(Some(Vec::new()));
+    wait_for("a member", LIMIT, || {
+        ann.call(3, &FindCoordinatorRequest::default().with_key(text("g")));
+        (ann.call(1, &joining).error_code == 0).then_some(())
+    });
+    let describe = ConsumerGroupDescribeRequest::default().with_group_ids(vec![GroupId(text("g"))]);
+    let mut errors = || {
+        let listed = ann.call(0, &ListTransactionsRequest::default());
+        [
+            listed.error_code,
+            ann.call(0, &describe).groups[0].error_code,
+        ]
+    };
+    assert_eq!(errors(), [POLICY_VIOLATION; 2]);
+    await_log(&broker, &["is reached", "User:ann", RESPONSE]);
+    log_in(&broker, "admin").configure(BROKER, "", RESPONSE, Some("1200"));
+    wait_for("the new limit", LIMIT, || {
+        (errors() == [0; 2]).then_some(())
+    });
+    await_log(&broker, &["of a limit is in use", "User:ann", RESPONSE]);
+}
+
+#[test]
+fn the_log_warns_of_subscriptions_to_client_metrics() {
+    const CLIENT_METRICS: i8 = 16;
+    const SUBSCRIPTIONS: &str = "ringlog.client.metrics.subscriptions.max";
+    let broker = with_logins(SUBSCRIPTIONS, 1);
+    log_in(&broker, "admin").configure(CLIENT_METRICS, "all", "interval.ms", Some("1000"));
+    await_log(&broker, &["100% of a limit is in use", SUBSCRIPTIONS]);
 }
 
 #[test]

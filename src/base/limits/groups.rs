@@ -38,7 +38,7 @@ pub(crate) const GROUP_ORDINARY_RESERVE_DIVISOR: usize = 10;
 
 const _: () = assert!(GROUP_MEMBER_BYTES_MAX <= GROUP_MEMBERS_BYTES_MAX);
 const _: () = assert!(GROUP_MEMBERS_BYTES_MAX <= SHARD_MEMBERS_BYTES_MAX / 2);
-const _: () = assert!(GROUP_MEMBERS_BYTES_MAX <= GROUP_ANSWER_BYTES_MAX);
+const _: () = assert!(4 * GROUP_MEMBERS_BYTES_MAX <= RESPONSE_BYTES_DEFAULT);
 
 /// Tombstones in one append of a clean-up. With keys of ordinary size, the batch is well below the default limit of 1
 /// MiB.
@@ -96,8 +96,7 @@ pub const ASSIGNMENT_REPEAT_HEARTBEATS: i64 = 2;
 /// Partitions in one OffsetFetch: more than a broker has. Each needs some memory even if it does not exist.
 pub const OFFSETS_PER_FETCH_MAX: usize = 500_000;
 
-/// Names and metadata in one response about groups: a thousand members that each name 3,000 topics. librdkafka
-/// takes no more than 100 MB. Without this limit, a tiny request could return the data of all coordinators.
+/// The states of share-partitions in one response to another broker. Brokers ask for a few at a time.
 pub const GROUP_ANSWER_BYTES_MAX: usize = 128 << 20;
 
 /// The encoded description of a streams group's topology: about ten thousand processors.

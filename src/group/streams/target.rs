@@ -40,9 +40,10 @@ impl StreamsGroup {
     pub(super) fn configure(&mut self, image: &ClusterImage) -> Rc<Configured> {
         let topology = self.topology.as_ref();
         let configured = self.configured.get_or_insert_with(|| {
-            topology
-                .map(|topology| Rc::new(topology.configure(image)))
-                .unwrap_or_default()
+            let configured = topology.map(|it| it.configure(image)).unwrap_or_default();
+            // Members learn of too many tasks from the status, and operators from the metrics of this check.
+            (self.memory.check_record(configured.record_bytes, image)).ok();
+            Rc::new(configured)
         });
         Rc::clone(configured)
     }

@@ -66,6 +66,8 @@ pub(crate) struct Configured {
     pub(crate) missing: Vec<InternalTopic>,
     /// `None` if the tasks can be assigned.
     pub(crate) problem: Option<Status>,
+    /// The record of a member that has all tasks. 0 if they are not known.
+    pub(crate) record_bytes: usize,
 }
 
 type Counts = BTreeMap<Arc<str>, i32>;
@@ -182,10 +184,15 @@ impl Topology {
         let ids = self.subtopologies.keys();
         let ids: usize = ids.map(|id| SUBTOPOLOGY_RECORD_BYTES + id.len()).sum();
         let most = record_bytes_max(image).saturating_sub(ids) / STREAMS_TASK_RECORD_BYTES;
+        let record_bytes = ids + all * STREAMS_TASK_RECORD_BYTES;
         if all > most {
-            return failed(incorrect(format!(
+            let problem = incorrect(format!(
                 "The topology has {all} tasks, but max.message.bytes of __consumer_offsets allows {most}."
-            )));
+            ));
+            return Configured {
+                record_bytes,
+                ..failed(problem)
+            };
         }
         let names = missing.iter().map(|topic| &*topic.name);
         let problem = (!missing.is_empty()).then(|| Status {
@@ -196,6 +203,7 @@ impl Topology {
             tasks: tasks.collect(),
             missing,
             problem,
+            record_bytes,
         }
     }
 

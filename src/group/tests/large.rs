@@ -91,6 +91,9 @@ fn members_share_the_names_of_their_topics() {
         }
         let usage = desk.coordinator.memory.group_usage(0);
         assert!((6_000_000..7_000_000).contains(&usage.used), "{usage:?}");
+        desk.wait(600_000);
+        let usage = desk.coordinator.memory.group_usage(0);
+        assert_eq!(usage.used, 0, "the members have expired");
     }
 }
 
@@ -233,6 +236,7 @@ fn an_application_may_have_as_many_tasks_as_fit_into_a_record() {
         status.iter().any(|it| it.detail.contains("25000 tasks")),
         "{status:?}"
     );
+    assert!(desk.coordinator.memory.record_usage(&desk.image).refusals > 0);
     desk.limit_batches(220_000);
     desk.wait(DELAY_MS + 1_000);
     desk.streams_beat(request.clone()).unwrap();

@@ -9,7 +9,7 @@ use super::group_configs::{check_client_metrics, check_group};
 use super::{ApiError, Outcome, batch_too_large, invalid_request, resource};
 use crate::access::{Access, Operation, ResourceType};
 use crate::base::NodeId;
-use crate::base::limits::{STRING_BYTES_MAX, SUBSCRIPTIONS_MAX};
+use crate::base::limits::STRING_BYTES_MAX;
 use crate::kraft::Record;
 use crate::metadata::config::{
     BrokerConfig, ConfigDef, ConfigType, DEAD_LETTER_AFTER_MS, DEAD_LETTER_SKIP, DynamicConfigs,
@@ -22,6 +22,7 @@ use crate::metadata::topic_name;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::alter_configs::AlterConfigsResource as ReplacedResource;
 use crate::protocol::messages::incremental_alter_configs::AlterConfigsResource;
+use crate::quota::limit::Limit;
 
 /// The first words of settings of logins and protection, most of which Kafka changes for one broker only.
 const OF_SECURITY: [&str; 2] = ["sasl.", "ssl."];
@@ -324,7 +325,8 @@ struct Room<'a> {
 impl Room<'_> {
     fn of(image: &ClusterImage) -> Room<'_> {
         let known = image.configured_resources(resource::CLIENT_METRICS);
-        let left = SUBSCRIPTIONS_MAX.saturating_sub(known.len());
+        let max = image.settings().limit(Limit::Subscriptions);
+        let left = max.saturating_sub(known.len());
         Room { known, left }
     }
 
@@ -334,7 +336,7 @@ impl Room<'_> {
             return Ok(());
         }
         self.left = self.left.checked_sub(1).ok_or_else(|| {
-            let message = format!("More than {SUBSCRIPTIONS_MAX} client metrics subscriptions.");
+            let message = "Too many client metrics subscriptions: raise ringlog.client.metrics.subscriptions.max.";
             ApiError::new(ErrorCode::PolicyViolation, message)
         })?;
         Ok(())

@@ -11,7 +11,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::access::{Access, OPERATIONS_NOT_ASKED, Operation, ResourceType};
-use crate::base::limits::GROUP_ANSWER_BYTES_MAX;
 use crate::base::{PartitionIndex, TopicId};
 use crate::group::{DescribeConsumerGroups, DescribedConsumer, DescribedConsumerGroup};
 use crate::metadata::ClusterImage;
@@ -24,6 +23,7 @@ use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::coordinators::spread::{HIDDEN_TOPICS, describe, once_each};
+use crate::shard::limits::{NO_ROOM, Room};
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let (group_ids, with_operations) = match request.decode::<ConsumerGroupDescribeRequest<'_>>() {
@@ -41,20 +41,17 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             group_ids.into_iter().map(failed).collect()
         }
     };
-    let mut room = GROUP_ANSWER_BYTES_MAX;
+    let mut room = Room::of(&shard, &request);
     let access = &request.access;
     let groups = groups.iter().map(|(id, described)| match described {
         Ok(group) if !shows(access, group, &image) => {
             let error = ErrorCode::TopicAuthorizationFailed;
             failed(id, error, Some(HIDDEN_TOPICS))
         }
-        Ok(group) => match room.checked_sub(bytes(group)) {
-            Some(left) => {
-                room = left;
-                encode(id, group, &image, with_operations.then_some(access))
-            }
-            None => failed(id, ErrorCode::PolicyViolation, None),
-        },
+        Ok(group) if !room.take(bytes(group)) => {
+            failed(id, ErrorCode::PolicyViolation, Some(NO_ROOM))
+        }
+        Ok(group) => encode(id, group, &image, with_operations.then_some(access)),
         Err((error, message)) => failed(id, *error, message.as_deref()),
     });
     let response = ConsumerGroupDescribeResponse {

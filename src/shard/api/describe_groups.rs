@@ -9,7 +9,6 @@ use std::collections::HashMap;
 use std::rc::Rc;
 
 use crate::access::{Access, OPERATIONS_NOT_ASKED, Operation, ResourceType};
-use crate::base::limits::GROUP_ANSWER_BYTES_MAX;
 use crate::group::{DescribeGroups, DescribedGroup as Described, DescribedMember};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_groups::{
@@ -21,6 +20,7 @@ use crate::shard::api::response::Response;
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::ask_at;
 use crate::shard::coordinators::spread::{by_coordinator, once_each};
+use crate::shard::limits::{NO_ROOM, Room};
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let version = request.header.api_version;
@@ -54,16 +54,12 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     // The response has the order of the request.
     let order: HashMap<_, _> = group_ids.iter().zip(0..).collect();
     described.sort_by_key(|group| order.get(&group.group_id).copied());
-    let mut room = GROUP_ANSWER_BYTES_MAX;
+    let mut room = Room::of(&shard, &request);
     for group in &mut described {
-        match room.checked_sub(member_bytes(group)) {
-            Some(left) => room = left,
-            None => {
-                *group = failed(
-                    std::mem::take(&mut group.group_id),
-                    ErrorCode::PolicyViolation,
-                )
-            }
+        if !room.take(member_bytes(group)) {
+            let group_id = std::mem::take(&mut group.group_id);
+            *group = failed(group_id, ErrorCode::PolicyViolation);
+            group.error_message = Some(NO_ROOM.into());
         }
     }
     let access = with_operations.then_some(&request.access);

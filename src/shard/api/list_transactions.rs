@@ -9,9 +9,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::access::{Access, Operation, ResourceType};
-use crate::base::limits::{
-    PATTERN_STEPS_MAX, PATTERN_STEPS_PER_TURN, TRANSACTIONS_ANSWER_BYTES_MAX,
-};
+use crate::base::limits::{PATTERN_STEPS_MAX, PATTERN_STEPS_PER_TURN};
 use crate::base::{PartitionIndex, ProducerId};
 use crate::io::executor::yield_to_io;
 use crate::metadata::Route;
@@ -26,6 +24,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::clients::peer::Port;
 use crate::shard::coordinators::route::ask_transactions_at;
+use crate::shard::limits::Room;
 use crate::transaction::{ListSome, ListTransactions, Listed, State};
 
 /// A transaction in the response, without its id.
@@ -78,7 +77,10 @@ async fn list(
     let partitions = (0..).map(PartitionIndex).take(topic.partitions.len());
     let routes = partitions.filter_map(|partition| image.route(topic, partition).ok());
     let of_this_core = request.peer.port == Port::OfThisCore;
-    let mut answer = Answer::default();
+    let mut answer = Answer {
+        listed: Vec::new(),
+        room: Room::of(shard, request),
+    };
     // One after the other, because the steps of all coordinators together would take the core for too long.
     for coordinator in routes.filter(|route| !of_this_core || route.owner == shard.id) {
         list_at(
@@ -100,7 +102,7 @@ async fn list_at(
     filter: &ListTransactions,
     pattern: Option<&Pattern>,
     access: &Access,
-    answer: &mut Answer,
+    answer: &mut Answer<'_>,
 ) -> Result<(), ErrorCode> {
     let mut after = None;
     loop {
@@ -126,19 +128,17 @@ async fn list_at(
     }
 }
 
-#[derive(Default)]
-struct Answer {
+struct Answer<'a> {
     listed: Vec<Listed>,
-    bytes: usize,
+    room: Room<'a>,
 }
 
-impl Answer {
+impl Answer<'_> {
     fn add(&mut self, part: Vec<Listed>) -> Result<(), ErrorCode> {
         let sizes = part
             .iter()
             .map(|it| ENTRY_BYTES + it.transactional_id.len());
-        self.bytes += sizes.sum::<usize>();
-        if self.bytes > TRANSACTIONS_ANSWER_BYTES_MAX {
+        if !self.room.take(sizes.sum()) {
             return Err(ErrorCode::PolicyViolation);
         }
         self.listed.extend(part);
@@ -167,24 +167,5 @@ fn encode(listed: &Listed) -> TransactionState<'_> {
         transactional_id: &listed.transactional_id,
         producer_id: listed.producer_id.get(),
         transaction_state: listed.state.name(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_answer_is_bounded_however_many_ids_the_budgets_allow() {
-        const BYTES: usize = 16 << 10;
-        let one = Listed {
-            transactional_id: Arc::from("x".repeat(BYTES - ENTRY_BYTES)),
-            producer_id: ProducerId(1),
-            state: State::Ongoing,
-        };
-        let (mut answer, most) = (Answer::default(), TRANSACTIONS_ANSWER_BYTES_MAX / BYTES);
-        assert_eq!(answer.add(vec![one.clone(); most]), Ok(()));
-        assert_eq!(answer.add(vec![one]), Err(ErrorCode::PolicyViolation));
-        assert_eq!(answer.listed.len(), most);
     }
 }

@@ -11,7 +11,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::access::{Access, Operation, ResourceType};
-use crate::base::limits::{GROUP_ANSWER_BYTES_MAX, OFFSETS_PER_FETCH_MAX};
+use crate::base::limits::OFFSETS_PER_FETCH_MAX;
 use crate::base::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 use crate::group::{FetchTopic, FetchedOffset, FetchedTopic, OffsetFetch};
 use crate::metadata::ClusterImage;
@@ -26,6 +26,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::{ask, owned};
+use crate::shard::limits::Room;
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let version = request.header.api_version;
@@ -41,7 +42,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     };
     let mut groups = join_all(wanted.into_iter().map(|wanted| fetch(&shard, wanted))).await;
     let image = shard.image();
-    let mut room = GROUP_ANSWER_BYTES_MAX;
+    let mut room = Room::of(&shard, &request);
     for group in &mut groups {
         group.keep_visible(&image, &request.access);
         group.fit_into(&mut room);
@@ -273,18 +274,14 @@ impl Fetched {
     }
 
     /// Subtracts the size of this group from `room`. If the group does not fit, it gets an error instead.
-    fn fit_into(&mut self, room: &mut usize) {
+    fn fit_into(&mut self, room: &mut Room<'_>) {
         let of_topic = |topic: &FetchedTopic| {
             let metadata = topic.partitions.iter().map(|offset| offset.metadata.len());
             metadata.sum::<usize>() + topic.name.len()
         };
-        let bytes = self.topics.iter().map(of_topic).sum();
-        match room.checked_sub(bytes) {
-            Some(left) => *room = left,
-            None => {
-                self.error = ErrorCode::PolicyViolation;
-                self.topics = Vec::new();
-            }
+        if !room.take(self.topics.iter().map(of_topic).sum()) {
+            self.error = ErrorCode::PolicyViolation;
+            self.topics = Vec::new();
         }
     }
 

@@ -8,7 +8,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::access::{OPERATIONS_NOT_ASKED, ResourceType};
-use crate::base::limits::GROUP_ANSWER_BYTES_MAX;
 use crate::group::{DescribeShareGroups, DescribedConsumer};
 use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
@@ -21,6 +20,7 @@ use crate::shard::api::consumer_group_describe::{bytes, shows};
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::coordinators::spread::{HIDDEN_TOPICS, describe, once_each};
+use crate::shard::limits::{NO_ROOM, Room};
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<ShareGroupDescribeRequest<'_>>() {
@@ -35,7 +35,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         }
         _ => describe(&shard, &request.access, group_ids, DescribeShareGroups).await,
     };
-    let mut room = GROUP_ANSWER_BYTES_MAX;
+    let mut room = Room::of(&shard, &request);
     let groups = groups.iter().map(|(id, described)| {
         let group = match described {
             Ok(group) => group,
@@ -44,10 +44,9 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         if !shows(&request.access, group, &image) {
             return failed(id, ErrorCode::TopicAuthorizationFailed, Some(HIDDEN_TOPICS));
         }
-        let Some(left) = room.checked_sub(bytes(group)) else {
-            return failed(id, ErrorCode::PolicyViolation, None);
-        };
-        room = left;
+        if !room.take(bytes(group)) {
+            return failed(id, ErrorCode::PolicyViolation, Some(NO_ROOM));
+        }
         DescribedGroup {
             group_id: id,
             group_state: group.state,

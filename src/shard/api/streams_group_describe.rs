@@ -9,7 +9,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::access::{Access, OPERATIONS_NOT_ASKED, Operation, ResourceType};
-use crate::base::limits::GROUP_ANSWER_BYTES_MAX;
 use crate::group::{
     DescribeStreamsGroups, DescribedStreamsGroup, DescribedStreamsMember, InternalTopic, Topology,
 };
@@ -21,6 +20,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::api::streams_group_topology_description_update::stored;
 use crate::shard::coordinators::spread::{HIDDEN_TOPICS, describe, once_each};
+use crate::shard::limits::{NO_ROOM, Room};
 
 const NOT_REQUESTED: i8 = 0;
 const NOT_STORED: i8 = 1;
@@ -43,33 +43,32 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         }
     };
     let with_description = asked.include_topology_description;
-    let mut room = GROUP_ANSWER_BYTES_MAX;
+    let mut room = Room::of(&shard, &request);
     let groups = groups.iter().map(|(id, described)| match described {
         Ok(group) if !shows(&request.access, group) => {
             let error = ErrorCode::TopicAuthorizationFailed;
             failed(id, error, Some(HIDDEN_TOPICS))
         }
-        Ok(group) => match room.checked_sub(bytes(group, with_description)) {
-            Some(left) => {
-                room = left;
-                let description = group.description.as_deref().filter(|_| with_description);
-                let description = description.and_then(stored).map(encode_description);
-                wire::DescribedGroup {
-                    authorized_operations: match asked.include_authorized_operations {
-                        true => request.access.operations(ResourceType::Group, id),
-                        false => OPERATIONS_NOT_ASKED,
-                    },
-                    topology_description_status: match description {
-                        Some(_) => AVAILABLE,
-                        None if with_description => NOT_STORED,
-                        None => NOT_REQUESTED,
-                    },
-                    topology_description: description,
-                    ..encode(id, group)
-                }
+        Ok(group) if !room.take(bytes(group, with_description)) => {
+            failed(id, ErrorCode::PolicyViolation, Some(NO_ROOM))
+        }
+        Ok(group) => {
+            let description = group.description.as_deref().filter(|_| with_description);
+            let description = description.and_then(stored).map(encode_description);
+            wire::DescribedGroup {
+                authorized_operations: match asked.include_authorized_operations {
+                    true => request.access.operations(ResourceType::Group, id),
+                    false => OPERATIONS_NOT_ASKED,
+                },
+                topology_description_status: match description {
+                    Some(_) => AVAILABLE,
+                    None if with_description => NOT_STORED,
+                    None => NOT_REQUESTED,
+                },
+                topology_description: description,
+                ..encode(id, group)
             }
-            None => failed(id, ErrorCode::PolicyViolation, None),
-        },
+        }
         Err((error, message)) => failed(id, *error, message.as_deref()),
     });
     let response = wire::StreamsGroupDescribeResponse {

@@ -1,11 +1,13 @@
 //! The settings of the limits that clients can use up. Kafka has none of them, because its heap is the limit.
 
-use crate::base::limits::PARTITION_PRODUCERS_MAX;
+use crate::base::limits::{PARTITION_PRODUCERS_MAX, RESPONSE_BYTES_MAX};
 use crate::metadata::config::broker::BrokerConfig;
 use crate::metadata::config::def::*;
 use crate::quota::limit::Limit;
 
 pub(super) const LIMITS: &[ConfigDef] = defs! {
+    int "ringlog.client.metrics.subscriptions.max" = "1000", at_least(0), dynamic,
+        in_effect("The most subscriptions to the metrics of clients on a node of its own.");
     int "ringlog.delegation.tokens.max" = "100000", at_least(0), dynamic,
         in_effect("The most delegation tokens on a node of its own.");
     long "ringlog.fetch.sessions.max.bytes" = "67108864", at_least(0), dynamic,
@@ -16,8 +18,12 @@ pub(super) const LIMITS: &[ConfigDef] = defs! {
         in_effect("The memory of each core for committed offsets.");
     int "ringlog.partition.producers.max" = "1000000", between(1, PARTITION_PRODUCERS_MAX as i64), dynamic,
         in_effect("The most idempotent producers that a partition remembers.");
+    int "ringlog.response.max.bytes" = "536870912", between(0, RESPONSE_BYTES_MAX as i64), dynamic,
+        in_effect("The largest response about groups, offsets or transactions.");
     long "ringlog.share.partitions.max.bytes" = "1073741824", at_least(0), dynamic,
         in_effect("The memory of each core for the share-partitions of its share coordinators.");
+    long "ringlog.state.max.bytes", at_least(0), dynamic,
+        in_effect("The memory of all cores together for the state of clients. By default, half of the host's or the container's.");
     long "ringlog.transactional.ids.max.bytes" = "2147483648", at_least(0), dynamic,
         in_effect("The memory of each core for transactional ids.");
 };
@@ -25,8 +31,12 @@ pub(super) const LIMITS: &[ConfigDef] = defs! {
 impl BrokerConfig {
     /// The value of a limit's setting, or 0 if it has none.
     pub(crate) fn limit(&self, limit: Limit) -> usize {
+        self.limit_or(limit, 0)
+    }
+
+    pub(crate) fn limit_or(&self, limit: Limit, default: usize) -> usize {
         let value = limit.setting().and_then(|name| self.number(name));
-        value.map_or(0, |it| usize::try_from(it).unwrap_or(0))
+        value.map_or(default, |it| usize::try_from(it).unwrap_or(0))
     }
 }
 
@@ -46,6 +56,8 @@ mod tests {
             (Limit::ShareSessions, config.share_sessions_max()),
             (Limit::FetchSessionMemory, FETCH_SESSIONS_BYTES_MAX),
             (Limit::DelegationTokens, DELEGATION_TOKENS_MAX),
+            (Limit::Subscriptions, SUBSCRIPTIONS_MAX),
+            (Limit::Response, RESPONSE_BYTES_DEFAULT),
         ] {
             assert_eq!(config.limit(limit), expected, "{limit:?}");
         }
