@@ -299,8 +299,9 @@ fn a_missing_segment_is_not_skipped_in_silence() {
     ] {
         assert_eq!(connection.fetch("t", 0, offset).0, expected, "{offset}");
     }
-    let log = broker.log();
-    assert!(log.contains("a segment is missing"), "{log}");
+    wait_for("the line in the log", LIMIT, || {
+        broker.log().find("a segment is missing")
+    });
 }
 
 /// Appends records of 256 KiB with these keys.

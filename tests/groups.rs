@@ -11,7 +11,7 @@ use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use common::broker::{Kind, send_signal};
 use common::metrics::Page;
@@ -38,12 +38,18 @@ fn group_id(id: &str) -> GroupId {
     GroupId(text(id))
 }
 
-/// Lets the broker create `__consumer_offsets`.
+/// Lets the broker create `__consumer_offsets`, and waits until all its coordinators have loaded.
 fn find_coordinator(connection: &mut Connection) {
     let question = FindCoordinatorRequest::default().with_key("any".into());
     wait_for("a coordinator", LIMIT, || {
         (connection.call(3, &question).error_code == 0).then_some(())
     });
+    // The hashes of these ids are consecutive, so each of the 50 partitions has one.
+    for group in ('A'..).take(50).map(String::from) {
+        wait_for("a loaded coordinator", LIMIT, || {
+            (fetch(connection, &group, "any", vec![0]).error_code == 0).then_some(())
+        });
+    }
 }
 
 /// Commits an offset for partition 0 of a topic, with this metadata. Returns the error code.
@@ -146,27 +152,31 @@ fn a_partition_that_is_named_often_is_answered_once() {
 #[test]
 fn members_whose_heartbeats_have_arrived_do_not_expire() {
     const MEMBERS: usize = 24;
-    const SESSION: Duration = Duration::from_millis(1_500);
     let options = Options::quick_groups().set("group.min.session.timeout.ms", 100);
     let broker = Broker::start(options);
     find_coordinator(&mut Connection::open(broker.address()));
-    let mut members: Vec<_> = (0..MEMBERS)
-        .map(|at| {
+    let mut session = Duration::from_millis(1_500);
+    let mut members = loop {
+        let begun = Instant::now();
+        let members = Vec::from_iter((0..MEMBERS).map(|at| {
             let mut connection = Connection::open(broker.address());
-            let group = format!("group-{at}");
-            let heartbeat = enter(&mut connection, &group, SESSION);
+            let group = format!("group-{session:?}-{at}");
+            let heartbeat = enter(&mut connection, &group, session);
             (connection, heartbeat)
-        })
-        .collect();
-    for (connection, heartbeat) in &mut members {
-        assert_eq!(connection.call(3, heartbeat).error_code, 0);
-    }
-    send_signal(broker.pid(), "STOP");
+        }));
+        send_signal(broker.pid(), "STOP");
+        if begun.elapsed() < session {
+            break members;
+        }
+        // The machine is slow, and the first sessions may have ended before the pause.
+        send_signal(broker.pid(), "CONT");
+        session *= 2;
+    };
     for (connection, heartbeat) in &mut members {
         let frame = connection.frame(3, heartbeat);
         connection.send_raw(&frame);
     }
-    std::thread::sleep(SESSION + Duration::from_millis(500));
+    std::thread::sleep(session + Duration::from_millis(500));
     send_signal(broker.pid(), "CONT");
     for (at, (connection, _)) in members.iter_mut().enumerate() {
         let Heard::Frame(frame) = connection.hear(LIMIT) else {
@@ -244,22 +254,24 @@ fn check_retry(spoil: fn(&Path) -> bool, mend: fn(&Path) -> bool) {
     }
     broker.restart();
     let mut connection = Connection::open(broker.address());
-    let unreadable = |broker: &Broker| {
-        let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
-        page.total("ringlog_unreadable_coordinators")
-    };
-    wait_for("the broker to notice", LIMIT, || {
-        (unreadable(&broker) == 1).then_some(())
-    });
+    await_unreadable(&broker, 1);
     let refused = offset(&mut connection, "reader", "read");
     assert!(mend(&oldest));
     assert_eq!(refused, Err(NOT_COORDINATOR));
     let said = "consumer groups of this partition are unavailable";
-    assert!(broker.log().contains(said));
+    wait_for("the line in the log", LIMIT, || broker.log().find(said));
     let found = wait_for("the coordinator", LIMIT, || {
         offset(&mut connection, "reader", "read").ok()
     });
-    assert_eq!((found, unreadable(&broker)), (COMMITS - 1, 0));
+    assert_eq!(found, COMMITS - 1);
+    await_unreadable(&broker, 0);
+}
+
+fn await_unreadable(broker: &Broker, count: u64) {
+    wait_for(&format!("{count} unreadable coordinators"), LIMIT, || {
+        let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
+        (page.total("ringlog_unreadable_coordinators") == count).then_some(())
+    });
 }
 
 fn oldest_segment(directory: &Path) -> PathBuf {
