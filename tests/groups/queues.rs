@@ -1,7 +1,7 @@
 //! Dead letters across kills, delayed delivery, and resets. The members of share groups here send no heartbeats.
 
 use std::collections::BTreeMap;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::leave_group_request::MemberIdentity;
@@ -325,11 +325,36 @@ fn a_group_that_has_seen_no_record_keeps_its_start_across_a_kill() {
         let mut member = queue.member("a");
         member.request.min_bytes = 0;
         assert_eq!(member.send(500), []);
+        // The response waits for the write, but only for a second.
+        queue.await_start(2);
         queue.kill_and_restart();
         assert_eq!(queue.start_offset(), 2, "{reset}");
         queue.produce_at(&[(now_ms() - HOUR_MS, None); 3]);
         assert_eq!(queue.member("a").fetch(), [2, 3, 4], "{reset}");
     }
+}
+
+/// Such a fetch may also have partitions whose coordinators are available.
+#[test]
+fn an_unavailable_share_coordinator_does_not_delay_each_fetch() {
+    let mut queue = Queue::start(SMALL_BATCHES);
+    queue.reset(0);
+    queue.broker.terminate("TERM");
+    let segment = format!("__share_group_state-0/{:020}.log", 0);
+    assert!(flip_a_bit(&queue.broker.data_dir().join(segment)));
+    queue.broker.restart();
+    queue.admin = Connection::open(queue.broker.address());
+    await_unreadable(&queue.broker, 1);
+    let mut member = queue.member("a");
+    member.request.max_records = 500;
+    wait_for("fetches that do not wait for the load", LIMIT, || {
+        let begun = Instant::now();
+        for _ in 0..3 {
+            assert_eq!(member.connection.call(1, &member.request).error_code, 0);
+            member.request.share_session_epoch += 1;
+        }
+        (begun.elapsed() < Duration::from_millis(900)).then_some(())
+    });
 }
 
 #[test]

@@ -35,7 +35,8 @@ pub const SHARE_RETRY_MS: u64 = 100;
 /// share-partition then costs one read of its coordinator.
 pub const SHARE_CHECK_INTERVAL_MS: i64 = 10_000;
 
-/// How long a fetch waits for that comparison. If the coordinator is unavailable, the leader goes on with what it has.
+/// How long fetches wait for that comparison, or for a load, from its beginning. If the coordinator is unavailable, the leader
+/// goes on with what it has.
 pub const SHARE_CHECK_WAIT_MS_MAX: i64 = 1_000;
 
 /// The pause after failed writes of dead letters doubles up to this.

@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::rc::Rc;
 
 use crate::base::Offset;
-use crate::base::limits::{SHARE_CHECK_WAIT_MS_MAX, SHARE_READ_BYTES_MAX};
+use crate::base::limits::SHARE_READ_BYTES_MAX;
 use crate::calls::shard::{FetchItem, FetchJob, FetchPart, Reply};
 use crate::calls::share::{AcquireJob, Budget, Seen, SharePart, ShareResult, ShareWatchJob};
 use crate::io::executor::yield_to_io;
@@ -51,11 +51,8 @@ pub fn acquire(shard: &Rc<Shard>, job: AcquireJob) -> Pin<Box<dyn Future<Output 
 /// Waits until these share-partitions are loaded, and compared with their stored states if that is due. So even an empty
 /// response tells a new group that it will get all later records.
 pub(super) async fn await_checks(shard: &Shard, all: impl Iterator<Item = &Rc<Served>>) {
-    let mut deadline = None;
     for served in all.filter(|served| served.is_loading() || served.is_check_due()) {
-        let now = shard.now().mono;
-        let deadline = deadline.get_or_insert(now.plus_ms(SHARE_CHECK_WAIT_MS_MAX));
-        served.checked(deadline.0.saturating_sub(now.0)).await;
+        served.checked(shard.now().mono).await;
     }
 }
 

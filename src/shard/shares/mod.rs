@@ -135,8 +135,8 @@ impl Shard {
         if let Some(served) = self.shares.get(group, partition) {
             // The group may have been empty, and its offsets reset, while an old session has kept the share-partition.
             let is_stale = served.checked_at.get().plus_ms(SHARE_CHECK_INTERVAL_MS) <= now;
-            if served.join(member) || is_stale {
-                served.ask_for_check();
+            if served.join(member) || (is_stale && !served.is_check_due()) {
+                served.ask_for_check(now);
             }
             return Ok(served);
         }

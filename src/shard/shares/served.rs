@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::MonoMs;
+use crate::base::limits::SHARE_CHECK_WAIT_MS_MAX;
 use crate::calls::share::{Member, SessionId};
 use crate::protocol::ErrorCode;
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
@@ -31,6 +32,9 @@ pub struct Served {
     pub checkers: RefCell<Option<Vec<Sender<()>>>>,
     /// The time of the last comparison or write.
     pub checked_at: Cell<MonoMs>,
+    /// The time until which requests wait for that comparison, or for the load. It is the same for all of them, so that an
+    /// unavailable coordinator does not delay each fetch of its members' other partitions.
+    waits_until: Cell<MonoMs>,
     /// Wakes the task that keeps the share-partition.
     pub keeper: TaskBell,
     /// True while a task writes to the dead-letter topic.
@@ -60,6 +64,7 @@ impl Served {
             writers: RefCell::default(),
             checkers: RefCell::default(),
             checked_at: Cell::new(now),
+            waits_until: Cell::new(now.plus_ms(SHARE_CHECK_WAIT_MS_MAX)),
             keeper: TaskBell::default(),
             is_archiving: Cell::new(false),
             outbox: Cell::new(None),
@@ -125,7 +130,8 @@ impl Served {
     }
 
     /// Has the state compared with the stored one. The share-partition is closed if they differ.
-    pub fn ask_for_check(&self) {
+    pub fn ask_for_check(&self, now: MonoMs) {
+        self.waits_until.set(now.plus_ms(SHARE_CHECK_WAIT_MS_MAX));
         self.checkers.borrow_mut().get_or_insert_default();
         self.keeper.ring();
     }
@@ -135,8 +141,12 @@ impl Served {
         self.checkers.borrow().is_some()
     }
 
-    /// Waits for the end of that comparison, or else of the load, at most for this time.
-    pub async fn checked(&self, ms: u64) {
+    /// Waits for the end of that comparison, or else of the load, unless it has taken too long already.
+    pub async fn checked(&self, now: MonoMs) {
+        let ms = self.waits_until.get().0.saturating_sub(now.0);
+        if ms == 0 {
+            return;
+        }
         let (sender, receiver) = oneshot();
         match (
             &mut *self.checkers.borrow_mut(),
