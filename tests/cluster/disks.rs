@@ -21,8 +21,7 @@ fn others_take_over_from_a_broker_whose_disk_fails() {
     std::fs::rename(home.join("data/t-0"), home.join("lost")).expect("the partition's directory");
     let written = 400_000;
     cluster.write(1000..written);
-    let other = if leader == 1 { 2 } else { 1 };
-    assert_ne!(cluster.partition(other).0, leader);
+    cluster.wait_for_successor(leader);
     assert_eq!(cluster.read(), (0..written).collect::<Vec<_>>());
     let log = || std::fs::read_to_string(home.join("log")).expect("a log");
     wait_for("the end of the broker", LIMIT, || {
@@ -56,8 +55,7 @@ fn others_take_over_from_a_broker_whose_disk_is_full() {
     let ballast = mount::fill(&cluster.data_dir(leader));
     let written = 200_000;
     cluster.write(1000..written);
-    let other = if leader == 1 { 2 } else { 1 };
-    assert_ne!(cluster.partition(other).0, leader);
+    cluster.wait_for_successor(leader);
     std::fs::remove_file(ballast).expect("a file of ours");
     cluster.wait_for_isr(3);
     assert_eq!(cluster.read(), (0..written).collect::<Vec<_>>());

@@ -12,7 +12,9 @@ use super::*;
 use crate::common::mount::{self, Mount};
 use crate::common::wire::{Heard, LATEST, batch, decode_answer, decode_records, produce_request};
 
-pub const SETTINGS: &str = "log.cleaner.backoff.ms=100\n\
+/// On a slow machine, the cases take longer than the five minutes after which the controller would move leaders.
+pub const SETTINGS: &str = "auto.leader.rebalance.enable=false\n\
+                        log.cleaner.backoff.ms=100\n\
                         log.initial.task.delay.ms=0\n\
                         log.retention.check.interval.ms=100\n\
                         log.segment.delete.delay.ms=0\n\
@@ -234,9 +236,15 @@ fn wait_for_isr(cluster: &Cluster, topic: &str, size: usize) {
 }
 
 fn append(cluster: &Cluster, topic: &str, index: i32, acks: i16, batch: Bytes) {
+    const NOT_LEADER_OR_FOLLOWER: i16 = 6;
     let request = produce_request(topic, index, acks, batch);
-    let response = cluster.connect(1).call(7, &request);
-    assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
+    // A broker may show a new partition before it has opened it.
+    let error = wait_for("the leader", LIMIT, || {
+        let response = cluster.connect(1).call(7, &request);
+        let error = response.responses[0].partition_responses[0].error_code;
+        (error != NOT_LEADER_OR_FOLLOWER).then_some(error)
+    });
+    assert_eq!(error, 0);
 }
 
 /// Returns the new start of the log.

@@ -233,6 +233,14 @@ impl Cluster {
         assert_eq!(response.error_code, 0);
     }
 
+    /// Waits until the others know that a broker no longer leads the partition. They may learn it later than a client.
+    fn wait_for_successor(&self, leader: i32) {
+        let other = if leader == 1 { 2 } else { 1 };
+        wait_for("another leader", LIMIT, || {
+            (self.partition(other).0 != leader).then_some(())
+        });
+    }
+
     /// Waits until this number of replicas is in sync.
     fn wait_for_isr(&self, size: usize) {
         wait_for("the replicas", LIMIT, || {
@@ -309,11 +317,10 @@ fn other_brokers_take_over_and_nothing_is_lost() {
     let mut written = 1000;
     for how in ["kill", "stop"] {
         let (leader, _) = cluster.partition(1);
-        let other = if leader == 1 { 2 } else { 1 };
         cluster.script(&[how, &leader.to_string()]);
         cluster.write(written..written + 1000);
         written += 1000;
-        assert_ne!(cluster.partition(other).0, leader);
+        cluster.wait_for_successor(leader);
         cluster.script(&["start", &leader.to_string()]);
         wait_for("all replicas", LIMIT, || {
             (cluster.partition(1).1 == 3).then_some(())
@@ -458,6 +465,10 @@ fn a_new_replica_copies_no_faster_than_its_quota() {
         cluster.wait_for_isr(3);
         cluster.reassign(&[1, 2]);
         cluster.wait_for_isr(2);
+        // A broker that learns of both moves at once keeps its records.
+        wait_for("the removal of the replica", LIMIT, || {
+            (!cluster.data_dir(3).join("t-0").exists()).then_some(())
+        });
     }
 }
 

@@ -92,7 +92,7 @@ fn old_aborts_remove_no_committed_records(topic: &Topic<'_>) {
     topic.end_transaction(false);
     topic.stop(2);
     topic.write(98, Some(1));
-    assert_eq!(delete_records(&mut topic.leader(), topic.name, 3), (0, 3));
+    topic.delete_before(3);
     topic.start(2);
     topic.wait_until_well();
     (0..10).for_each(|key| topic.write_transactional(1 + i32::from(key), key));
@@ -111,7 +111,7 @@ fn a_dead_transaction_does_not_stay_open(topic: &Topic<'_>) {
     topic.stop(1);
     topic.start(2);
     (0..10).for_each(|_| topic.write(3, Some(1)));
-    assert_eq!(delete_records(&mut topic.leader(), topic.name, 3), (0, 3));
+    topic.delete_before(3);
     topic.start(1);
     topic.wait_until_well();
     let request = fetch_request(topic.name, 0, 3, 1 << 20);
@@ -164,7 +164,9 @@ fn a_missing_segment_is_copied(topic: &Topic<'_>, base: i64) {
     topic.stop(1);
     std::fs::remove_file(topic.segment(1, base)).expect("a segment");
     topic.start(1);
-    assert_eq!(topic.state().leader_id.0, -1);
+    // Broker 3 may be behind, but a broker that has just started is not.
+    let response = topic.cluster.connect(1).metadata(topic.name);
+    assert_eq!(response.topics[0].partitions[0].leader_id.0, -1);
     topic.start(2);
     topic.wait_for_equal_keys();
     topic.wait_until_well();
@@ -186,7 +188,7 @@ fn a_leader_checks_what_its_follower_cannot_copy(topic: &Topic<'_>) {
         let response = topic.cluster.connect(1).call(11, &request);
         (response.responses[0].partitions[0].error_code == CORRUPT_MESSAGE).then_some(())
     });
-    assert_eq!(delete_records(&mut topic.leader(), topic.name, 2), (0, 2));
+    topic.delete_before(2);
     topic.wait_until_well();
 }
 
@@ -448,6 +450,13 @@ impl Topic<'_> {
         wait_for("a write", LIMIT, || {
             let response = self.leader().call(7, &request);
             (response.responses[0].partition_responses[0].error_code == 0).then_some(())
+        });
+    }
+
+    /// The request times out if a follower that pauses after errors is slow to follow it.
+    fn delete_before(&self, offset: i64) {
+        wait_for("the deletion of records", LIMIT, || {
+            (delete_records(&mut self.leader(), self.name, offset) == (0, offset)).then_some(())
         });
     }
 
