@@ -59,7 +59,7 @@ fn ringlog_answers_as_apache_kafka_does() {
     report::judge(&all, subject, only.is_empty());
 }
 
-/// No member or lock expires, and no assignment waits. A timer fires at different steps of a scenario in the two brokers.
+/// No member, lock or empty group expires, and no assignment waits. A timer fires at different steps of a scenario in the two brokers.
 fn without_timers(mut options: Options) -> Options {
     for protocol in ["consumer", "share", "streams"] {
         options = options
@@ -71,6 +71,7 @@ fn without_timers(mut options: Options) -> Options {
             .set(&format!("group.{protocol}.assignment.interval.ms"), 0);
     }
     options
+        .set("offsets.retention.check.interval.ms", NEVER_MS)
         .set("group.consumer.max.assignment.interval.ms", NEVER_MS)
         .set("group.share.record.lock.duration.ms", NEVER_MS)
         .set("group.share.max.record.lock.duration.ms", NEVER_MS)
@@ -105,7 +106,8 @@ fn compare(
 
 /// Starts both at the same time, because Java is slow.
 fn start_both(subject: Kind, options: Options) -> [Broker; 2] {
-    let for_oracle = options.clone();
+    // Otherwise Kafka's controller fences its own broker after a stall of two seconds.
+    let for_oracle = options.clone().set("broker.session.timeout.ms", NEVER_MS);
     let oracle = std::thread::spawn(|| Broker::start_kind(Kind::Kafka, for_oracle));
     let subject = Broker::start_kind(subject, options);
     [subject, oracle.join().expect("Kafka starts")]

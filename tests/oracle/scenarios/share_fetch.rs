@@ -14,6 +14,7 @@ use ringlog::protocol::messages::{
 use super::fetch::{Fetch as Read, fetch_request};
 use super::find_coordinator::settle_coordinators;
 use super::produce::append;
+use super::settle::settle_metadata;
 use crate::batches::plain;
 use crate::client::{Request, request};
 use crate::pair::{Pair, Side};
@@ -179,6 +180,7 @@ fn prepare(pair: &mut Pair, name: &str, settings: &[(&str, &str)]) {
         validate_only: false,
     };
     pair.ask("from the start", |_| request(1, &earliest));
+    settle_metadata(pair);
     let join = ShareGroupHeartbeatRequest {
         group_id: name,
         member_id: "a",

@@ -15,6 +15,9 @@ use super::settle::{configure_group, settle_metadata};
 use crate::client::request;
 use crate::pair::{NEVER_MS, Pair};
 
+/// The time for which the first assignment of a group waits for more members.
+const DELAY: &str = "streams.initial.rebalance.delay.ms";
+
 type Heartbeat<'a> = StreamsGroupHeartbeatRequest<'a>;
 
 /// Subtopology 0 splits lines into words, and 1 counts them.
@@ -96,6 +99,7 @@ pub fn run(pair: &mut Pair) {
     settle_coordinators(pair);
     pair.create_topic("sg", 2, &[]);
     hurry(pair, "sg-described");
+    configure_group(pair, "sg-missing", DELAY, &NEVER_MS.to_string());
     for version in pair.versions(ApiKey::StreamsGroupHeartbeat) {
         refusals(pair, version);
         members(pair, version);
@@ -162,7 +166,7 @@ fn descriptions(pair: &mut Pair) {
 
 /// The first assignment of the group does not wait for more members.
 fn hurry(pair: &mut Pair, group: &str) {
-    configure_group(pair, group, "streams.initial.rebalance.delay.ms", "0");
+    configure_group(pair, group, DELAY, "0");
 }
 
 fn refusals(pair: &mut Pair, version: i16) {

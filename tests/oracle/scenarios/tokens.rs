@@ -241,7 +241,7 @@ fn allow(pair: &mut Pair, user: &str, operation: i8, resource_type: i8, name: fn
 fn settle(pair: &mut Pair, user: &'static str, what: &str, build: impl Fn(&Side) -> Request) {
     let (before, deadline) = (
         pair.differences.len(),
-        Instant::now() + Duration::from_secs(15),
+        Instant::now() + Duration::from_secs(60),
     );
     loop {
         pair.ask_on(user, what, &build);

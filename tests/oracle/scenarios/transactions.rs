@@ -12,11 +12,12 @@ use ringlog::protocol::messages::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, ConsumerGroupHeartbeatRequest,
     DescribeTransactionsRequest, DescribeTransactionsResponse, EndTxnRequest,
     FindCoordinatorRequest, FindCoordinatorResponse, InitProducerIdResponse,
-    ListTransactionsRequest, TxnOffsetCommitRequest,
+    ListTransactionsRequest, ListTransactionsResponse, TxnOffsetCommitRequest,
 };
 
 use super::find_coordinator::settle_coordinators;
 use super::idempotence::init;
+use super::settle::settle_metadata;
 use crate::client::{Request, request};
 use crate::pair::{Pair, Side};
 
@@ -46,7 +47,7 @@ pub fn run(pair: &mut Pair) {
 /// The longest timeout of a transaction, so that none times out on a slow machine.
 const TIMEOUT_MS: i32 = 900_000;
 
-/// Waits for the coordinator, and remembers the producer id.
+/// Waits for the coordinators, and remembers the producer id.
 pub fn begin(pair: &mut Pair, id: &str) {
     let find = FindCoordinatorRequest {
         key: id,
@@ -60,6 +61,13 @@ pub fn begin(pair: &mut Pair, id: &str) {
             let answer: FindCoordinatorResponse<'_> = answer.decode();
             answer.error_code == 0
         },
+    );
+    // Kafka may still be loading the coordinators of other ids.
+    settle_metadata(pair);
+    pair.until(
+        "all coordinators have loaded",
+        |_| request(0, &ListTransactionsRequest::default()),
+        |answer| answer.decode::<ListTransactionsResponse<'_>>().error_code == 0,
     );
     let first = |answer: &crate::client::Answer| {
         let answer: InitProducerIdResponse = answer.decode();

@@ -9,6 +9,7 @@ use ringlog::protocol::messages::{
     SaslHandshakeRequest,
 };
 
+use super::settle::settle_metadata;
 use crate::client::request;
 use crate::pair::Pair;
 
@@ -55,6 +56,7 @@ pub fn run(pair: &mut Pair) {
         };
         pair.ask(what, |_| request(0, &asked));
     }
+    settle_metadata(pair);
     let asked = DescribeUserScramCredentialsRequest::default();
     pair.ask("users", |_| request(0, &asked));
     let asked = AlterUserScramCredentialsRequest {

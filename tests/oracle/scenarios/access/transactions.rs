@@ -12,13 +12,6 @@ use super::*;
 pub fn run(pair: &mut Pair) {
     begin(pair, "writes");
     begin(pair, "free");
-    // Kafka may still be loading the other coordinators.
-    super::super::settle::settle_metadata(pair);
-    pair.until(
-        "all coordinators have loaded",
-        |_| request(0, &ListTransactionsRequest::default()),
-        |answer| answer.decode::<ListTransactionsResponse<'_>>().error_code == 0,
-    );
     for id in ["reads", "hidden"] {
         each(
             pair,
