@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -71,11 +73,14 @@ type member struct {
 	done     chan struct{}
 	mu       sync.Mutex
 	assigned map[place]bool
+	// The last record of each partition that is handled, but not committed.
+	handled map[place]*kgo.Record
 }
 
 func join(l *ledger, name string) *member {
 	ctx, cancel := context.WithCancel(context.Background())
-	m := &member{name: name, leaving: cancel, done: make(chan struct{}), assigned: map[place]bool{}}
+	m := &member{name: name, leaving: cancel, done: make(chan struct{}), assigned: map[place]bool{},
+		handled: map[place]*kgo.Record{}}
 	note := func(held bool) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, _ *kgo.Client, changed map[string][]int32) { m.note(changed, held) }
 	}
@@ -96,6 +101,7 @@ func (m *member) note(changed map[string][]int32, held bool) {
 				m.assigned[place{topic, partition}] = true
 			} else {
 				delete(m.assigned, place{topic, partition})
+				delete(m.handled, place{topic, partition})
 			}
 		}
 	}
@@ -110,18 +116,24 @@ func (m *member) partitions() int {
 func (m *member) run(ctx context.Context, l *ledger) {
 	defer close(m.done)
 	for ctx.Err() == nil {
-		fetches := m.client.PollFetches(ctx)
-		records := fetches.Records()
+		poll, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+		records := m.client.PollFetches(poll).Records()
+		cancel()
+		m.mu.Lock()
 		for _, record := range records {
 			l.delivered(record)
+			m.handled[place{record.Topic, record.Partition}] = record
 		}
+		records = slices.Collect(maps.Values(m.handled))
+		m.mu.Unlock()
 		m.commit(l, records)
 		m.client.AllowRebalance()
 	}
 	m.client.Close()
 }
 
-// Commits. After a failure (a rebalance, or the broker is down), the records are delivered again.
+// Commits. After a failure (a rebalance, or the broker is down), the next call tries again: a cooperative member keeps its
+// partitions, so it does not get their records again.
 func (m *member) commit(l *ledger, records []*kgo.Record) {
 	if len(records) == 0 {
 		return
@@ -132,6 +144,9 @@ func (m *member) commit(l *ledger, records []*kgo.Record) {
 		fmt.Printf("%s: commit: %v\n", m.name, err)
 		return
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	clear(m.handled)
 	for _, record := range records {
 		l.acknowledged(record.Topic, record.Partition, record.Offset+1)
 	}
@@ -185,18 +200,20 @@ func groupOfThree() int {
 	d := join(l, "D")
 	produce("third", restartBroker)
 	settled("three members after a restart", a, b, d)
+	waitFor("the last commits", func() bool { return len(uncommitted()) == 0 })
 	for _, m := range []*member{a, b, d} {
 		m.leave()
 	}
 	producer.Close()
-	committedIsEnd()
+	left := uncommitted()
+	check(len(left) == 0, "%v", left)
 	exactlyOnce(l)
 	return l.redelivered
 }
 
-// Uses a new client. An older one may still have a connection to the killed broker, and franz-go does not look for the
-// coordinator again when that connection ends.
-func committedIsEnd() {
+// Describes the partitions whose end the group has not committed. Uses a new client. An older one may still have a
+// connection to the killed broker, and franz-go does not look for the coordinator again when that connection ends.
+func uncommitted() (left []string) {
 	client := open()
 	defer client.Close()
 	committed, err := kadm.NewClient(client).FetchOffsets(context.Background(), "matrix")
@@ -204,9 +221,12 @@ func committedIsEnd() {
 	for _, topic := range groupTopics {
 		for partition, end := range endOffsets(topic) {
 			found, exists := committed.Lookup(topic, partition)
-			check(end == 0 || exists && found.At == end, "%s-%d: committed %d, end %d", topic, partition, found.At, end)
+			if end > 0 && (!exists || found.At != end) {
+				left = append(left, fmt.Sprintf("%s-%d: committed %d, end %d", topic, partition, found.At, end))
+			}
 		}
 	}
+	return left
 }
 
 func exactlyOnce(l *ledger) {

@@ -294,6 +294,7 @@ public class Matrix {
             Member d = new Member(ledger);
             produce(producer, "third", Matrix::restartBroker);
             settled("three members after a restart", ledger, 3 * RUN, a, b, d);
+            awaitCommits(3 * RUN);
             List.of(a, b, d).forEach(Member::leave);
         }
         verify(ledger);
@@ -320,6 +321,15 @@ public class Matrix {
             return ledger.count() == produced
                     && IntStream.of(held).allMatch(n -> n > 0) && IntStream.of(held).sum() == 13;
         });
+    }
+
+    static void awaitCommits(int produced) {
+        try (KafkaConsumer<byte[], byte[]> reader = consumer(Map.of("group.id", "matrix"))) {
+            Set<TopicPartition> all = new HashSet<>();
+            GROUP_TOPICS.forEach(topic -> all.addAll(ends(reader, topic).keySet()));
+            waitFor("the last commits", () -> produced
+                    == reader.committed(all).values().stream().mapToLong(found -> found == null ? 0 : found.offset()).sum());
+        }
     }
 
     /** Checks that every record is in the log once and in order, and that the group has committed all of them. */

@@ -134,10 +134,16 @@ async function groupOfThree() {
   const d = await new Member(ledger).join()
   await produce('third', restartBroker)
   await settled('three members after a restart', a, b, d)
+  await waitFor('the last commits', async () => (await committedRecords()) === produced)
   for (const member of [a, b, d]) await member.leave()
   await producer.disconnect()
   await verify(ledger)
   return ledger.redelivered
+}
+
+async function committedRecords() {
+  const topics = await admin.fetchOffsets({ groupId: 'matrix', topics: TOPICS })
+  return topics.flatMap(({ partitions }) => partitions).reduce((sum, { offset }) => sum + Math.max(Number(offset), 0), 0)
 }
 
 // Checks that every record is in the log once and in order, and that the group has committed all of them.

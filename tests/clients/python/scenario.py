@@ -235,6 +235,8 @@ def group_of_three(client):
     d = Member(client, ledger, "D")
     produced += produce("third", 600, restart_broker)
     settled([a, b, d], "three members after a restart")
+    wait_for("the last commits", lambda: produced == sum(
+        max(offset or 0, 0) for topic in ("group-one", "group-twelve") for offset in client.committed("matrix", topic).values()))
     for left in [member.leave() for member in (a, b, d)]:
         left()
     ends = {}

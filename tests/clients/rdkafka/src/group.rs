@@ -170,8 +170,13 @@ pub fn group_of_three() -> usize {
         3 * RUN,
         &[&a, &b, &d],
     );
+    wait_for("the last commits", || {
+        commits().iter().all(|(_, committed, end)| committed == end)
+    });
     [a, b, d].into_iter().for_each(Member::leave);
-    committed_is_end();
+    for (place, committed, end) in commits() {
+        assert_eq!(committed, end, "{place:?}");
+    }
     exactly_once(&ledger.lock().expect("no panic"));
     ledger.lock().expect("no panic").redelivered
 }
@@ -217,11 +222,13 @@ fn restart_broker() {
     assert_eq!(line.trim(), "restarted");
 }
 
-fn committed_is_end() {
+/// The partitions with records, each with the group's offset and its end.
+fn commits() -> Vec<(Place, Offset, Offset)> {
     let consumer: BaseConsumer = config()
         .set("group.id", "matrix")
         .create()
         .expect("a consumer");
+    let mut commits = Vec::new();
     for topic in TOPICS {
         for (partition, end) in end_offsets(topic).into_iter().filter(|(_, end)| *end > 0) {
             let mut wanted = TopicPartitionList::new();
@@ -229,13 +236,15 @@ fn committed_is_end() {
             let found = consumer
                 .committed_offsets(wanted, crate::PATIENCE)
                 .expect("offsets");
-            assert_eq!(
-                found.elements()[0].offset(),
+            let committed = found.elements()[0].offset();
+            commits.push((
+                (topic.to_owned(), partition),
+                committed,
                 Offset::Offset(end),
-                "{topic}-{partition}"
-            );
+            ));
         }
     }
+    commits
 }
 
 fn exactly_once(ledger: &Ledger) {
