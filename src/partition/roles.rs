@@ -8,6 +8,7 @@ use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, Now, Offset};
 use crate::log::LogConfig;
 use crate::protocol::ErrorCode;
+use crate::protocol::records::BatchHeader;
 use crate::replication::{self, FollowerFetch, Leader, Limits, Proposal, Replicas};
 
 /// The role of this replica.
@@ -246,25 +247,60 @@ impl Partition {
         log_start: Offset,
         out: &mut Effects,
     ) {
+        if let Role::Follower { is_accepted, .. } = &mut self.role {
+            *is_accepted = true;
+        }
+        self.hear_of(leader_high_watermark, log_start, out);
+    }
+
+    /// Takes over the log start offset of a leader that has not compared the logs.
+    pub(crate) fn take_over_start(&mut self, log_start: Offset, out: &mut Effects) {
+        // The leader's high watermark is not below its start. A higher one could expose records that have diverged.
+        self.hear_of(log_start, log_start, out);
+    }
+
+    fn hear_of(&mut self, committed: Offset, start: Offset, out: &mut Effects) {
         if let Role::Follower {
             high_watermark,
-            log_start: known_start,
-            is_accepted,
+            log_start,
+            ..
         } = &mut self.role
         {
-            *is_accepted = true;
-            *high_watermark = leader_high_watermark.max(*high_watermark);
-            *known_start = log_start;
+            *high_watermark = committed.max(*high_watermark);
+            *log_start = start;
             self.progress(out);
         }
+    }
+
+    /// True until the leader has accepted this log for the first time, if the log ends with records of an earlier leader.
+    fn awaits_comparison(&self) -> bool {
+        matches!(self.role, Role::Follower { is_accepted, .. } if !is_accepted)
+            && self.last_epoch() < Some(self.leader_epoch)
     }
 
     /// True if the leader accepts this log only because it cannot compare it: the log ends just where the leader's begins,
     /// with records of an earlier leader. See [`shares_nothing`](Self::shares_nothing).
     pub(crate) fn is_accepted_unseen(&self, leader_start: Offset) -> bool {
-        matches!(self.role, Role::Follower { is_accepted, .. } if !is_accepted)
-            && self.shares_nothing(self.log.log_end_offset(), leader_start)
-            && self.last_epoch() < Some(self.leader_epoch)
+        self.awaits_comparison() && self.shares_nothing(self.log.log_end_offset(), leader_start)
+    }
+
+    /// The offset from which the leader of a compacted log may accept records that it never had. `next` is the batch with which
+    /// it continues this log, and `committed` its high watermark.
+    ///
+    /// A leader that has copied compacted records knows each epoch only from its first batch that is left. So it takes the
+    /// epoch before for longer than it was. Only a follower that lacks committed records can end in such a gap. It is not
+    /// elected, so it may give up what is above its own high watermark.
+    pub(crate) fn unconfirmed_from(
+        &self,
+        next: Option<&BatchHeader>,
+        committed: Offset,
+    ) -> Option<Offset> {
+        let end = self.log.log_end_offset();
+        // A gap shows committed records, too. The leader's high watermark may be old after its start.
+        let is_behind = end < committed || next.is_some_and(|it| end < it.base_offset);
+        let is_doubtful =
+            self.awaits_comparison() && next.map(|it| it.leader_epoch) != self.last_epoch();
+        (is_doubtful && is_behind && self.high_watermark < end).then_some(self.high_watermark)
     }
 
     /// Deletes what the leader has deleted, as far as it is committed here. A follower does that before it fetches again,

@@ -88,9 +88,40 @@ fn a_follower_keeps_nothing_that_its_leader_cannot_compare() {
     }
     assert!(partition.is_accepted_unseen(Offset(3)));
     assert!(!partition.is_accepted_unseen(Offset(2)));
+    partition.take_over_start(Offset(0), &mut bench.out);
+    assert!(partition.is_accepted_unseen(Offset(3)));
     // DeleteRecords removes everything after the leader has compared the logs.
     partition.take_over(Offset(0), Offset(0), &mut bench.out);
     assert!(!partition.is_accepted_unseen(Offset(3)));
+}
+
+#[test]
+fn a_gap_in_the_leaders_log_confirms_no_uncommitted_record() {
+    let mut bench = Bench::with_old_transactions();
+    let from = |partition: &Partition, next: Option<(i64, i32)>, committed| {
+        let next = next.map(|(base, epoch)| {
+            let batch = BatchBuilder::new().base_offset(Offset(base));
+            let mut batch = batch.leader_epoch(LeaderEpoch(epoch));
+            batch.push(now().wall, None, None, &[]);
+            *BatchView::first(&batch.build().unwrap()).unwrap().header()
+        });
+        partition.unconfirmed_from(next.as_ref(), Offset(committed))
+    };
+    // The offset and the epoch of the leader's next batch, and its high watermark.
+    for (next, committed, expected) in [
+        (Some((3, 4)), 9, Some(Offset(0))),
+        (Some((7, 4)), 0, Some(Offset(0))),
+        (None, 9, Some(Offset(0))),
+        (Some((7, 3)), 9, None),
+        // This follower may be elected, and the records above its high watermark may be committed.
+        (Some((3, 4)), 3, None),
+        (None, 2, None),
+    ] {
+        let found = from(&bench.partition, next, committed);
+        assert_eq!(found, expected, "{next:?} {committed}");
+    }
+    (bench.partition).take_over(Offset(1), Offset(0), &mut bench.out);
+    assert_eq!(from(&bench.partition, Some((3, 4)), 9), None);
 }
 
 #[test]

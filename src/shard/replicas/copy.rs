@@ -142,6 +142,26 @@ impl Hosted {
         self.cut(partitions, |state, effects| state.diverged(end, effects));
     }
 
+    /// Removes the records of a compacted log that the leader has accepted, but may never have had. True if there are any.
+    pub(super) fn cut_unconfirmed(
+        self: &Rc<Self>,
+        partitions: &Rc<Partitions>,
+        fetched: &FetchedRecords<'_>,
+    ) -> bool {
+        let next = BatchView::first(fetched.records).ok();
+        let next = next.as_ref().map(BatchView::header);
+        let from = (self.state.borrow()).unconfirmed_from(next, fetched.high_watermark);
+        let Some(from) = from.filter(|_| self.may_have_gaps()) else {
+            return false;
+        };
+        tracing::info!(
+            partition = %self.name(), offset = from.get(),
+            "the leader of this compacted log may not know where their histories diverge: copying again from the high watermark"
+        );
+        self.cut(partitions, |state, effects| state.truncate(from, effects));
+        true
+    }
+
     /// Removes all records, because the leader cannot tell if it had them.
     fn begin_anew(self: &Rc<Self>, partitions: &Rc<Partitions>, start: Offset) {
         tracing::info!(

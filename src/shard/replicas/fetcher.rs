@@ -451,6 +451,9 @@ impl Asked {
         };
         let bytes = fetched.records.len() as u64;
         partitions.count_copied(&self.hosted, Copies::FromLeaders, bytes);
+        if self.hosted.cut_unconfirmed(partitions, &fetched) {
+            return Ok(None);
+        }
         let copied = self.hosted.copy_from_leader(partitions, &fetched);
         copied.map(Some).map_err(|error| error.code())
     }
@@ -475,8 +478,7 @@ impl Asked {
         if state.leads() || state.leader_epoch() != self.epoch || state.is_truncating() {
             return;
         }
-        // The leader's high watermark is not below its start. A higher one could expose records that have diverged.
-        state.take_over(start, start, &mut effects);
+        state.take_over_start(start, &mut effects);
         // Retention leaves the last segment. A truncation removes that one, but needs some space, so it comes second.
         let log = state.log();
         let is_obsolete = log.log_end_offset() < start && log.segments().count() == 1;

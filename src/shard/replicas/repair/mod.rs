@@ -81,6 +81,11 @@ impl Repair {
 }
 
 impl Hosted {
+    /// True if the log is compacted, or once was.
+    pub(crate) fn may_have_gaps(&self) -> bool {
+        self.state.borrow().log().config().cleanup_compact || self.compacted.get().is_some()
+    }
+
     /// The part of the log that a repair would copy again. `None` if it needs no repair.
     pub(super) fn redo(&self) -> Option<Redo> {
         let state = self.state.borrow();
@@ -88,8 +93,7 @@ impl Hosted {
             return Some(Redo::Whole);
         }
         let first = self.damages.first()?;
-        let is_compacted = state.log().config().cleanup_compact || self.compacted.get().is_some();
-        match is_compacted && !has(Defect::RepairKeepsPrefix) {
+        match self.may_have_gaps() && !has(Defect::RepairKeepsPrefix) {
             true => Some(Redo::Whole),
             false => Some(Redo::From(first)),
         }
