@@ -3,6 +3,8 @@
 //! After a crash at any time, recovery must find a valid log: the old one, or a shorter one. So the recovery point is
 //! lowered first, and newer files are removed before older ones.
 
+mod kept;
+
 use std::fs;
 use std::io;
 use std::path::Path;
@@ -12,11 +14,8 @@ use std::time::Duration;
 use crate::base::{Offset, TimestampMs};
 use crate::io::blocking;
 use crate::io::files::{Draft, is_shortage, remove_file, replace, sync_parent};
-use crate::io::fs::hard_link;
 use crate::io::segment_file::SegmentFile;
-use crate::log::files::{
-    FileKind, FileName, RECOVERY_POINT, REMOVED_SUFFIX, format_recovery_point,
-};
+use crate::log::files::{FileKind, FileName, RECOVERY_POINT, format_recovery_point};
 use crate::log::index;
 use crate::log::locate::{Extent, LocateError, Scan};
 use crate::log::transactions::{decode_aborted, encode_aborted, marker_bytes};
@@ -96,10 +95,6 @@ impl Partitions {
         let _job = hosted.begin_job();
         hosted.check_directory()?;
         let op = &truncate.op;
-        tracing::info!(
-            partition = %hosted.name(), offset = %op.target,
-            "removing the end of the log"
-        );
         let now = self.now().wall;
         if !hosted.has_directory.get() {
             self.found_at(hosted, op.target).await?;
@@ -108,6 +103,10 @@ impl Partitions {
                 tail_page: Vec::new(),
             });
         }
+        tracing::info!(
+            partition = %hosted.name(), offset = %op.target,
+            "removing the end of the log"
+        );
         self.compacted_below(hosted, op.target).await?;
         let recovery_point = hosted.state.borrow().recovery_point();
         loop {
@@ -145,22 +144,6 @@ impl Partitions {
         }
     }
 
-    /// Deletes the segments that truncations have kept, once the retention time of their topic has passed since.
-    pub async fn expire_removed(self: Rc<Self>) {
-        for hosted in self.all() {
-            let state = || hosted.state.borrow();
-            let deletes = state().log().config().cleanup_delete && hosted.may_have_removed.get();
-            let keep_ms = state().log().config().retention_ms.filter(|_| deletes);
-            let Some((keep_ms, _job)) = keep_ms.zip(hosted.begin_job()) else {
-                continue;
-            };
-            let directory = hosted.directory().to_owned();
-            let before = TimestampMs(self.now().wall.0.saturating_sub(keep_ms));
-            let are_left = blocking::run(move || delete_removed(&directory, before)).await;
-            hosted.may_have_removed.set(are_left.unwrap_or(true));
-        }
-    }
-
     /// Records that come after a truncation were never compacted.
     async fn compacted_below(&self, hosted: &Hosted, target: Offset) -> io::Result<()> {
         if hosted.compacted.get() <= Some(target) {
@@ -183,7 +166,7 @@ fn truncate_files(
         None => Remains::nothing(op.target, now),
     };
     if truncate.is_committed {
-        keep_removed(directory, op, now);
+        kept::keep(directory, op, now);
     }
     let point = format_recovery_point(recovery_point);
     replace(&directory.join(RECOVERY_POINT), point.as_bytes())?;
@@ -223,42 +206,6 @@ fn truncate_files(
         tail_page: tail_page(&file, size_bytes)?,
         remains,
     })
-}
-
-/// Gives the segments with committed records a second name, because no other replica may have them.
-fn keep_removed(directory: &Path, op: &Truncation, now: TimestampMs) {
-    let cut = op.segment.iter().map(|segment| &segment.base_offset);
-    let kept = op.deleted.iter().chain(cut).filter(|base| {
-        let path = segment_path(directory, **base, FileKind::Log);
-        let name = format!("{:020}-{}{REMOVED_SUFFIX}", base.0, now.0);
-        let has_bytes = fs::metadata(&path).is_ok_and(|file| file.len() > 0);
-        has_bytes && hard_link(path.as_path(), directory.join(name).as_path()).is_ok()
-    });
-    if let files @ 1.. = kept.count() {
-        tracing::warn!(
-            directory = %directory.display(), offset = %op.target, files,
-            "removing committed records: their segments stay as *{REMOVED_SUFFIX} for the topic's retention time, so copy them if you need them"
-        );
-    }
-}
-
-/// Deletes the segments that [`keep_removed`] has kept before a time. Returns true if others are left.
-pub fn delete_removed(directory: &Path, before: TimestampMs) -> io::Result<bool> {
-    let mut are_left = false;
-    for entry in fs::read_dir(directory)? {
-        let path = entry?.path();
-        match removed_at(&path) {
-            Some(time) if time < before => remove_file(&path)?,
-            time => are_left |= time.is_some(),
-        }
-    }
-    Ok(are_left)
-}
-
-/// The time in the name of such a segment.
-fn removed_at(path: &Path) -> Option<TimestampMs> {
-    let name = path.file_name()?.to_str()?.strip_suffix(REMOVED_SUFFIX)?;
-    name.split_once('-')?.1.parse().ok().map(TimestampMs)
 }
 
 /// Removes the transactions whose markers are truncated from a segment's `.txnindex` file, because later records get

@@ -25,7 +25,6 @@ use crate::metadata::{INCOMPLETE, LOST, PartitionInfo};
 use crate::shard::Shard;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
-use crate::shard::partitions::truncation::delete_removed;
 use crate::shard::replicas::repair::Turns;
 use crate::shard::timer::{TaskBell, sleep};
 
@@ -260,7 +259,7 @@ impl Shard {
             _ => {
                 tracing::info!(partitions, first, "these replicas may be elected again");
                 for hosted in replicas {
-                    self.partitions.returned(hosted).await;
+                    self.partitions.returned(hosted);
                 }
             }
         }
@@ -268,28 +267,15 @@ impl Shard {
 }
 
 impl Partitions {
-    async fn returned(&self, hosted: &Rc<Hosted>) {
+    fn returned(&self, hosted: &Rc<Hosted>) {
         hosted.repair.end();
         hosted.is_aside.set(false);
         hosted.is_resting.set(false);
         self.log_dirs.withheld().remove(&hosted.id);
-        let was_incomplete = self.log_dirs.incomplete().remove(&hosted.id);
-        let image = self.image();
-        let info = image.partition(hosted.id.topic, hosted.id.partition);
-        let has_copied = was_incomplete && info.is_some_and(|it| it.isr.len() > 1);
-        if let Some(_job) = hosted.begin_job().filter(|_| has_copied) {
-            let directory = hosted.directory().to_owned();
-            let delete_all = move || delete_removed(&directory, TimestampMs(i64::MAX));
-            if let Err(error) = blocking::run(delete_all).await {
-                tracing::debug!(%error, "cannot delete the segments from before the repair");
-            }
+        if self.log_dirs.incomplete().remove(&hosted.id) {
+            self.spawn(hosted.clone().delete_copied(self.now().wall));
         }
     }
-}
-
-fn has_records(hosted: &Hosted) -> bool {
-    let state = hosted.state.borrow();
-    state.unavailable().is_none() && state.offsets().log_end > Offset::ZERO
 }
 
 /// True if a data directory has room for more than a few records. Otherwise its replicas would soon step aside again.

@@ -13,7 +13,7 @@ use crate::control::metrics::ShardMetrics;
 use crate::io::executor;
 use crate::io::executor::tests::run_on_shard;
 use crate::io::send_queue::Piece;
-use crate::log::files::{LEADER_EPOCHS, parse_leader_epochs};
+use crate::log::files::{LEADER_EPOCHS, REMOVED_SUFFIX, parse_leader_epochs};
 use crate::log::locate::ReadAt;
 use crate::log::{ActiveSegment, LogConfig};
 use crate::mesh::{MeshBounds, connect};
@@ -427,9 +427,7 @@ fn removed_segments_stay_for_the_retention_time() {
         let old = directory.join(format!("{:020}-1000{REMOVED_SUFFIX}", 0));
         fs::write(&old, "records").unwrap();
         bench.partitions.clone().expire_removed().await;
-        let names = fs::read_dir(directory).unwrap();
-        let mut times = names.filter_map(|entry| removed_at(&entry.unwrap().path()));
-        assert!(times.next().is_some() && !old.exists());
+        assert!(!kept::kept(&directory).unwrap().is_empty() && !old.exists());
         assert!(bench.hosted.may_have_removed.get());
     });
 }
