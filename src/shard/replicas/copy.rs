@@ -189,13 +189,15 @@ impl Hosted {
             partition = %self.name(), offset = from.get(),
             "the records from this offset on are copied again, because some are damaged or outdated"
         );
-        self.damages.forget_from(Offset::ZERO);
         self.is_refilling.set(true);
         self.cut(partitions, |state, effects| match part {
             Redo::Whole => state.begin_anew(from, effects),
             Redo::From(_) => state.truncate(from, effects),
         });
-        self.note_damages().await;
+        // A truncation forgets the damage when the records are gone. After a crash before that, it must still be known.
+        if !self.state.borrow().is_truncating() && self.damages.forget_from(from) {
+            self.note_damages().await;
+        }
     }
 
     fn cut(
