@@ -10,13 +10,13 @@
 //! Only a leader can end that state, so a damaged replica enters it as late as possible: just before it removes records.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::limits::{ASIDE_CHECK_MS, ROOM_TO_RETURN_BYTES, ROOM_TO_RETURN_SHARE};
-use crate::base::{NodeId, Offset, TimestampMs, TopicId, TopicPartition};
+use crate::base::{NodeId, TopicId, TopicPartition};
 use crate::calls::control::MovedReplicas;
 use crate::control::log_dirs::LogDir;
 use crate::io::blocking;
@@ -32,8 +32,6 @@ use crate::shard::timer::{TaskBell, sleep};
 #[derive(Default)]
 pub struct Asides {
     watched: RefCell<BTreeMap<TopicPartition, Rc<Hosted>>>,
-    /// The incomplete replicas that were outside of the ISR at the start.
-    outsiders: RefCell<BTreeSet<TopicPartition>>,
     bell: TaskBell,
     pub(super) repairs: Turns,
 }
@@ -47,6 +45,8 @@ enum Step {
     Leave,
     /// Report that the replica is incomplete, or is about to be.
     Mark,
+    /// Create the files of an incomplete replica, and begin to copy. After a restart, they show that it has left the ISR.
+    Found,
     /// Take the next step of the [repair](super::repair).
     Repair,
     Return,
@@ -69,10 +69,8 @@ struct Watched {
     is_incomplete: bool,
     /// It began without one of its segments, while another replica could lead.
     is_withheld: bool,
-    /// Its log is online, and does not end at offset 0.
-    has_records: bool,
-    /// It was outside of the ISR when this broker started.
-    was_outside: bool,
+    /// Its log is online, and on the disk.
+    has_files: bool,
     /// It has removed damaged records, and has not reached the high watermark of a leader since.
     is_refilling: bool,
 }
@@ -87,16 +85,15 @@ fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
     let may_repair = watched.is_damaged && watched.is_aside && follows && !is_in_sync;
     if watched.is_incomplete || may_repair {
         match (watched.is_damaged, watched.is_resting) {
-            (false, true) => return Step::Resume,
+            (false, true) if watched.has_files => return Step::Resume,
             (true, false) if follows => return Step::Rest,
             // It has joined before the damage was known. Another report takes it out of the ISR.
             (true, true) if follows && is_in_sync => return Step::Mark,
             _ => {}
         }
-        // The mark leaves a replica in the ISR only as its last member, and then nobody leads. So a member with records has
-        // copied them and joined again, even if its leader has failed since. So has a member that was outside.
-        let has_joined =
-            follows || (watched.has_records || watched.was_outside) && !watched.is_damaged;
+        // The mark leaves a replica in the ISR only as its last member, and then nobody leads. So a member with files has been
+        // outside, and has joined again, even if its leader has failed since.
+        let has_joined = follows || watched.has_files && !watched.is_damaged;
         // A fetch from before the repair may arrive late, and bring the replica into the ISR too early.
         let has_copied = is_in_sync && has_joined && !watched.is_refilling;
         // If no replica has more, nobody is left to copy from.
@@ -105,6 +102,7 @@ fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
             (false, ..) if watched.is_incomplete || watched.is_proved => Step::Mark,
             (_, true, _) => Step::Repair,
             (_, false, true) => Step::Return,
+            (_, false, false) if !is_in_sync && !watched.has_files => Step::Found,
             (_, false, false) => Step::Wait,
         };
     }
@@ -159,8 +157,8 @@ impl Partitions {
                 is_proved: hosted.is_repair_proved(),
                 is_incomplete,
                 is_withheld,
-                has_records: has_records(&hosted),
-                was_outside: self.asides.outsiders.borrow().contains(&hosted.id),
+                has_files: hosted.has_directory.get()
+                    && hosted.state.borrow().unavailable().is_none(),
                 is_refilling: hosted.is_refilling.get(),
             };
             let is_here = self
@@ -175,6 +173,11 @@ impl Partitions {
                     if let Some(info) = info {
                         self.repair(&hosted, info.leader).await;
                     }
+                    continue;
+                }
+                Step::Found => {
+                    hosted.begin_empty(self);
+                    hosted.is_resting.set(false);
                     continue;
                 }
                 Step::Return => hosted.log_dir().id,
@@ -203,13 +206,9 @@ pub async fn run_asides(shard: Rc<Shard>) {
     let mut lacking = shard.partitions.log_dirs.incomplete().clone();
     lacking.extend(shard.partitions.log_dirs.withheld().iter());
     for hosted in lacking.iter().filter_map(|id| shard.partitions.get(*id)) {
-        let image = shard.image();
-        let info = image.partition(hosted.id.topic, hosted.id.partition);
-        if info.is_some_and(|it| !it.isr.contains(&image.settings().node_id)) {
-            asides.outsiders.borrow_mut().insert(hosted.id);
-        }
         hosted.is_aside.set(true);
-        hosted.is_resting.set(hosted.redo().is_some());
+        let is_resting = hosted.redo().is_some() || !hosted.has_directory.get();
+        hosted.is_resting.set(is_resting);
         shard.partitions.note_unfit(&hosted);
     }
     loop {
@@ -339,8 +338,7 @@ mod tests {
                 is_proved: false,
                 is_incomplete: false,
                 is_withheld: false,
-                has_records: true,
-                was_outside: false,
+                has_files: true,
                 is_refilling: false,
             };
             let step = next_step(&info, NodeId(1), watched);
@@ -359,8 +357,7 @@ mod tests {
             is_proved: false,
             is_incomplete: false,
             is_withheld: true,
-            has_records: true,
-            was_outside: true,
+            has_files: true,
             is_refilling: false,
         };
         // The leader, and the reported directories. Without a leader, the first two replicas are eligible.
@@ -398,16 +395,15 @@ mod tests {
             is_proved: false,
             is_incomplete: true,
             is_withheld: false,
-            has_records: false,
-            was_outside: false,
+            has_files: false,
             is_refilling: false,
         };
         let copying = Watched {
-            has_records: true,
+            has_files: true,
             ..empty
         };
-        let joined = Watched {
-            was_outside: true,
+        let started = Watched {
+            is_resting: true,
             ..empty
         };
         let early = Watched {
@@ -457,8 +453,10 @@ mod tests {
             (-1, &[1], [true, false], early, Step::Wait),
             // The leader has failed just after this replica had joined.
             (-1, &[1], [true, false], copying, Step::Return),
-            (-1, &[1], [true, false], joined, Step::Return),
-            (-1, &[2], [true, false], joined, Step::Wait),
+            (2, &[2], [false, false], started, Step::Mark),
+            (2, &[2], [true, false], started, Step::Found),
+            (-1, &[2], [true, false], started, Step::Found),
+            (-1, &[1], [true, false], started, Step::Wait),
             (-1, &[], [true, true], empty, Step::Return),
         ] {
             let standing = Standing {

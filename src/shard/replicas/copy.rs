@@ -173,6 +173,14 @@ impl Hosted {
         });
     }
 
+    /// Creates the files of a log that has none. It does not fetch until they are durable.
+    pub(super) fn begin_empty(self: &Rc<Self>, partitions: &Rc<Partitions>) {
+        let start = Offset(self.log_start());
+        self.cut(partitions, |state, effects| {
+            state.begin_anew(start, effects)
+        });
+    }
+
     /// Continues at an offset that the leader has. The log then begins there, if this one does not reach it.
     pub fn continue_at(self: &Rc<Self>, partitions: &Rc<Partitions>, offset: Offset) {
         tracing::info!(
