@@ -68,6 +68,7 @@ impl Defect {
         Defect::FollowersForgetProducers,
         Defect::WaitersOutliveTheRole,
         Defect::StaleAbortsCount,
+        Defect::OrphansCount,
         Defect::CutKeepsProducers,
         Defect::RepairKeepsPrefix,
         Defect::AbsenceKeepsPrefix,

@@ -238,7 +238,6 @@ pub async fn create_topic(
     let config = |(name, value)| CreatableTopicConfig {
         name,
         value: Some(value),
-        ..CreatableTopicConfig::default()
     };
     let request = CreateTopicsRequest {
         topics: vec![CreatableTopic {

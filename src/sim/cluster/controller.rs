@@ -103,6 +103,7 @@ pub struct Controller {
 
 impl Controller {
     /// The controller of a new cluster. The seed decides whether it has eligible leader replicas.
+    #[expect(clippy::new_without_default, reason = "it draws a random number")]
     pub fn new() -> Controller {
         let mut controller = Controller {
             log: Vec::new(),

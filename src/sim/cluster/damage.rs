@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use super::mix::Ingredient;
 use super::partition::NOBODY;
-use super::replicas::segments;
+use super::replicas::{files, segments};
 use super::run::{BROKERS, Cluster, Damaged};
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, Process};
@@ -71,6 +71,27 @@ impl Cluster {
         }
         table.damages.update(|it| it + 1);
         self.damaged.replace(Some(Damaged { host, table }));
+    }
+
+    /// Leaves the aborted transactions of deleted segments on a host that is down, as a crash between two renames does. That
+    /// moment is too short for the kills to hit it often.
+    pub(super) fn leave_orphans(&self, host: u32) {
+        let may = self.mix.has(Ingredient::Damage) && self.mix.has(Ingredient::Transactions);
+        let process = Process { host, life: 0 };
+        let has_power = !executor::within(process, fs::has_ended);
+        let Some(table) = self.any_table().filter(|_| may && has_power) else {
+            return;
+        };
+        let directory = self.replica(host, table.name);
+        let first = segments(&directory).into_iter().next();
+        for deleted in files(&directory, ".txnindex.deleted") {
+            let orphan = deleted.with_extension("");
+            if Some(orphan.with_extension("log")) < first {
+                tracing::debug!(host, ?orphan, "an index outlives its segment");
+                let leave = || fs::rename(&deleted, &orphan).and_then(|()| fs::sync(&directory));
+                executor::within(process, leave).expect("the simulated disk works");
+            }
+        }
     }
 
     /// Waits for the repair of a host's replica. True if the replica is offline instead: a broker replaces files that it

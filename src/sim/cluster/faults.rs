@@ -132,6 +132,7 @@ impl Cluster {
         sleep(Duration::from_micros(down_us)).await;
         self.stay_away(process).await;
         self.replace_disk(process);
+        self.leave_orphans(process.host);
         if !self.controller.borrow().trusts(process.host as i32) && random::one_in(2) {
             self.damage(process.host, true);
         }

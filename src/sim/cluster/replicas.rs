@@ -12,11 +12,16 @@ type Known = (i64, i32, u32);
 
 /// The `.log` files in the directory of a partition, in order.
 pub(super) fn segments(directory: &Path) -> Vec<PathBuf> {
+    files(directory, ".log")
+}
+
+/// The files in a directory whose names have this end, in order.
+pub(super) fn files(directory: &Path, suffix: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
-    let mut segments: Vec<_> = entries.map(|entry| entry.path()).collect();
-    segments.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
-    segments.sort();
-    segments
+    let mut files: Vec<_> = entries.map(|entry| entry.path()).collect();
+    files.retain(|path| path.to_string_lossy().ends_with(suffix));
+    files.sort();
+    files
 }
 
 /// The batches in the directory of a partition.
