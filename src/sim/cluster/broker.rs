@@ -18,7 +18,7 @@ use crate::base::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::boot::join::Joining;
 use crate::boot::{BootError, Loaded};
 use crate::control::controller::Controller;
-use crate::control::member::Member;
+use crate::control::member::{Member, MemberError};
 use crate::control::run::{Control, ControlError, MetadataLeader, ShardNews, Source};
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, Process};
@@ -64,6 +64,7 @@ pub fn start(process: Process, plan: Plan) -> Rc<Progress> {
         if let Err(error) = ended
             && !fs::has_ended()
             && !fs::is_failing()
+            && !has_no_disk(&error)
         {
             panic!("broker {} ends: {error}", process.host);
         }
@@ -71,6 +72,15 @@ pub fn start(process: Process, plan: Plan) -> Rc<Progress> {
         std::future::pending::<()>().await;
     });
     progress
+}
+
+/// True if the broker stops because all of its data directories have failed. They may work again by now.
+fn has_no_disk(error: &BootError) -> bool {
+    matches!(
+        error,
+        BootError::Control(ControlError::Member(MemberError::Disks))
+            | BootError::Member(MemberError::Disks)
+    )
 }
 
 fn settings(process: Process, plan: &Plan) -> BrokerConfig {

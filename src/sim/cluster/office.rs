@@ -23,7 +23,7 @@ use crate::calls::control::{ControlCall, ControlReply, IsrAltered, IsrChange};
 use crate::control::member::link::Cluster;
 use crate::control::member::presence::Wish;
 use crate::control::member::requests::{Job, isr_altered, isr_request};
-use crate::control::member::{News, Registration, Work};
+use crate::control::member::{MemberError, News, Registration, Work};
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, OUTSIDE};
 use crate::io::{clock, random, wire};
@@ -149,7 +149,7 @@ impl Office {
         wishes: &Receiver<Wish>,
         wish: &mut Wish,
     ) -> bool {
-        let mut is_settled = false;
+        let (mut is_settled, mut is_broken) = (false, false);
         loop {
             let steps = match is_settled {
                 true => cluster.heartbeat_interval.as_millis() as u64 / HEARTBEAT_MS_IN_CHANGE,
@@ -161,6 +161,10 @@ impl Office {
                     *wish = new;
                     break;
                 }
+            }
+            let all_failed = registration.log_dirs.iter().all(|it| it.has_failed());
+            if all_failed && !std::mem::replace(&mut is_broken, true) {
+                cluster.tell(News::Failed(MemberError::Disks));
             }
             let request = BrokerHeartbeatRequest {
                 broker_id: cluster.node.get(),
