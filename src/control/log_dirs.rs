@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use super::checkpoints::{Checkpoints, PartitionCheckpoint};
 use super::turns::{Inflows, Turns};
 use crate::base::{ShardId, TopicId, TopicPartition};
+use crate::io::files::is_shortage;
 use crate::log::files::{LOG_START_OFFSETS, future_directory};
 use crate::metadata::{ClusterImage, INCOMPLETE, LOST, is_named};
 
@@ -80,6 +81,20 @@ impl LogDir {
     /// Its checkpoints then stay as they are. New ones would lack the offline replicas, and so the proof that they had records.
     pub fn is_abandoned(&self, image: &ClusterImage) -> bool {
         self.has_failed() && !image.is_alone() && image.names_directories()
+    }
+
+    /// Writes the periodic checkpoints. As in Kafka, an error fails the directory. If it is deleted or unmounted, nothing else
+    /// shows that before a segment is full, because writes to open files still succeed.
+    pub(crate) fn write_checkpoints(&self) -> io::Result<()> {
+        self.checkpoints.write_reported().inspect_err(|error| {
+            if !is_shortage(error) && !self.has_failed() {
+                self.note_failure();
+                tracing::error!(
+                    directory = %self.path.display(), %error,
+                    "cannot write the checkpoints, so the data directory counts as failed: check its disk, and restart the broker"
+                );
+            }
+        })
     }
 
     /// Remembers that a partition could not be closed. The shutdown is then not clean for this directory.
@@ -304,6 +319,20 @@ mod tests {
         let log_dirs = LogDirs::one(root.path(), true);
         let ends = [0, 0, 1, 1, 0].map(|shard| log_dirs.ends_round(ShardId(shard), 2));
         assert_eq!(ends, [false, false, true, false, true]);
+    }
+
+    #[test]
+    fn a_directory_that_has_vanished_fails_at_its_next_checkpoint() {
+        let root = tempfile::tempdir().unwrap();
+        let log_dirs = LogDirs::one(root.path(), true);
+        let log_dir = log_dirs.get(TopicId::ZERO);
+        let outcome = || {
+            log_dirs.report(ShardId(0), &[]);
+            (log_dir.write_checkpoints().is_ok(), log_dir.has_failed())
+        };
+        assert_eq!(outcome(), (true, false));
+        root.close().unwrap();
+        assert_eq!(outcome(), (false, true));
     }
 
     #[test]

@@ -130,7 +130,7 @@ async fn write_checkpoints(shard: &Shard, are_all_due: bool) {
         if !log_dir.checkpoints.is_outdated() || log_dir.is_abandoned(&shard.image()) {
             continue;
         }
-        if let Err(error) = blocking::run(move || log_dir.checkpoints.write_reported()).await {
+        if let Err(error) = blocking::run(move || log_dir.write_checkpoints()).await {
             tracing::debug!(%error, "cannot write the checkpoints: the next attempt writes newer ones");
         }
     }
