@@ -94,7 +94,8 @@ pub(super) fn read_now(fd: RawFd, position: u64, into: &mut [u8]) -> io::Result<
     usize::try_from(read).map_err(|_| io::Error::last_os_error())
 }
 
-/// Reads a range into the page cache. Blocks until it is there.
+/// Reads a range into the page cache. Blocks until it is there. Fails if the file ends before the range, because a
+/// response that has announced these bytes could only be broken off.
 ///
 /// It splices the pages into the null device, which waits for them without copying them.
 pub fn warm(file: &SegmentFile, position: u64, len: u64) -> io::Result<()> {
@@ -108,7 +109,7 @@ pub fn warm(file: &SegmentFile, position: u64, len: u64) -> io::Result<()> {
         // SAFETY: both descriptors are open, and the offset is a live local.
         let moved = unsafe { libc::sendfile(sink.as_raw_fd(), file.read_fd(), &raw mut at, count) };
         match moved {
-            0 => return Ok(()),
+            0 => return Err(io::ErrorKind::UnexpectedEof.into()),
             1.. => {}
             _ => {
                 let error = io::Error::last_os_error();

@@ -13,7 +13,9 @@ fn a_warmed_range_is_resident_and_a_dropped_one_is_not() {
     warm(&file, 100_000, 500_000).unwrap();
     assert!(is_resident(&file, 100_000, 500_000));
     warm(&file, 0, u64::MAX).unwrap_err();
-    warm(&file, 0, 1 << 30).unwrap();
+    let beyond = warm(&file, 0, (1 << 20) + 1).unwrap_err();
+    assert_eq!(beyond.kind(), io::ErrorKind::UnexpectedEof);
+    warm(&file, 0, 1 << 20).unwrap();
     assert!(is_resident(&file, 0, 1 << 20));
     assert!(is_resident(&file, 5, 0));
 }

@@ -465,6 +465,9 @@ async fn from_disk(
 ) -> io::Result<Vec<Piece>> {
     if partitions.config().fetch_zero_copy == FetchZeroCopy::Never {
         let bytes = read_range(file, position, len).await?;
+        if (bytes.len() as u64) < len {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
         partitions
             .metrics
             .fetch_copied_bytes
