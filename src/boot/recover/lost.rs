@@ -3,13 +3,17 @@
 //! A gap between two segments proves nothing: compaction leaves gaps, and Kafka's followers keep them. But an index without its
 //! segment does, unless a deletion was interrupted. Such a segment stays part of the log, without bytes and damaged as a whole. So
 //! readers get an error instead of the records after it, the log start does not move, and a replica copies it again.
+//!
+//! A segment that has vanished with its indexes leaves only hints. They count if a leader can settle the matter: a wrong suspicion
+//! then costs a copy, and nobody is refused records.
 
 use std::collections::BTreeMap;
 use std::io;
 
+use super::Job;
 use super::directory::Directory;
 use super::segment::{Opened, modified};
-use crate::base::Offset;
+use crate::base::{Now, Offset};
 use crate::log::Segment;
 use crate::log::files::FileKind;
 
@@ -45,4 +49,51 @@ pub fn find(directory: &Directory<'_>, has_others: bool) -> io::Result<BTreeMap<
         lost.insert(*base, Segment::empty(*base, modified(&index)?));
     }
     Ok(lost)
+}
+
+/// The oldest segments, if they have vanished: the leader epochs begin with the log, and here they begin before its first segment.
+/// A crash may have kept retention from updating their file.
+pub fn before_first(job: &Job, directory: &Directory<'_>, now: Now) -> Option<Segment> {
+    let bases = directory.segments.iter().chain(directory.lost.keys());
+    let first = *bases.min()?;
+    if !job.can_copy || job.clean_end.is_none() || first <= job.log_start {
+        return None;
+    }
+    let epochs = directory.leader_epochs()?;
+    let start = epochs.entries().first()?.start_offset.max(job.log_start);
+    (start < first).then(|| vanished(job, start, first, now))?
+}
+
+/// The segments between a sealed one and the next, if they have vanished: a log that was never compacted has no gaps.
+pub fn after(
+    job: &Job,
+    directory: &Directory<'_>,
+    (opened, sealed): (&Opened, &Segment),
+    next_base: Offset,
+    now: Now,
+) -> Option<Segment> {
+    let may_have_gaps = job.config.cleanup_compact || job.compacted.is_some();
+    if may_have_gaps || sealed.max_timestamp_offset.next() == next_base {
+        return None;
+    }
+    let end = opened.indexed_end(directory, sealed.base_offset)?;
+    (end < next_base).then(|| vanished(job, end, next_base, now))?
+}
+
+/// The lost segment for these offsets, if they can be copied. Their age is unknown, so retention counts from now.
+fn vanished(job: &Job, from: Offset, to: Offset, now: Now) -> Option<Segment> {
+    let directory = job.directory.display();
+    if !job.can_copy {
+        tracing::warn!(
+            %directory, from_offset = %from, to_offset = %to,
+            "no segment has these offsets, and no other broker leads: readers skip them. If files were lost, restore them with \
+             the broker stopped"
+        );
+        return None;
+    }
+    tracing::error!(
+        %directory, from_offset = %from, to_offset = %to,
+        "no segment has these offsets: this replica does not lead before it has copied them from its leader"
+    );
+    Some(Segment::empty(from, now.wall))
 }

@@ -94,6 +94,8 @@ struct Job {
     moves_to: Option<TopicId>,
     /// The partition has replicas on other brokers.
     has_others: bool,
+    /// One of them leads now, and this replica can step aside to copy records from it.
+    can_copy: bool,
 }
 
 /// A partition after its recovery.
@@ -305,6 +307,8 @@ impl Recovery<'_> {
             compacted: log_dir.checkpoints.compacted(&topic.name, index),
             moves_to: None,
             has_others: info.replicas.len() > 1,
+            can_copy: info.is_led_by_another(self.image.settings().node_id)
+                && self.image.names_directories(),
         })
     }
 

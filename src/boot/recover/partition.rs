@@ -131,6 +131,9 @@ pub fn recover(job: &Job, now: Now) -> Result<Found, Refusal> {
         return Ok(Found::OtherTopic);
     }
     directory.lost = lost::find(&directory, job.has_others).map_err(in_directory)?;
+    if let Some(oldest) = lost::before_first(job, &directory, now) {
+        directory.lost.insert(oldest.base_offset, oldest);
+    }
     let bases = directory.segments.iter().chain(directory.lost.keys());
     let mut bases: Vec<Offset> = bases.copied().collect();
     bases.sort_unstable();
@@ -151,7 +154,7 @@ pub fn recover(job: &Job, now: Now) -> Result<Found, Refusal> {
     if topic.is_none() {
         take_over(job, &directory, *newest).map_err(in_directory)?;
     }
-    work.older_segments(older, *newest)?;
+    work.older_segments(older, *newest, now)?;
     let end = work.newest_segment(*newest)?;
     directory.remove_unused();
     work.finish(end, now)
@@ -253,12 +256,16 @@ impl<'a> Work<'a> {
 
     /// Loads all segments except for the newest. Each one was synced before the next one was created, so it must be
     /// complete.
-    fn older_segments(&mut self, bases: &[Offset], newest: Offset) -> Result<(), Refusal> {
+    fn older_segments(
+        &mut self,
+        bases: &[Offset],
+        newest: Offset,
+        now: Now,
+    ) -> Result<(), Refusal> {
         let next_bases = bases.iter().skip(1).chain([&newest]);
         for (base, next_base) in bases.iter().zip(next_bases) {
             if let Some(lost) = self.directory.lost.get(base) {
-                self.closed.push(*lost);
-                self.damages.push(Damage::of_whole(lost, *next_base));
+                self.lose(*lost, *next_base);
                 continue;
             }
             let opened = self.open(*base)?;
@@ -267,6 +274,10 @@ impl<'a> Work<'a> {
                     self.walk(&opened, &segment)?;
                 }
                 self.closed.push(segment);
+                let sealed = (&opened, &segment);
+                if let Some(lost) = lost::after(self.job, self.directory, sealed, *next_base, now) {
+                    self.lose(lost, *next_base);
+                }
                 continue;
             }
             let sound = self.scan(opened, *base)?;
@@ -276,6 +287,11 @@ impl<'a> Work<'a> {
             self.close(&sound)?;
         }
         Ok(())
+    }
+
+    fn lose(&mut self, lost: Segment, next_base: Offset) {
+        self.closed.push(lost);
+        self.damages.push(Damage::of_whole(&lost, next_base));
     }
 
     /// Returns a segment that was synced and whose indexes fit. Kafka may begin a segment before the previous one is

@@ -15,7 +15,7 @@ use crate::log::files::FileKind;
 use crate::log::index::{self, OffsetIndexFile, TimeIndexFile, index_files};
 use crate::log::locate::{Extent, ReadAt, Scan};
 use crate::log::recovery::{Recovered, recover};
-use crate::log::{ActiveSegment, LogConfig, Segment};
+use crate::log::{ActiveSegment, LogConfig, OffsetEntry, Segment};
 use crate::protocol::records::{BatchHeader, BatchView, HEADER_BYTES, NO_TIMESTAMP};
 
 /// An open segment file with its length and modification time.
@@ -143,8 +143,21 @@ impl Opened {
         active.index = index::load(&offsets, &times, base, size_bytes, end).ok()?;
         active.segment.first_timestamp = Some(self.first_timestamp()?);
         let indexed = active.index.offset_entries().last();
-        let last = self.ending_behind(indexed.map_or(0, |entry| u64::from(entry.position)));
-        (last? == (end, self.len)).then_some(active)
+        (self.end_behind_entry(indexed.copied())? == end).then_some(active)
+    }
+
+    /// The offset after the last batch, by the headers from the last entry of the offset index on. `None` if the file does not end
+    /// with that batch.
+    pub fn indexed_end(&self, directory: &Directory<'_>, base: Offset) -> Option<Offset> {
+        let (file, len) = open_index(directory.file(base, FileKind::Index))?;
+        let offsets = OffsetIndexFile::new(&file, len, base).ok()?;
+        let last = offsets.entries().checked_sub(1);
+        self.end_behind_entry(last.map(|at| offsets.entry(at)).transpose().ok()?)
+    }
+
+    fn end_behind_entry(&self, entry: Option<OffsetEntry>) -> Option<Offset> {
+        let (end, position) = self.ending_behind(entry.map_or(0, |it| it.position.into()))?;
+        (position == self.len).then_some(end)
     }
 
     /// The offset after the last batch, by the headers of all. `None` if it has no batch, or a damaged one.

@@ -88,6 +88,7 @@ impl Bench {
             compacted: None,
             moves_to: None,
             has_others: false,
+            can_copy: false,
         }
     }
 

@@ -49,6 +49,39 @@ fn a_missing_segment_is_damage_at_every_start() {
 }
 
 #[test]
+fn a_segment_without_any_file_is_damage_if_it_can_be_copied() {
+    type Change = fn(&mut Job);
+    let cases: [(i64, Change, _); 9] = [
+        (100, |_| {}, (0, vec![(100, 200)])),
+        (200, |job| job.clean_end = None, (0, vec![(200, 300)])),
+        (100, |job| job.can_copy = false, (0, vec![])),
+        (100, |job| job.config.cleanup_compact = true, (0, vec![])),
+        (100, |job| job.compacted = Some(Offset(300)), (0, vec![])),
+        (0, |_| {}, (0, vec![(0, 100)])),
+        (0, |job| job.log_start = Offset(150), (150, vec![])),
+        (0, |job| job.can_copy = false, (100, vec![])),
+        (0, |job| job.clean_end = None, (100, vec![])),
+    ];
+    for (case, (base, change, expected)) in cases.into_iter().enumerate() {
+        let bench = without(base);
+        for kind in [FileKind::Index, FileKind::TimeIndex, FileKind::Snapshot] {
+            bench.write(base, kind, &[]);
+            fs::remove_file(bench.path(base, kind)).unwrap();
+        }
+        fs::write(bench.root.path().join(LEADER_EPOCHS), "0\n1\n0 0\n").unwrap();
+        let mut job = Job {
+            has_others: true,
+            can_copy: true,
+            ..bench.job(Some(400))
+        };
+        change(&mut job);
+        for _ in 0..2 {
+            assert_eq!(found(&job), expected, "case {case}");
+        }
+    }
+}
+
+#[test]
 fn the_old_files_of_a_compaction_do_not_hide_a_loss() {
     let bench = without(100);
     for extension in ["log.deleted", "index.deleted", "timeindex.deleted"] {
