@@ -43,8 +43,12 @@ fn by_size_the_oldest_segments_go() {
     );
     let (error, records) = connection.fetch("small", 0, start);
     assert_eq!((error, records[0].offset), (0, start));
+    // A segment whose file is still there at the kill is part of the log again.
+    let first = broker.data_dir().join(format!("small-0/{start:020}.log"));
     wait_for("their files to go", LIMIT, || {
-        (log_bytes(&broker, "small-0") <= 4 << 20).then_some(())
+        let oldest = files(&broker, "small-0", "log").into_iter().min();
+        let are_gone = oldest.as_ref() == Some(&first);
+        (are_gone && log_bytes(&broker, "small-0") <= 4 << 20).then_some(())
     });
     for _ in 0..2 {
         broker.kill();
