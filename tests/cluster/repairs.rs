@@ -48,7 +48,7 @@ fn replicas_return_with_the_records_of_their_leader() {
     // Transactions need no coordinator then.
     let unverified = "transaction.partition.verification.enable=false\n";
     let cluster = Cluster::with_settings(&format!("{SETTINGS}{unverified}"));
-    let cases: [(&str, Case); 14] = [
+    let cases: [(&str, Case); 15] = [
         ("aborts", old_aborts_remove_no_committed_records),
         ("diverged", a_dead_transaction_does_not_stay_open),
         ("away", a_long_absence_brings_no_deleted_key_back),
@@ -61,6 +61,7 @@ fn replicas_return_with_the_records_of_their_leader() {
         }),
         ("active", a_leader_checks_what_its_follower_cannot_copy),
         ("both", two_damaged_replicas_repair_each_other),
+        ("gaps", two_compacted_replicas_repair_each_other),
         ("restored", a_replica_leads_once_its_segment_is_restored),
         ("unclean", a_repair_ends_at_the_end_of_the_leaders_log),
         (
@@ -196,10 +197,25 @@ fn a_leader_checks_what_its_follower_cannot_copy(topic: &Topic<'_>) {
 fn two_damaged_replicas_repair_each_other(topic: &Topic<'_>) {
     topic.create(&[]);
     (0..7).for_each(|key| topic.write(key, Some(LARGE)));
+    damage_both_and_wait_for_the_repair(topic, 4);
+}
+
+/// Neither could copy the whole log of the other. The follower's damage begins with a gap.
+fn two_compacted_replicas_repair_each_other(topic: &Topic<'_>) {
+    topic.create(&COMPACTED);
+    topic.write(0, Some(1));
+    (0..7).for_each(|key| topic.write(key, Some(LARGE)));
+    for broker in [1, 2] {
+        topic.wait_until_compacted(broker, 7);
+    }
+    damage_both_and_wait_for_the_repair(topic, 5);
+}
+
+fn damage_both_and_wait_for_the_repair(topic: &Topic<'_>, leaders_segment: i64) {
     topic.stop(2);
     topic.stop(1);
     // The format of the first batch, so that reads fail.
-    for (broker, base) in [(2, 0), (1, 4)] {
+    for (broker, base) in [(2, 0), (1, leaders_segment)] {
         topic.damage(broker, base, 16);
     }
     topic.start(1);
@@ -475,12 +491,16 @@ impl Topic<'_> {
 
     /// Closes segments until a broker has compacted the records below an offset.
     fn fill_until_compacted(&self, broker: i32, end: i64) {
+        (0..3).for_each(|_| self.write(0, Some(LARGE)));
+        self.wait_until_compacted(broker, end);
+    }
+
+    fn wait_until_compacted(&self, broker: i32, end: i64) {
         let file = self
             .cluster
             .data_dir(broker)
             .join("cleaner-offset-checkpoint");
         let entry = format!("{} 0 ", self.name);
-        (0..3).for_each(|_| self.write(0, Some(LARGE)));
         wait_for("a compaction", LIMIT, || {
             let text = std::fs::read_to_string(&file).ok()?;
             let compacted = text.lines().find_map(|line| line.strip_prefix(&entry))?;

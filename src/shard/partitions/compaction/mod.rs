@@ -194,6 +194,7 @@ impl Partitions {
             && hosted.topic.borrow().config.cleanup_compact
             && !hosted.is_closed()
             && hosted.moving.borrow().is_none()
+            && !hosted.repair.is_reading()
             && !hosted.state.borrow().is_truncating()
     }
 

@@ -3,7 +3,7 @@
 //! **A replica gives up no intact record before it has read an intact copy of it.** The leader may be damaged in another place.
 //! - Damaged batches are replaced in their file if the leader's fit exactly. Then two replicas repair each other.
 //! - Otherwise the log is cut at the damage and copied from there, after a first reading of the leader's records.
-//! - A compacted log is copied whole. The leader may have removed the tombstone for a record before the damage. The same holds
+//! - A compacted log is then copied whole. The leader may have removed the tombstone for a record before the damage. The same holds
 //!   for an outdated log, whose replica was away for longer than `delete.retention.ms`.
 
 mod source;
@@ -71,10 +71,15 @@ impl Redo {
 }
 
 impl Repair {
+    /// True while it reads from the leader. It may then write into a segment, so no compaction must replace that.
+    pub(crate) fn is_reading(&self) -> bool {
+        matches!(self.stage.get(), Stage::Reading)
+    }
+
     /// Forgets the attempts so far, because the replica is well again.
     pub(super) fn end(&self) {
         self.outdated_in.set(None);
-        if !matches!(self.stage.get(), Stage::Reading) {
+        if !self.is_reading() {
             self.stage.set(Stage::Idle);
         }
     }
@@ -86,10 +91,13 @@ impl Hosted {
         self.state.borrow().log().config().cleanup_compact || self.compacted.get().is_some()
     }
 
+    fn is_outdated(&self) -> bool {
+        self.repair.outdated_in.get() == Some(self.state.borrow().leader_epoch())
+    }
+
     /// The part of the log that a repair would copy again. `None` if it needs no repair.
     pub(super) fn redo(&self) -> Option<Redo> {
-        let state = self.state.borrow();
-        if self.repair.outdated_in.get() == Some(state.leader_epoch()) {
+        if self.is_outdated() {
             return Some(Redo::Whole);
         }
         let first = self.damages.first()?;

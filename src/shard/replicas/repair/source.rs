@@ -13,12 +13,14 @@ use crate::io::blocking;
 use crate::io::executor::yield_to_io;
 use crate::io::files::remove_file;
 use crate::io::fs::WriteFile;
+use crate::io::segment_file::SegmentFile;
 use crate::kraft::follower_fetch_version;
 use crate::log::files::FileKind;
+use crate::log::locate::ReadAt;
 use crate::log::scrub::Damage;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::{FetchRequest, FetchResponse, FetchTopic};
-use crate::protocol::records::{BatchView, Batches};
+use crate::protocol::records::{BatchView, Batches, HEADER_BYTES};
 use crate::quota::Copies;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
@@ -41,9 +43,10 @@ impl Source<'_> {
     /// for it, and returns that part.
     pub async fn patch_or_prove(&mut self) -> io::Result<Option<Redo>> {
         let hosted = self.hosted;
-        if hosted.redo() != Some(Redo::Whole) {
+        if !hosted.is_outdated() {
+            let changes = hosted.changes();
             for damage in hosted.damages.get() {
-                self.patch(damage).await?;
+                self.patch(damage, changes).await?;
             }
         }
         let Some(redo) = hosted.redo() else {
@@ -54,19 +57,24 @@ impl Source<'_> {
         Ok(Some(redo))
     }
 
-    /// Writes the leader's batches over a damaged part, if they are the ones that were there.
-    async fn patch(&mut self, damage: Damage) -> io::Result<()> {
+    /// Writes the leader's batches over a damaged part, if they are the ones that were there. The damage is from the time of
+    /// these [changes](Hosted::changes).
+    async fn patch(&mut self, damage: Damage, changes: u32) -> io::Result<()> {
         let (hosted, Damage { from, to, .. }) = (self.hosted, damage);
         if !hosted.can_patch(&damage) || from.offset.get() < hosted.log_start() {
             return Ok(());
         }
-        let (changes, len) = (hosted.changes(), (to.position - from.position) as usize);
+        let len = (to.position - from.position) as usize;
         let (mut bytes, mut end, mut fits) = (Vec::new(), from.offset, true);
         let take = |batch: &BatchView<'_>| {
-            // Batches with the same offset and epoch are equal on all replicas.
-            let header = batch.header();
-            let epoch = hosted.state.borrow().log().epochs().epoch_for(end);
-            fits &= (header.base_offset, Some(header.leader_epoch)) == (end, epoch)
+            let (header, base) = (batch.header(), batch.header().base_offset);
+            if base >= to.offset {
+                return; // The part ends with a gap.
+            }
+            // Batches with the same offset and epoch are equal on all replicas, until they are compacted.
+            let epoch = hosted.state.borrow().log().epochs().epoch_for(base);
+            fits &= base >= end
+                && Some(header.leader_epoch) == epoch
                 && bytes.len() + batch.bytes().len() <= len;
             if fits {
                 bytes.extend_from_slice(batch.bytes());
@@ -74,13 +82,21 @@ impl Source<'_> {
             }
         };
         self.read(from.offset..to.offset, take).await?;
-        let fits = (bytes.len(), end) == (len, to.offset) && hosted.changes() == changes;
-        // A move that begins later waits for the job.
-        let Some(job) = hosted.begin_job().filter(|_| fits && !hosted.is_moving()) else {
+        let fits = bytes.len() == len && end <= to.offset && hosted.changes() == changes;
+        // A move that begins later waits for the job, and a compaction for the end of the reading.
+        let is_alone = !hosted.is_moving() && !self.partitions.is_compacting(hosted);
+        let Some(job) = hosted.begin_job().filter(|_| fits && is_alone) else {
             return Ok(());
         };
         let path = segment_path(&hosted.directory(), damage.segment, FileKind::Log);
-        let written = blocking::run(move || overwrite(&path, &bytes, from.position)).await;
+        let is_compacted = hosted.may_have_gaps();
+        let write = move || {
+            if is_compacted {
+                check_remains(&path, &bytes, from.position)?;
+            }
+            overwrite(&path, &bytes, from.position)
+        };
+        let written = blocking::run(write).await;
         drop(job);
         if let Err(error) = written {
             // The disk may refuse these sectors. A copy gets others.
@@ -185,6 +201,27 @@ impl Source<'_> {
     }
 }
 
+/// Fails unless a damaged part of a segment shows that it had these batches. Replicas compact at different times, so the
+/// leader's may have the same size and other records.
+fn check_remains(path: &Path, batches: &[u8], position: u32) -> io::Result<()> {
+    let mut remains = vec![0; batches.len()];
+    let read = SegmentFile::open(path)?.read_at(&mut remains, position.into())?;
+    remains.truncate(read);
+    match are_remains_of(batches, &remains) {
+        true => Ok(()),
+        false => Err(io::Error::other("the leader may have other records there")),
+    }
+}
+
+/// True if each batch has its header, and so its checksum, or its records at its place in these bytes.
+fn are_remains_of(batches: &[u8], mut remains: &[u8]) -> bool {
+    Batches::new(batches).flatten().all(|batch| {
+        let own = remains.split_off(..batch.bytes().len());
+        let (header, records) = batch.bytes().split_at(HEADER_BYTES);
+        own.is_some_and(|own| own.starts_with(header) || own.ends_with(records))
+    })
+}
+
 /// Replaces bytes of a segment, durably.
 fn overwrite(path: &Path, bytes: &[u8], position: u32) -> io::Result<()> {
     let file = WriteFile::open(path)?;
@@ -195,4 +232,33 @@ fn overwrite(path: &Path, bytes: &[u8], position: u32) -> io::Result<()> {
     }
     file.write_all_at(bytes, position.into())?;
     file.sync_all()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::TimestampMs;
+    use crate::protocol::records::BatchBuilder;
+
+    #[test]
+    fn a_batch_is_known_by_its_header_or_by_its_records() {
+        let batch = |key: &[u8]| {
+            let mut batch = BatchBuilder::new();
+            batch.push(TimestampMs(0), Some(key), Some(b"value"), &[]);
+            batch.build().unwrap()
+        };
+        let leaders = [batch(b"a"), batch(b"b")].concat();
+        let (second, last) = (leaders.len() / 2, leaders.len() - 1);
+        for (damaged, expected) in [
+            (&[16][..], true),
+            (&[16, last], true),
+            (&[second, last], false),
+        ] {
+            let mut remains = leaders.clone();
+            damaged.iter().for_each(|at| remains[*at] ^= 1);
+            assert_eq!(are_remains_of(&leaders, &remains), expected, "{damaged:?}");
+        }
+        let others = [batch(b"a"), batch(b"c")].concat();
+        assert!(!are_remains_of(&leaders, &others));
+    }
 }
