@@ -28,6 +28,7 @@ pub fn find(directory: &Directory<'_>, has_others: bool) -> io::Result<BTreeMap<
         match directory.segments.range(..base).next_back() {
             // A compaction has joined it to that segment.
             Some(before) if Opened::open(directory, *before)?.end() > Some(*base) => continue,
+            None if was_deleted(directory, *base) => continue,
             // Operators free space in this way, and nobody could copy the records.
             None if !has_others => {
                 tracing::warn!(
@@ -49,6 +50,16 @@ pub fn find(directory: &Directory<'_>, has_others: bool) -> io::Result<BTreeMap<
         lost.insert(*base, Segment::empty(*base, modified(&index)?));
     }
     Ok(lost)
+}
+
+/// True if the leader epochs, which begin with the log, begin after this segment. Earlier releases never removed the indexes that
+/// a crash during retention had left.
+fn was_deleted(directory: &Directory<'_>, base: Offset) -> bool {
+    let mut bases = directory.segments.union(&directory.indexes);
+    let next_base = bases.find(|it| **it > base);
+    let epochs = directory.leader_epochs().unwrap_or_default();
+    let first = epochs.entries().first().zip(next_base);
+    first.is_some_and(|(first, next_base)| *next_base <= first.start_offset)
 }
 
 /// The oldest segments, if they have vanished: the leader epochs begin with the log, and here they begin before its first segment.

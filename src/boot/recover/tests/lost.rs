@@ -104,6 +104,13 @@ fn a_segment_that_was_deleted_on_purpose_is_no_loss() {
     for _ in 0..2 {
         assert_eq!(found(&among_others(&bench)), (100, vec![]));
     }
+    // An earlier release has started since, and has removed only that file.
+    for (start, expected) in [(100, (100, vec![])), (99, (0, vec![(0, 100)]))] {
+        let bench = without(0);
+        let epochs = format!("0\n1\n0 {start}\n");
+        fs::write(bench.root.path().join(LEADER_EPOCHS), epochs).unwrap();
+        assert_eq!(found(&among_others(&bench)), expected);
+    }
     // DeleteRecords has removed its records.
     let bench = without(0);
     let job = Job {
