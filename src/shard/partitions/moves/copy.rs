@@ -131,7 +131,10 @@ impl Copy {
         for part in written.iter().filter(|part| !part.is_sealed) {
             self.reserve_like(part.base)?;
         }
-        let names = names(&self.from)?;
+        let mut names = names(&self.from)?;
+        // Retention may wait to rename the files of a deleted segment. After a crash, its indexes would be those of a lost one.
+        let first = written.first().map(|part| part.base);
+        names.retain(|name| FileName::parse(name).is_none_or(|it| Some(it.offset) >= first));
         for name in names.iter().filter(|name| !is_log(name)) {
             // Files that are named after an offset never change.
             if FileName::parse(name).is_none() || !self.to.join(name).exists() {
@@ -252,6 +255,20 @@ mod tests {
         let age = modified.unwrap().duration_since(UNIX_EPOCH).unwrap();
         assert_eq!(age.as_millis(), 5000);
         assert!(from.join(MOVED).exists() && !new.join(MOVED).exists());
+    }
+
+    #[test]
+    fn a_deleted_segment_that_still_has_its_names_is_left_behind() {
+        let root = tempfile::tempdir().unwrap();
+        let [from, to] = ["from", "to"].map(|name| root.path().join(name));
+        std::fs::create_dir(&from).unwrap();
+        let files = |base: i64| ["log", "index"].map(|kind| format!("{base:020}.{kind}"));
+        for name in [0, 5].into_iter().flat_map(files) {
+            std::fs::write(from.join(name), "bytes").unwrap();
+        }
+        let mut copy = Copy::begin(&from, &to).unwrap();
+        copy.finish(&[segment(5, 5, true)]).unwrap();
+        assert_eq!(names(&to).unwrap(), files(5).into());
     }
 
     #[test]
