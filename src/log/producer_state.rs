@@ -399,12 +399,17 @@ impl Producers {
 
     /// Forgets the longest idle producers if there are too many, and a sixteenth more, so that the search is rare. Producers
     /// with an open transaction stay: their markers need the start of it.
+    ///
+    /// Offsets say who is idle, because clients choose their timestamps. Producers whose marker has begun a new epoch go first:
+    /// they have no batch to repeat.
     pub(super) fn keep_at_most(&mut self, max: usize) {
         if self.entries.len() <= max {
             return;
         }
         let at_rest = self.iter().filter(|(_, e)| e.txn_first_offset.is_none());
-        let mut idle: Vec<_> = at_rest.map(|(id, e)| (e.last_timestamp, id)).collect();
+        let last_use =
+            |e: &ProducerEntry| (e.last_batch().map(|b| b.last_offset), e.last_timestamp);
+        let mut idle: Vec<_> = at_rest.map(|(id, e)| (last_use(e), id)).collect();
         let count = self.entries.len() - max + max / 16;
         if count < idle.len() {
             idle.select_nth_unstable(count);

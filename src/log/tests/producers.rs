@@ -233,7 +233,8 @@ fn producers_are_bounded() {
     let mut producers = Producers::default();
     let max = 70_000;
     for id in 0..=max {
-        let time = TimestampMs(id);
+        // The clocks of the earlier writers are ahead.
+        let time = TimestampMs(max - id);
         let one = BatchInfo {
             max_timestamp: time,
             ..produced(id, 0, 0, 1)
