@@ -5,20 +5,30 @@
 //!
 //! Classes know ASCII only, like the names of topics. A few bytes with Unicode's classes can take milliseconds to compile.
 
+mod states;
+
 use regex::bytes::{Regex, RegexBuilder};
 
-use crate::base::limits::{PATTERN_DEPTH_MAX, PATTERN_SIZE_MAX};
+use crate::base::limits::{
+    PATTERN_BYTES_MAX, PATTERN_DEPTH_MAX, PATTERN_SIZE_MAX, PATTERN_STEPS_MAX,
+};
+use states::{Counter, States};
 
 /// The memory of one state of a compiled pattern.
 const STATE_BYTES: usize = 32;
 /// The size of the shortest patterns.
 const SIZE_MIN: usize = 32;
+/// The compiled states for each counted one. A dot or a letter in either case needs about three.
+const COMPILED_PER_STATE: usize = 4;
 
 /// A regular expression for a whole text.
 #[derive(Clone, Debug)]
 pub struct Pattern {
     regex: Regex,
     size: usize,
+    /// The worst case of a match: the steps for any text, and those for each position in it.
+    steps_once: usize,
+    steps_per_position: usize,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -31,25 +41,44 @@ pub enum BadPattern {
 
 impl Pattern {
     pub fn parse(text: &str) -> Result<Pattern, BadPattern> {
-        if text.len() > PATTERN_SIZE_MAX {
+        if text.len() > PATTERN_BYTES_MAX {
             return Err(BadPattern::Size);
         }
-        let rewritten = Rest(text).rewrite().ok_or(BadPattern::Syntax)?;
+        let (rewritten, states) = Rest(text).rewrite().ok_or(BadPattern::Syntax)?;
         let mut builder = RegexBuilder::new(&format!(r"\A(?:{rewritten})\z"));
         builder
             .unicode(false)
             .octal(true)
             .nest_limit(PATTERN_DEPTH_MAX);
+        let mut compile = |size: usize, steps_once, steps_per_position| match builder
+            .size_limit(size * STATE_BYTES)
+            .build()
+        {
+            Ok(regex) => Ok(Pattern {
+                regex,
+                size,
+                steps_once,
+                steps_per_position,
+            }),
+            Err(regex::Error::CompiledTooBig(_)) => Err(BadPattern::Size),
+            Err(_) => Err(BadPattern::Syntax),
+        };
         // The crate does not report a size, so the first limit that suffices stands for it.
         let mut size = text.len().next_power_of_two().max(SIZE_MIN);
         while size <= PATTERN_SIZE_MAX {
-            match builder.size_limit(size * STATE_BYTES).build() {
-                Ok(regex) => return Ok(Pattern { regex, size }),
-                Err(regex::Error::CompiledTooBig(_)) => size *= 2,
-                Err(_) => return Err(BadPattern::Syntax),
+            match compile(size, 0, size) {
+                Err(BadPattern::Size) => size *= 2,
+                compiled => return compiled,
             }
         }
-        Err(BadPattern::Size)
+        // A larger pattern may need no more steps than those, even for the longest name.
+        let loose_steps = states
+            .loose
+            .saturating_mul(PATTERN_STEPS_MAX / PATTERN_SIZE_MAX);
+        if loose_steps.saturating_add(states.all) > PATTERN_STEPS_MAX {
+            return Err(BadPattern::Size);
+        }
+        compile(COMPILED_PER_STATE * states.all, states.all, states.loose)
     }
 
     /// An upper bound for its states: about one for each character, with repetitions written out.
@@ -59,7 +88,9 @@ impl Pattern {
 
     /// True if the pattern matches the whole text. This takes the steps of the worst case, and is false if they do not suffice.
     pub fn matches(&self, text: &str, steps: &mut usize) -> bool {
-        let Some(left) = steps.checked_sub(self.size * (text.len() + 1)) else {
+        let Some(left) =
+            steps.checked_sub(self.steps_once + self.steps_per_position * (text.len() + 1))
+        else {
             return false;
         };
         *steps = left;
@@ -79,8 +110,8 @@ impl Eq for Pattern {}
 struct Rest<'a>(&'a str);
 
 impl<'a> Rest<'a> {
-    fn rewrite(mut self) -> Option<String> {
-        let (mut out, mut depth) = (String::new(), 0usize);
+    fn rewrite(mut self) -> Option<(String, States)> {
+        let (mut out, mut counter) = (String::new(), Counter::default());
         while !self.0.is_empty() {
             if let Some(repetition) = self.repetition() {
                 // A reluctant repetition matches the same whole texts. Java's possessive one does not.
@@ -89,17 +120,13 @@ impl<'a> Rest<'a> {
                     return None;
                 }
                 out += repetition;
+                counter.repeat(repetition);
                 continue;
             }
-            match self.next()? {
-                '(' => {
-                    depth += 1;
-                    out += &self.group()?;
-                }
-                ')' => {
-                    depth = depth.checked_sub(1)?;
-                    out.push(')');
-                }
+            let before = out.len();
+            let next = self.next()?;
+            match next {
+                '(' => out += &self.group()?,
                 '[' => out += &self.class()?,
                 '{' => out += r"\{",
                 '\\' if self.skip("Q") => {
@@ -109,8 +136,14 @@ impl<'a> Rest<'a> {
                 '\\' => out += &self.escaped()?,
                 other => out.push(other),
             }
+            match next {
+                '(' => counter.open(),
+                ')' => counter.close()?,
+                '|' => counter.alternative(),
+                _ => counter.text(out.len() - before),
+            }
         }
-        Some(out)
+        Some((out, counter.finish()?))
     }
 
     /// `*`, `+`, `?`, `{2}`, `{2,}` or `{2,5}`. Other braces are ordinary characters.
@@ -239,7 +272,7 @@ fn literal(one: char) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::limits::PATTERN_STEPS_MAX;
+    use crate::base::limits::PATTERN_STEPS_PER_TURN;
 
     #[test]
     fn patterns_match_whole_texts_as_in_re2() {
@@ -311,5 +344,50 @@ mod tests {
         let (name, mut steps) = ("a".repeat(249), PATTERN_STEPS_MAX);
         assert!(largest.matches(&name, &mut steps));
         assert!(!largest.matches(&name, &mut steps));
+    }
+
+    /// A thousand names, each in this form, as alternatives.
+    fn list(form: &str) -> String {
+        let names = (0..1000).map(|it| form.replace('#', &format!("{it}.orders-of-a-region")));
+        names.collect::<Vec<_>>().join("|")
+    }
+
+    #[test]
+    fn a_list_of_names_may_be_as_long_as_in_kafka() {
+        for text in [
+            list("#"),
+            list("(^#$)"),
+            list(r"\Q#\E"),
+            list("#.*"),
+            format!("(?i)^({})(-retry-[0-9]+)?$", list("#")),
+        ] {
+            let pattern = Pattern::parse(&text).unwrap_or_else(|_| panic!("{text:.40}"));
+            let mut steps = 4 * PATTERN_STEPS_PER_TURN;
+            assert!(pattern.matches("999.orders-of-a-region", &mut steps));
+            assert!(!pattern.matches("1000.orders-of-a-region", &mut steps));
+            assert!(pattern.size() > PATTERN_SIZE_MAX, "its memory counts");
+        }
+        let pattern = Pattern::parse(&list("#.*")).unwrap();
+        let (longest, mut steps) = (
+            format!("{:x<255}", "7.orders-of-a-region"),
+            PATTERN_STEPS_MAX,
+        );
+        assert!(pattern.matches(&longest, &mut steps));
+    }
+
+    #[test]
+    fn a_long_pattern_that_can_match_at_many_positions_is_refused() {
+        let names = list("#");
+        for text in [
+            format!(".*({names})"),
+            format!("(|a|aa)({names})"),
+            format!("({names})+"),
+            format!(r"({names})\Q\E*"),
+            format!("{names}|(a*){{9999}}"),
+            format!("{names}|a{{99999999999999999999999}}"),
+            format!("{names}|{names}"),
+        ] {
+            assert_eq!(Pattern::parse(&text).err(), Some(BadPattern::Size));
+        }
     }
 }

@@ -192,7 +192,9 @@ pub const SUBSCRIPTIONS_MAX: usize = 1_000;
 /// The states of a subscription's pattern. These patterns stay in memory, with up to 32 KiB each.
 pub const SUBSCRIPTION_PATTERN_SIZE_MAX: usize = 1_024;
 
-/// The bytes of a pattern, and its states. A list of a hundred topics fits.
+/// The bytes of a pattern: as many as Kafka's records can store. A list of a thousand topics fits.
+pub(crate) const PATTERN_BYTES_MAX: usize = STRING_BYTES_MAX;
+/// The states of a pattern that a match may visit at each position of a name. The names in a list do not count.
 pub const PATTERN_SIZE_MAX: usize = 4_096;
 /// The work for one name, or for all patterns that select a client. The largest pattern needs it for the longest name of a
 /// topic. A step takes about 10 ns in the worst case, and ordinary patterns skip most of their steps.
