@@ -63,7 +63,7 @@ limits! {
         "new connections are closed";
     MaxConnections "max_connections", Some("max.connections"),
         "new connections are closed";
-    DelayedRecords "delayed_records", None,
+    DelayedRecords "delayed_records", Some("max.message.bytes of __share_group_state"),
         "later records are not delivered until delayed ones are finished";
     DelegationTokens "delegation_tokens", Some("ringlog.delegation.tokens.max"),
         "new delegation tokens are refused";

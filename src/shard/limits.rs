@@ -6,8 +6,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::limits::{
-    DELAYS_COUNTED_PER_TURN, LIMIT_PEAK_WINDOW_MS, LIMIT_REFUSAL_WINDOW_MS, LIMIT_WARNING_PERCENT,
-    LIMIT_WARNING_WINDOW_MS, PRODUCERS_CHECK_INTERVAL_MS, SHARE_UNFINISHED_MAX,
+    DELAYS_COUNTED_PER_TURN, LIMIT_PEAK_WINDOW_MS, LIMIT_REFUSAL_WINDOW_MS,
+    LIMIT_WARNING_PERCENT, LIMIT_WARNING_WINDOW_MS, PRODUCERS_CHECK_INTERVAL_MS,
     STATE_MEMORY_DIVISOR, SURVEY_STEP, UPKEEP_INTERVAL_MS,
 };
 use crate::base::{LogLimit, MonoMs};
@@ -19,6 +19,7 @@ use crate::quota::peak::Peak;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::timer::sleep;
+use crate::share_state::unfinished_max;
 
 /// The message for a group that does not fit into the [`Room`] of its response.
 pub(crate) const NO_ROOM: &str =
@@ -211,6 +212,7 @@ async fn producers(shard: &Shard, max: usize) -> Usage {
 /// The share-partition with the most unfinished records. One that holds later records back counts as a refusal.
 async fn delayed_records(shard: &Shard) -> Usage {
     let (limit, mut most) = (Limit::DelayedRecords, (0, String::new()));
+    let max = unfinished_max(&shard.image());
     for step in shard.shares.with_delays().chunks(DELAYS_COUNTED_PER_TURN) {
         for served in step {
             let name = || format!("{} in {}", served.key.group, served.hosted.name());
@@ -219,7 +221,7 @@ async fn delayed_records(shard: &Shard) -> Usage {
                 continue;
             };
             let has_more = end < served.hosted.state.borrow().high_watermark();
-            if unfinished >= SHARE_UNFINISHED_MAX && has_more {
+            if unfinished >= max && has_more {
                 shard.refusals.count(limit, name());
             }
             if unfinished > most.0 {
@@ -228,7 +230,7 @@ async fn delayed_records(shard: &Shard) -> Usage {
         }
         yield_to_io().await;
     }
-    let (used, max) = (most.0 as usize, SHARE_UNFINISHED_MAX as usize);
+    let (used, max) = (most.0 as usize, max as usize);
     shard.refusals.usage(limit, used, max, most.1)
 }
 

@@ -181,7 +181,13 @@ impl SharePartition {
         self.pack();
     }
 
-    /// The records that count for [`SHARE_UNFINISHED_MAX`].
+    /// Sets the limit on unfinished records. True if it has grown, so that later records may be available.
+    #[cfg(feature = "broker")]
+    pub(crate) fn limit_unfinished(&mut self, max: i64) -> bool {
+        std::mem::replace(&mut self.unfinished_max, max) < max
+    }
+
+    /// The records that count for that limit.
     #[cfg(feature = "broker")]
     pub(crate) fn unfinished(&self) -> i64 {
         let finished: i64 = self.runs.values().map(Run::finished).sum();
@@ -199,7 +205,7 @@ impl SharePartition {
         }
         (
             rules.in_flight_max - (unfinished - waiting),
-            SHARE_UNFINISHED_MAX - unfinished,
+            self.unfinished_max - unfinished,
         )
     }
 }

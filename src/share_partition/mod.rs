@@ -31,6 +31,7 @@ use std::sync::Arc;
 pub use acknowledge::{Acknowledgement, check_acknowledgements};
 pub use acquire::{AcquireMode, Acquired, LogBatch, Wish};
 
+use crate::base::limits::SHARE_UNFINISHED_MAX;
 use crate::base::{LeaderEpoch, MonoMs, Offset, TimestampMs};
 use crate::share_state::{ShareState, StateBatch};
 use pack::Pack;
@@ -213,6 +214,8 @@ pub struct SharePartition {
     is_write_due: bool,
     /// No run waits for an earlier time.
     next_due: Option<TimestampMs>,
+    /// The limit on unfinished records with delayed delivery.
+    unfinished_max: i64,
 }
 
 impl SharePartition {
@@ -228,6 +231,7 @@ impl SharePartition {
             is_start_safe,
             is_write_due: false,
             next_due: None,
+            unfinished_max: SHARE_UNFINISHED_MAX,
         };
         for batch in &stored.batches {
             let first = batch.first_offset.max(partition.end());

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use super::batches::merge;
 use super::operation::{Operation, Outcome, Stored};
 use super::records::{self, Record};
+use super::sizes::batches_max;
 use super::state::{ShareKey, ShareState};
 use crate::access::Principal;
 use crate::base::limits::{
@@ -263,7 +264,8 @@ impl Coordinator {
                 return Ok(state);
             }
             (Operation::Write(change), Some(stored)) => {
-                let update = Record::Update(stored.snapshot_epoch, stored.write(&change)?);
+                let update = stored.write(&change, batches_max(&self.image))?;
+                let update = Record::Update(stored.snapshot_epoch, update);
                 stored.updates = stored.updates.saturating_add(1);
                 match stored.updates > self.updates_per_snapshot || self.unwritten.contains(key) {
                     true => self.write_whole(now, key, out),

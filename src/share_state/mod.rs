@@ -8,6 +8,7 @@ mod batches;
 mod coordinator;
 mod operation;
 mod records;
+mod sizes;
 mod state;
 
 #[cfg(test)]
@@ -18,4 +19,6 @@ pub(crate) use batches::merge;
 pub(crate) use coordinator::stored_bytes;
 pub use coordinator::{Coordinator, Request, Response};
 pub use operation::{Operation, Outcome};
+#[cfg(feature = "broker")]
+pub(crate) use sizes::unfinished_max;
 pub use state::{NO_START_OFFSET, ShareKey, ShareState, StateBatch, StateError, general_message};

@@ -2,7 +2,6 @@
 
 use super::batches::{merge, merge_changes};
 use super::state::{NO_START_OFFSET, ShareKey, ShareState, StateError};
-use crate::base::limits::SHARE_STATE_BATCHES_MAX;
 use crate::base::{LeaderEpoch, Offset};
 use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
@@ -120,15 +119,19 @@ impl ShareState {
 impl Stored {
     /// Adds a leader's change, and returns the update that has the same effect at a replay. Writes may overtake each other,
     /// so nothing goes back.
-    pub(super) fn write(&mut self, change: &ShareState) -> Result<ShareState, StateError> {
+    pub(super) fn write(
+        &mut self,
+        change: &ShareState,
+        batches_max: usize,
+    ) -> Result<ShareState, StateError> {
         let state = &mut self.state;
         let (start, complete) = Ord::max(
             (state.start_offset, state.delivery_complete_count),
             (change.start_offset, change.delivery_complete_count),
         );
-        let is_small = change.batches.len() <= SHARE_STATE_BATCHES_MAX;
+        let is_small = change.batches.len() <= batches_max;
         let merged = is_small.then(|| merge_changes(&state.batches, &change.batches, start));
-        let Some(merged) = merged.filter(|it| it.len() <= SHARE_STATE_BATCHES_MAX) else {
+        let Some(merged) = merged.filter(|it| it.len() <= batches_max) else {
             return invalid("The share partition has too many state batches.");
         };
         state.start_offset = start;

@@ -11,9 +11,12 @@ use crate::base::{
     LeaderEpoch, MonoMs, Now, Offset, PartitionIndex, TimestampMs, TopicId, TopicPartition,
 };
 use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Effects, Machine, ReplyToken};
+use crate::kraft::Record;
 use crate::metadata::ClusterImage;
 use crate::metadata::testing::{empty_image, partition, remove_topic, topic};
+use crate::metadata::topic_name::SHARE_GROUP_STATE;
 use crate::protocol::ErrorCode;
+use crate::protocol::messages::metadata_records::ConfigRecord;
 use crate::quota::budget::{Budget, Payer};
 
 const JOBS: TopicId = TopicId([7; 16]);
@@ -157,6 +160,39 @@ fn old_leaders_and_old_states_are_fenced_also_after_a_restart() {
             "{operation:?}"
         );
         desk = Desk::loaded(&desk.log);
+    }
+}
+
+#[test]
+fn a_state_may_be_as_large_as_the_batches_of_its_topic() {
+    let finished = |index: i64| StateBatch {
+        first_offset: Offset(2 * index + 1),
+        last_offset: Offset(2 * index + 1),
+        delivery_state: 2,
+        delivery_count: 1,
+    };
+    for (bytes, most) in [(1_048_588, 40_000), (2 << 20, 60_000), (64 << 20, 220_000)] {
+        let (mut desk, id) = (Desk::loaded(&[]), TopicId([8; 16]));
+        let config = Record::Config(ConfigRecord {
+            resource_type: 2,
+            resource_name: SHARE_GROUP_STATE.into(),
+            name: "max.message.bytes".into(),
+            value: Some(bytes.to_string()),
+        });
+        let records = [topic(id, SHARE_GROUP_STATE), partition(id, 0, 0), config];
+        desk.image = Arc::new(desk.image.apply(&records).unwrap());
+        desk.operate("g", initialize(1, 0)).unwrap();
+        let largest = ShareState {
+            leader_epoch: LeaderEpoch(0),
+            batches: (0..most).map(finished).collect(),
+            ..ShareState::initial(1, Offset::ZERO)
+        };
+        assert!(desk.operate("g", Operation::Write(largest)).is_ok());
+        let refused = desk.operate("g", write(1, 0, 0, 2 * most + 1));
+        assert_eq!(refused, Err(ErrorCode::InvalidRequest));
+        desk.ask(Request::Renew(Unbounded));
+        let snapshot = desk.log.last().unwrap().value.as_ref().unwrap();
+        assert!((20 * most as usize..bytes - (64 << 10)).contains(&snapshot.len()));
     }
 }
 

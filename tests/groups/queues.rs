@@ -358,7 +358,7 @@ fn an_unavailable_share_coordinator_does_not_delay_each_fetch() {
 }
 
 #[test]
-fn the_log_names_a_partition_whose_delayed_records_hold_others_back() {
+fn delayed_records_hold_others_back_until_their_limit_is_raised() {
     let mut queue = Queue::start(SMALL_BATCHES);
     queue.set("ringlog.delivery.delay.max.ms", "86400000");
     queue.reset(0);
@@ -373,6 +373,11 @@ fn the_log_names_a_partition_whose_delayed_records_hold_others_back() {
         let is_it = |it: &str| it.contains("a limit is reached, so later records");
         lines.any(is_it).then_some(())
     });
+    member.acknowledge(&[0], ACCEPT);
+    queue.produce(1);
+    let (state, setting) = ("__share_group_state", "max.message.bytes");
+    queue.admin.configure(2, state, setting, Some("2097152"));
+    assert_eq!(member.fetch(), [10_002]);
 }
 
 #[test]

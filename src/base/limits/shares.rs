@@ -9,8 +9,11 @@ pub const SHARE_READ_BYTES_MAX: usize = 4 << 20;
 pub const SHARE_BATCH_EXCESS_MAX: i64 = 20_000;
 
 /// The unfinished records of a share-partition with delayed delivery, including those that wait. Each may need a batch of the
-/// state, and another one for the finished records after it.
+/// state, and another one for the finished records after it. This many are allowed for each MiB of `max.message.bytes` of
+/// `__share_group_state`.
 pub const SHARE_UNFINISHED_MAX: i64 = 10_000;
+/// The MiB that count for it. The share coordinator copies the state with each write.
+pub(crate) const SHARE_STATE_MIBS_MAX: i64 = 10;
 const _: () =
     assert!(2 * SHARE_UNFINISHED_MAX + SHARE_BATCH_EXCESS_MAX <= SHARE_STATE_BATCHES_MAX as i64);
 
@@ -65,7 +68,8 @@ pub const OVERDUE_RUNS_MAX: usize = 10_000;
 pub const OVERDUE_COMMIT_PARTITIONS_MAX: usize = 500;
 
 /// The batches in the state of a share-partition. Its snapshot has 20 bytes for each, and must fit in one batch of the log
-/// (1 MiB by default). A leader has at most 10,000 records in flight, and [`SHARE_BATCH_EXCESS_MAX`] more.
+/// (1 MiB by default). A leader has at most 10,000 records in flight, and [`SHARE_BATCH_EXCESS_MAX`] more. The limit grows with
+/// that of the unfinished records.
 pub const SHARE_STATE_BATCHES_MAX: usize = 40_000;
 
 /// The memory for the share-partitions of one share coordinator that earlier releases allowed.

@@ -42,7 +42,11 @@ pub async fn keep(shard: Rc<Shard>, served: Rc<Served>) {
         }
         let (settings, now) = (shard.share_settings(&served.key.group), shard.now());
         let rules = &settings.rules;
-        if served.with(|state| state.wake(rules, now.wall)) == Some(true) {
+        let has_news = served.with(|state| {
+            let has_grown = state.limit_unfinished(settings.unfinished_max);
+            state.wake(rules, now.wall) || has_grown
+        });
+        if has_news == Some(true) {
             served.begin_edition(shard.shares.number());
         }
         let due = served.with(|state| {

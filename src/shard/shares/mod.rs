@@ -38,7 +38,7 @@ use crate::metadata::config::ShareGroupSettings;
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::share_partition::Rules;
-use crate::share_state::ShareKey;
+use crate::share_state::{ShareKey, unfinished_max};
 use served::Served;
 
 type ByGroup<T> = BTreeMap<Arc<str>, Rc<T>>;
@@ -60,6 +60,7 @@ pub struct Shares {
 pub struct Settings {
     pub group: ShareGroupSettings,
     pub rules: Rules,
+    unfinished_max: i64,
 }
 
 impl Shares {
@@ -168,6 +169,10 @@ impl Settings {
             has_dead_letters: group.dead_letter_topic.is_some() && image.share_version() >= 2,
             delay_ms_max: group.delay_ms_max,
         };
-        Settings { group, rules }
+        Settings {
+            group,
+            rules,
+            unfinished_max: unfinished_max(image),
+        }
     }
 }
