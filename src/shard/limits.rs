@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::limits::{
-    DELAYS_COUNTED_PER_TURN, LIMIT_PEAK_WINDOW_MS, LIMIT_REFUSAL_WINDOW_MS,
+    DELAYS_COUNTED_PER_TURN, LARGE_LOGINS_BYTES_MAX, LIMIT_PEAK_WINDOW_MS, LIMIT_REFUSAL_WINDOW_MS,
     LIMIT_WARNING_PERCENT, LIMIT_WARNING_WINDOW_MS, PRODUCERS_CHECK_INTERVAL_MS,
     STATE_MEMORY_DIVISOR, SURVEY_STEP, UPKEEP_INTERVAL_MS,
 };
@@ -176,6 +176,15 @@ async fn read(shard: &Shard, limit: Limit, pool: Pool, memory_max: usize) -> Opt
             shard.clients.descriptors,
         )),
         Limit::MaxConnections => is_first.then(|| counts.usage(max)),
+        Limit::LargeLogins => {
+            let (used, largest) = shard.clients.connections.large_logins.borrow().weight();
+            let largest = largest.map_or_else(String::new, |it| it.to_string());
+            Some(
+                shard
+                    .refusals
+                    .usage(limit, used, LARGE_LOGINS_BYTES_MAX, largest),
+            )
+        }
         Limit::DelayedRecords => Some(delayed_records(shard).await),
         Limit::DelegationTokens => {
             let image = shard.image();
@@ -251,7 +260,7 @@ impl Log {
             Some(setting) => format!("raise {setting}"),
             None if limit == Limit::Connections => "raise the limit of open files".to_owned(),
             None if limit == Limit::Memory => "give the broker more memory".to_owned(),
-            None => "spread the records over more partitions".to_owned(),
+            None => "check the clients at that address".to_owned(),
         };
         let percent = used.saturating_mul(100).checked_div(max).unwrap_or(0);
         if percent >= LIMIT_WARNING_PERCENT && self.warnings.admit(now).is_some() {

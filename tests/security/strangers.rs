@@ -14,7 +14,7 @@ use rustls::{ClientConnection, StreamOwned};
 
 use crate::common::wire::{Connection, Heard, decode_answer, text};
 use crate::common::{Broker, Options, wait_for};
-use crate::{LIMIT, certificate, log_in, protected, start};
+use crate::{LIMIT, begin, certificate, log_in, protected, start};
 
 #[test]
 fn silent_connections_lock_nobody_out() {
@@ -27,6 +27,34 @@ fn silent_connections_lock_nobody_out() {
     let _flood: Vec<_> = (0..400).map(connect).collect();
     assert_eq!(oldest.hear(LIMIT), Heard::Closed);
     log_in(&broker, "admin").metadata("a");
+    early.metadata("a");
+}
+
+#[test]
+fn large_logins_share_a_bounded_memory() {
+    let password = "x".repeat(30_000);
+    let users = format!("a.PlainLoginModule required user_ann=\"{password}\";");
+    let mut options = protected("SASL_PLAINTEXT");
+    options = options.set("listener.name.plaintext.plain.sasl.jaas.config", users);
+    options.shards = 1;
+    let broker = start(options);
+    let log_in = || {
+        let mut connection = Connection::open(broker.address());
+        let login = begin(&mut connection, "ann", &password);
+        assert_eq!(connection.call(1, &login).error_code, 0);
+        connection
+    };
+    let mut early = log_in();
+    let mut flood = [(); 40].map(|()| Connection::open(broker.address()));
+    for stranger in &mut flood {
+        stranger.send_raw(&500_000_i32.to_be_bytes());
+    }
+    assert_eq!(flood[0].hear(LIMIT), Heard::Closed);
+    wait_for("the report", LIMIT, || {
+        let report = "a limit is reached, so the oldest unfinished logins";
+        broker.log().contains(report).then_some(())
+    });
+    log_in().metadata("a");
     early.metadata("a");
 }
 

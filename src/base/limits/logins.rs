@@ -9,10 +9,13 @@ pub const SCRAM_ITERATIONS_MAX: i32 = 16_384;
 /// limit, strangers could hold connections until they count as idle.
 pub const LOGIN_MS_MAX: u64 = 20_000;
 
-/// The most bytes of a request before the login, even if `sasl.server.max.receive.size` allows more. Messages of PLAIN and
-/// SCRAM are short. With more, a few hundred strangers could fill the memory for partly received requests, and so stop those
-/// of clients that have logged in.
+/// The bytes of a request that any stranger may send, unless `sasl.server.max.receive.size` allows less. Passwords and most
+/// tokens fit. Larger requests share [`LARGE_LOGINS_BYTES_MAX`].
 pub const LOGIN_REQUEST_BYTES_MAX: usize = 16 << 10;
+
+/// The larger requests of a shard's strangers: 350 of Active Directory's largest tickets at once. Without this limit, a few
+/// hundred strangers could fill the memory for partly received requests, and so stop those of clients that have logged in.
+pub(crate) const LARGE_LOGINS_BYTES_MAX: usize = 16 << 20;
 
 /// The time between two checks whether the files of certificates have changed. Tools that renew certificates do so days
 /// before the old ones expire.
@@ -31,8 +34,11 @@ pub const ACCEPTS_PER_TURN: usize = 8;
 /// The shortest time between two logins of one connection, as in Kafka.
 pub const LOGIN_INTERVAL_MS_MIN: i64 = 1000;
 
-/// The most bytes of a token of OAUTHBEARER: as many as a first login can have.
-pub const TOKEN_BYTES_MAX: usize = LOGIN_REQUEST_BYTES_MAX;
+/// The most bytes of a token of OAUTHBEARER: the default of `sasl.server.max.receive.size`.
+pub const TOKEN_BYTES_MAX: usize = 512 << 10;
+
+/// The header of a token, which is parsed before any signature is checked. A chain of certificates fits.
+pub(crate) const TOKEN_HEADER_BYTES_MAX: usize = 16 << 10;
 
 /// The groups and roles of a token. Each one that has ACLs is another lookup for each resource of a request. Microsoft Entra
 /// puts up to 200 groups into a token.
@@ -67,8 +73,8 @@ pub const PROVIDER_TOKEN_MS_MIN: u64 = 1000;
 /// The different sources of keys, or of tokens. Each has a thread. A broker needs at most one for each listener.
 pub const PROVIDER_SOURCES_MAX: usize = 64;
 
-/// The most bytes of an admin request's head: the longest token, and as much again.
-pub const ADMIN_HEAD_BYTES_MAX: usize = 2 * TOKEN_BYTES_MAX;
+/// The most bytes of an admin request's head: an ordinary token, and as much again. Proxies allow less.
+pub const ADMIN_HEAD_BYTES_MAX: usize = 2 * LOGIN_REQUEST_BYTES_MAX;
 
 /// The longest time for which an admin connection waits for a renewed certificate. Health probes give up after a second.
 pub const ADMIN_RELOAD_MS_MAX: u64 = 200;

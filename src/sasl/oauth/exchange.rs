@@ -69,7 +69,7 @@ impl Exchange {
 
 impl<'a> Opening<'a> {
     pub fn parse(message: &'a [u8]) -> Option<Opening<'a>> {
-        // A client that logs in again may send a request of any size.
+        // The setting may allow larger requests, and this runs on the core.
         if message.len() > TOKEN_BYTES_MAX {
             return None;
         }

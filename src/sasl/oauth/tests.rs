@@ -63,6 +63,13 @@ fn assert_verdict(found: Result<Identity, String>, expected: &str, case: &Value)
 }
 
 #[test]
+fn only_the_signed_claims_may_be_large() {
+    let (none, large) = (json!({}), json!({"more": "x".repeat(300_000)}));
+    assert_verdict(check(&none, &large, &none), "", &none);
+    assert_verdict(check(&large, &none, &none), "not a JSON Web Token", &none);
+}
+
+#[test]
 fn each_algorithm_verifies_only_its_own_signature() {
     let keys = Keys::parse(EXAMPLES.as_bytes()).unwrap();
     let examples: Value = serde_json::from_str(EXAMPLES).unwrap();

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::keys::Keys;
 use super::{Object, decoded, quoted};
 use crate::base::TimestampMs;
-use crate::base::limits::{TOKEN_BYTES_MAX, TOKEN_GROUPS_MAX};
+use crate::base::limits::{TOKEN_BYTES_MAX, TOKEN_GROUPS_MAX, TOKEN_HEADER_BYTES_MAX};
 
 /// The conditions for tokens, and the claims that say who the client is.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -83,6 +83,9 @@ impl<'a> Parts<'a> {
         }
         let (signed, signature) = token.rsplit_once('.')?;
         let (header, payload) = signed.split_once('.')?;
+        if header.len() > TOKEN_HEADER_BYTES_MAX {
+            return None;
+        }
         Some(Parts {
             header: object(header)?,
             payload,

@@ -22,7 +22,7 @@ use crate::base::MonoMs;
 use crate::base::limits::{
     ARRIVAL_FREE_BYTES, CONNECTION_IN_FLIGHT_BYTES_MAX, CONNECTION_IN_FLIGHT_MAX,
     CONNECTION_TURN_US_MAX, CONNECTION_TURNS_PER_POLL, CONNECTION_UNSENT_BYTES_MAX,
-    FAREWELL_MS_MAX, LOGIN_MS_MAX, LOGIN_REQUEST_BYTES_MAX,
+    FAREWELL_MS_MAX, LOGIN_MS_MAX,
 };
 use crate::certificates::{Rules, subject};
 use crate::io::clock::mono_us;
@@ -489,6 +489,12 @@ impl Connection {
     /// Takes the next complete frame, if any, and starts its request.
     fn take_frame(&mut self, cx: &mut Context<'_>) -> bool {
         let splitter = FrameSplitter::new(self.frame_bytes_max());
+        if self.login_limit.is_some()
+            && self.peer.session.is_stranger()
+            && let Ok(Some(len)) = frame_len(splitter, self.received.bytes())
+        {
+            self.registered.expect_login(self.peer.address(), len);
+        }
         let next = self.received.next_frame(|bytes| frame_len(splitter, bytes));
         let frame = match next {
             Ok(Some(frame)) => frame.slice(LENGTH_BYTES..),
@@ -516,14 +522,12 @@ impl Connection {
         true
     }
 
-    /// The most bytes of a request. A client may send little before and during a login.
+    /// The most bytes of a request. Another setting holds before and during a login.
     fn frame_bytes_max(&self) -> usize {
         let logins = self.peer.session.logins();
         let logins = logins.filter(|_| !self.peer.session.is_open());
-        logins.map_or(self.frame_bytes_max, |it| {
-            let login_bytes_max = it.receive_bytes_max.min(LOGIN_REQUEST_BYTES_MAX);
-            login_bytes_max.min(self.frame_bytes_max)
-        })
+        let of_logins = logins.map_or(usize::MAX, |it| it.receive_bytes_max);
+        of_logins.min(self.frame_bytes_max)
     }
 
     /// A request has begun to arrive. Updates its length, if that is known, and the memory of its buffer.

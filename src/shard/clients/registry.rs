@@ -6,7 +6,10 @@ use std::net::IpAddr;
 use std::rc::{Rc, Weak};
 use std::task::Waker;
 
-use crate::base::limits::{FAULT_LOG_CHARS_MAX, FAULT_LOG_LINES_PER_SECOND, STRANGERS_MAX};
+use crate::base::limits::{
+    FAULT_LOG_CHARS_MAX, FAULT_LOG_LINES_PER_SECOND, LARGE_LOGINS_BYTES_MAX,
+    LOGIN_REQUEST_BYTES_MAX, STRANGERS_MAX,
+};
 use crate::base::{LogLimit, MonoMs};
 use crate::metrics::{Cause, Identity, Refusal, Refusals, Repeats};
 use crate::quota::Strangers;
@@ -20,6 +23,8 @@ pub struct Connections {
     entries: RefCell<HashMap<u64, Rc<Entry>>>,
     next_id: Cell<u64>,
     strangers: RefCell<Strangers>,
+    /// Those strangers that have begun a large request, by its bytes.
+    pub(crate) large_logins: RefCell<Strangers>,
     faults: RefCell<LogLimit<FAULT_LOG_LINES_PER_SECOND, 1000>>,
     refusals: RefCell<Refusals>,
 }
@@ -103,20 +108,41 @@ impl Registered {
             .strangers
             .borrow_mut()
             .add(self.id, address, max);
-        let Some((id, source)) = excess else {
+        if let Some(excess) = excess {
+            let why = "too many connections have not finished their TLS handshake or login";
+            self.close_stranger(excess, why);
+        }
+    }
+
+    /// A request of this size has begun to arrive before the login. A large one counts until the login ends, which may close
+    /// other strangers, or this one.
+    pub(crate) fn expect_login(&self, address: IpAddr, bytes: usize) {
+        if bytes <= LOGIN_REQUEST_BYTES_MAX || self.entry.is_to_close() {
             return;
-        };
+        }
+        let mut large = self.shard.clients.connections.large_logins.borrow_mut();
+        large.weigh(self.id, address, bytes);
+        while let Some(excess) = large.take_excess(LARGE_LOGINS_BYTES_MAX) {
+            self.shard
+                .refusals
+                .count(Limit::LargeLogins, excess.1.to_string());
+            self.close_stranger(excess, "too many large logins are unfinished");
+        }
+    }
+
+    fn close_stranger(&self, (id, source): (u64, IpAddr), why: &str) {
+        let connections = &self.shard.clients.connections;
         if let Some(entry) = connections.entries.borrow().get(&id) {
             entry.close.set(true);
             entry.wake();
         }
-        let why = "too many connections have not finished their TLS handshake or login";
         connections.turn_away(&source.to_string(), why, self.shard.now().mono);
     }
 
     pub fn end_login(&self) {
         let connections = &self.shard.clients.connections;
         connections.strangers.borrow_mut().remove(self.id);
+        connections.large_logins.borrow_mut().remove(self.id);
     }
 }
 
