@@ -93,7 +93,8 @@ pub const GROUP_DOUBT_MS: i32 = 10_000;
 /// less than one.
 pub const ASSIGNMENT_REPEAT_HEARTBEATS: i64 = 2;
 
-/// Partitions in one OffsetFetch: more than a broker has. Each needs some memory even if it does not exist.
+/// Partitions that one OffsetFetch names. Consumers name their own, and tools name none to get all. Each needs memory and time on
+/// the core even if it does not exist.
 pub const OFFSETS_PER_FETCH_MAX: usize = 500_000;
 
 /// The states of share-partitions in one response to another broker. Brokers ask for a few at a time.
