@@ -11,6 +11,8 @@ cd "$(dirname "$0")/.."
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
     StaleAbortsCount:33
+    OrphansCount:1
+    RepairKeepsPrefix:208
     AbsenceKeepsPrefix:1
     CutKeepsProducers:49
 )

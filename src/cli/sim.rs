@@ -185,7 +185,8 @@ fn prove(args: &SimArgs, seeds: u64) -> ExitCode {
             // A seed that also fails without the defect proves nothing.
             failure(&args, seed, None).is_none().then_some((seed, why))
         };
-        match (args.seed..args.seed + seeds).find_map(finds) {
+        let suitable = (args.seed..).filter(|seed| Mix::draw(*seed).may_show(defect));
+        match suitable.take(seeds as usize).find_map(finds) {
             Some((seed, why)) => println!("{defect:?} was found by seed {seed}: {why}"),
             None => {
                 println!("{defect:?} was not found by {seeds} seeds");

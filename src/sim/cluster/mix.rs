@@ -3,6 +3,7 @@
 
 use std::fmt;
 
+use crate::base::defects::Defect;
 use crate::io::random;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -62,6 +63,20 @@ impl Mix {
 
     pub fn has(self, ingredient: Ingredient) -> bool {
         self.0 & (1 << ingredient as u32) != 0
+    }
+
+    /// False if this mix lacks an ingredient without which the defect does no harm.
+    pub fn may_show(self, defect: Defect) -> bool {
+        use Ingredient::{Absences, Compaction, Damage, DeleteRecords, Transactions};
+        let needed: &[Ingredient] = match defect {
+            Defect::StaleAbortsCount => &[Compaction, Transactions, Absences],
+            Defect::OrphansCount => &[Compaction, Transactions, Damage],
+            Defect::CutKeepsProducers => &[Transactions, DeleteRecords],
+            Defect::RepairKeepsPrefix => &[Compaction, Absences, Damage],
+            Defect::AbsenceKeepsPrefix => &[Compaction, Absences],
+            _ => &[],
+        };
+        needed.iter().all(|it| self.has(*it))
     }
 }
 
