@@ -31,10 +31,10 @@ pub(crate) const INFLATED_ON_CORE_RATIO_MAX: usize = 32;
 
 /// The decompressed bytes after which a request lets the batches of other clients have the blocking thread. A request of
 /// 1 MiB can decompress to 30 GiB. That of an ordinary producer needs one or two turns.
-pub const INFLATED_PER_TURN_BYTES: usize = 4 << 20;
+pub(crate) const INFLATED_PER_TURN_BYTES: usize = 4 << 20;
 
 /// The batches of such a turn. Even an empty one needs an encoder if its topic has another codec.
-pub const OPENED_PER_TURN_MAX: usize = 256;
+pub(crate) const OPENED_PER_TURN_MAX: usize = 256;
 
 /// The memory of the zstd decoder that a thread keeps for the next batch. It covers windows of 8 MiB, the most that zstd's
 /// usual levels need. A frame may ask for 128 MiB.

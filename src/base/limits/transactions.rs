@@ -12,9 +12,6 @@ pub const TRANSACTIONAL_IDS_BYTES_MAX: usize = 16 << 20;
 /// Transactional ids that one step of the search for unused ones visits. It takes less than a millisecond.
 pub const TRANSACTIONAL_IDS_PER_STEP: usize = 5_000;
 
-/// The default limit for one response to ListTransactions.
-pub const TRANSACTIONS_ANSWER_BYTES_MAX: usize = super::RESPONSE_BYTES_DEFAULT;
-
 /// How long a transaction waits for the markers of the one before: the default of `add.partitions.to.txn.retry.backoff.max.ms`.
 pub const TRANSACTION_WAIT_MS_MAX: i64 = 100;
 
