@@ -39,8 +39,8 @@ pub struct Host<M: Machine> {
     pub(super) open_while_loading: RefCell<HashSet<ProducerId>>,
     next_token: Cell<u64>,
     pub(super) replies: RefCell<HashMap<ReplyToken, Sender<Answer<M>>>>,
-    /// The records before this offset were not committed in time for a client.
-    overdue: Cell<Offset>,
+    /// While many requests wait: an end of the log, and the time at which it should be committed.
+    due: Cell<(Offset, MonoMs)>,
     too_large: RefCell<LogLimit<1, STORY_WINDOW_MS>>,
 }
 
@@ -117,7 +117,7 @@ impl<M: Machine> Host<M> {
             open_while_loading: RefCell::default(),
             next_token: Cell::new(0),
             replies: RefCell::default(),
-            overdue: Cell::new(Offset::ZERO),
+            due: Cell::new((Offset::ZERO, MonoMs(0))),
             too_large: RefCell::default(),
         })
     }
@@ -151,7 +151,8 @@ impl<M: Machine> Host<M> {
         request: M::Request,
     ) -> impl Future<Output = Option<Answer<M>>> + use<M> {
         let timeout_ms = shard.config().commit_timeout_ms();
-        let answer = (!self.is_full()).then(|| self.ask(shard, request));
+        let is_full = timeout_ms.is_some_and(|ms| self.is_full(|| shard.now().mono, ms));
+        let answer = (!is_full).then(|| self.ask(shard, request));
         async move {
             match (answer, timeout_ms) {
                 (None, _) => Some(Err(ErrorCode::CoordinatorNotAvailable)),
@@ -163,24 +164,27 @@ impl<M: Machine> Host<M> {
 
     /// True if retries pile up behind a log that commits nothing. Members that wait for a rebalance must not keep other groups
     /// out, and their memory has a budget.
-    fn is_full(&self) -> bool {
-        self.replies.borrow().len() >= COORDINATOR_WAITING_MAX
-            && self.partition.state.borrow().high_watermark() < self.overdue.get()
+    pub(super) fn is_full(&self, now: impl FnOnce() -> MonoMs, timeout_ms: u64) -> bool {
+        if self.replies.borrow().len() < COORDINATOR_WAITING_MAX {
+            return false;
+        }
+        let (state, (end, due), now) = (self.partition.state.borrow(), self.due.get(), now());
+        if state.high_watermark() < end {
+            return due <= now;
+        }
+        let next = (state.log().log_end_offset(), now.plus_ms(timeout_ms as i64));
+        self.due.set(next);
+        false
     }
 
     /// Waits for an answer while the log commits its records in time. A rebalance may take much longer.
-    pub(super) async fn unless_stalled(
-        &self,
-        mut answer: Receiver<Answer<M>>,
-        ms: u64,
-    ) -> Option<Answer<M>> {
+    async fn unless_stalled(&self, mut answer: Receiver<Answer<M>>, ms: u64) -> Option<Answer<M>> {
         loop {
             let end = self.partition.state.borrow().log().log_end_offset();
             if let Some(answer) = in_time(ms, &mut answer).await {
                 return answer;
             }
             if self.partition.state.borrow().high_watermark() < end {
-                self.overdue.update(|known| known.max(end));
                 return Some(Err(ErrorCode::CoordinatorNotAvailable));
             }
         }

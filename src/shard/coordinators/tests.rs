@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use crate::base::limits::COORDINATOR_WAITING_MAX;
 use crate::base::{
-    GenerationId, LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerEpoch, ProducerId, ShardId,
-    TopicId, TopicPartition,
+    GenerationId, LeaderEpoch, MonoMs, NodeId, Offset, PartitionIndex, ProducerEpoch, ProducerId,
+    ShardId, TopicId, TopicPartition,
 };
 use crate::calls::shard::{GroupJob, JoinTransaction, TxnMarker};
 use crate::control::log_dirs::LogDirs;
@@ -296,17 +296,21 @@ fn waiting_requests_keep_others_out_only_while_nothing_is_committed() {
         let tokens = (1 << 32..).map(ReplyToken).take(COORDINATOR_WAITING_MAX);
         let waiting = tokens.map(|token| (token, oneshot().0));
         host.replies.borrow_mut().extend(waiting);
-        assert_eq!(committed(&shard).await, Ok(-1));
+        let is_full_at = |ms| host.is_full(|| MonoMs(ms), 5);
+        assert_eq!([0, 100].map(is_full_at), [false, false]);
 
-        let unavailable = ErrorCode::CoordinatorNotAvailable;
-        let answer = host.unless_stalled(host.ask(&shard, commit(5)), 1).await;
-        assert_eq!(answer, Some(Err(unavailable)));
-        assert_eq!(committed(&shard).await, Err(unavailable));
+        // The client does not wait for its answer.
+        drop(host.ask(&shard, commit(5)));
+        while !host.partition.state.borrow().has_unreadable() {
+            sleep(Duration::from_millis(1)).await;
+        }
+        assert_eq!([200, 204, 205].map(is_full_at), [false, false, true]);
 
         elect(&shard, ME, 2);
         while committed(&shard).await != Ok(5) {
             sleep(Duration::from_millis(1)).await;
         }
+        assert!(!is_full_at(300));
     });
 }
 
