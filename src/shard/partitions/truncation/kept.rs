@@ -12,9 +12,9 @@ use crate::io::files::remove_file;
 use crate::io::fs::hard_link;
 use crate::io::segment_file::SegmentFile;
 use crate::log::files::{FileKind, REMOVED_SUFFIX};
-use crate::log::locate::{Extent, Scan};
+use crate::log::locate::{Extent, ReadAt, Scan};
 use crate::log::{LeaderEpochs, Truncation};
-use crate::protocol::records::BatchHeader;
+use crate::protocol::records::{BatchHeader, HEADER_BYTES};
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::open_files::segment_path;
@@ -149,13 +149,15 @@ fn removed_at(path: &Path) -> Option<TimestampMs> {
     name.split_once('-')?.1.parse().ok().map(TimestampMs)
 }
 
-/// The last batch that can be found in a segment. Reserved space or damage may follow it.
+/// The last batch of a segment. Reserved space may follow it. `None` if a damaged header hides the end.
 fn last_batch(path: &Path) -> Option<BatchHeader> {
     let file = SegmentFile::open(path).ok()?;
     let end = file.len_bytes().ok()?;
     let mut scan = Scan::new(&file, Extent { from: 0, end });
     let batches = std::iter::from_fn(|| scan.next().ok().flatten());
-    batches.last().map(|batch| batch.header)
+    let (last, mut rest) = (batches.last()?, [0; HEADER_BYTES]);
+    file.read_at(&mut rest, last.end()).ok()?;
+    (rest == [0; HEADER_BYTES]).then_some(last.header)
 }
 
 #[cfg(all(test, not(feature = "sim")))]
@@ -164,6 +166,18 @@ mod tests {
     use crate::base::LeaderEpoch;
     use crate::log::EpochEntry;
     use crate::protocol::records::BatchBuilder;
+
+    #[test]
+    fn a_damaged_header_is_not_the_end_of_a_segment() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let mut batch = BatchBuilder::new();
+        batch.push(TimestampMs(0), None, Some(b"value"), &[]);
+        let batch = batch.build().unwrap();
+        for (rest, is_found) in [(&[][..], true), (&[0; 99], true), (&[0xff; 99], false)] {
+            fs::write(&file, [&batch, rest].concat()).unwrap();
+            assert_eq!(last_batch(file.path()).is_some(), is_found, "{rest:?}");
+        }
+    }
 
     #[test]
     fn only_the_segments_of_a_history_that_goes_on_are_deleted() {
