@@ -7,7 +7,9 @@ use std::path::{Path, PathBuf};
 
 use crate::base::limits::MOVE_STEP_BYTES;
 use crate::base::{Offset, TimestampMs};
-use crate::io::files::{copy_part, remove_file, rename, replace, sync_file_system};
+use crate::io::files::{
+    copy_part, create_directory, remove_file, rename, replace, sync_file_system,
+};
 use crate::io::fs::{self, WriteFile};
 use crate::log::files::{FileKind, FileName, MOVED, is_passing_file};
 
@@ -32,9 +34,12 @@ pub struct Copy {
 }
 
 impl Copy {
-    /// Begins an empty copy.
+    /// Begins an empty copy. The directory of an earlier one never goes: after a crash, it makes the start continue the move.
     pub fn begin(from: &Path, to: &Path) -> io::Result<Copy> {
-        fs::create_dir(to)?;
+        create_directory(to)?;
+        for entry in std::fs::read_dir(to)? {
+            remove_file(&entry?.path())?;
+        }
         Ok(Copy {
             from: from.to_owned(),
             to: to.to_owned(),
@@ -203,6 +208,7 @@ fn names(directory: &Path) -> io::Result<HashSet<String>> {
 
 #[cfg(all(test, not(feature = "sim")))]
 mod tests {
+    use std::os::unix::fs::MetadataExt;
     use std::time::UNIX_EPOCH;
 
     use super::*;
@@ -269,6 +275,16 @@ mod tests {
         let mut copy = Copy::begin(&from, &to).unwrap();
         copy.finish(&[segment(5, 5, true)]).unwrap();
         assert_eq!(names(&to).unwrap(), files(5).into());
+    }
+
+    #[test]
+    fn a_new_copy_empties_the_directory_of_an_earlier_one() {
+        let to = tempfile::tempdir().unwrap();
+        std::fs::write(to.path().join("old"), "bytes").unwrap();
+        let directory = std::fs::File::open(&to).unwrap();
+        Copy::begin(Path::new("from"), to.path()).unwrap();
+        assert!(names(to.path()).unwrap().is_empty());
+        assert_ne!(directory.metadata().unwrap().nlink(), 0, "it was removed");
     }
 
     #[test]

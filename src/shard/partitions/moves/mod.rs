@@ -320,10 +320,7 @@ impl Partitions {
             }
             let changes = hosted.changes();
             let (from, empty) = (hosted.directory().to_owned(), to.to_owned());
-            let copy = blocking::run(move || {
-                files::remove_directory(&empty)?;
-                Copy::begin(&from, &empty)
-            });
+            let copy = blocking::run(move || Copy::begin(&from, &empty));
             if self.copied(hosted, this, copy.await?, changes).await? {
                 return Ok(());
             }
