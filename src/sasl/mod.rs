@@ -21,6 +21,11 @@ use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 use oauth::token::Identity;
 use scram::{Exchange, Hash};
 
+/// A stranger's text for the log: short, and without control characters.
+fn quoted(text: &str) -> String {
+    format!("{:?}", text.chars().take(100).collect::<String>())
+}
+
 /// A SASL mechanism that Ringlog supports.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Mechanism {

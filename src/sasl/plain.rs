@@ -2,7 +2,7 @@
 //!
 //! The messages for clients are those of Kafka's `PlainSaslServer`.
 
-use super::{Passwords, Refusal, is_equal_secret};
+use super::{Passwords, Refusal, is_equal_secret, quoted};
 
 /// Checks the client's message, `[authorization id] NUL name NUL password`, and returns the user's name.
 pub(super) fn check(message: &[u8], users: &Passwords) -> Result<String, Refusal> {
@@ -34,7 +34,7 @@ pub(super) fn check(message: &[u8], users: &Passwords) -> Result<String, Refusal
         let refusal = Refusal::told("Authentication failed: Invalid username or password");
         let reason = match known {
             Some(_) => format!("user {name:?}: wrong password"),
-            None => format!("no user {name:?}"),
+            None => format!("no user {}", quoted(name)),
         };
         return Err(Refusal { reason, ..refusal });
     }

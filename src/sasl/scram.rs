@@ -7,9 +7,9 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use ring::{digest, hmac, pbkdf2};
 
-use super::{Refusal, Step, Users, salt};
+use super::{Refusal, Step, Users, quoted, salt};
 use crate::base::TimestampMs;
-use crate::base::limits::{SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN};
+use crate::base::limits::{LOGIN_REQUEST_BYTES_MAX, SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN};
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 
 /// The hash function of a SCRAM mechanism.
@@ -128,6 +128,10 @@ impl Exchange {
     }
 
     pub(super) fn step(&mut self, message: &[u8], users: &impl Users) -> Result<Step, Refusal> {
+        // The exchange keeps the client's nonce several times, and returns it.
+        if message.len() > LOGIN_REQUEST_BYTES_MAX {
+            return Err(Refusal::untold("a SCRAM message is too long"));
+        }
         let text = std::str::from_utf8(message)
             .map_err(|_| Refusal::untold("a SCRAM message is not UTF-8"))?;
         match self.proven.take() {
@@ -223,7 +227,10 @@ impl Exchange {
         let client_key: Vec<u8> = signature.iter().zip(&proof).map(|(a, b)| a ^ b).collect();
         let is_right = super::is_equal_secret(&self.hash.digest(&client_key), stored_key);
         let Some(credential) = credential else {
-            return Err(Refusal::untold(format!("no user {:?}", challenge.user)));
+            return Err(Refusal::untold(format!(
+                "no user {}",
+                quoted(&challenge.user)
+            )));
         };
         if !is_right || signature.len() != proof.len() {
             return Err(Refusal::untold(format!(

@@ -20,6 +20,8 @@ use base64::Engine;
 use base64::alphabet::URL_SAFE;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 
+use super::quoted;
+
 /// A JSON object.
 type Object = serde_json::Map<String, serde_json::Value>;
 
@@ -30,9 +32,4 @@ fn decoded(text: &str) -> Option<Vec<u8>> {
         GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
     );
     ENGINE.decode(text).ok()
-}
-
-/// A stranger's text for the log: short, and without control characters.
-fn quoted(text: &str) -> String {
-    format!("{:?}", text.chars().take(100).collect::<String>())
 }

@@ -187,3 +187,16 @@ fn malformed_messages_are_refused() {
         assert!(login.step(last.as_bytes(), &users).is_err(), "{last}");
     }
 }
+
+#[test]
+fn a_strangers_long_name_is_neither_kept_nor_logged() {
+    let (users, name) = (Known::of(Vec::new()), "a".repeat(LOGIN_REQUEST_BYTES_MAX));
+    for (mechanism, message) in [
+        (Mechanism::Scram(Hash::Sha256), format!("n,,n={name},r=x")),
+        (Mechanism::Plain, format!("\0{name}\0password")),
+    ] {
+        let mut login = Login::new(mechanism, "nonce".to_owned());
+        let refusal = login.step(message.as_bytes(), &users).unwrap_err();
+        assert!(refusal.reason.len() < 200, "{mechanism:?}");
+    }
+}
