@@ -9,8 +9,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::access::{Access, Operation, ResourceType};
-use crate::base::limits::{PATTERN_STEPS_MAX, PATTERN_STEPS_PER_TURN};
+use crate::base::limits::{PATTERN_SIZE_MAX, PATTERN_STEPS_MAX, PATTERN_STEPS_PER_TURN};
 use crate::base::{PartitionIndex, ProducerId};
+use crate::io::blocking;
 use crate::io::executor::yield_to_io;
 use crate::metadata::Route;
 use crate::metadata::topic_name::TRANSACTION_STATE;
@@ -47,9 +48,9 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let pattern = asked
         .transactional_id_pattern
         .filter(|text| !text.is_empty());
-    let listed = match pattern.map(Pattern::parse).transpose() {
+    let listed = match compile(pattern).await {
         Ok(pattern) => list(&shard, &request, &filter, pattern.as_ref()).await,
-        Err(_) => Err(ErrorCode::InvalidRegularExpression),
+        Err(error) => Err(error),
     };
     let mut unknown = asked.state_filters;
     unknown.retain(|name| state(name).is_none());
@@ -62,6 +63,21 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         ..Default::default()
     };
     Response::encode(&request.header, &response)
+}
+
+/// A long list of names takes tens of milliseconds, so it is compiled off the core.
+async fn compile(text: Option<&str>) -> Result<Option<Pattern>, ErrorCode> {
+    let parsed = match text {
+        None => return Ok(None),
+        Some(text) if text.len() <= PATTERN_SIZE_MAX => Pattern::parse(text),
+        Some(text) => {
+            let text = text.to_owned();
+            let parsed = blocking::search(move || Ok(Pattern::parse(&text))).await;
+            parsed.map_err(|_| ErrorCode::UnknownServerError)?
+        }
+    };
+    let pattern = parsed.map_err(|_| ErrorCode::InvalidRegularExpression)?;
+    Ok(Some(pattern))
 }
 
 async fn list(
