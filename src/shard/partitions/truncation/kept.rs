@@ -14,7 +14,7 @@ use crate::io::segment_file::SegmentFile;
 use crate::log::files::{FileKind, REMOVED_SUFFIX};
 use crate::log::locate::{Extent, ReadAt, Scan};
 use crate::log::{LeaderEpochs, Truncation};
-use crate::protocol::records::{BatchHeader, HEADER_BYTES};
+use crate::protocol::records::BatchHeader;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::open_files::segment_path;
@@ -149,15 +149,23 @@ fn removed_at(path: &Path) -> Option<TimestampMs> {
     name.split_once('-')?.1.parse().ok().map(TimestampMs)
 }
 
-/// The last batch of a segment. Reserved space may follow it. `None` if a damaged header hides the end.
+/// The last batch of a segment. Reserved space may follow it. `None` if damage hides the end.
 fn last_batch(path: &Path) -> Option<BatchHeader> {
     let file = SegmentFile::open(path).ok()?;
     let end = file.len_bytes().ok()?;
     let mut scan = Scan::new(&file, Extent { from: 0, end });
     let batches = std::iter::from_fn(|| scan.next().ok().flatten());
-    let (last, mut rest) = (batches.last()?, [0; HEADER_BYTES]);
-    file.read_at(&mut rest, last.end()).ok()?;
-    (rest == [0; HEADER_BYTES]).then_some(last.header)
+    let last = batches.last()?;
+    let (mut position, mut rest) = (last.end(), vec![0; 64 << 10]);
+    while let Some(data) = file.next_data(position).ok()?
+        && let read @ 1.. = file.read_at(&mut rest, data).ok()?
+    {
+        if rest.iter().take(read).any(|byte| *byte != 0) {
+            return None;
+        }
+        position = data + read as u64;
+    }
+    Some(last.header)
 }
 
 #[cfg(all(test, not(feature = "sim")))]
@@ -173,9 +181,20 @@ mod tests {
         let mut batch = BatchBuilder::new();
         batch.push(TimestampMs(0), None, Some(b"value"), &[]);
         let batch = batch.build().unwrap();
-        for (rest, is_found) in [(&[][..], true), (&[0; 99], true), (&[0xff; 99], false)] {
+        let zeroed = [&[0; 70_000][..], &batch].concat();
+        for (rest, is_found) in [
+            (&[][..], true),
+            (&[0; 99], true),
+            (&[0xff; 99], false),
+            (&zeroed, false),
+        ] {
             fs::write(&file, [&batch, rest].concat()).unwrap();
-            assert_eq!(last_batch(file.path()).is_some(), is_found, "{rest:?}");
+            assert_eq!(
+                last_batch(file.path()).is_some(),
+                is_found,
+                "{}",
+                rest.len()
+            );
         }
     }
 
