@@ -53,9 +53,11 @@ impl Log {
         now: TimestampMs,
         rules: &CompactionRules,
     ) -> Dirt {
-        let known = self.log_start_offset..=self.log_end_offset;
+        // Records below the log start offset count, because a crash of a follower can bring them back. A tombstone there must not
+        // expire while its value stays.
+        let known = self.first_base()..=self.log_end_offset;
         let from = compacted.filter(|offset| known.contains(offset));
-        let from = from.unwrap_or(self.log_start_offset);
+        let from = from.unwrap_or(self.first_base());
         let next_bases = self.segments().skip(1).map(|segment| segment.base_offset);
         let closed = self.closed.iter().zip(next_bases);
         let closed = closed.map(|(segment, next_base)| Source {

@@ -441,6 +441,13 @@ fn a_log_is_compacted_once_it_is_dirty_enough() {
     };
     check(Some(4), 9, old(60), (4, 0.5, false));
     check(Some(4), 9, old(59), (4, 0.5, true));
+    // Deleted records stay dirty for as long as they are in a segment.
+    let mut log = log_with(9);
+    log.advance_start(Offset(3));
+    for (compacted, from) in [(None, 0), (Some(2), 2), (Some(4), 4)] {
+        let dirt = log.dirt(compacted.map(Offset), Offset(9), TimestampMs(100), &rules);
+        assert_eq!(dirt.from, Offset(from));
+    }
 }
 
 #[test]
