@@ -10,11 +10,11 @@ cd "$(dirname "$0")/.."
 
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
-    StaleAbortsCount:33
-    OrphansCount:1
+    StaleAbortsCount:10
+    OrphansCount:3
     RepairKeepsPrefix:208
     AbsenceKeepsPrefix:1
-    CutKeepsProducers:49
+    CutKeepsProducers:35
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then
