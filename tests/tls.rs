@@ -2,6 +2,8 @@
 #![cfg(feature = "broker")]
 
 mod common;
+#[path = "tls/truststores.rs"]
+mod truststores;
 
 use std::fs;
 use std::io::Read;
