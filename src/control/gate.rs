@@ -29,7 +29,7 @@ use crate::metadata::config::{BrokerConfig, ClientCertificates, Logins, Tls};
 use crate::protocol::ApiKey;
 use crate::sasl::client::Account;
 use crate::sasl::http::{Authorization, Basic, token_account};
-use crate::sasl::{Mechanism, is_equal_secret};
+use crate::sasl::{Mechanism, is_equal_secret, quoted};
 
 /// The name of the port in the audit log. The names of listeners are in upper case.
 const LISTENER: &str = "admin";
@@ -185,8 +185,8 @@ impl Gate {
                     Ok((Principal::user(&basic.user), Some(basic.account(mechanism))))
                 }
                 None => Err(format!(
-                    "the user {:?} or its password is wrong",
-                    basic.user
+                    "the user {} or its password is wrong",
+                    quoted(&basic.user)
                 )),
             },
             Authorization::Bearer(token) => {

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use crate::common::broker::ringlog_binary;
 use crate::common::node::Visitor;
 use crate::common::wire::Connection;
-use crate::common::{Broker, client};
+use crate::common::{Broker, client, wait_for};
 use crate::users::run;
-use crate::{certificate, protected, start};
+use crate::{LIMIT, certificate, protected, start};
 
 const ADMIN: (&str, &str) = ("admin", "secret");
 
@@ -78,4 +78,18 @@ fn the_console_has_the_rights_of_its_user_and_shows_denials() {
     assert_eq!(admin.call("bench", Some(options)).0, 200);
     let run = admin.ended_run();
     assert_eq!(run["state"], "done", "{run}");
+}
+
+#[test]
+fn a_strangers_long_name_does_not_fill_the_log() {
+    let (broker, login) = (broker(), format!("{}:guess", "a".repeat(20_000)));
+    let stranger = Visitor(&broker, Some(&login));
+    assert_eq!(stranger.call("clients", None).0, 401);
+    let line = wait_for("the refusal in the log", LIMIT, || {
+        let log = broker.log();
+        let mut lines = log.lines();
+        let line = lines.find(|line| line.ends_with("or its password is wrong host=127.0.0.1"));
+        line.map(str::to_owned)
+    });
+    assert!(line.len() < 500, "{} bytes", line.len());
 }
