@@ -96,13 +96,15 @@ pub(super) fn bootstrap(servers: &[String], voters: &[String]) -> Vec<String> {
     }
 }
 
-/// The first of the listeners with one of these names, or Kafka's usual address for a controller.
+/// The first of the listeners with one of these names, or Kafka's usual address for a controller. A broker has no such listener.
+/// As in Kafka, the first name then decides how it protects its connections to the controllers.
 pub(super) fn of_controller(texts: &[String], names: &[String]) -> Result<Listener, String> {
     let is_controller =
         |it: &Listener| names.iter().any(|name| name.eq_ignore_ascii_case(&it.name));
     let found = parse_all(texts)?.into_iter().find(is_controller);
+    let first = names.first().map_or("CONTROLLER", String::as_str);
     let mut found = found.unwrap_or(Listener {
-        name: "CONTROLLER".to_owned(),
+        name: first.to_ascii_uppercase(),
         host: String::new(),
         port: 9093,
     });

@@ -35,8 +35,7 @@ pub(super) fn read(
 ) -> Result<Peers, ConfigProblem> {
     let security = |listener: &str, mechanism: &str| {
         let settings = Settings { listener, pairs };
-        let protocol = SecurityProtocol::by_name(security_protocol(protocols, listener));
-        let protocol = protocol.unwrap_or(SecurityProtocol::Plaintext);
+        let protocol = settings.peer_protocol(protocols)?;
         let tls = protocol.has_tls().then(|| settings.peer_tls());
         let account = protocol.has_logins().then(|| settings.account(mechanism));
         let (tls, account) = (tls.transpose()?, account.transpose()?);
@@ -55,6 +54,19 @@ pub(super) fn read(
 }
 
 impl Settings<'_> {
+    /// The listener of controllers may lack an entry in the map, but a misspelled protocol must not turn its protection off.
+    fn peer_protocol(&self, map: &str) -> Result<SecurityProtocol, ConfigProblem> {
+        const MAP: &str = "listener.security.protocol.map";
+        let (listener, name) = (self.listener, security_protocol(map, self.listener));
+        let unmapped = (name == listener).then_some(SecurityProtocol::Plaintext);
+        SecurityProtocol::by_name(name).or(unmapped).ok_or_else(|| {
+            let why = format!(
+                "{MAP} has {listener}:{name}: choose from PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL"
+            );
+            self.problem(MAP, why)
+        })
+    }
+
     /// The account for a listener, whose mechanism this setting names. As for clients, the setting with the password has the
     /// prefixes of the listener and the mechanism.
     fn account(&self, setting: &str) -> Result<Account, ConfigProblem> {
@@ -144,9 +156,35 @@ mod tests {
                 &[map("PLAINTEXT:PLAINTEXT,CONTROLLER:SSL")],
                 "set ssl.truststore.location",
             ),
+            (
+                &[map("PLAINTEXT:PLAINTEXT,CONTROLLER:SASL-SSL")],
+                "has CONTROLLER:SASL-SSL",
+            ),
         ] {
             let error = joined(settings).map(drop).unwrap_err();
             assert!(error.contains(part), "{settings:?}: {error}");
+        }
+    }
+
+    #[test]
+    fn the_first_name_of_the_controllers_listeners_decides_on_their_protection() {
+        for (names, has_tls) in [
+            ("QUORUM", true),
+            ("quorum,CONTROLLER", true),
+            ("CONTROLLER,QUORUM", false),
+            ("UNMAPPED", false),
+        ] {
+            let map = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,QUORUM:SSL";
+            let (config, _) = BrokerConfig::parse(&[
+                ("process.roles", "broker"),
+                ("controller.quorum.bootstrap.servers", "localhost:9093"),
+                ("controller.listener.names", names),
+                ("listeners", "PLAINTEXT://:9092"),
+                ("listener.security.protocol.map", map),
+                ("listener.name.quorum.ssl.truststore.location", "ca.pem"),
+            ])
+            .unwrap();
+            assert_eq!(config.peers().controllers.tls.is_some(), has_tls, "{names}");
         }
     }
 }
