@@ -171,9 +171,11 @@ fn by_age_only_the_old_go() {
         let answer = connection.produce("mixed", 0, batch(&[now_ms() - age_ms], 64 << 10));
         assert_eq!(answer, (0, at));
     }
-    let start = wait_for("the old segment to go", LIMIT, || {
+    // A check may have come between two old batches, and begun a new segment there. A segment has at most 15 batches, so
+    // one that begins after offset 15 has a young one.
+    let start = wait_for("the old segments to go", LIMIT, || {
         let start = connection.list_offset("mixed", 0, EARLIEST);
-        (start > 0).then_some(start)
+        (start > 15).then_some(start)
     });
     std::thread::sleep(Duration::from_secs(2));
     assert_eq!(connection.list_offset("mixed", 0, EARLIEST), start);
