@@ -115,17 +115,20 @@ fn no_record_byte_is_copied_between_cores() {
     }
     assert!(owners.contains(&0) && owners.contains(&1), "{owners:?}");
     let heard_bytes = connection.heard_bytes();
-    let crossed = read_from_both_cores(&broker, &owners, heard_bytes, |moved, bytes| {
-        assert_eq!(moved.tail, bytes.all, "{moved:?}");
-    });
+    let crossed = read_from_both_cores(&broker, &owners, heard_bytes, Source::Memory);
     assert_eq!(crossed, 4, "hot reads through the other core");
 
     broker.terminate("TERM");
     broker.restart();
-    let crossed = read_from_both_cores(&broker, &owners, 0, |moved, bytes| {
-        assert!(moved.sendfile >= bytes.all / 1000 * 999, "{moved:?}");
-    });
+    let crossed = read_from_both_cores(&broker, &owners, 0, Source::Files);
     assert_eq!(crossed, 4, "cold reads through the other core");
+}
+
+/// The place from which records must be sent.
+#[derive(Clone, Copy, PartialEq)]
+enum Source {
+    Memory,
+    Files,
 }
 
 /// Reads every partition through a connection on each core. Returns the number of reads from the other core's
@@ -134,12 +137,15 @@ fn read_from_both_cores(
     broker: &Broker,
     owners: &[usize],
     mut heard_bytes: u64,
-    check: impl Fn(&Moved, &ReadBytes),
+    source: Source,
 ) -> usize {
     let mut connections = [(); 2].map(|()| Connection::open(broker.address()));
     let mut crossed = 0;
     for connection in &mut connections {
         for (partition, owner) in (0..).zip(owners) {
+            if source == Source::Memory {
+                keep_in_memory(connection, owners.len() as i32);
+            }
             Moved::at_rest(broker, heard_bytes + connection.heard_bytes());
             let before = [0, 1].map(|shard| Moved::of_shard(broker, shard));
             let bytes = read_through(connection, partition);
@@ -152,18 +158,24 @@ fn read_from_both_cores(
             } else {
                 (second, first)
             };
-            assert_eq!(
-                other.records() + other.own,
-                0,
-                "only one core sends: {other:?}"
-            );
+            assert_eq!(other.sent, 0, "only one core sends: {other:?}");
             moved.assert_little_in_user_space();
-            check(&moved, &bytes);
+            match source {
+                Source::Memory => assert_eq!(moved.tail, bytes.all, "{moved:?}"),
+                Source::Files => assert!(moved.sendfile >= bytes.all / 1000 * 999, "{moved:?}"),
+            }
             crossed += usize::from(sender != *owner);
         }
         heard_bytes += connection.heard_bytes();
     }
     crossed
+}
+
+/// A partition frees the memory of its records if it gets no new one for some seconds.
+fn keep_in_memory(connection: &mut Connection, partitions: i32) {
+    for partition in 0..partitions {
+        assert_eq!(connection.produce("records", partition, batch_of(1)).0, 0);
+    }
 }
 
 /// The sent bytes by their source.
@@ -172,8 +184,8 @@ struct Moved {
     tail: u64,
     sendfile: u64,
     copied: u64,
-    /// Bytes that were created for a connection, such as headers.
-    own: u64,
+    /// All bytes, with those that were created for a connection, such as headers.
+    sent: u64,
     cold_reads: u64,
     disk_read: u64,
 }
@@ -188,7 +200,7 @@ impl Moved {
     fn at_rest(broker: &Broker, heard_bytes: u64) -> Moved {
         wait_for("the counters to rest", LIMIT, || {
             let now = Moved::total(broker);
-            (now.records() + now.own >= heard_bytes).then_some(now)
+            (now.sent >= heard_bytes).then_some(now)
         })
     }
 
@@ -198,24 +210,24 @@ impl Moved {
     }
 
     fn from(counter: impl Fn(&str) -> u64) -> Moved {
-        let tail = counter("ringlog_fetch_memory_bytes_total");
-        let sendfile = counter("ringlog_fetch_sendfile_bytes_total");
-        let copied = counter("ringlog_fetch_copied_bytes_total");
         Moved {
-            tail,
-            sendfile,
-            copied,
-            own: counter("ringlog_sent_bytes_total") - tail - sendfile - copied,
+            tail: counter("ringlog_fetch_memory_bytes_total"),
+            sendfile: counter("ringlog_fetch_sendfile_bytes_total"),
+            copied: counter("ringlog_fetch_copied_bytes_total"),
+            sent: counter("ringlog_sent_bytes_total"),
             cold_reads: counter("ringlog_fetch_cold_reads_total"),
             disk_read: counter("ringlog_disk_read_bytes_total"),
         }
     }
 
-    /// The bytes that were sent since `before`. Waits until all record bytes are counted.
+    /// The bytes that were sent since `before`. Waits until all record bytes are counted. A scrape reads one counter after
+    /// the other, so it may find a response in only some of them.
     fn settled(broker: &Broker, before: Moved, record_bytes: u64) -> Moved {
         wait_for("the counters", LIMIT, || {
             let moved = Moved::total(broker) - before;
-            (moved.records() >= record_bytes).then_some(moved)
+            (record_bytes..=moved.sent)
+                .contains(&moved.records())
+                .then_some(moved)
         })
     }
 
@@ -227,7 +239,8 @@ impl Moved {
     /// of all.
     fn assert_little_in_user_space(&self) {
         assert_eq!(self.copied, 0, "{self:?}");
-        assert!(self.own * 1000 < self.records(), "{self:?}");
+        let own = self.sent - self.records();
+        assert!(own * 1000 < self.records(), "{self:?}");
     }
 
     /// Checks that all bytes came from the disk, except for the last page, which recovery loads into memory.
@@ -241,7 +254,7 @@ impl Moved {
             tail: of(self.tail, other.tail),
             sendfile: of(self.sendfile, other.sendfile),
             copied: of(self.copied, other.copied),
-            own: of(self.own, other.own),
+            sent: of(self.sent, other.sent),
             cold_reads: of(self.cold_reads, other.cold_reads),
             disk_read: of(self.disk_read, other.disk_read),
         }
@@ -322,15 +335,15 @@ fn drop_from_page_cache(path: &Path) {
     assert!(done.is_ok_and(|done| done.status.success()), "{path:?}");
 }
 
-/// Appends batches of one size with acks=1, with many requests in flight.
+/// Appends batches of one size, with many requests in flight. Only the last one waits for the sync that makes all readable.
 fn fill(connection: &mut Connection, partition: i32, batch_bytes: usize, total_bytes: usize) {
     let batch = batch_of(batch_bytes);
     let count = total_bytes.div_ceil(batch.len());
-    let request = produce_request("records", partition, 1, batch);
-    let frame = connection.frame(7, &request);
+    let request = |acks| produce_request("records", partition, acks, batch.clone());
+    let [frame, last] = [1, -1].map(|acks| connection.frame(7, &request(acks)));
     for sent in 0..count + WINDOW {
         if sent < count {
-            connection.send_raw(&frame);
+            connection.send_raw(if sent + 1 < count { &frame } else { &last });
         }
         if sent >= WINDOW.min(count) {
             hear_success(connection);
