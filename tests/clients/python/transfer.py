@@ -63,6 +63,14 @@ def move(producer, source, messages, is_aborted, before_end):
         producer.commit_transaction(60)
 
 
+def high_watermarks() -> dict[int, int]:
+    """The end of each partition of `out`, with the records whose markers are not written yet."""
+    asker = consumer("askers", **{"isolation.level": "read_uncommitted"})
+    ends = {partition: asker.get_watermark_offsets(TopicPartition("out", partition), 60)[1] for partition in range(3)}
+    asker.close()
+    return ends
+
+
 def restart():
     print("@restart", flush=True)
     assert sys.stdin.readline().strip() == "restarted"
@@ -90,15 +98,18 @@ def main():
                 raise
             go_back(source)
     source.close()
+    # A commit is answered before its markers are written. Until then, a reader finds an earlier end.
+    ends = high_watermarks()
     reader = consumer("readers")
     reader.assign([TopicPartition("out", partition, 0) for partition in range(3)])
-    values, ends = [], 0
-    while ends < 3:
+    values, finished = [], set()
+    while len(finished) < 3:
         message = reader.poll(60)
         assert message is not None, f"no answer after {len(values)} records"
         if message.error():
             assert message.error().code() == KafkaError._PARTITION_EOF, message.error()
-            ends += 1
+            if message.offset() >= ends[message.partition()]:
+                finished.add(message.partition())
         else:
             values.append(int(message.value()))
     reader.close()
