@@ -5,10 +5,12 @@ mod common;
 #[path = "telemetry/node.rs"]
 mod node;
 
+use std::io::Write;
 use std::process::Command;
 use std::time::Duration;
 
 use common::broker::{Kind, ringlog_binary};
+use common::client::Program;
 use common::wire::{Connection, batch, text};
 use common::{Broker, Options, client, deps, kafka, metrics, topics, wait_for};
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
@@ -148,7 +150,7 @@ fn clients_push_the_metrics_that_a_tool_asks_for() {
         "--interval",
         "100",
         "--match",
-        "client_software_name=apache-kafka-java,client_id=perf-.*",
+        "client_software_name=apache-kafka-java,client_id=console-.*",
     ];
     let said = tool(&broker, "ClientMetricsCommand", &subscribe);
     assert!(
@@ -157,41 +159,51 @@ fn clients_push_the_metrics_that_a_tool_asks_for() {
     );
     let described = tool(&broker, "ClientMetricsCommand", &["--describe"]);
     assert!(described.contains("interval.ms=100"), "{described}");
+    Connection::open(broker.address()).create_topic("pushed", 1, &[]);
+    // A record that is sent again counts twice, and this tool waits only briefly for an answer.
     let produce = [
         "--topic",
         "pushed",
-        "--num-records",
-        "500",
-        "--record-size",
-        "10",
-        "--throughput",
-        "500",
+        "--command-property",
+        "request.timeout.ms=60000",
     ];
-    tool(&broker, "ProducerPerformance", &produce);
-    let Some(admin) = broker.admin() else {
+    let mut producer = Program::start(&mut tool_command(&broker, "ConsoleProducer", &produce), "");
+    let mut input = producer.0.stdin.take().expect("a pipe");
+    input
+        .write_all("record\n".repeat(500).as_bytes())
+        .expect("the tool reads its input");
+    if broker.kind() == Kind::Kafka {
         // Kafka shows them only with a plugin.
         return;
+    }
+    let sent = || {
+        let series = "org_apache_kafka_producer_record_send_total{client_id=\"console-producer\"";
+        let page = page(&broker);
+        let line = page.lines().find(|line| line.starts_with(series))?;
+        line.rsplit(' ').next()?.parse::<f64>().ok()
     };
-    let page = metrics::get(admin, "/metrics");
-    let sent = "org_apache_kafka_producer_record_send_total{client_id=\"perf-producer-client\"";
-    let mut lines = page.lines();
-    let line = lines.find(|line| line.starts_with(sent));
-    let line = line.unwrap_or_else(|| panic!("{sent} is not on the page:\n{page}"));
-    // A producer need not push what it has sent just before its end.
-    let value = line.rsplit(' ').next().and_then(|value| value.parse().ok());
-    let sent: f64 = value.expect("a number");
-    assert!(sent > 0.0 && sent <= 500.0, "{line}");
+    // A producer need not push what it has sent just before its end, so it runs until then.
+    wait_for("a push after the last record", LIMIT, || {
+        sent().filter(|sent| *sent >= 500.0)
+    });
+    drop(input);
+    assert!(producer.0.wait().expect("a child of ours").success());
+    assert_eq!(sent(), Some(500.0));
 }
 
 /// Runs one of Kafka's tools, and returns what it prints.
 fn tool(broker: &Broker, class: &str, arguments: &[&str]) -> String {
+    client::tool(tool_command(broker, class, arguments), "")
+}
+
+fn tool_command(broker: &Broker, class: &str, arguments: &[&str]) -> Command {
     let mut command = kafka::java();
     command
         .args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"])
         .arg(format!("org.apache.kafka.tools.{class}"))
         .args(["--bootstrap-server", &broker.bootstrap()])
         .args(arguments);
-    client::tool(command, "")
+    command
 }
 
 /// The words of a text that look like names of metrics.
