@@ -406,7 +406,7 @@ fn a_file_made_for_a_cluster_works_on_one_node() {
         .with_allow_auto_topic_creation(true);
     connection.call(8, &create);
     assert_eq!(connection.produce("first-used", 0, batch(&[b"a"])), (0, 0));
-    let log = broker.log();
+    let log = whole_log(broker);
     let said = log.matches("but there is one node: ").count();
     assert_eq!(said, 3, "each is said once: {log}");
 }
@@ -459,7 +459,7 @@ fn a_setting_of_kafka_without_effect_is_one_warning() {
             .set("num.io.threads", 8)
             .set("num.partitions", 3),
     );
-    let log = broker.log();
+    let log = whole_log(broker);
     let said = log
         .lines()
         .filter(|line| line.contains("num.io.threads"))
@@ -527,6 +527,14 @@ fn partitions_without_the_metadata_log_are_left_alone() {
     broker.restart();
     let (error, records) = Connection::open(broker.address()).fetch("orphan", 0, 0);
     assert_eq!((error, records.len()), (0, 1));
+}
+
+/// Stops the broker, and returns its log. Another thread writes the log, so its lines may come after the ready line.
+fn whole_log(mut broker: Broker) -> String {
+    broker.terminate("TERM");
+    wait_for("the last line of the log", REFUSAL_LIMIT, || {
+        Some(broker.log()).filter(|log| log.contains(": stopped"))
+    })
 }
 
 fn names(directory: &Path) -> Vec<std::ffi::OsString> {
