@@ -25,6 +25,9 @@ const PARTITIONS: i32 = 6;
 
 const OFFSET_OUT_OF_RANGE: i16 = 1;
 
+const BROKER: i8 = 4;
+const RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
+
 /// Three directories that do not exist yet.
 struct Disks(tempfile::TempDir);
 
@@ -387,8 +390,6 @@ fn the_last_of_many_requests_decides_and_no_record_is_lost() {
 
 #[test]
 fn a_move_is_no_faster_than_its_quota() {
-    const BROKER: i8 = 4;
-    const RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
     let (disks, broker, _) = start_with_one_partition();
     let mut connection = Connection::open(broker.address());
     let value = vec![b'x'; 100_000];
@@ -465,8 +466,6 @@ fn a_move_survives_the_end_of_the_process() {
 /// Ringlog creates the files of a partition with its first record, so a start would find nothing of a move that waits.
 #[test]
 fn a_partition_without_files_moves_before_others() {
-    const BROKER: i8 = 4;
-    const RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
     let (disks, broker, _) = start_with_one_partition();
     let mut connection = Connection::open(broker.address());
     connection.create_topic("empty", 1, &[]);
@@ -512,6 +511,8 @@ fn waiting_moves_survive_the_end_of_the_process() {
     }
     let all = (0..4 * PARTITIONS).map(|partition| format!("t-{partition}"));
     let all: Vec<_> = all.collect();
+    // No move may end before the kill, however fast the disk is.
+    connection.configure(BROKER, "", RATE, Some("1000"));
     for partition in 0..4 * PARTITIONS {
         assert_eq!(ask_to_move(&mut connection, "t", partition, &a), 0);
     }
@@ -528,6 +529,7 @@ fn waiting_moves_survive_the_end_of_the_process() {
     assert_eq!(ask_to_move(&mut connection, "t", index, place), 0);
     broker.kill();
     broker.restart();
+    Connection::open(broker.address()).configure(BROKER, "", RATE, None);
     let stays = &all[index as usize];
     wait_for("all moves", ANSWER_LIMIT, || {
         let moved = all.iter().filter(|name| a.join(name).exists()).count();
