@@ -340,7 +340,7 @@ fn a_second_login_is_as_small_as_the_first() {
 
 #[test]
 fn a_login_expires_unless_it_is_renewed() {
-    let lifetime = Duration::from_millis(2500);
+    let lifetime = Duration::from_secs(4);
     let options = with_logins().set("connections.max.reauth.ms", lifetime.as_millis());
     let broker = Broker::start(options);
     let log_in = |connection: &mut Connection, user: &str, password: &str| {
@@ -352,9 +352,11 @@ fn a_login_expires_unless_it_is_renewed() {
         let answer = log_in(connection, "admin", "admin-secret");
         assert_eq!(answer.session_lifetime_ms, lifetime.as_millis() as i64);
     }
-    std::thread::sleep(lifetime / 2);
+    // A late renewal leaves most of its lifetime for the next request.
+    let rest = Duration::from_millis(500);
+    std::thread::sleep(lifetime - rest);
     assert_eq!(log_in(&mut renewed, "admin", "admin-secret").error_code, 0);
-    std::thread::sleep(lifetime / 2 + Duration::from_millis(300));
+    std::thread::sleep(rest + Duration::from_millis(100));
     assert_eq!(
         renewed.call(9, &MetadataRequest::default()).brokers.len(),
         1

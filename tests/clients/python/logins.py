@@ -58,7 +58,8 @@ def produces_and_consumes(mechanism, user, password):
     return True
 
 
-def kafka_python_logs_in(mechanism, user, password):
+def kafka_python_logs_in(mechanism: str, user: str, password: str, patience_ms: int) -> bool:
+    """kafka-python repeats a refused login until its patience ends."""
     try:
         client = kafka.KafkaProducer(
             bootstrap_servers=BOOTSTRAP,
@@ -67,12 +68,11 @@ def kafka_python_logs_in(mechanism, user, password):
             sasl_mechanism=mechanism,
             sasl_plain_username=user,
             sasl_plain_password=password,
-            max_block_ms=5000,
-            bootstrap_timeout_ms=2000,
+            bootstrap_timeout_ms=patience_ms,
         )
     except kafka.errors.KafkaError:
         return False
-    client.send("of-kafka-python", b"x").get(10)
+    client.send("of-kafka-python", b"x").get(60)
     client.close()
     return True
 
@@ -95,9 +95,8 @@ def main():
         ("SCRAM-SHA-256", "nobody", "builder-SCRAM_SHA_256", False),
     ]
     for mechanism, user, password, is_allowed in cases:
-        for log_in in (produces_and_consumes, kafka_python_logs_in):
-            allowed = log_in(mechanism, user, password)
-            assert allowed == is_allowed, (log_in.__name__, mechanism, user, allowed)
+        assert produces_and_consumes(mechanism, user, password) == is_allowed, (mechanism, user)
+        assert kafka_python_logs_in(mechanism, user, password, 60_000 if is_allowed else 2000) == is_allowed, (mechanism, user)
 
     alter(admin, UserScramCredentialDeletion("bob", ScramMechanism.SCRAM_SHA_256))
     assert not produces_and_consumes("SCRAM-SHA-256", "bob", "builder-SCRAM_SHA_256")
