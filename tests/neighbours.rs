@@ -58,7 +58,9 @@ fn one_shard() -> Options {
 fn a_slow_reader_gets_its_whole_answer() {
     const VALUE: usize = 900_000;
     const STEP: usize = 128 << 10;
-    let broker = Broker::start(one_shard().set("connections.max.idle.ms", 2000));
+    // The answer takes more than twice this time. No sync, and no pause between two full socket buffers, may take as long.
+    const IDLE_MS: u64 = 5000;
+    let broker = Broker::start(one_shard().set("connections.max.idle.ms", IDLE_MS));
     let mut connection = Connection::open(broker.address());
     connection.create_topic("big", 1, &[]);
     for at in 0..20 {
@@ -76,7 +78,7 @@ fn a_slow_reader_gets_its_whole_answer() {
         let read = stream.read_exact(&mut some);
         assert!(read.is_ok(), "closed with {left} bytes missing");
         left -= some.len();
-        std::thread::sleep(Duration::from_millis(40));
+        std::thread::sleep(Duration::from_millis(IDLE_MS / 50));
     }
 }
 
