@@ -6,11 +6,12 @@ mod common;
 
 use std::net::SocketAddr;
 use std::process::Command;
+use std::time::Duration;
 
 use common::broker::Kind;
 use common::metrics::Page;
 use common::wire::{Connection, batch, text};
-use common::{Broker, Options, client, deps};
+use common::{Broker, Options, client, deps, wait_for};
 use kafka_protocol::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::{
@@ -95,6 +96,14 @@ fn connections_to_a_core_stay_there() {
     let mut shared = Connection::open(broker.address());
     let address = address_of(&mut shared, CORES[1]);
     drop(shared);
+    wait_for(
+        "the end of that connection",
+        Duration::from_secs(20),
+        || {
+            let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
+            (page.total("ringlog_connections") == 0).then_some(())
+        },
+    );
     let mut connections: Vec<_> = (0..6).map(|_| Connection::open(address)).collect();
     for connection in &mut connections {
         connection.call(3, &ApiVersionsRequest::default());
