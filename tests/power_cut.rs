@@ -8,7 +8,6 @@ mod common;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::net::SocketAddr;
 use std::os::unix::fs::FileExt;
 use std::thread;
 use std::time::Duration;
@@ -119,9 +118,12 @@ fn reads_survive_power_cuts(test: &str, disk: mount::Kind) {
                 let epoch = epochs[&partition];
                 let produce = [0, 1, -1].map(|acks| {
                     let name = format!("{round}/{partition}/{acks}");
-                    scope.spawn(move || produce_until_cut(address, partition, epoch, acks, &name))
+                    let connection = Connection::open(address);
+                    scope
+                        .spawn(move || produce_until_cut(connection, partition, epoch, acks, &name))
                 });
-                let read = scope.spawn(move || read_until_cut(address, partition));
+                let connection = Connection::open(address);
+                let read = scope.spawn(move || read_until_cut(connection, partition));
                 produce.into_iter().chain([read])
             });
             let works: Vec<_> = works.collect();
@@ -192,13 +194,12 @@ fn judge_round(
 
 /// Produces single records until the connection ends. Returns the acknowledged ones.
 fn produce_until_cut(
-    address: SocketAddr,
+    mut connection: Connection,
     partition: i32,
     epoch: i32,
     acks: i16,
     name: &str,
 ) -> Vec<Record> {
-    let mut connection = Connection::open(address);
     let mut acknowledged = Vec::new();
     for n in 0.. {
         let value = Bytes::from(format!("{name}/{n}/{:.>1$}", "", n * 37 % 900));
@@ -224,8 +225,7 @@ fn produce_until_cut(
 }
 
 /// Reads a partition from its start until the connection ends. Returns the records.
-fn read_until_cut(address: SocketAddr, partition: i32) -> Vec<Record> {
-    let mut connection = Connection::open(address);
+fn read_until_cut(mut connection: Connection, partition: i32) -> Vec<Record> {
     let mut read = Vec::new();
     let mut next = 0;
     loop {
