@@ -49,7 +49,7 @@ def fdatasync_ms(folder, seconds):
         os.posix_fallocate(file, 0, PROBE_FILE_BYTES)
         os.fsync(file)
         end = time.perf_counter() + seconds
-        while (begin := time.perf_counter()) < end:
+        while (begin := time.perf_counter()) < end or not took:
             os.pwrite(file, block, len(took) * PROBE_BYTES % PROBE_FILE_BYTES)
             os.fdatasync(file)
             took.append((time.perf_counter() - begin) * 1e3)
