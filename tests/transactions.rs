@@ -147,6 +147,33 @@ fn offsets_are_committed_although_the_sender_of_their_marker_leaves() {
     });
 }
 
+/// With the default budget, 18 MB of ids in one partition of the coordinator are far from any limit.
+#[test]
+fn long_ids_leave_room_for_another_application() {
+    let options = Options::quick_groups().set("transaction.state.log.num.partitions", 1);
+    let broker = Broker::start(options);
+    let mut connection = Connection::open(broker.address());
+    let find = FindCoordinatorRequest::default()
+        .with_key(text("other"))
+        .with_key_type(1);
+    wait_for("a coordinator", LIMIT, || {
+        (connection.call(3, &find).error_code == 0).then_some(())
+    });
+    let mut init = |id: &str| {
+        let request = InitProducerIdRequest::default()
+            .with_transactional_id(Some(TransactionalId(text(id))))
+            .with_transaction_timeout_ms(60_000);
+        // These errors say that the coordinator is not ready.
+        wait_for("the coordinator", LIMIT, || {
+            Some(connection.call(4, &request).error_code).filter(|it| !(14..=16).contains(it))
+        })
+    };
+    for number in 0..560 {
+        assert_eq!(init(&format!("{number:x>32000}")), 0, "id {number}");
+    }
+    assert_eq!(init("other"), 0);
+}
+
 fn states(connection: &mut Connection) -> ListTransactionsResponse {
     connection.call(0, &ListTransactionsRequest::default())
 }
