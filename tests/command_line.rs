@@ -7,8 +7,11 @@ mod common;
 #[path = "command_line/dead_letters.rs"]
 mod dead_letters;
 
-use std::io::Write;
+use std::io::{self, Read, Write};
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::{Command, Stdio};
+use std::sync::{Arc, Mutex};
+use std::thread;
 use std::time::Duration;
 
 use common::broker::{Kind, ringlog_binary};
@@ -31,6 +34,43 @@ fn run(broker: &Broker, line: &str, input: &str) -> String {
     let done = child.wait_with_output().expect("the command ends");
     let text = String::from_utf8([done.stdout, done.stderr].concat()).expect("text");
     format!("{text}{}", done.status.code().expect("an exit code"))
+}
+
+/// The address of a proxy that takes the broker's place. `change` gets the API key and the frame of each answer.
+fn proxy(broker: &Broker, change: impl FnMut(i16, &mut [u8]) + Send + 'static) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let (address, broker) = (listener.local_addr().expect("bound"), broker.address());
+    let frame = |stream: &mut TcpStream| {
+        let mut length = [0; 4];
+        stream.read_exact(&mut length)?;
+        let mut frame = vec![0; u32::from_be_bytes(length) as usize];
+        stream.read_exact(&mut frame)?;
+        io::Result::Ok([&length[..], &frame].concat())
+    };
+    let advertised = |it: SocketAddr| [&b"127.0.0.1\0\0"[..], &it.port().to_be_bytes()].concat();
+    let node = advertised(broker);
+    let change = Arc::new(Mutex::new(change));
+    let serve = move |mut client: TcpStream| -> io::Result<()> {
+        let mut broker = TcpStream::connect(broker)?;
+        loop {
+            let request = frame(&mut client)?;
+            broker.write_all(&request)?;
+            let mut answer = frame(&mut broker)?;
+            if let Some(at) = answer.windows(node.len()).position(|it| it == node) {
+                answer[at..][..node.len()].copy_from_slice(&advertised(address));
+            }
+            let key = i16::from_be_bytes([request[4], request[5]]);
+            change.lock().expect("no panic under the lock")(key, &mut answer);
+            client.write_all(&answer)?;
+        }
+    };
+    thread::spawn(move || {
+        for client in listener.incoming().flatten() {
+            let serve = serve.clone();
+            thread::spawn(move || serve(client));
+        }
+    });
+    address.to_string()
 }
 
 /// Each command with its input, its output and its exit code.
@@ -179,7 +219,7 @@ fn completion_and_manual_pages_know_the_commands() {
 
 #[test]
 fn health_succeeds_only_for_a_broker_that_serves() {
-    let health = |address: std::net::SocketAddr| {
+    let health = |address: SocketAddr| {
         let mut command = Command::new(ringlog_binary());
         let done = command
             .arg("health")
@@ -200,6 +240,6 @@ fn health_succeeds_only_for_a_broker_that_serves() {
     });
     fails(common::broker::free_address(), "start the broker");
     // During its recovery, a broker has its port, but does not answer.
-    let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let silent = TcpListener::bind("127.0.0.1:0").expect("a free port");
     fails(silent.local_addr().expect("an address"), "does not answer");
 }

@@ -3,13 +3,13 @@
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use kafka_protocol::messages::{GroupId, ShareGroupHeartbeatRequest, TopicName};
+use kafka_protocol::messages::{ApiKey, GroupId, ShareGroupHeartbeatRequest, TopicName};
 use serde_json::Value;
 
 use crate::common::broker::{Kind, ringlog_binary};
 use crate::common::wire::{Connection, text};
 use crate::common::{Broker, Options, wait_for};
-use crate::run;
+use crate::{proxy, run};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -179,4 +179,38 @@ fn a_group_has_settings_before_it_has_members() {
     let line = "group set workers share.record.lock.duration.ms=45s --json";
     let said = run(&broker, line, "");
     assert!(said.contains(r#""after":"45000 (45 s)""#), "{said}");
+}
+
+/// Kafka answers a change before its brokers know of it.
+#[test]
+fn a_new_topic_is_shown_once_the_broker_knows_it() {
+    const UNKNOWN_TOPIC_OR_PARTITION: u8 = 3;
+    let broker = start();
+    let mut denials = 0..2;
+    let server = proxy(&broker, move |key, answer| {
+        let name = answer.windows(6).position(|it| it == b"\x06fresh");
+        if let Some(at) = name.filter(|_| key == ApiKey::Metadata as i16)
+            && denials.next().is_some()
+        {
+            answer[at - 1] = UNKNOWN_TOPIC_OR_PARTITION;
+        }
+    });
+    let said = run(&broker, &format!("topic create fresh -s {server}"), "");
+    assert_eq!(said, run(&broker, "topic fresh", ""));
+}
+
+#[test]
+fn groups_are_listed_once_their_coordinators_have_loaded() {
+    const COORDINATOR_LOAD_IN_PROGRESS: u8 = 14;
+    let broker = start();
+    run(&broker, "group reset shop --topic jobs --to 0 --yes", "");
+    let mut denials = 0..2;
+    let server = proxy(&broker, move |key, answer| {
+        if key == ApiKey::ListGroups as i16 && denials.next().is_some() {
+            // The length, the correlation id, the header's tags, the throttle time, and the error's high byte.
+            answer[4 + 4 + 1 + 4 + 1] = COORDINATOR_LOAD_IN_PROGRESS;
+        }
+    });
+    let said = run(&broker, &format!("group -s {server}"), "");
+    assert!(said.contains("\nshop "), "{said}");
 }

@@ -1,11 +1,10 @@
 //! `ringlog dlq`. The letters are written by hand, so no test waits for a group.
 
-use std::io::{self, Read, Write};
-use std::net::{TcpListener, TcpStream};
-use std::thread;
 use std::time::{Duration, Instant};
 
-use super::run;
+use kafka_protocol::messages::ApiKey;
+
+use super::{proxy, run};
 use crate::common::wire::Connection;
 use crate::common::{Broker, Options};
 
@@ -58,32 +57,14 @@ impl Queue {
 
     /// The address of a proxy in whose metadata the first partition of a topic has no leader.
     fn without_leader(&self, topic: &str) -> String {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let (address, broker) = (listener.local_addr().expect("bound"), self.0.address());
         let name = [&[topic.len() as u8 + 1], topic.as_bytes()].concat();
-        let frame = |stream: &mut TcpStream| {
-            let mut length = [0; 4];
-            stream.read_exact(&mut length)?;
-            let mut frame = vec![0; u32::from_be_bytes(length) as usize];
-            stream.read_exact(&mut frame)?;
-            io::Result::Ok([&length[..], &frame].concat())
-        };
-        let serve = move |mut client: TcpStream| -> io::Result<()> {
-            let mut broker = TcpStream::connect(broker)?;
-            loop {
-                let request = frame(&mut client)?;
-                broker.write_all(&request)?;
-                let mut answer = frame(&mut broker)?;
-                let at = answer.windows(name.len()).position(|it| it == name);
-                if let Some(at) = at.filter(|_| request[4..6] == [0, 3]) {
-                    // The topic's id, its flag and its count of partitions; the partition's error and index.
-                    answer[at + name.len() + 16 + 1 + 1 + 2 + 4..][..4].fill(0xff);
-                }
-                client.write_all(&answer)?;
+        proxy(&self.0, move |key, answer| {
+            let at = answer.windows(name.len()).position(|it| it == name);
+            if let Some(at) = at.filter(|_| key == ApiKey::Metadata as i16) {
+                // The topic's id, its flag and its count of partitions; the partition's error and index.
+                answer[at + name.len() + 16 + 1 + 1 + 2 + 4..][..4].fill(0xff);
             }
-        };
-        thread::spawn(move || listener.incoming().flatten().map(serve).for_each(drop));
-        address.to_string()
+        })
     }
 }
 

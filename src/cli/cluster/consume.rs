@@ -152,7 +152,7 @@ fn resumed(
     topic: &Topic,
     ends: &BTreeMap<Place, i64>,
 ) -> Result<Vec<(Place, i64)>, CommandError> {
-    let mut groups = cluster.patiently(Cluster::groups)?;
+    let mut groups = cluster.groups()?;
     groups.retain(|group| group.name == name);
     if groups.iter().any(|it| it.is_share() || it.has_members()) {
         let why = format!("--group {name}: give a consumer group without members");

@@ -40,8 +40,12 @@ impl Group {
 pub type Committed = BTreeMap<String, BTreeMap<Place, i64>>;
 
 impl Cluster {
-    /// All groups, by name.
+    /// All groups, by name. A node lists none while one of its coordinators loads, so this waits.
     pub fn groups(&mut self) -> Result<Vec<Group>, ClientError> {
+        self.patiently(Cluster::list_groups)
+    }
+
+    fn list_groups(&mut self) -> Result<Vec<Group>, ClientError> {
         let mut groups = Vec::new();
         for node in self.nodes() {
             let request = ListGroupsRequest::default();

@@ -192,6 +192,20 @@ impl Cluster {
         found.pop().ok_or_else(|| unknown_topic(name))
     }
 
+    /// Waits until a new or grown topic has this number of partitions. Kafka answers a change before its brokers know of it.
+    pub(super) fn await_partitions(&mut self, name: &str, count: i32) -> Result<(), ClientError> {
+        // Less than one is the broker's default.
+        let count = usize::try_from(count).unwrap_or(1);
+        self.patiently(|cluster| match cluster.topic(name) {
+            Ok(topic) if topic.partitions.len() >= count => Ok(()),
+            Ok(_) | Err(ClientError::Unknown { .. }) => Err(ClientError::NotYet {
+                what: format!("showing the topic {name}"),
+                why: "the change is made, but this broker does not know of it".to_owned(),
+            }),
+            Err(error) => Err(error),
+        })
+    }
+
     fn ask_metadata(&mut self, names: Option<&[&str]>) -> Result<Vec<Topic>, ClientError> {
         let topic = |name| MetadataRequestTopic {
             name: Some(name),

@@ -99,6 +99,7 @@ fn change(
             settings,
         } => {
             create(cluster, name, *partitions, *replicas, settings)?;
+            cluster.await_partitions(name, *partitions)?;
             name
         }
         TopicCommand::Set { name, settings } => {
@@ -112,6 +113,7 @@ fn change(
         }
         TopicCommand::Grow { name, partitions } => {
             grow(cluster, name, *partitions)?;
+            cluster.await_partitions(name, *partitions)?;
             name
         }
         TopicCommand::Trim { name, before, yes } => {
