@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-use common::broker::Kind;
+use common::broker::{Kind, ringlog_binary};
 use common::wire::Connection;
 use common::{Broker, Options, client, deps, kafka};
 
@@ -40,6 +40,7 @@ fn kcat_on(options: Options) {
     }
     let mut command = Command::new("bash");
     command.arg(client_dir("kcat").join("matrix.sh"));
+    command.env("RINGLOG", ringlog_binary());
     walk(command, options);
 }
 

@@ -2,9 +2,11 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import org.apache.kafka.clients.consumer.CommitFailedException;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.errors.WakeupException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
@@ -38,11 +40,20 @@ public class Member {
                 var records = consumer.poll(Duration.ofMillis(200));
                 records.forEach(record -> say("=" + record.value(), List.of()));
                 if (!records.isEmpty()) {
-                    consumer.commitSync();
+                    commit(consumer);
                 }
             }
         } catch (WakeupException stopped) {
             say("stopped", List.of());
+        }
+    }
+
+    /** A rebalance can refuse a commit. The member stays, and the records may be delivered again. */
+    static void commit(KafkaConsumer<String, String> consumer) {
+        try {
+            consumer.commitSync();
+        } catch (CommitFailedException | RebalanceInProgressException refused) {
+            say("! " + refused, List.of());
         }
     }
 

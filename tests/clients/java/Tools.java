@@ -228,13 +228,21 @@ public final class Tools {
         private void consume(CountDownLatch ready) {
             try {
                 while (true) {
-                    boolean isAtEnd = consumer.poll(Duration.ofMillis(500)).isEmpty();
+                    consumer.poll(Duration.ofMillis(500));
                     consumer.commitSync();
-                    if (isAtEnd && !consumer.assignment().isEmpty()) ready.countDown();
+                    if (ready.getCount() > 0 && hasCommittedAll()) ready.countDown();
                 }
             } catch (WakeupException told) {
                 consumer.close();
             }
+        }
+
+        /** An empty poll does not show this: it may end before the first fetch. */
+        private boolean hasCommittedAll() {
+            var ends = consumer.endOffsets(consumer.assignment());
+            var committed = consumer.committed(consumer.assignment());
+            return !ends.isEmpty() && ends.keySet().stream()
+                .allMatch(it -> committed.get(it) != null && committed.get(it).offset() == ends.get(it));
         }
 
         void leave() throws Exception {

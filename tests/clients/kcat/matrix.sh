@@ -141,6 +141,12 @@ restart_under_a_producer() {
     [[ $line == restarted ]] || fail "the test answers @restart"
 }
 
+# committed COUNT: succeeds if the group has committed that many records. kcat cannot read offsets without changing them.
+committed() {
+    "$RINGLOG" group matrix --server "$BOOTSTRAP" 2>> "$work/err" |
+        awk -v count="$1" '/^group-/ { sum += $3 } END { exit sum != count }'
+}
+
 group_of_three() {
     declare -gA pids
     both_topics first 0 300
@@ -156,6 +162,7 @@ group_of_three() {
     both_topics third 0 150
     restart_under_a_producer
     wait_for "three members after a restart" settled 1800 A B D
+    wait_for "the last commits" committed 1800
     leave A; leave B; leave D
     cat "$work"/member-? | sort -u -k1,1 -k2,2n > "$work/group"
     (($(cat "$work"/member-? | sort -u | wc -l) == $(wc -l < "$work/group"))) || fail "two values at one offset"

@@ -51,7 +51,8 @@ class MatrixMember(aiokafka.ConsumerRebalanceListener):
         self.consumer = wait(started(
             AIOKafkaConsumer, group_id=group, auto_offset_reset="earliest", enable_auto_commit=False,
             session_timeout_ms=10000, heartbeat_interval_ms=300, metadata_max_age_ms=2000))
-        self.on_revoked = lambda: None
+        self.idle = asyncio.Event()
+        self.idle.set()
 
         async def subscribe():
             self.consumer.subscribe(topics, listener=self)
@@ -59,14 +60,21 @@ class MatrixMember(aiokafka.ConsumerRebalanceListener):
         wait(subscribe())
 
     async def on_partitions_revoked(self, revoked):
-        await LOOP.run_in_executor(None, self.on_revoked)
+        # The rebalance runs beside the member's thread, which must first commit the records of its last poll.
+        await self.idle.wait()
 
     async def on_partitions_assigned(self, assigned):
         pass
 
     def poll(self):
-        batches = wait(self.consumer.getmany(timeout_ms=100))
-        return [(r.topic, r.partition, r.offset, r.value) for records in batches.values() for r in records]
+        async def take():
+            self.idle.set()
+            batches = await self.consumer.getmany(timeout_ms=100)
+            if batches:
+                self.idle.clear()
+            return batches
+
+        return [(r.topic, r.partition, r.offset, r.value) for records in wait(take()).values() for r in records]
 
     def assigned(self):
         return len(self.consumer.assignment())
@@ -80,6 +88,7 @@ class MatrixMember(aiokafka.ConsumerRebalanceListener):
             return False
 
     def close(self):
+        LOOP.call_soon_threadsafe(self.idle.set)
         wait(self.consumer.stop())
 
 

@@ -41,8 +41,12 @@ class MatrixMember:
         self.consumer.subscribe(topics, on_revoke=lambda *_: self.on_revoked())
 
     def poll(self):
-        messages = self.consumer.consume(100, timeout=0.1)
-        return [(m.topic(), m.partition(), m.offset(), m.value()) for m in messages if not m.error()]
+        """One by one, so that a revocation finds all earlier records handled. A batch could span a rebalance."""
+        for _ in range(100):
+            message = self.consumer.poll(0.1)
+            if message is None or message.error():
+                return
+            yield message.topic(), message.partition(), message.offset(), message.value()
 
     def assigned(self):
         return len(self.consumer.assignment())

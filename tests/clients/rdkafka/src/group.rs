@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use rdkafka::Offset;
 use rdkafka::TopicPartitionList;
-use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
+use rdkafka::client::ClientContext;
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer, ConsumerContext, Rebalance};
 use rdkafka::message::Message;
 
 use crate::link::{Acks, MatrixProducer, config, end_offsets, producer};
@@ -73,7 +74,7 @@ impl Member {
             Arc::clone(ledger),
         );
         let thread = std::thread::spawn(move || {
-            let failed = std::panic::catch_unwind(|| handle(&ledger, &leave, &count)).is_err();
+            let failed = std::panic::catch_unwind(|| handle(ledger, &leave, &count)).is_err();
             if failed {
                 std::process::exit(1);
             }
@@ -91,7 +92,23 @@ impl Member {
     }
 }
 
-fn handle(ledger: &Mutex<Ledger>, leave: &AtomicBool, partitions: &AtomicUsize) {
+/// The offsets that a member has handled, but not committed.
+struct Handled {
+    ledger: Arc<Mutex<Ledger>>,
+    offsets: Mutex<HashMap<Place, i64>>,
+}
+
+impl ClientContext for Handled {}
+
+impl ConsumerContext for Handled {
+    /// A later commit could count for the next generation, in which another member has begun at the older offsets.
+    fn pre_rebalance(&self, consumer: &BaseConsumer<Self>, _: &Rebalance<'_>) {
+        commit(consumer);
+        self.offsets.lock().expect("no panic").clear();
+    }
+}
+
+fn handle(ledger: Arc<Mutex<Ledger>>, leave: &AtomicBool, partitions: &AtomicUsize) {
     let mut config = config();
     config
         .set("group.id", "matrix")
@@ -100,35 +117,38 @@ fn handle(ledger: &Mutex<Ledger>, leave: &AtomicBool, partitions: &AtomicUsize) 
         .set("enable.auto.commit", "false")
         .set("session.timeout.ms", "10000");
     config.set("heartbeat.interval.ms", "300");
-    let consumer: BaseConsumer = config.create().expect("a consumer");
+    let offsets = Mutex::default();
+    let consumer: BaseConsumer<Handled> = config
+        .create_with_context(Handled { ledger, offsets })
+        .expect("a consumer");
+    let Handled { ledger, offsets } = &**consumer.context();
     consumer.subscribe(&TOPICS).expect("a subscription");
     while !leave.load(Ordering::Relaxed) {
-        let (mut handled, mut noted) = (HashMap::<Place, i64>::new(), 0);
-        while let Some(Ok(message)) = consumer.poll(Duration::from_millis(50)) {
+        let polls = std::iter::from_fn(|| consumer.poll(Duration::from_millis(50))?.ok());
+        for message in polls.take(COMMIT_EVERY) {
             let place = (message.topic().to_owned(), message.partition());
             let data = message.payload().unwrap_or_default();
             ledger
                 .lock()
                 .expect("no panic")
                 .delivered(place.clone(), message.offset(), data);
-            handled.insert(place, message.offset() + 1);
-            noted += 1;
-            if noted == COMMIT_EVERY {
-                break;
-            }
+            let next = message.offset() + 1;
+            offsets.lock().expect("no panic").insert(place, next);
         }
         partitions.store(
             consumer.assignment().map_or(0, |a| a.count()),
             Ordering::Relaxed,
         );
-        commit(&consumer, ledger, handled);
+        commit(&consumer);
     }
 }
 
-/// Commits. After a failure (a rebalance, or the broker is down), the records are delivered again.
-fn commit(consumer: &BaseConsumer, ledger: &Mutex<Ledger>, handled: HashMap<Place, i64>) {
+/// Commits. After a failure (a rebalance, or the broker is down), the next call tries again.
+fn commit(consumer: &BaseConsumer<Handled>) {
+    let Handled { ledger, offsets } = &**consumer.context();
+    let mut handled = offsets.lock().expect("no panic");
     let mut offsets = TopicPartitionList::new();
-    for ((topic, partition), next) in &handled {
+    for ((topic, partition), next) in handled.iter() {
         offsets
             .add_partition_offset(topic, *partition, Offset::Offset(*next))
             .expect("an offset");
@@ -140,7 +160,7 @@ fn commit(consumer: &BaseConsumer, ledger: &Mutex<Ledger>, handled: HashMap<Plac
         Err(error) => println!("commit: {error}"),
         Ok(()) => {
             let committed = &mut ledger.lock().expect("no panic").committed;
-            for (place, next) in handled {
+            for (place, next) in handled.drain() {
                 let known = committed.entry(place).or_default();
                 *known = next.max(*known);
             }
