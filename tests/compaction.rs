@@ -172,8 +172,7 @@ fn the_last_value_of_each_key_stays_while_clients_write_and_read() {
     }
     check_with_kafka(&broker, "latest");
     let said = broker.restart_as(Kind::Kafka);
-    // Kafka's controller may refuse its first registration, and tries again.
-    let is_error = |line: &str| line.contains(" ERROR ") && !line.contains("(ControllerApis)");
+    let is_error = |line: &str| line.contains(" ERROR ") && !kafka::is_by_chance(line);
     assert!(
         !said.lines().any(is_error) && !said.contains("latest-0] WARN"),
         "{said}"
@@ -225,11 +224,9 @@ fn a_damaged_segment_stops_only_the_compaction_of_its_own_log() {
         (metric(&broker, "ringlog_uncleanable_partitions") == 1).then_some(())
     });
     assert_eq!(compacted(&broker, "damaged"), None);
-    assert!(
-        broker.log().contains("cannot compact a log"),
-        "{}",
-        broker.log()
-    );
+    wait_for("the line in the log", LIMIT, || {
+        broker.log().find("cannot compact a log")
+    });
     assert_eq!(logs(&broker, "damaged").len(), 4);
     let (error, records) = connection.fetch("damaged", 0, 0);
     assert_eq!((error, records[0].offset), (0, 0));
@@ -467,6 +464,9 @@ fn committed_offsets_are_compacted_and_stay() {
         (connection.call(3, &question).error_code == 0).then_some(())
     });
     let groups = ["one", "two", "three"];
+    wait_for("the loaded coordinator", LIMIT, || {
+        committed(&mut connection, groups[0])
+    });
     for offset in 0..COMMITS {
         for group in groups {
             assert_eq!(commit(&mut connection, group, offset), 0);

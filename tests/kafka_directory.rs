@@ -45,6 +45,7 @@ fn complaints(output: &str) -> Vec<&str> {
             .iter()
             .any(|level| line.contains(level))
             && !USUAL.iter().any(|usual| line.contains(usual))
+            && !kafka::is_by_chance(line)
     };
     output.lines().filter(is_complaint).collect()
 }

@@ -15,7 +15,7 @@ use std::time::Duration;
 use common::broker::Kind;
 use common::history::{Producer, judge};
 use common::wire::{Connection, text};
-use common::{Broker, Options, client, deps};
+use common::{Broker, Options, client, deps, kafka};
 use kafka_protocol::messages::describe_producers_request::TopicRequest;
 use kafka_protocol::messages::write_txn_markers_request::{
     WritableTxnMarker, WritableTxnMarkerTopic,
@@ -116,7 +116,9 @@ fn check_no_complaints(broker: &Broker, log_before: usize) {
     let new = &log[log_before..];
     let is_complaint = |line: &&str| {
         let level = [" WARN ", " ERROR ", " FATAL "];
-        level.iter().any(|level| line.contains(level)) && !USUAL.iter().any(|it| line.contains(it))
+        level.iter().any(|level| line.contains(level))
+            && !USUAL.iter().any(|it| line.contains(it))
+            && !kafka::is_by_chance(line)
     };
     let complaints: Vec<_> = new.lines().filter(is_complaint).collect();
     assert!(complaints.is_empty(), "{complaints:#?}");

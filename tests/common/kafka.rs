@@ -58,6 +58,12 @@ pub fn configure(home: &Path, name: &str, value: &str) {
     }
 }
 
+/// True for an error in Kafka's log that depends only on the timing of its threads. Its controller may refuse a
+/// registration that comes before it is active, and it reports each event that takes two seconds.
+pub fn is_by_chance(line: &str) -> bool {
+    line.contains("(ControllerApis)") || line.contains("(EventPerformanceMonitor)")
+}
+
 /// `java` with Kafka's jars on the class path.
 pub fn java() -> Command {
     let class_path = deps::kafka_class_path().expect("Apache Kafka in .test-deps");
@@ -101,8 +107,8 @@ fn formatted_template() -> PathBuf {
     template
 }
 
-/// The settings for one node. The session is short, because a killed Kafka can only continue after its old session has
-/// ended. The offsets topic has few partitions.
+/// The settings for one node. A killed Kafka can only continue after its old session has ended, so the session is short.
+/// But a stall of that length fences the broker. The offsets topic has few partitions.
 fn properties(data: &Path, client: SocketAddr, control: SocketAddr, options: &Options) -> String {
     let data = data.display();
     let mut text = format!(
@@ -121,7 +127,7 @@ fn properties(data: &Path, client: SocketAddr, control: SocketAddr, options: &Op
          share.coordinator.state.topic.replication.factor=1\n\
          share.coordinator.state.topic.min.isr=1\n\
          broker.heartbeat.interval.ms=500\n\
-         broker.session.timeout.ms=2000\n"
+         broker.session.timeout.ms=5000\n"
     );
     for (name, value) in &options.config {
         text.push_str(&format!("{name}={value}\n"));

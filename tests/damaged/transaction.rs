@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use kafka_protocol::messages::{
-    AddPartitionsToTxnRequest, EndTxnRequest, FindCoordinatorRequest, InitProducerIdRequest,
-    TopicName, TransactionalId,
+    AddPartitionsToTxnRequest, DescribeTransactionsRequest, EndTxnRequest, FindCoordinatorRequest,
+    InitProducerIdRequest, TopicName, TransactionalId,
 };
 use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
 use ringlog::protocol::records::BatchBuilder;
@@ -58,11 +58,20 @@ pub fn write(kafka: &mut Connection, topic: &str, value: &str, is_committed: boo
     let answer = kafka.call(7, &request);
     assert_eq!(answer.responses[0].partition_responses[0].error_code, 0);
     let request = EndTxnRequest::default()
-        .with_transactional_id(id)
+        .with_transactional_id(id.clone())
         .with_producer_id(given.producer_id)
         .with_producer_epoch(given.producer_epoch)
         .with_committed(is_committed);
     wait_for("the end of the transaction", LIMIT, || {
         (kafka.call(2, &request).error_code == 0).then_some(())
+    });
+    // Kafka answers before it writes the marker. Without it, each copy of the directory would get one with another time.
+    let request = DescribeTransactionsRequest::default().with_transactional_ids(vec![id]);
+    wait_for("the marker", LIMIT, || {
+        let found = kafka.call(0, &request).transaction_states.remove(0);
+        found
+            .transaction_state
+            .starts_with("Complete")
+            .then_some(())
     });
 }

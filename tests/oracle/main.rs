@@ -106,7 +106,7 @@ fn compare(
 
 /// Starts both at the same time, because Java is slow.
 fn start_both(subject: Kind, options: Options) -> [Broker; 2] {
-    // Otherwise Kafka's controller fences its own broker after a stall of two seconds.
+    // Otherwise Kafka's controller fences its own broker after a stall of some seconds.
     let for_oracle = options.clone().set("broker.session.timeout.ms", NEVER_MS);
     let oracle = std::thread::spawn(|| Broker::start_kind(Kind::Kafka, for_oracle));
     let subject = Broker::start_kind(subject, options);
