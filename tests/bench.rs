@@ -203,7 +203,7 @@ fn connections_are_held_and_answered() {
 fn what_was_due_and_not_sent_has_failed() {
     let broker = Broker::start(Options::default());
     // This is more than one connection can do, because it waits for each answer.
-    let line = "connections --connections 1 --rate 1e9 --warm-up 0 --duration 1 --timeout 1";
+    let line = "connections --connections 1 --rate 1e9 --warm-up 0 --duration 1 --timeout 4";
     let output = bench(broker.address(), line).output().expect("a binary");
     assert_eq!(output.status.code(), Some(1));
     let result = result(&output);

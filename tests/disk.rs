@@ -22,6 +22,7 @@ const KAFKA_STORAGE_ERROR: i16 = 56;
 const REQUEST_TIMED_OUT: i16 = 7;
 const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
 const TOPIC_ALREADY_EXISTS: i16 = 36;
+const TOPIC_RESOURCE: i8 = 2;
 const DISK_MIB: u32 = 64;
 const LIMIT: Duration = Duration::from_secs(30);
 
@@ -122,9 +123,10 @@ fn records_that_expire_make_room_on_a_full_disk() {
         return;
     };
     let mut connection = Connection::open(broker.address());
-    let config = [("segment.bytes", "1048576"), ("retention.ms", "3000")];
-    connection.create_topic("short", 1, &config);
+    connection.create_topic("short", 1, &[("segment.bytes", "1048576")]);
     fill_disk_before_the_roll(&broker, &mut connection, "short");
+    // Records that expire earlier would make room before the refusal.
+    connection.configure(TOPIC_RESOURCE, "short", "retention.ms", Some("3000"));
     wait_until_accepted(&mut connection, "short");
     assert_none_poisoned(&broker);
     let end = connection.list_offset("short", 0, LATEST);
@@ -441,10 +443,18 @@ fn memory_serves_as_a_disk() {
             return;
         };
         let direct = takes_direct_writes(&broker.data_dir().join("probe"));
-        let warned = broker.log().lines().any(|line| {
-            line.contains("WARN") && line.to_lowercase().replace('-', " ").contains("direct")
-        });
-        assert_eq!(warned, !direct, "{kind:?}: {}", broker.log());
+        let warned = || {
+            broker.log().lines().any(|line| {
+                line.contains("WARN") && line.to_lowercase().replace('-', " ").contains("direct")
+            })
+        };
+        if direct {
+            assert!(!warned(), "{kind:?}: {}", broker.log());
+        } else {
+            // The log uses another pipe than the ready line.
+            wait_for("the warning", LIMIT, || warned().then_some(()));
+        }
+
         let mut connection = Connection::open(broker.address());
         connection.create_topic("volatile", 2, &[("segment.bytes", "1048576")]);
         let mut producers =

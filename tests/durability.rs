@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use common::broker::Kind;
 use common::history::{Producer, judge};
 use common::metrics::Page;
 use common::wire::{Connection, EARLIEST, Heard, LATEST, batch, produce_request};
-use common::{Broker, Options, announce, topics, wait_for};
+use common::{Broker, Options, announce, client, topics, wait_for};
 use ringlog::protocol::records::Batches;
 
 const ROUNDS: u64 = 10;
@@ -323,8 +324,7 @@ fn damage_in_the_middle_takes_one_partition_out_of_service() {
     );
 }
 
-/// Lets producers work, each on its own connection, until the broker is killed. After a crash each partition has a new
-/// leader epoch with its first record. The files of those cost syncs.
+/// After a crash each partition has a new leader epoch with its first record. The files of those cost syncs.
 #[test]
 fn first_records_after_a_crash_do_not_wait_for_epochs() {
     const PARTITIONS: i32 = 600;
@@ -349,19 +349,30 @@ fn first_records_after_a_crash_do_not_wait_for_epochs() {
     broker.kill();
     broker.restart();
     let data_dir = broker.data_dir();
-    let with_new_epoch = || {
+    let with_epoch = |epoch: i32| {
         let files = (0..PARTITIONS).map(|index| format!("many-{index}/leader-epoch-checkpoint"));
         let texts = files.map(|file| fs::read_to_string(data_dir.join(file)).expect("epochs"));
-        texts.filter(|text| text.contains("\n1 1\n")).count()
+        let line = format!("\n{epoch} {epoch}\n");
+        texts.filter(|text| text.contains(&line)).count()
     };
+    // The write of the first file hangs, because its draft is a pipe without a reader. A process numbers its drafts.
+    let drafts = (0..4 * PARTITIONS).map(|n| format!("many-0/leader-epoch-checkpoint.{n}.tmp"));
+    let mut pipes = Command::new("mkfifo");
+    pipes.current_dir(&data_dir).args(drafts.clone());
+    client::tool(pipes, "");
     produce(&broker);
-    let written = with_new_epoch();
-    assert!(written < PARTITIONS as usize / 2, "{written} files");
+    assert_eq!(with_epoch(1), 0);
+
+    broker.kill();
+    drafts.for_each(|draft| fs::remove_file(data_dir.join(draft)).expect("a pipe of ours"));
+    broker.restart();
+    produce(&broker);
     wait_for("the epochs", ANSWER_LIMIT, || {
-        (with_new_epoch() == PARTITIONS as usize).then_some(())
+        (with_epoch(2) == PARTITIONS as usize).then_some(())
     });
 }
 
+/// Lets producers work, each on its own connection, until the broker is killed.
 fn produce_until_killed(broker: &mut Broker, producers: &mut [Producer], after_ms: u64) {
     let address = broker.address();
     thread::scope(|scope| {

@@ -286,6 +286,10 @@ fn commits_sent_at_once_share_their_syncs_and_keep_their_order() {
     connection.create_topic("read", 1, &[]);
     let group = FindCoordinatorRequest::default().with_key("reader".into());
     assert_eq!(connection.call(3, &group).error_code, 0);
+    wait_for("the coordinators to load", CLOSE_LIMIT, || {
+        let listed = connection.call(4, &ListGroupsRequest::default());
+        (listed.error_code == 0).then_some(())
+    });
     let syncs = |broker: &Broker| {
         let admin = broker.admin()?;
         Some(Page::read(admin).total("ringlog_disk_syncs_total"))
@@ -542,11 +546,11 @@ fn idle_connections_cost_little() {
 #[test]
 fn an_idle_connection_is_closed_in_the_end() {
     let broker = Broker::start(Options::default().set("connections.max.idle.ms", 1000));
+    let opened = Instant::now();
     let mut stream = TcpStream::connect(broker.address()).expect("the broker listens");
     stream
         .set_read_timeout(Some(CLOSE_LIMIT))
         .expect("a TCP socket");
-    let opened = Instant::now();
     assert_eq!(stream.read(&mut [0; 1]).expect("an end, not silence"), 0);
     assert!(
         opened.elapsed() >= Duration::from_millis(900),

@@ -21,8 +21,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use cases::{ALL, Case, Expected};
-use common::deps;
+use common::{deps, wait_for};
 use data::{Original, check_unchanged, copy, files};
+use picture::LIMIT;
 use start::{Serving, Start, check, serve};
 
 /// The number of brokers that run at the same time.
@@ -96,7 +97,9 @@ fn check_served(original: &Original, name: &str, mut broker: Serving, others: &[
     let differences = original.picture().differences(&broker.picture());
     let log = broker.log();
     assert_eq!(differences, others, "{name}\n{log}");
-    assert!(log.contains(part), "{name}: {part}\n{log}");
+    // The log uses another pipe than the ready line.
+    let what = format!("{name}: {part}\n{log}");
+    wait_for(&what, LIMIT, || broker.log().find(part));
     if !others.contains(&"idem") {
         original.repeat_last_batch(&mut broker.connect());
     }
