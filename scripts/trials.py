@@ -206,6 +206,9 @@ class Writer(threading.Thread):
 class JavaWriter(Writer):
     """A writer with Kafka's own client, in its tool for tests. The values are only numbers. Its log is producer.log."""
 
+    # The tool closes its producer from another thread, which may come before one last record. That record is never sent.
+    CLOSED = ("Cannot perform operation after producer has been closed", "Producer closed while send in progress")
+
     def __init__(self, node, topic, *options, rate=200, settings=""):
         super().__init__(node.address, topic)
         self.log = node.home / "producer.log"
@@ -221,7 +224,7 @@ class JavaWriter(Writer):
                 event = json.loads(line) if line.startswith("{") else {}
                 if event.get("name") == "producer_send_success":
                     self.note(int(event["value"]), event["partition"], event["offset"])
-                elif event.get("name") == "producer_send_error":
+                elif event.get("name") == "producer_send_error" and event["message"] not in self.CLOSED:
                     self.note(int(event["value"]), None, None, event["message"])
                 else:
                     log.write(line)
