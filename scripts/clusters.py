@@ -1,5 +1,6 @@
 """A cluster on this machine: controllers of Apache Kafka, and brokers of Ringlog and Kafka."""
 
+import contextlib
 import signal
 import subprocess
 import sys
@@ -211,16 +212,28 @@ class Cluster:
 
     def lead(self, topics, turn):
         """Moves each partition to another one of its replicas."""
-        before = {place: sorted(it.replicas) for place, it in self.partitions().items() if place[0] in topics}
-        wanted = {place: replicas[turn:] + replicas[:turn] for place, replicas in before.items()}
-        self.reassign({Place(*place): replicas for place, replicas in wanted.items()})
-        wait_for("a new order of replicas", HEAL_LIMIT, lambda: all(
-            it.replicas == wanted.get(place, it.replicas) for place, it in self.partitions().items()))
-        tool = self.tool()
-        tool.elect_leaders(0, {topic: list(range(PARTITIONS)) for topic in topics})
-        wait_for("the new leaders", HEAL_LIMIT, lambda: self.is_complete() and all(
-            it.leader == wanted.get(place, [it.leader])[0] for place, it in self.partitions().items()))
-        tool.close()
+        wanted = {}
+
+        def has_order():
+            before = {place: sorted(it.replicas) for place, it in self.partitions().items() if place[0] in topics}
+            wanted.update((Place(*place), replicas[turn:] + replicas[:turn]) for place, replicas in before.items())
+            return wanted and self.reassign(wanted)
+
+        def has_leaders():
+            now = self.partitions()
+            if all(place in now and now[place].leader == replicas[0] for place, replicas in wanted.items()):
+                return self.is_complete()
+            self.elect(wanted)
+            return False
+
+        wait_for("a new order of replicas", HEAL_LIMIT, has_order)
+        wait_for("the new leaders", HEAL_LIMIT, has_leaders)
+
+    def elect(self, places):
+        """Asks for the preferred leaders. That fails while one of them is out of the ISR, or the controller changes."""
+        topics = {topic: [it.partition for it in places if it.topic == topic] for topic, _ in places}
+        with contextlib.suppress(KafkaError), contextlib.closing(self.tool()) as tool:
+            tool.elect_leaders(0, topics)
 
 
 class PatientWriter(Writer):
