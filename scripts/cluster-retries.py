@@ -50,6 +50,8 @@ def restart(cluster, writer):
     # No replica has stopped cleanly, so the controller elects the last leader again.
     for broker in cluster.brokers:
         broker.start()
+    # Kafka's start does not count as time without an answer.
+    wait_for("the replicas", HEAL_LIMIT, cluster.is_complete)
 
 
 def freeze(cluster, writer):
