@@ -37,7 +37,7 @@ public class Transfer {
                 filler.send(new ProducerRecord<>("in", 0, null, "" + n)).get();
             }
         }
-        var source = consumer("movers", BATCH);
+        var source = consumer("movers", BATCH, "read_committed");
         source.assign(List.of(IN));
         goBack(source);
         var producer = transactional();
@@ -91,11 +91,14 @@ public class Transfer {
     }
 
     static void judge() {
-        var reader = consumer("readers", 500);
+        var reader = consumer("readers", 500, "read_committed");
         var out = IntStream.range(0, 3).mapToObj(index -> new TopicPartition("out", index)).toList();
         reader.assign(out);
         reader.seekToBeginning(out);
-        var ends = reader.endOffsets(out);
+        // A commit is answered before its markers are written. Until then, the reader would find an earlier end.
+        var asker = consumer("askers", 1, "read_uncommitted");
+        var ends = asker.endOffsets(out);
+        asker.close();
         Map<String, Integer> counts = new TreeMap<>();
         while (out.stream().anyMatch(place -> reader.position(place) < ends.get(place))) {
             reader.poll(Duration.ofMillis(500)).forEach(record -> counts.merge(record.value(), 1, Integer::sum));
@@ -120,9 +123,9 @@ public class Transfer {
         return new KafkaProducer<>(config);
     }
 
-    static KafkaConsumer<String, String> consumer(String group, int records) {
+    static KafkaConsumer<String, String> consumer(String group, int records, String isolation) {
         Map<String, Object> config = config("deserializer", "Deserializer");
-        config.putAll(Map.of("group.id", group, "isolation.level", "read_committed", "enable.auto.commit", false,
+        config.putAll(Map.of("group.id", group, "isolation.level", isolation, "enable.auto.commit", false,
                 "auto.offset.reset", "earliest", "max.poll.records", records));
         return new KafkaConsumer<>(config);
     }
