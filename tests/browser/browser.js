@@ -59,7 +59,7 @@ class Browser {
 
   /** Clicks a button. While a dialog is open, only its buttons count. */
   async press(name) {
-    await (await this.#front()).getByRole("button", { name, exact: true }).click();
+    await this.#front().getByRole("button", { name, exact: true }).click();
   }
 
   async follow(name) {
@@ -67,12 +67,12 @@ class Browser {
   }
 
   async fill(label, text) {
-    await (await this.#front()).getByLabel(label, { exact: true }).fill(text);
+    await this.#front().getByLabel(label, { exact: true }).fill(text);
   }
 
-  async #front() {
-    const dialog = this.page.getByRole("dialog");
-    return (await dialog.count()) > 0 ? dialog : this.page;
+  /** Each attempt decides anew, because the page can show a change before the dialog that has made it closes. */
+  #front() {
+    return this.page.locator("dialog[open], body:not(:has(dialog[open]))");
   }
 
   /** Checks the view in both themes with axe, and that it fits on a phone. */

@@ -41,6 +41,8 @@ exports.hiddenTab = async ({ page }) => {
     let steps = 0;
     const end = poll(1, async () => void steps++);
     show(true);
+    // The timer of the next step is set during the first pause, so only the second one is certain to end after it.
+    await later();
     await later();
     const whileHidden = steps;
     show(false);
