@@ -18,10 +18,10 @@ use ringlog::protocol::messages::{
     DescribeClientQuotasRequest, DescribeQuorumRequest, DescribeTransactionsRequest,
     DescribeUserScramCredentialsRequest, ElectLeadersRequest, ListConfigResourcesRequest,
     ListPartitionReassignmentsRequest, ListTransactionsRequest, UnregisterBrokerRequest,
-    UpdateFeaturesRequest,
+    UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
 
-use crate::client::request;
+use crate::client::{Request, request};
 use crate::pair::Pair;
 
 pub fn run(pair: &mut Pair) {
@@ -161,22 +161,33 @@ fn features(pair: &mut Pair) {
     ];
     for version in pair.versions(ApiKey::UpdateFeatures) {
         for (what, feature, level, upgrade_type) in cases {
-            pair.ask(what, |_| {
-                let update = FeatureUpdateKey {
-                    feature,
-                    max_version_level: level,
-                    upgrade_type: if version == 0 { 1 } else { upgrade_type },
-                    ..Default::default()
-                };
-                let asked = UpdateFeaturesRequest {
-                    feature_updates: vec![update],
-                    validate_only: version > 0,
-                    ..Default::default()
-                };
-                request(version, &asked)
-            });
+            pair.ask(what, |_| update(version, feature, level, upgrade_type));
+            // Kafka begins with level 0, and answers before its quorum has written the upgrade.
+            if (feature, level) == ("kraft.version", 1) {
+                pair.until(
+                    "a downgrade is refused",
+                    |_| update(1, feature, 0, 2),
+                    |answer| answer.decode::<UpdateFeaturesResponse<'_>>().error_code != 0,
+                );
+            }
         }
     }
+}
+
+/// Only version 0 changes a feature. The later ones validate the change.
+fn update(version: i16, feature: &str, level: i16, upgrade_type: i8) -> Request {
+    let update = FeatureUpdateKey {
+        feature,
+        max_version_level: level,
+        upgrade_type: if version == 0 { 1 } else { upgrade_type },
+        ..Default::default()
+    };
+    let asked = UpdateFeaturesRequest {
+        feature_updates: vec![update],
+        validate_only: version > 0,
+        ..Default::default()
+    };
+    request(version, &asked)
 }
 
 /// An entity type, a match type and a name.
