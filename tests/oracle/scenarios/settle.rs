@@ -21,10 +21,13 @@ pub fn configure_group(pair: &mut Pair, group: &str, name: &str, value: &str) {
 }
 
 /// Waits until all parts of both brokers have all changes of the metadata so far. Kafka shows a change before its
-/// coordinators and authorizers have it, but only after they have all earlier ones.
+/// coordinators and authorizers have it, but only after they have all earlier ones. It may take the first marker together
+/// with earlier changes, but not the second one, which is written after the first is shown.
 pub fn settle_metadata(pair: &mut Pair) {
-    let marker = format!("marker-{}", pair.compared.0);
-    set_and_see(pair, &marker, "streams.num.standby.replicas", "1");
+    for _ in 0..2 {
+        let marker = format!("marker-{}", pair.compared.0);
+        set_and_see(pair, &marker, "streams.num.standby.replicas", "1");
+    }
 }
 
 fn set_and_see(pair: &mut Pair, group: &str, name: &str, value: &str) {

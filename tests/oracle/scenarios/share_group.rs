@@ -29,10 +29,10 @@ type Heartbeat<'a> = ShareGroupHeartbeatRequest<'a>;
 
 pub fn run(pair: &mut Pair) {
     settings(pair);
-    super::settle::settle_metadata(pair);
     settle_coordinators(pair);
     pair.create_topic("shared", 2, &[]);
     pair.create_topic("shared-other", 1, &[]);
+    super::settle::settle_metadata(pair);
     settle_share_coordinators(pair, "shared");
     refusals(pair);
     members(pair);
