@@ -84,8 +84,12 @@ impl Cluster {
             let mut command = Command::new(env!("CARGO_BIN_EXE_ringlog"));
             command.args(["check", "--admin", "127.0.0.1:0", "--config"]);
             command.arg(&file).arg("--data-dir").arg(self.data_dir(9));
-            let said = command.output().expect("the binary runs").stdout;
-            String::from_utf8_lossy(&said).into_owned()
+            // The command asks once, and gives the controller two seconds.
+            wait_for("an answer of the controller", LIMIT, || {
+                let said = command.output().expect("the binary runs").stdout;
+                let said = String::from_utf8_lossy(&said).into_owned();
+                (!said.contains("no controller of the cluster answers")).then_some(said)
+            })
         };
         let inside = "listeners=INSIDE://127.0.0.1:0\ninter.broker.listener.name=INSIDE\n\
                       listener.security.protocol.map=CONTROLLER:PLAINTEXT,INSIDE:PLAINTEXT";
