@@ -226,7 +226,8 @@ impl Shard {
     /// Reads no further request from a connection for this time.
     pub fn mute(&self, peer: &Peer, ms: i64) {
         let quotas = &self.clients.quotas;
-        let until = self.now().mono.plus_ms(ms);
+        // Rounded down, the mute could end while the client is still in debt, and its next fetch would be empty, too.
+        let until = MonoMs(mono_us().div_ceil(1000)).plus_ms(ms);
         let until = quotas.muted_until(peer).map_or(until, |it| it.max(until));
         let edition = quotas.edition.get();
         peer.allowance.mute.set(Some(Mute { until, edition }));
