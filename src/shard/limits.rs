@@ -171,10 +171,11 @@ async fn read(shard: &Shard, limit: Limit, pool: Pool, memory_max: usize) -> Opt
         }),
         Limit::FetchSessions => Some(shard.clients.sessions.borrow().slot_usage()),
         Limit::Producers => Some(producers(shard, max).await),
-        Limit::Connections => Some(plain(
-            shard.clients.connections.len(),
-            shard.clients.descriptors,
-        )),
+        Limit::Connections => {
+            let (connections, max) = (&shard.clients.connections, shard.clients.descriptors);
+            let largest = connections.by_principal.usage().largest;
+            Some(shard.refusals.usage(limit, connections.len(), max, largest))
+        }
         Limit::MaxConnections => is_first.then(|| counts.usage(max)),
         Limit::LargeLogins => {
             let (used, largest) = shard.clients.connections.large_logins.borrow().weight();

@@ -24,7 +24,7 @@ use crate::base::limits::{
     CONNECTION_TURN_US_MAX, CONNECTION_TURNS_PER_POLL, CONNECTION_UNSENT_BYTES_MAX,
     FAREWELL_MS_MAX, LOGIN_MS_MAX,
 };
-use crate::certificates::{Rules, subject};
+use crate::certificates::Rules;
 use crate::io::clock::mono_us;
 use crate::io::executor::give_way;
 use crate::io::listener::RawConnection;
@@ -40,7 +40,7 @@ use crate::shard::api::dispatch::{self, Waits};
 use crate::shard::api::response::{Frame, Response};
 use crate::shard::clients::allowance::Allowance;
 use crate::shard::clients::arrivals::Arrival;
-use crate::shard::clients::peer::{Peer, Port};
+use crate::shard::clients::peer::{Peer, Port, identify};
 use crate::shard::clients::pressure::{Held, RoomWait};
 use crate::shard::clients::refusals::tls_fault;
 use crate::shard::clients::registry::{Entry, Registered};
@@ -108,6 +108,9 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
         timings: Timings::default(),
     };
     connection.entry.belongs_to(&connection.peer);
+    if !needs_login && let Err(end) = connection.finish_login() {
+        return connection.log_end(end);
+    }
     let end = poll_fn(|cx| connection.poll(cx)).await;
     connection.log_end(end);
 }
@@ -193,6 +196,12 @@ enum End {
     Fault(Cause, String),
 }
 
+impl End {
+    fn of_login(why: String) -> End {
+        End::Fault(Cause::Login, why)
+    }
+}
+
 impl Connection {
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
         self.entry.remember(cx.waker());
@@ -244,12 +253,20 @@ impl Connection {
         let limit = self.login_limit.as_mut()?;
         if !self.peer.session.is_stranger() && !self.socket.is_handshaking() {
             self.login_limit = None;
-            self.registered.end_login();
-            return None;
+            // The login gets its answer first, or the client would take the end for a wrong password.
+            self.ending = self.ending.take().or_else(|| self.finish_login().err());
+            return self.end();
         }
         let is_over = Pin::new(limit).poll(cx).is_ready();
         let why = || format!("it did not log in within {} s", LOGIN_MS_MAX / 1000);
-        is_over.then(|| End::Fault(Cause::Login, why()))
+        is_over.then(why).map(End::of_login)
+    }
+
+    /// Counts the connection for its principal, which is final now.
+    fn finish_login(&mut self) -> Result<(), End> {
+        identify(&mut self.rules, &self.socket, &self.peer).map_err(End::of_login)?;
+        let counted = self.registered.count_for(&self.peer.principal().into());
+        counted.map_err(|why| End::Fault(Cause::Limit, why))
     }
 
     /// True if other tasks of the core must run first. Small requests can take long.
@@ -419,7 +436,7 @@ impl Connection {
             }
             Poll::Ready(Ok(0)) | Poll::Ready(Err(_)) => Err(End::Peer),
             Poll::Ready(Ok(_)) => {
-                identify(&mut self.rules, &self.socket, &self.peer)?;
+                identify(&mut self.rules, &self.socket, &self.peer).map_err(End::of_login)?;
                 self.entry.touch(now());
                 arrivals.hold(&mut self.arrival, self.received.held_bytes());
                 Ok(true)
@@ -545,22 +562,6 @@ impl Connection {
             self.shard.note_fault(&self.peer, cause, &reason);
         }
     }
-}
-
-/// Finds out who has the client's certificate, if it has shown one.
-fn identify(rules: &mut Option<Arc<Rules>>, socket: &Channel, peer: &Peer) -> Result<(), End> {
-    let (Some(rules), Some(certificate)) = (rules.take(), socket.certificate()) else {
-        return Ok(());
-    };
-    let subject = subject(certificate).unwrap_or_default();
-    let user = rules.user(&subject).ok_or_else(|| {
-        let why = format!("no rule of ssl.principal.mapping.rules fits its certificate, {subject}");
-        peer.audit_login("TLS", Some(&why));
-        End::Fault(Cause::Login, why)
-    })?;
-    peer.principal.replace(Arc::new(Principal::user(&user)));
-    peer.audit_login("TLS", None);
-    Ok(())
 }
 
 /// True if a request may start while another is in flight. That is allowed only for a Produce after a Produce, or an

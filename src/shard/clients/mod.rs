@@ -64,7 +64,7 @@ impl Clients {
         let seed = u64::from_ne_bytes(random::bytes());
         let sessions = FetchSessions::new(start.id.index(), shards, sessions_max, seed);
         Clients {
-            connections: Default::default(),
+            connections: registry::Connections::new(start.descriptors.connections),
             certificates: RefCell::new(start.certificates.clone()),
             settings_bell: TaskBell::default(),
             audit: start.audit.clone(),

@@ -7,7 +7,9 @@ use std::sync::Arc;
 
 use crate::access::{self, Access, Principal};
 use crate::audit::{Actor, Event};
+use crate::certificates::{Rules, subject};
 use crate::control::audit::{Audit, Decisions};
+use crate::io::tls::Channel;
 use crate::metadata::ClusterImage;
 use crate::metrics::{Cause, Library};
 use crate::protocol::{ApiKey, ErrorCode};
@@ -133,6 +135,26 @@ impl Peer {
             audit.record(&self.actor(), &Event::login(mechanism, failure));
         }
     }
+}
+
+/// Finds out who has the client's certificate, if it has shown one. It uses up the rules, so it works only once.
+pub(super) fn identify(
+    rules: &mut Option<Arc<Rules>>,
+    socket: &Channel,
+    peer: &Peer,
+) -> Result<(), String> {
+    let (Some(rules), Some(certificate)) = (rules.take(), socket.certificate()) else {
+        return Ok(());
+    };
+    let subject = subject(certificate).unwrap_or_default();
+    let user = rules.user(&subject).ok_or_else(|| {
+        let why = format!("no rule of ssl.principal.mapping.rules fits its certificate, {subject}");
+        peer.audit_login("TLS", Some(&why));
+        why
+    })?;
+    peer.principal.replace(Arc::new(Principal::user(&user)));
+    peer.audit_login("TLS", None);
+    Ok(())
 }
 
 impl fmt::Display for Peer {

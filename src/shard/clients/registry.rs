@@ -13,6 +13,7 @@ use crate::base::limits::{
 use crate::base::{LogLimit, MonoMs};
 use crate::metrics::{Cause, Identity, Refusal, Refusals, Repeats};
 use crate::quota::Strangers;
+use crate::quota::budget::{Budget, Charge, Payer};
 use crate::quota::limit::Limit;
 use crate::shard::Shard;
 use crate::shard::clients::peer::Peer;
@@ -22,6 +23,8 @@ use crate::shard::clients::peer::Peer;
 pub struct Connections {
     entries: RefCell<HashMap<u64, Rc<Entry>>>,
     next_id: Cell<u64>,
+    /// The connections whose principal is known.
+    pub(crate) by_principal: Budget,
     strangers: RefCell<Strangers>,
     /// Those strangers that have begun a large request, by its bytes.
     pub(crate) large_logins: RefCell<Strangers>,
@@ -90,6 +93,8 @@ pub struct Registered {
     shard: Rc<Shard>,
     id: u64,
     entry: Rc<Entry>,
+    /// Its place among the connections of its principal.
+    _place: Option<Charge>,
 }
 
 impl Registered {
@@ -98,12 +103,14 @@ impl Registered {
         self.entry.clone()
     }
 
-    /// Counts the connection as one that has not logged in. That may close another one. Half of the descriptors stay for
-    /// clients that have.
+    /// Counts the connection as one that has not logged in. That may close another one. Such connections get half of the free
+    /// descriptors, so that a new one always finds a place.
     pub fn begin_login(&self, address: IpAddr) {
         let clients = &self.shard.clients;
         let connections = &clients.connections;
-        let max = STRANGERS_MAX.min(clients.descriptors / 2);
+        let known = connections.by_principal.ledger().used;
+        let free = clients.descriptors.saturating_sub(known);
+        let max = (free / 2).clamp(1, STRANGERS_MAX);
         let excess = connections
             .strangers
             .borrow_mut()
@@ -139,6 +146,23 @@ impl Registered {
         connections.turn_away(&source.to_string(), why, self.shard.now().mono);
     }
 
+    /// Counts the connection for its principal from now on.
+    ///
+    /// # Errors
+    /// The connection must be closed, because its principal has too many.
+    pub(crate) fn count_for(&mut self, payer: &Payer) -> Result<(), String> {
+        self.end_login();
+        let budget = &self.shard.clients.connections.by_principal;
+        if !budget.has_room(payer, 1) {
+            (self.shard.refusals).count(Limit::Connections, payer.to_string());
+            return Err(format!(
+                "{payer} has too many connections: raise the limit of open files"
+            ));
+        }
+        self._place = Some(budget.charge(payer, 1));
+        Ok(())
+    }
+
     pub fn end_login(&self) {
         let connections = &self.shard.clients.connections;
         connections.strangers.borrow_mut().remove(self.id);
@@ -161,6 +185,13 @@ impl Drop for Registered {
 }
 
 impl Connections {
+    pub(crate) fn new(descriptors: usize) -> Connections {
+        Connections {
+            by_principal: Budget::new(descriptors),
+            ..Connections::default()
+        }
+    }
+
     /// Registers a connection, unless the shard has no descriptor for it.
     pub fn register(&self, shard: &Rc<Shard>) -> Option<Registered> {
         if self.len() >= shard.clients.descriptors {
@@ -188,6 +219,7 @@ impl Connections {
             shard: shard.clone(),
             id,
             entry,
+            _place: None,
         })
     }
 
