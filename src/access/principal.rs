@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+const ANONYMOUS: &str = "ANONYMOUS";
+
 /// Who a client is, as Kafka writes it: `User:alice`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Principal {
@@ -39,7 +41,11 @@ impl Principal {
 
     /// The principal of a client that has not authenticated.
     pub fn anonymous() -> Principal {
-        Principal::user("ANONYMOUS")
+        Principal::user(ANONYMOUS)
+    }
+
+    pub(crate) fn is_anonymous(&self) -> bool {
+        self.name == ANONYMOUS
     }
 }
 

@@ -13,7 +13,7 @@ use crate::base::{
 use crate::calls::share::{Acknowledge, AcquireJob, Leave, ShareResult, ShareWatchJob};
 use crate::group;
 use crate::io::send_queue::Piece;
-use crate::log::{JoiningProducer, Ticket};
+use crate::log::{JoiningProducer, Ticket, Writer};
 use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_producers::ProducerState;
@@ -25,6 +25,9 @@ use crate::{share_state, transaction};
 pub enum Call {
     /// Append batches.
     Produce(ProduceJob),
+    /// The same for a client, whose producers count for its principal.
+    #[doc(hidden)]
+    ProduceFor(Writer, ProduceJob),
     /// Read batches, and wait for them if requested.
     Fetch(FetchJob),
     /// Wait until one of the partitions has new records.
@@ -120,6 +123,20 @@ questions! { Call => Reply;
     Box<TransactionJob>: Transaction -> Box<Result<transaction::Response, ErrorCode>>;
     Box<GroupJob>: Group -> Box<Result<group::Response, ErrorCode>>;
     Box<ShareStateJob>: ShareState -> Box<Result<share_state::Response, ErrorCode>>;
+}
+
+impl super::Question for (Writer, ProduceJob) {
+    type Call = Call;
+    type Reply = Reply;
+    type Answer = Vec<ProduceResult>;
+
+    fn into_call(self) -> Call {
+        Call::ProduceFor(self.0, self.1)
+    }
+
+    fn answer(reply: Reply) -> Option<Vec<ProduceResult>> {
+        <ProduceJob as super::Question>::answer(reply)
+    }
 }
 
 /// A request to the group coordinator of one partition of `__consumer_offsets`.

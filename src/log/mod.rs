@@ -15,6 +15,7 @@ mod append;
 mod batch;
 pub mod compaction;
 mod config;
+mod crowding;
 mod dating;
 pub mod files;
 pub mod index;
@@ -40,6 +41,7 @@ pub mod write_plan;
 pub use append::{Append, AppendError, AppendPlan, Duplicate};
 pub use batch::BatchInfo;
 pub use config::{Durability, LogConfig};
+pub(crate) use crowding::Writer;
 pub(crate) use dating::Dating;
 pub use joining::{JoiningProducer, Ticket};
 pub use leader_epochs::{EpochEnd, EpochEntry, LeaderEpochs};
@@ -213,6 +215,11 @@ impl Log {
     #[cfg(feature = "broker")]
     pub(crate) fn limit_producers(&mut self, max: usize) {
         self.producers.keep_at_most(max);
+    }
+
+    #[cfg(feature = "broker")]
+    pub(crate) fn count_producer_for(&mut self, id: crate::base::ProducerId, writer: Writer) {
+        self.producers.count_for(id, writer);
     }
 
     /// Advances the log start offset to `offset`, at most to the end of the log. Returns true if it changed. The next

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use thiserror::Error;
 
 use super::BatchInfo;
+use super::crowding::{Writer, to_forget};
 use super::joining::Joining;
 use super::transactions::AbortedTxn;
 use crate::base::limits::PARTITION_PRODUCERS_MAX;
@@ -52,6 +53,7 @@ pub struct ProducerEntry {
     /// The start of its open transaction.
     pub txn_first_offset: Option<Offset>,
     batches: [Option<StoredBatch>; BATCHES_REMEMBERED],
+    writer: Writer,
 }
 
 impl ProducerEntry {
@@ -63,6 +65,7 @@ impl ProducerEntry {
             last_timestamp,
             txn_first_offset: None,
             batches: [None; BATCHES_REMEMBERED],
+            writer: Writer::default(),
         }
     }
 
@@ -397,8 +400,15 @@ impl Producers {
         }
     }
 
-    /// Forgets the longest idle producers if there are too many, and a sixteenth more, so that the search is rare. Producers
-    /// with an open transaction stay: their markers need the start of it.
+    /// Notes whose producer this is, if it is known.
+    pub(super) fn count_for(&mut self, id: ProducerId, writer: Writer) {
+        if let Some(entry) = self.entries.get_mut(&id) {
+            entry.writer = writer;
+        }
+    }
+
+    /// Forgets the longest idle producers of the writers with the most, if there are too many. It forgets a sixteenth more, so
+    /// that the search is rare. Producers with an open transaction stay: their markers need the start of it.
     ///
     /// Offsets say who is idle, because clients choose their timestamps. Producers whose marker has begun a new epoch go first:
     /// they have no batch to repeat.
@@ -409,13 +419,9 @@ impl Producers {
         let at_rest = self.iter().filter(|(_, e)| e.txn_first_offset.is_none());
         let last_use =
             |e: &ProducerEntry| (e.last_batch().map(|b| b.last_offset), e.last_timestamp);
-        let mut idle: Vec<_> = at_rest.map(|(id, e)| (last_use(e), id)).collect();
+        let idle = at_rest.map(|(id, e)| (e.writer, (last_use(e), id)));
         let count = self.entries.len() - max + max / 16;
-        if count < idle.len() {
-            idle.select_nth_unstable(count);
-            idle.truncate(count);
-        }
-        for (_, id) in idle {
+        for (_, id) in Vec::from_iter(to_forget(idle, count)) {
             self.entries.remove(&id);
         }
     }

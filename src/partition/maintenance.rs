@@ -26,10 +26,20 @@ impl Partition {
         self.log.expire_producers(now);
     }
 
-    /// Forgets the longest idle producers if there are more than `max`.
+    /// Forgets idle producers if there are more than `max`.
     #[cfg(feature = "broker")]
     pub(crate) fn limit_producers(&mut self, max: usize) {
         self.log.limit_producers(max);
+    }
+
+    /// Notes whose producer this is, for that limit.
+    #[cfg(feature = "broker")]
+    pub(crate) fn count_producer_for(
+        &mut self,
+        id: crate::base::ProducerId,
+        writer: crate::log::Writer,
+    ) {
+        self.log.count_producer_for(id, writer);
     }
 
     /// Starts to sync all appended records. [`is_settled`](Self::is_settled) returns true once they are durable.

@@ -58,7 +58,7 @@ limits! {
     FetchSessionMemory "fetch_session_memory", Some("ringlog.fetch.sessions.max.bytes"),
         "new consumers must name all their partitions in each fetch";
     Producers "producers", Some("ringlog.partition.producers.max"),
-        "the partition forgets its longest idle producers, and stores their retries twice";
+        "the partition forgets idle producers of the principal with the most, and stores their retries twice";
     Connections "connections", None,
         "new connections are closed";
     MaxConnections "max_connections", Some("max.connections"),

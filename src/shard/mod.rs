@@ -193,6 +193,7 @@ impl Shard {
         let partitions = &self.partitions;
         match call {
             Call::Produce(job) => append::produce(partitions, job),
+            Call::ProduceFor(writer, job) => append::produce_for(partitions, writer, job),
             Call::Fetch(job) => read::fetch(partitions, job),
             Call::Watch(job) => read::watch(partitions, job),
             Call::ShareAcquire(job) => shares::acquire::acquire(self, *job),

@@ -23,6 +23,7 @@ use std::sync::Arc;
 use crate::access::Operation;
 use crate::base::{PartitionIndex, ShardId, TopicId};
 use crate::calls::shard::{ProduceItem, ProduceJob, ProduceResult};
+use crate::log::Writer;
 use crate::metadata::{ClusterImage, Route, Topic};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::produce::{
@@ -81,9 +82,10 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         }
         false => Some(held),
     };
+    let writer = Writer::of(&peer.principal.borrow());
     let calls: Vec<_> = std::mem::take(&mut plan.jobs)
         .into_iter()
-        .map(|job| (shard.ask(job.owner, job.job), job.places))
+        .map(|job| (shard.ask(job.owner, (writer, job.job)), job.places))
         .collect();
     if plan.is_exclusive {
         peer.is_exclusive.set(true);

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use crate::base::limits::{INFLATED_BATCH_BYTES_MAX, RECORD_ERRORS_PER_REQUEST_MAX};
 use crate::base::{PartitionIndex, TimestampMs};
 use crate::calls::shard::{Checked, ProduceItem, ProduceJob, ProduceResult, Reply};
-use crate::log::{AppendPlan, BatchInfo};
+use crate::log::{AppendPlan, BatchInfo, Writer};
 use crate::metadata::Topic;
 use crate::partition::{Acks, Appended, Effects};
 use crate::protocol::ErrorCode;
@@ -62,6 +62,15 @@ impl Gather {
 /// requested acknowledgement.
 pub fn produce(
     partitions: &Rc<Partitions>,
+    job: ProduceJob,
+) -> Pin<Box<dyn Future<Output = Reply>>> {
+    produce_for(partitions, Writer::default(), job)
+}
+
+/// The same for a known principal.
+pub(crate) fn produce_for(
+    partitions: &Rc<Partitions>,
+    writer: Writer,
     mut job: ProduceJob,
 ) -> Pin<Box<dyn Future<Output = Reply>>> {
     let (sender, receiver) = oneshot();
@@ -77,7 +86,7 @@ pub fn produce(
         let token = partitions
             .acks
             .open(AckSink::Produce(gather.clone(), place));
-        let appended = append_item(partitions, &job, item, token);
+        let appended = append_item(partitions, writer, &job, item, token);
         let (mut result, waits) = match appended {
             Ok(result) => (result, true),
             Err(result) => (result, false),
@@ -122,6 +131,7 @@ pub fn keep_errors<E>(errors: &mut Vec<E>, left: &mut usize) {
 /// Appends one batch. An error is its final result.
 fn append_item(
     partitions: &Rc<Partitions>,
+    writer: Writer,
     job: &ProduceJob,
     item: ProduceItem,
     token: u64,
@@ -153,7 +163,11 @@ fn append_item(
     } else {
         Acks::Leader
     };
-    store(partitions, &hosted, &batch, &bytes, acks, token)
+    let stored = store(partitions, &hosted, &batch, &bytes, acks, token)?;
+    if writer != Writer::default() {
+        (hosted.state.borrow_mut()).count_producer_for(batch.header.producer_id, writer);
+    }
+    Ok(stored)
 }
 
 fn options(
