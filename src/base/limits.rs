@@ -57,8 +57,15 @@ pub const STRING_BYTES_MAX: usize = i16::MAX as usize;
 pub const DECODED_BYTES_MAX: usize = 32 << 20;
 
 /// The same for a client's request, since its size determines the work on the core. A metadata request for 100,000
-/// topics needs 3 MiB, and a fetch of as many partitions 6 MiB.
+/// topics needs 3 MiB, and a fetch of as many partitions 6 MiB. It is the default of `ringlog.request.decoded.max.bytes`, with
+/// which the other bounds on the content of one request grow.
 pub const REQUEST_DECODED_BYTES_MAX: usize = 8 << 20;
+
+/// The highest value of that setting. The response to such a request still fits into a frame.
+pub(crate) const REQUEST_DECODED_BYTES_SETTING_MAX: usize = 16 * REQUEST_DECODED_BYTES_MAX;
+
+/// A request below this part of a bound is far from it, and is not worth the work of watching.
+pub(crate) const REQUEST_WATCHED_DIVISOR: usize = 8;
 
 /// The default of `socket.request.max.bytes`, as in Kafka.
 pub const REQUEST_BYTES_MAX_DEFAULT: usize = 100 << 20;

@@ -70,6 +70,14 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// The same reader with another memory budget.
+    pub(crate) fn within(self, budget_bytes: usize) -> Reader<'a> {
+        Reader {
+            budget_bytes,
+            ..self
+        }
+    }
+
     /// The number of bytes read so far.
     pub fn position(&self) -> usize {
         self.end - self.rest.len()

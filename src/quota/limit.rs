@@ -71,6 +71,8 @@ limits! {
         "new delegation tokens are refused";
     Subscriptions "client_metrics_subscriptions", Some("ringlog.client.metrics.subscriptions.max"),
         "new subscriptions to the metrics of clients are refused";
+    Request "request", Some("ringlog.request.decoded.max.bytes"),
+        "requests that name very many things are refused";
     Response "response", Some("ringlog.response.max.bytes"),
         "large groups, offsets or transactions cannot be described";
 }

@@ -29,6 +29,7 @@ pub(crate) const NO_ROOM: &str =
 #[derive(Default)]
 pub(crate) struct Refusals {
     counts: RefCell<[(u64, String); Limit::ALL.len()]>,
+    pub(crate) requests: RefCell<Peak>,
     responses: RefCell<Peak>,
 }
 
@@ -89,6 +90,7 @@ pub(crate) async fn run_limits(shard: Rc<Shard>) {
         if shard.now().mono >= aging_due {
             aging_due = shard.now().mono.plus_ms(LIMIT_PEAK_WINDOW_MS);
             shard.coordinators.group_memory.age_records();
+            shard.refusals.requests.borrow_mut().age();
             shard.refusals.responses.borrow_mut().age();
         }
         let pool = size_budgets(&shard, memory_max);
@@ -196,6 +198,7 @@ async fn read(shard: &Shard, limit: Limit, pool: Pool, memory_max: usize) -> Opt
             let image = shard.image();
             (image.is_alone() && is_first).then(|| plain(image.subscriptions().count(), max))
         }
+        Limit::Request => Some(shard.refusals.requests.borrow().usage(max)),
         Limit::Response => Some(shard.refusals.responses.borrow().usage(max)),
     }
 }

@@ -80,11 +80,17 @@ const PART_BYTES: usize = 96;
 impl Topology {
     /// Checks what does not depend on the topics that exist.
     pub fn check(&self) -> Result<(), String> {
+        self.check_within(|named| named <= STREAMS_TOPICS_MAX)
+    }
+
+    /// The same with another limit on the number of subtopologies and of the topics that they name.
+    pub(crate) fn check_within(&self, allows: impl FnOnce(usize) -> bool) -> Result<(), String> {
         let all = || self.subtopologies.values();
         let named = all().map(|it| 1 + it.inputs().count() + it.sinks.len() + it.changelogs.len());
-        if named.sum::<usize>() > STREAMS_TOPICS_MAX {
+        let named = named.sum();
+        if !allows(named) {
             return Err(format!(
-                "The topology has more than {STREAMS_TOPICS_MAX} topics and subtopologies."
+                "The topology has {named} topics and subtopologies: raise ringlog.request.decoded.max.bytes."
             ));
         }
         let sinks: BTreeSet<&Arc<str>> = all().flat_map(|it| &it.sinks).collect();

@@ -20,7 +20,6 @@ use crate::protocol::messages::add_partitions_to_txn::{
 };
 use crate::shard::Shard;
 use crate::shard::api::init_producer_id::for_version;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::calls::oneshot::join_all;
@@ -64,7 +63,9 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let topics = asked.transactions.iter().flat_map(|it| &it.topics);
     let topics = topics.map(|it| (it.name, &it.partitions[..]));
     let named = of_client.clone().chain(topics);
-    if let Err(close) = check_named(named.map(|(name, partitions)| (name, partitions.len()))) {
+    if let Err(close) =
+        request.check_named(named.map(|(name, partitions)| (name, partitions.len())))
+    {
         return close;
     }
     if version < 4 {

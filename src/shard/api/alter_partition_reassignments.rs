@@ -16,7 +16,6 @@ use crate::protocol::messages::alter_partition_reassignments::{
     ReassignablePartitionResponse, ReassignableTopicResponse,
 };
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 
@@ -26,7 +25,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Err(error) => return Response::malformed(error),
     };
     let topics = asked.topics.iter();
-    if let Err(close) = check_named(topics.map(|it| (it.name, it.partitions.len()))) {
+    if let Err(close) = request.check_named(topics.map(|it| (it.name, it.partitions.len()))) {
         return close;
     }
     let image = shard.image();

@@ -19,7 +19,6 @@ use crate::protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDirsResponse,
 };
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::calls::scatter::Scatter;
@@ -30,7 +29,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Err(error) => return Response::malformed(error),
     };
     let topics = asked.dirs.iter().flat_map(|dir| &dir.topics);
-    if let Err(close) = check_named(topics.map(|it| (it.name, it.partitions.len()))) {
+    if let Err(close) = request.check_named(topics.map(|it| (it.name, it.partitions.len()))) {
         return close;
     }
     let mut paths: BTreeMap<&str, BTreeMap<i32, &str>> = BTreeMap::new();

@@ -15,7 +15,6 @@ use crate::protocol::messages::alter_share_group_offsets::{
     AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
 };
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::coordinators::share_groups::change;
@@ -26,7 +25,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),
     };
-    if let Err(close) = check_named(
+    if let Err(close) = request.check_named(
         asked
             .topics
             .iter()

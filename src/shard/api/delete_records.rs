@@ -20,7 +20,6 @@ use crate::protocol::messages::delete_records::{
     DeleteRecordsTopicResult,
 };
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::calls::scatter::Scatter;
@@ -34,7 +33,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Err(error) => return Response::malformed(error),
     };
     let topics = asked.topics.iter();
-    if let Err(close) = check_named(topics.map(|it| (it.name, it.partitions.len()))) {
+    if let Err(close) = request.check_named(topics.map(|it| (it.name, it.partitions.len()))) {
         return close;
     }
     let mut offsets: BTreeMap<&str, BTreeMap<i32, i64>> = BTreeMap::new();

@@ -15,7 +15,6 @@ use crate::protocol::messages::delete_share_group_offsets::{
     DeleteShareGroupOffsetsResponseTopic,
 };
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::coordinators::share_groups::change;
@@ -27,7 +26,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Err(error) => return Response::malformed(error),
     };
     let names = || asked.topics.iter().map(|it| it.topic_name);
-    if let Err(close) = check_named(names().map(|name| (name, 1))) {
+    if let Err(close) = request.check_named(names().map(|name| (name, 1))) {
         return close;
     }
     let image = shard.image();

@@ -27,6 +27,7 @@ use crate::protocol::messages::describe_configs::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
+use crate::shard::api::sizes::Tally;
 
 /// The resource type of topics.
 const TOPIC: i8 = 2;
@@ -43,7 +44,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let image = shard.image();
     let resources = once_each(&asked.resources);
     let mut described = Vec::with_capacity(resources.len());
-    let mut left = DESCRIBED_SETTINGS_MAX;
+    let mut tally = request.tally(DESCRIBED_SETTINGS_MAX);
     for (at, resource) in resources.iter().enumerate() {
         if at % RESOURCES_PER_TURN == RESOURCES_PER_TURN - 1 {
             yield_to_io().await;
@@ -53,7 +54,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             resource.resource_type,
             resource.resource_name,
         );
-        described.push(access.and_then(|()| describe(&image, &shard, resource, &mut left)));
+        described.push(access.and_then(|()| describe(&image, &shard, resource, &mut tally)));
     }
     let shown = Shown {
         synonyms: asked.include_synonyms,
@@ -94,16 +95,16 @@ fn configures(access: &Access, kind: i8, name: &str) -> Result<(), ApiError> {
 
 type Described = Result<Vec<ConfigEntry>, ApiError>;
 
-/// The settings of a resource. Except for topics, this subtracts their number from `left`, the rest of
-/// [`DESCRIBED_SETTINGS_MAX`]. Otherwise a client could ask for any number of invented groups.
+/// The settings of a resource. Except for topics, they count in the tally. Otherwise a client could ask for any number of
+/// invented groups.
 fn describe(
     image: &ClusterImage,
     shard: &Shard,
     asked: &DescribeConfigsResource<'_>,
-    left: &mut usize,
+    tally: &mut Tally<'_>,
 ) -> Described {
     let (kind, name) = (asked.resource_type, asked.resource_name);
-    if kind != TOPIC && *left == 0 {
+    if kind != TOPIC && !tally.fits() {
         let message = "Too many resources in one request: describe the rest in another request";
         return Err(ApiError::new(ErrorCode::InvalidRequest, message));
     }
@@ -118,7 +119,7 @@ fn describe(
         entries.extend(asked.map(|(name, level)| logger(name, level)));
     }
     if kind != TOPIC {
-        *left = left.saturating_sub(entries.len());
+        tally.add(entries.len());
     }
     Ok(entries)
 }

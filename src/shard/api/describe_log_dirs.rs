@@ -25,7 +25,6 @@ use crate::protocol::messages::describe_log_dirs::{
     DescribeLogDirsResponse, DescribeLogDirsResult, DescribeLogDirsTopic,
 };
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::calls::scatter::Scatter;
@@ -44,7 +43,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         return Response::encode(&request.header, &response);
     }
     let topics = asked.topics.iter().flatten();
-    if let Err(close) = check_named(topics.map(|it| (it.topic, it.partitions.len()))) {
+    if let Err(close) = request.check_named(topics.map(|it| (it.topic, it.partitions.len()))) {
         return close;
     }
     let image = shard.image();

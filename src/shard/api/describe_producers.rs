@@ -16,7 +16,6 @@ use crate::protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, TopicResponse,
 };
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::calls::scatter::Scatter;
@@ -27,7 +26,8 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Err(error) => return Response::malformed(error),
     };
     let topics = asked.topics.iter();
-    if let Err(close) = check_named(topics.map(|it| (it.name, it.partition_indexes.len()))) {
+    if let Err(close) = request.check_named(topics.map(|it| (it.name, it.partition_indexes.len())))
+    {
         return close;
     }
     let mut seen = HashSet::new();

@@ -22,9 +22,9 @@ use crate::protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsResponseTopic as Topic,
 };
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
+use crate::shard::api::sizes::Tally;
 use crate::shard::coordinators::high_watermarks;
 use crate::shard::coordinators::route::ask;
 use crate::shard::coordinators::share_state::operate;
@@ -39,11 +39,11 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         .groups
         .iter()
         .flat_map(|it| it.topics.iter().flatten());
-    if let Err(close) = check_named(named.map(|it| (it.topic_name, it.partitions.len()))) {
+    if let Err(close) = request.check_named(named.map(|it| (it.topic_name, it.partitions.len()))) {
         return close;
     }
     let image = shard.image();
-    let mut room = SHARE_OFFSETS_DESCRIBED_MAX;
+    let mut tally = request.tally(SHARE_OFFSETS_DESCRIBED_MAX);
     let mut groups = Vec::with_capacity(asked.groups.len());
     for asked in &asked.groups {
         let mut group = Group {
@@ -57,7 +57,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         if let Err(error) = allowed {
             group.error_code = error.code();
         } else {
-            match topics(&shard, &image, &request.access, asked, &mut room).await {
+            match topics(&shard, &image, &request.access, asked, &mut tally).await {
                 Ok(topics) => group.topics = topics,
                 Err(error) => {
                     (group.error_code, group.error_message) =
@@ -81,9 +81,11 @@ async fn topics<'a>(
     image: &'a ClusterImage,
     access: &Access,
     asked: &AskedGroup<'a>,
-    room: &mut usize,
+    tally: &mut Tally<'_>,
 ) -> Result<Vec<Topic<'a>>, ErrorCode> {
-    *room = room.checked_sub(1).ok_or(ErrorCode::PolicyViolation)?;
+    if !tally.add(1) {
+        return Err(ErrorCode::PolicyViolation);
+    }
     let mut topics = Vec::new();
     for topic in asked.topics.iter().flatten() {
         let refusal = access.topic(Operation::Describe, topic.topic_name).err();
@@ -109,9 +111,8 @@ async fn topics<'a>(
             }));
         }
     }
-    let left = room.checked_sub(topics.iter().map(|it| it.partitions.len()).sum());
-    *room = left.unwrap_or(0);
-    left.map(|_| topics).ok_or(ErrorCode::PolicyViolation)
+    let fits = tally.add(topics.iter().map(|it| it.partitions.len()).sum());
+    fits.then_some(topics).ok_or(ErrorCode::PolicyViolation)
 }
 
 fn unknown(partition_index: i32, error: Option<ErrorCode>) -> Partition<'static> {

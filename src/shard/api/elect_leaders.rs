@@ -14,7 +14,6 @@ use crate::protocol::messages::elect_leaders::{
     ElectLeadersRequest, ElectLeadersResponse, PartitionResult, ReplicaElectionResult,
 };
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 
@@ -24,7 +23,8 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Err(error) => return Response::malformed(error),
     };
     let named = asked.topic_partitions.as_deref().unwrap_or_default();
-    if let Err(close) = check_named(named.iter().map(|it| (it.topic, it.partitions.len()))) {
+    if let Err(close) = request.check_named(named.iter().map(|it| (it.topic, it.partitions.len())))
+    {
         return close;
     }
     let image = shard.image();

@@ -28,7 +28,6 @@ use crate::protocol::messages::fetch::{
 };
 use crate::shard::Shard;
 use crate::shard::api::fetch_part::partition_data;
-use crate::shard::api::named::check_named;
 use crate::shard::api::readable::Readable;
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
@@ -51,7 +50,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             let topics = topics.map(|it| (it.topic, it.partitions.len()));
             let forgotten = fetch.forgotten_topics_data.iter();
             let forgotten = forgotten.map(|it| (it.topic, it.partitions.len()));
-            if let Err(close) = check_named(topics.chain(forgotten)) {
+            if let Err(close) = request.check_named(topics.chain(forgotten)) {
                 return close;
             }
             // Quotas of clients do not hold up replication, as in Kafka.

@@ -24,7 +24,6 @@ use crate::protocol::messages::list_offsets::{
     ListOffsetsTopicResponse,
 };
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::calls::scatter::Scatter;
@@ -35,7 +34,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Err(error) => return Response::malformed(error),
     };
     let topics = list.topics.iter();
-    if let Err(close) = check_named(topics.map(|it| (it.name, it.partitions.len()))) {
+    if let Err(close) = request.check_named(topics.map(|it| (it.name, it.partitions.len()))) {
         return close;
     }
     let version = request.header.api_version;

@@ -24,6 +24,7 @@ use crate::protocol::messages::offset_fetch::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
+use crate::shard::api::sizes::ASK_FOR_FEWER;
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::{ask, owned};
 use crate::shard::limits::Room;
@@ -31,11 +32,10 @@ use crate::shard::limits::Room;
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let version = request.header.api_version;
     let wanted = match request.decode::<OffsetFetchRequest<'_>>() {
-        Ok(asked) if count(&asked) > OFFSETS_PER_FETCH_MAX => {
-            let (count, max) = (count(&asked), OFFSETS_PER_FETCH_MAX);
-            return Response::close(format!(
-                "OffsetFetch with {count} partitions: ask for at most {max} at once"
-            ));
+        Ok(asked) if !request.may_have(count(&asked), OFFSETS_PER_FETCH_MAX) => {
+            let count = count(&asked);
+            let why = format!("OffsetFetch with {count} partitions: {ASK_FOR_FEWER}");
+            return Response::close(why);
         }
         Ok(asked) => wanted(&shard.image(), &request, &asked),
         Err(error) => return Response::malformed(error),

@@ -32,7 +32,6 @@ use crate::protocol::messages::produce::{
 };
 use crate::protocol::records::BatchHeader;
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
 use crate::shard::coordinators::joining::{Arrival, ClientTransaction, join};
@@ -52,7 +51,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let mut plan = match request.decode::<ProduceRequest<'_>>() {
         Ok(produce) => {
             let topics = produce.topic_data.iter();
-            match check_named(topics.map(|it| (it.name, it.partition_data.len()))) {
+            match request.check_named(topics.map(|it| (it.name, it.partition_data.len()))) {
                 Ok(()) => Plan::build(&shard, &request, &produce),
                 Err(close) => return close,
             }

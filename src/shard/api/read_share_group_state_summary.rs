@@ -24,7 +24,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let topics = asked.topics.iter();
     let topics = topics.map(|it| (it.topic_id, it.partitions.iter().map(operation).collect()));
     let access = request.access.cluster(ClusterAction);
-    let served = match serve(&shard, access, asked.group_id, topics.collect()).await {
+    let served = match serve(&shard, &request, access, asked.group_id, topics.collect()).await {
         Ok(served) => served,
         Err(close) => return close,
     };

@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use crate::access::Access;
 use crate::audit::Actor;
-use crate::protocol::{ApiKey, DecodeError, LossyStrings, Message, Reader};
+use crate::protocol::{ApiKey, LossyStrings};
 use crate::shard::api::creation::Creator;
 use crate::shard::clients::peer::{Introduced, Peer};
 use crate::shard::clients::pressure::Held;
@@ -38,13 +38,6 @@ pub struct Header {
 }
 
 impl Request {
-    /// Decodes the body as the message of its API key.
-    pub fn decode<'a, M: Message<'a>>(&'a self) -> Result<M, DecodeError> {
-        let body = self.frame.get(self.body_at..).unwrap_or_default();
-        let mut reader = Reader::of_request(body, &self.lossy);
-        M::decode(&mut reader, self.header.api_version)
-    }
-
     /// The client as the audit log names it.
     pub(crate) fn actor(&self) -> Actor {
         Actor {

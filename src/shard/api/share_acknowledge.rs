@@ -15,7 +15,6 @@ use crate::protocol::messages::share_acknowledge::{
     ShareAcknowledgeResponse, ShareAcknowledgeTopicResponse,
 };
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::api::share_request::{
@@ -29,7 +28,8 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),
     };
-    if let Err(close) = check_named(asked.topics.iter().map(|it| ("", it.partitions.len()))) {
+    if let Err(close) = request.check_named(asked.topics.iter().map(|it| ("", it.partitions.len())))
+    {
         return close;
     }
     serve(&shard, &request, asked)

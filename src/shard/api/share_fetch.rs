@@ -27,7 +27,6 @@ use crate::protocol::messages::share_fetch::{
 };
 use crate::protocol::{ErrorCode, Records};
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
 use crate::shard::api::share_request::{Hints, Named, Topics, acknowledge, partition, session_key};
@@ -48,7 +47,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         .forgotten_topics_data
         .iter()
         .map(|it| it.partitions.len());
-    if let Err(close) = check_named(added.chain(forgotten).map(|count| ("", count))) {
+    if let Err(close) = request.check_named(added.chain(forgotten).map(|count| ("", count))) {
         return close;
     }
     let wait = Duration::from_millis(asked.max_wait_ms.max(0).unsigned_abs().into());

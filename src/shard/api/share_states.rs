@@ -7,7 +7,7 @@ use crate::base::limits::GROUP_ANSWER_BYTES_MAX;
 use crate::base::{PartitionIndex, TopicId, TopicPartition};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
+use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::coordinators::share_state::operate_here;
 use crate::share_state::{Operation, Outcome, ShareState};
@@ -27,11 +27,12 @@ pub struct Served {
 /// The connection must be closed, because the request or its response is too large.
 pub async fn serve(
     shard: &Rc<Shard>,
+    request: &Request,
     access: Result<(), ErrorCode>,
     group_id: &str,
     topics: Asked,
 ) -> Result<Vec<(TopicId, Vec<Served>)>, Response> {
-    check_named(topics.iter().map(|(_, it)| (group_id, it.len())))?;
+    request.check_named(topics.iter().map(|(_, it)| (group_id, it.len())))?;
     if access.is_ok() && (group_id.is_empty() || topics.iter().any(|(_, it)| it.is_empty())) {
         return Ok(Vec::new());
     }

@@ -12,7 +12,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::access::{Access, Operation};
-use crate::base::limits::STREAMS_TASKS_MAX;
+use crate::base::limits::{STREAMS_TASKS_MAX, STREAMS_TOPICS_MAX};
 use crate::coordinator::Paid;
 use crate::group::{
     InternalTopic, Refusal, StreamsEndpoint, StreamsHeard, StreamsHeartbeat, Subtopology, Topology,
@@ -44,7 +44,9 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         return refuse(&request, error, Some(&message));
     }
     let heartbeat = owned_request(&request, &asked);
-    if let Some(Err(why)) = heartbeat.topology.as_ref().map(Topology::check) {
+    if let Some(topology) = &heartbeat.topology
+        && let Err(why) = topology.check_within(|it| request.may_have(it, STREAMS_TOPICS_MAX))
+    {
         return refuse(&request, ErrorCode::StreamsInvalidTopology, Some(&why));
     }
     let heartbeat = Paid(request.peer.principal().into(), heartbeat);

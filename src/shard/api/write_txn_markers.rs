@@ -17,7 +17,6 @@ use crate::protocol::messages::write_txn_markers::{
 };
 use crate::protocol::records::EndTxnMarker;
 use crate::shard::Shard;
-use crate::shard::api::named::check_named;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::calls::scatter::Scatter;
@@ -29,7 +28,8 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Err(error) => return Response::malformed(error),
     };
     let topics = asked.markers.iter().flat_map(|marker| &marker.topics);
-    if let Err(close) = check_named(topics.map(|it| (it.name, it.partition_indexes.len()))) {
+    if let Err(close) = request.check_named(topics.map(|it| (it.name, it.partition_indexes.len())))
+    {
         return close;
     }
     let alters = request

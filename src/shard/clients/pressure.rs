@@ -41,6 +41,10 @@ impl Held {
         held
     }
 
+    pub(crate) fn shard(&self) -> &Shard {
+        &self.shard
+    }
+
     /// Changes the counted memory of the request.
     pub fn change(&mut self, bytes: usize) {
         let of_peer = &self.peer.in_flight_bytes;

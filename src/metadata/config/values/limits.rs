@@ -1,6 +1,9 @@
 //! The settings of the limits that clients can use up. Kafka has none of them, because its heap is the limit.
 
-use crate::base::limits::{PARTITION_PRODUCERS_MAX, RESPONSE_BYTES_MAX};
+use crate::base::limits::{
+    PARTITION_PRODUCERS_MAX, REQUEST_DECODED_BYTES_MAX, REQUEST_DECODED_BYTES_SETTING_MAX,
+    RESPONSE_BYTES_MAX,
+};
 use crate::metadata::config::broker::BrokerConfig;
 use crate::metadata::config::def::*;
 use crate::quota::limit::Limit;
@@ -18,6 +21,9 @@ pub(super) const LIMITS: &[ConfigDef] = defs! {
         in_effect("The memory of each core for committed offsets.");
     int "ringlog.partition.producers.max" = "1000000", between(1, PARTITION_PRODUCERS_MAX as i64), dynamic,
         in_effect("The most idempotent producers that a partition remembers.");
+    int "ringlog.request.decoded.max.bytes" = "8388608",
+        between(REQUEST_DECODED_BYTES_MAX as i64, REQUEST_DECODED_BYTES_SETTING_MAX as i64), dynamic,
+        in_effect("The memory for the names and numbers of one request. The other limits on its content grow in proportion.");
     int "ringlog.response.max.bytes" = "536870912", between(0, RESPONSE_BYTES_MAX as i64), dynamic,
         in_effect("The largest response about groups, offsets or transactions.");
     long "ringlog.share.partitions.max.bytes" = "1073741824", at_least(0), dynamic,
@@ -57,6 +63,7 @@ mod tests {
             (Limit::FetchSessionMemory, FETCH_SESSIONS_BYTES_MAX),
             (Limit::DelegationTokens, DELEGATION_TOKENS_MAX),
             (Limit::Subscriptions, SUBSCRIPTIONS_MAX),
+            (Limit::Request, REQUEST_DECODED_BYTES_MAX),
             (Limit::Response, RESPONSE_BYTES_DEFAULT),
         ] {
             assert_eq!(config.limit(limit), expected, "{limit:?}");
