@@ -2,17 +2,20 @@
 
 use bytes::BytesMut;
 use kafka_protocol::messages::alter_share_group_offsets_request as alter;
+use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::{
-    AlterShareGroupOffsetsRequest, ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest,
-    FindCoordinatorRequest, GroupId, InitProducerIdRequest, ListTransactionsRequest,
-    SaslAuthenticateRequest, SaslHandshakeRequest, ShareFetchRequest, TopicName, TransactionalId,
+    AlterShareGroupOffsetsRequest, ApiVersionsRequest, ConsumerGroupDescribeRequest,
+    ConsumerGroupHeartbeatRequest, FindCoordinatorRequest, GroupId, InitProducerIdRequest,
+    ListGroupsRequest, ListTransactionsRequest, OffsetFetchRequest, SaslAuthenticateRequest,
+    SaslHandshakeRequest, ShareFetchRequest, TopicName, TransactionalId,
 };
+use kafka_protocol::protocol::Request;
 use kafka_protocol::records::{Compression, RecordBatchEncoder, RecordEncodeOptions};
 
 use super::{BROKER, LIMIT};
 use crate::common::broker::Kind;
 use crate::common::metrics::get;
-use crate::common::wire::{Connection, batch, decode_records, fetch_request, text};
+use crate::common::wire::{Connection, Heard, batch, decode_records, fetch_request, text};
 use crate::common::{Broker, Options, wait_for};
 
 const POLICY_VIOLATION: i16 = 44;
@@ -20,17 +23,20 @@ const SHARE_SESSION_LIMIT_REACHED: i16 = 133;
 const IDS: &str = "ringlog.transactional.ids.max.bytes";
 
 fn with_logins(setting: &str, value: usize) -> Broker {
+    Broker::start_kind(Kind::Ringlog, logins().set(setting, value))
+}
+
+fn logins() -> Options {
     let users = r#"a.PlainLoginModule required user_admin="secret" user_ann="secret";"#;
     let protocols = "CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT";
-    let options = Options::quick_groups()
+    Options::quick_groups()
         .set("listener.security.protocol.map", protocols)
         .set("sasl.enabled.mechanisms", "PLAIN")
         .set("listener.name.plaintext.plain.sasl.jaas.config", users)
         .set("transaction.state.log.num.partitions", 1)
         .set("offsets.topic.num.partitions", 1)
         .set("share.coordinator.state.topic.num.partitions", 1)
-        .set("group.share.max.size", 10);
-    Broker::start_kind(Kind::Ringlog, options.set(setting, value))
+        .set("group.share.max.size", 10)
 }
 
 fn log_in(broker: &Broker, user: &str) -> Connection {
@@ -222,29 +228,99 @@ fn one_tenant_cannot_use_up_the_fetch_sessions() {
 }
 
 #[test]
-fn a_partition_reports_that_it_forgets_producers() {
-    let broker = with_logins("ringlog.partition.producers.max", 2);
-    let mut ann = log_in(&broker, "ann");
-    ann.create_topic("t", 1, &[]);
-    let mut first_batch_of = |producer_id| {
-        let mut records = decode_records(batch(&[b"x"]));
-        let record = &mut records[0];
-        (record.producer_id, record.producer_epoch, record.sequence) = (producer_id, 0, 0);
-        let options = RecordEncodeOptions {
-            version: 2,
-            compression: Compression::None,
-        };
-        let mut bytes = BytesMut::new();
-        RecordBatchEncoder::encode(&mut bytes, &records, &options).expect("a batch");
-        ann.produce("t", 0, bytes.freeze())
+fn one_tenant_cannot_use_up_the_connections() {
+    let mut options = logins().started_by(&["prlimit", "--nofile=400:400"]);
+    options.shards = 1;
+    let broker = Broker::start_kind(Kind::Ringlog, options);
+    let is_served = |connection: &mut Connection| {
+        connection.send_raw(&connection.frame(0, &ApiVersionsRequest::default()));
+        matches!(connection.hear(LIMIT), Heard::Frame(_))
     };
-    for producer in 0..3 {
-        assert_eq!(first_batch_of(producer), (0, producer));
+    let another = || {
+        let mut connection = log_in(&broker, "ann");
+        is_served(&mut connection).then_some(connection)
+    };
+    let mut taken = Vec::from_iter(std::iter::from_fn(another).take(400));
+    await_log(&broker, &["is reached", "connections", "User:ann"]);
+
+    // Nor with connections that never log in.
+    let mut silent = Vec::from_iter((0..100).map(|_| Connection::open(broker.address())));
+    // Whatever the last one hears, the broker has accepted all of them by then.
+    is_served(&mut silent[99]);
+    assert!(is_served(&mut log_in(&broker, "admin")));
+    assert!(taken.iter_mut().all(is_served));
+    drop((silent, taken.pop()));
+    wait_for("the place that is free again", LIMIT, another);
+}
+
+#[test]
+fn the_size_of_requests_is_a_setting() {
+    const REQUEST: &str = "ringlog.request.decoded.max.bytes";
+    let broker = with_logins(REQUEST, 8 << 20);
+    let offsets = |count| {
+        let topic = OffsetFetchRequestTopic::default()
+            .with_name(TopicName(text("t")))
+            .with_partition_indexes(vec![0; count]);
+        let request = OffsetFetchRequest::default().with_group_id(GroupId(text("g")));
+        is_answered(&broker, 7, &request.with_topics(Some(vec![topic])))
+    };
+    // One byte for each on the wire, and 16 in memory.
+    let filter = |count| {
+        let request = ListGroupsRequest::default().with_states_filter(vec![text(""); count]);
+        is_answered(&broker, 4, &request)
+    };
+    assert!(offsets(375_000));
+    await_metric(&broker, r#"ringlog_limit_used{limit="request"} 6291456"#);
+    await_log(&broker, &["75% of a limit is in use", "User:ann", REQUEST]);
+    assert!(offsets(500_000) && filter(524_288));
+    assert!(!offsets(500_001) && !filter(524_289));
+    await_metric(
+        &broker,
+        r#"ringlog_limit_refusals_total{limit="request"} 2"#,
+    );
+
+    log_in(&broker, "admin").configure(BROKER, "", REQUEST, Some("16777216"));
+    wait_for("the new limit", LIMIT, || {
+        (offsets(500_001) && filter(524_289)).then_some(())
+    });
+}
+
+fn is_answered<R: Request>(broker: &Broker, version: i16, request: &R) -> bool {
+    let mut ann = log_in(broker, "ann");
+    ann.send_raw(&ann.frame(version, request));
+    match ann.hear(LIMIT) {
+        Heard::Silence => panic!("neither an answer nor a refusal"),
+        heard => heard != Heard::Closed,
+    }
+}
+
+fn first_batch_of(connection: &mut Connection, producer_id: i64) -> (i16, i64) {
+    let mut records = decode_records(batch(&[b"x"]));
+    let record = &mut records[0];
+    (record.producer_id, record.producer_epoch, record.sequence) = (producer_id, 0, 0);
+    let options = RecordEncodeOptions {
+        version: 2,
+        compression: Compression::None,
+    };
+    let mut bytes = BytesMut::new();
+    RecordBatchEncoder::encode(&mut bytes, &records, &options).expect("a batch");
+    connection.produce("t", 0, bytes.freeze())
+}
+
+#[test]
+fn a_partition_forgets_the_producers_of_the_tenant_with_the_most() {
+    let broker = with_logins("ringlog.partition.producers.max", 3);
+    let (mut ann, mut admin) = (log_in(&broker, "ann"), log_in(&broker, "admin"));
+    ann.create_topic("t", 1, &[]);
+    assert_eq!(first_batch_of(&mut admin, 0), (0, 0));
+    for producer in 1..4 {
+        assert_eq!(first_batch_of(&mut ann, producer), (0, producer));
     }
     await_metric(
         &broker,
         r#"ringlog_limit_refusals_total{limit="producers"} 1"#,
     );
-    assert_eq!(first_batch_of(2), (0, 2), "a duplicate");
-    assert_eq!(first_batch_of(0), (0, 3));
+    assert_eq!(first_batch_of(&mut admin, 0), (0, 0), "a duplicate");
+    assert_eq!(first_batch_of(&mut ann, 3), (0, 3), "a duplicate");
+    assert_eq!(first_batch_of(&mut ann, 1), (0, 4));
 }
