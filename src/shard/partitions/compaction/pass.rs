@@ -289,16 +289,16 @@ impl Draft {
         config: &LogConfig,
     ) -> Result<Step, PassError> {
         let next = reader.source(1).copied();
-        let is_last = |written: &ActiveSegment, more: usize| {
-            let bytes = u64::from(written.segment.size_bytes) + more as u64;
+        let is_last = |written: &ActiveSegment| {
+            let bytes = u64::from(written.segment.size_bytes);
             let base = written.segment.base_offset;
             !next.is_some_and(|next| next.fits_after(base, bytes, config))
         };
         let position = u64::from(self.written.segment.size_bytes);
         let mut kept = Vec::new();
         let part = reader.read(bytes, |batch, is_end| {
-            self.is_full = is_end && is_last(&self.written, batch.bytes().len());
-            if let Some(left) = sieve.sift(batch, self.is_full)? {
+            // Only what stays counts: a full segment fits after an emptied one, but not after one more batch.
+            if let Some(left) = sieve.sift(batch, is_end && is_last(&self.written))? {
                 note(&mut self.written, &left, config)?;
                 kept.extend_from_slice(&left);
             }
@@ -307,8 +307,7 @@ impl Draft {
         let part = part.expect("a draft is full after the last segment");
         if let Some(ended) = part.ended {
             self.sources.push(ended);
-            // A segment without a batch has not decided it.
-            self.is_full |= ended.segment.size_bytes == 0 && is_last(&self.written, 0);
+            self.is_full = is_last(&self.written);
         }
         if !kept.is_empty() {
             self.log.write_all_at(&kept, position)?;
@@ -424,5 +423,71 @@ fn carry_out(directory: &Path, step: &SwapStep) -> io::Result<()> {
             }
         }
         SwapStep::Sync => files::sync_directory(directory),
+    }
+}
+
+#[cfg(all(test, not(feature = "sim")))]
+mod tests {
+    use super::*;
+    use crate::log::Segment;
+    use crate::protocol::records::BatchBuilder;
+
+    /// Compacts full segments of two batches, which have one record each. Returns the number of batches in each new segment.
+    fn compact(keys: &[[u8; 2]]) -> Vec<u32> {
+        let directory = tempfile::tempdir().unwrap();
+        let batch = |offset, key| {
+            let mut batch = BatchBuilder::new().base_offset(Offset(offset));
+            batch.push(TimestampMs(1), Some(&[key]), Some(&[0; 99]), &[]);
+            batch.build().unwrap()
+        };
+        let batch_bytes = batch(0, 0).len() as u32;
+        let source = |([first, second], base): (&[u8; 2], i64)| {
+            let path = segment_path(directory.path(), Offset(base), FileKind::Log);
+            std::fs::write(
+                path,
+                [batch(base, *first), batch(base + 1, *second)].concat(),
+            )
+            .unwrap();
+            Source {
+                segment: Segment {
+                    size_bytes: 2 * batch_bytes,
+                    ..Segment::empty(Offset(base), TimestampMs(1))
+                },
+                next_base: Offset(base + 2),
+            }
+        };
+        let mut pass = Pass::new(Task {
+            directory: directory.path().to_owned(),
+            config: LogConfig {
+                segment_bytes: 2 * batch_bytes,
+                ..LogConfig::default()
+            },
+            from: Offset::ZERO,
+            sources: keys.iter().zip((0..).step_by(2)).map(source).collect(),
+            aborted: Vec::new(),
+            producers: BTreeMap::new(),
+            keys_bytes: 1 << 16,
+            now: TimestampMs(2),
+            delete_retention_ms: 0,
+        });
+        let mut counts = Vec::new();
+        loop {
+            match pass.step(1).unwrap() {
+                Step::Part { .. } => {}
+                Step::Segment(new, _) => counts.push(new.segment.size_bytes.div_ceil(batch_bytes)),
+                Step::End(_) => return counts,
+            }
+        }
+    }
+
+    #[test]
+    fn emptied_segments_join_the_next_one_even_if_that_is_full() {
+        assert_eq!(compact(&[[1, 2], [1, 2], [1, 2]]), [2]);
+        assert_eq!(compact(&[[1, 2], [1, 3], [4, 5]]), [1, 2, 2]);
+        assert_eq!(
+            compact(&[[3, 1], [1, 2], [1, 2]]),
+            [2, 2],
+            "it ends with an empty batch"
+        );
     }
 }
