@@ -41,6 +41,7 @@ pub mod write_plan;
 pub use append::{Append, AppendError, AppendPlan, Duplicate};
 pub use batch::BatchInfo;
 pub use config::{Durability, LogConfig};
+#[cfg(feature = "broker")]
 pub(crate) use crowding::Writer;
 pub(crate) use dating::Dating;
 pub use joining::{JoiningProducer, Ticket};

@@ -416,12 +416,14 @@ impl Producers {
         if self.entries.len() <= max {
             return;
         }
-        let at_rest = self.iter().filter(|(_, e)| e.txn_first_offset.is_none());
-        let last_use =
-            |e: &ProducerEntry| (e.last_batch().map(|b| b.last_offset), e.last_timestamp);
-        let idle = at_rest.map(|(id, e)| (e.writer, (last_use(e), id)));
-        let count = self.entries.len() - max + max / 16;
-        for (_, id) in Vec::from_iter(to_forget(idle, count)) {
+        let all = self.entries.iter().map(|(id, e)| {
+            let last_use = (e.last_batch().map(|b| b.last_offset), e.last_timestamp);
+            (
+                e.writer,
+                e.txn_first_offset.is_none().then_some((last_use, *id)),
+            )
+        });
+        for (_, id) in to_forget(all, max - max / 16) {
             self.entries.remove(&id);
         }
     }
