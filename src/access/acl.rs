@@ -1,6 +1,7 @@
 //! One ACL, and the filters that find ACLs.
 
 use crate::base::TopicId;
+use crate::protocol::messages::delete_acls::DeleteAclsFilter;
 use crate::protocol::messages::metadata_records::AccessControlEntryRecord;
 
 /// The name, host or principal that stands for all.
@@ -79,6 +80,18 @@ pub struct AclFilter {
 }
 
 impl AclFilter {
+    pub(crate) fn of_deletion(asked: &DeleteAclsFilter<'_>) -> AclFilter {
+        AclFilter {
+            resource_type: asked.resource_type_filter,
+            resource_name: asked.resource_name_filter.map(str::to_owned),
+            pattern_type: asked.pattern_type_filter,
+            principal: asked.principal_filter.map(str::to_owned),
+            host: asked.host_filter.map(str::to_owned),
+            operation: asked.operation,
+            permission_type: asked.permission_type,
+        }
+    }
+
     /// True if this release knows the types of resources and patterns.
     pub fn has_known_pattern(&self) -> bool {
         (ANY..=7).contains(&self.resource_type) && (ANY..=PREFIXED).contains(&self.pattern_type)

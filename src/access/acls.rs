@@ -28,6 +28,8 @@ struct State {
     rules: HashMap<String, Arc<Rules>>,
     /// The number of ACLs of each pattern, whoever they are for.
     patterns: BTreeMap<i8, Patterns<usize>>,
+    /// The same for each type of resource.
+    counts: BTreeMap<i8, usize>,
 }
 
 /// The permissions of one principal, by type of resource.
@@ -58,6 +60,7 @@ impl Acls {
         state.sorted.insert((acl.clone(), record.id));
         let patterns = state.patterns.entry(acl.resource_type).or_default();
         *patterns.entry(acl.pattern_type, &acl.resource_name) += 1;
+        *state.counts.entry(acl.resource_type).or_default() += 1;
         state.renew_rule(&acl);
     }
 
@@ -110,6 +113,15 @@ impl Acls {
         Some(found)
     }
 
+    /// The ACLs that [`find`](Self::find) looks at. The few of a single resource count as none.
+    pub(crate) fn searched_by(&self, filter: &AclFilter) -> usize {
+        match (filter.resource_type, &filter.resource_name) {
+            (ANY, _) => self.0.by_id.len(),
+            (_, Some(_)) if filter.pattern_type != MATCH => 0,
+            (kind, _) => self.0.counts.get(&kind).copied().unwrap_or(0),
+        }
+    }
+
     /// The rules of one principal.
     pub fn rules(&self, principal: &str) -> Option<&Arc<Rules>> {
         self.0.rules.get(principal)
@@ -137,6 +149,7 @@ impl State {
             return;
         };
         self.sorted.remove(&(acl.clone(), id));
+        *self.counts.entry(acl.resource_type).or_default() -= 1;
         if let Some(patterns) = self.patterns.get_mut(&acl.resource_type) {
             let count = patterns.entry(acl.pattern_type, &acl.resource_name);
             *count -= 1;

@@ -7,6 +7,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::base::TopicId;
+use crate::protocol::messages::delete_acls::DeleteAclsFilter;
 use crate::protocol::messages::metadata_records::RemoveAccessControlEntryRecord;
 use crate::protocol::{ApiKey, ErrorCode};
 
@@ -291,5 +292,14 @@ proptest! {
             }
         }
         prop_assert_eq!(acls.records().count(), all.len());
+        for resource_type_filter in 1..4 {
+            let filter = AclFilter::of_deletion(&DeleteAclsFilter {
+                resource_type_filter,
+                resource_name_filter: None,
+                ..Default::default()
+            });
+            let mut left = acls.searched_by(&filter);
+            prop_assert!(acls.find(&filter, &mut left).is_some() && left == 0);
+        }
     }
 }

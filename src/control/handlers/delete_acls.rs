@@ -10,15 +10,14 @@ use crate::calls::control::ForwardedRequest;
 use crate::control::draft::Draft;
 use crate::metadata::controller::delete_acls;
 use crate::protocol::messages::delete_acls::{
-    DeleteAclsFilter, DeleteAclsFilterResult, DeleteAclsMatchingAcl, DeleteAclsRequest,
-    DeleteAclsResponse,
+    DeleteAclsFilterResult, DeleteAclsMatchingAcl, DeleteAclsRequest, DeleteAclsResponse,
 };
 use crate::protocol::{Encoded, LossyStrings};
 
 pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
     let lossy = LossyStrings::default();
     let asked: DeleteAclsRequest<'_> = request.decode(&lossy)?;
-    let filters: Vec<AclFilter> = asked.filters.iter().map(wanted).collect();
+    let filters: Vec<AclFilter> = asked.filters.iter().map(AclFilter::of_deletion).collect();
     let outcome = delete_acls(draft.image(), &filters);
     let results = outcome.result.into_iter().map(|result| draft.told(result));
     let results: Vec<_> = results.collect();
@@ -37,18 +36,6 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
     let frame = request.encode(&response)?;
     draft.change(outcome.records)?;
     Ok(frame)
-}
-
-fn wanted(asked: &DeleteAclsFilter<'_>) -> AclFilter {
-    AclFilter {
-        resource_type: asked.resource_type_filter,
-        resource_name: asked.resource_name_filter.map(str::to_owned),
-        pattern_type: asked.pattern_type_filter,
-        principal: asked.principal_filter.map(str::to_owned),
-        host: asked.host_filter.map(str::to_owned),
-        operation: asked.operation,
-        permission_type: asked.permission_type,
-    }
 }
 
 fn deleted(acl: &Acl) -> DeleteAclsMatchingAcl<'_> {

@@ -7,11 +7,14 @@ use std::collections::BTreeSet;
 use super::{ApiError, Outcome, batch_too_large, invalid_request};
 use crate::access::{Acl, AclFilter, CLUSTER, Range, ResourceType, WILDCARD};
 use crate::base::TopicId;
-use crate::base::limits::{COMPARED_ACLS_MAX, PARTITIONS_PER_REQUEST_MAX};
+use crate::base::limits::{
+    COMPARED_ACLS_MAX, PARTITIONS_PER_REQUEST_MAX, REQUEST_DECODED_BYTES_MAX,
+};
 use crate::kraft::Record;
 use crate::metadata::image::ClusterImage;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::metadata_records::RemoveAccessControlEntryRecord;
+use crate::quota::limit::Limit;
 
 /// The first `metadata.version` with ranges of addresses as hosts.
 const RANGES_SINCE: i16 = 32;
@@ -100,7 +103,8 @@ pub fn delete_acls(
     image: &ClusterImage,
     filters: &[AclFilter],
 ) -> Outcome<Vec<Result<Vec<Acl>, ApiError>>> {
-    let mut left = COMPARED_ACLS_MAX;
+    let mut left =
+        COMPARED_ACLS_MAX * image.settings().limit(Limit::Request) / REQUEST_DECODED_BYTES_MAX;
     let mut deleted = BTreeSet::new();
     let results = filters.iter().map(|filter| {
         if !filter.has_known_pattern() {

@@ -5,7 +5,8 @@
 
 use std::rc::Rc;
 
-use crate::access::{Operation, ResourceType};
+use crate::access::{AclFilter, Operation, ResourceType};
+use crate::base::limits::COMPARED_ACLS_MAX;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::delete_acls::{
     DeleteAclsFilter, DeleteAclsFilterResult, DeleteAclsRequest, DeleteAclsResponse,
@@ -34,6 +35,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             (ErrorCode::SecurityDisabled, "No Authorizer is configured.")
         }
         Ok(()) => {
+            watch(&shard, &request, &asked);
             drop(asked);
             return to_control::handle(shard, request).await;
         }
@@ -48,4 +50,14 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         ..Default::default()
     };
     Response::encode(&request.header, &response)
+}
+
+/// Counts the work of the filters for the limit on requests. The control thread refuses those beyond it.
+fn watch(shard: &Shard, request: &Request, asked: &DeleteAclsRequest<'_>) {
+    let image = shard.image();
+    if image.is_alone() {
+        let filters = asked.filters.iter().map(AclFilter::of_deletion);
+        let compared = filters.map(|it| image.acls().searched_by(&it));
+        request.may_have(compared.sum(), COMPARED_ACLS_MAX);
+    }
 }
