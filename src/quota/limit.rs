@@ -63,6 +63,8 @@ limits! {
         "new connections are closed";
     MaxConnections "max_connections", Some("max.connections"),
         "new connections are closed";
+    Logins "logins", Some("ringlog.unfinished.logins.max"),
+        "the oldest unfinished logins of the address with the most are closed";
     LargeLogins "large_logins", None,
         "the oldest unfinished logins of the address with the most bytes are closed";
     DelayedRecords "delayed_records", Some("max.message.bytes of __share_group_state"),

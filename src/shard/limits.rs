@@ -13,6 +13,7 @@ use crate::base::limits::{
 use crate::base::{LogLimit, MonoMs};
 use crate::io::executor::yield_to_io;
 use crate::io::memory;
+use crate::quota::Strangers;
 use crate::quota::budget::{Budget, Payer, Pool};
 use crate::quota::limit::{Limit, Usage};
 use crate::quota::peak::Peak;
@@ -106,9 +107,12 @@ pub(crate) async fn run_limits(shard: Rc<Shard>) {
                 cells.used.set(usage.used as u64);
                 cells.max.set(usage.max as u64);
                 cells.refusals.set(usage.refusals);
-                let is_cut =
-                    budget(&shard, limit).is_some() && usage.max < shard.config().limit(limit);
-                let cause = if is_cut { Limit::State } else { limit };
+                let is_cut = usage.max < shard.config().limit(limit);
+                let cause = match limit {
+                    Limit::Logins if is_cut => Limit::Connections,
+                    _ if is_cut && budget(&shard, limit).is_some() => Limit::State,
+                    _ => limit,
+                };
                 log.tell(limit, cause, &usage, shard.now().mono);
             }
         }
@@ -156,6 +160,12 @@ async fn read(shard: &Shard, limit: Limit, pool: Pool, memory_max: usize) -> Opt
     let (max, is_first) = (shard.config().limit(limit), shard.id.index() == 0);
     let (groups, counts) = (&shard.coordinators.group_memory, &shard.clients.counts);
     let plain = |used, max| shard.refusals.usage(limit, used, max, String::new());
+    let connections = &shard.clients.connections;
+    let logins = |strangers: &RefCell<Strangers>, max| {
+        let (used, largest) = strangers.borrow().weight();
+        let largest = largest.map_or_else(String::new, |it| it.to_string());
+        shard.refusals.usage(limit, used, max, largest)
+    };
     match limit {
         Limit::Memory if is_first => Some(plain(memory::resident_bytes()? as usize, memory_max)),
         Limit::Memory => None,
@@ -174,20 +184,16 @@ async fn read(shard: &Shard, limit: Limit, pool: Pool, memory_max: usize) -> Opt
         Limit::FetchSessions => Some(shard.clients.sessions.borrow().slot_usage()),
         Limit::Producers => Some(producers(shard, max).await),
         Limit::Connections => {
-            let (connections, max) = (&shard.clients.connections, shard.clients.descriptors);
+            let max = shard.clients.descriptors;
             let largest = connections.by_principal.usage().largest;
             Some(shard.refusals.usage(limit, connections.len(), max, largest))
         }
         Limit::MaxConnections => is_first.then(|| counts.usage(max)),
-        Limit::LargeLogins => {
-            let (used, largest) = shard.clients.connections.large_logins.borrow().weight();
-            let largest = largest.map_or_else(String::new, |it| it.to_string());
-            Some(
-                shard
-                    .refusals
-                    .usage(limit, used, LARGE_LOGINS_BYTES_MAX, largest),
-            )
-        }
+        Limit::Logins => Some(logins(
+            &connections.strangers,
+            connections.strangers_max(shard),
+        )),
+        Limit::LargeLogins => Some(logins(&connections.large_logins, LARGE_LOGINS_BYTES_MAX)),
         Limit::DelayedRecords => Some(delayed_records(shard).await),
         Limit::DelegationTokens => {
             let image = shard.image();
@@ -262,7 +268,7 @@ impl Log {
         let (used, max, effect) = (usage.used, usage.max, limit.effect());
         let advice = || match cause.setting() {
             Some(setting) => format!("raise {setting}"),
-            None if limit == Limit::Connections => "raise the limit of open files".to_owned(),
+            None if cause == Limit::Connections => "raise the limit of open files".to_owned(),
             None if limit == Limit::Memory => "give the broker more memory".to_owned(),
             None => "check the clients at that address".to_owned(),
         };

@@ -229,7 +229,7 @@ fn one_tenant_cannot_use_up_the_fetch_sessions() {
 
 #[test]
 fn one_tenant_cannot_use_up_the_connections() {
-    let mut options = logins().started_by(&["prlimit", "--nofile=400:400"]);
+    let mut options = logins().started_by(&["prlimit", "--nofile=700:700"]);
     options.shards = 1;
     let broker = Broker::start_kind(Kind::Ringlog, options);
     let is_served = |connection: &mut Connection| {
@@ -240,7 +240,7 @@ fn one_tenant_cannot_use_up_the_connections() {
         let mut connection = log_in(&broker, "ann");
         is_served(&mut connection).then_some(connection)
     };
-    let mut taken = Vec::from_iter(std::iter::from_fn(another).take(400));
+    let mut taken = Vec::from_iter(std::iter::from_fn(another).take(700));
     await_log(&broker, &["is reached", "connections", "User:ann"]);
 
     // Nor with connections that never log in.
@@ -249,8 +249,21 @@ fn one_tenant_cannot_use_up_the_connections() {
     is_served(&mut silent[99]);
     assert!(is_served(&mut log_in(&broker, "admin")));
     assert!(taken.iter_mut().all(is_served));
+    await_log(&broker, &["is reached", "unfinished logins", "open files"]);
     drop((silent, taken.pop()));
     wait_for("the place that is free again", LIMIT, another);
+}
+
+#[test]
+fn the_number_of_unfinished_logins_is_a_setting() {
+    const LOGINS: &str = "ringlog.unfinished.logins.max";
+    let mut options = logins().set(LOGINS, 2);
+    options.shards = 1;
+    let broker = Broker::start_kind(Kind::Ringlog, options);
+    let mut silent = [(); 3].map(|()| Connection::open(broker.address()));
+    assert_eq!(silent[0].hear(LIMIT), Heard::Closed);
+    await_log(&broker, &["100% of a limit is in use", LOGINS]);
+    await_log(&broker, &["is reached", LOGINS]);
 }
 
 #[test]

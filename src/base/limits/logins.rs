@@ -25,7 +25,8 @@ pub const CERTIFICATE_CHECK_MS: u64 = 10_000;
 /// keytool uses 30,000 in all. Without a bound, a small file could keep a start or a renewal busy for hours.
 pub(crate) const KEYSTORE_ITERATIONS_MAX: u32 = 10_000_000;
 
-/// The connections of a shard in their TLS handshake or login. Each may hold 128 KiB, and wait for a millisecond of CPU time.
+/// The default limit for the connections of a shard in their TLS handshake or login. Each may hold 128 KiB, and wait for a
+/// millisecond of CPU time.
 pub const STRANGERS_MAX: usize = 1000;
 
 /// The connections that a shard accepts before its other tasks get their turn. A flood would otherwise keep the core.

@@ -8,7 +8,7 @@ use std::task::Waker;
 
 use crate::base::limits::{
     FAULT_LOG_CHARS_MAX, FAULT_LOG_LINES_PER_SECOND, LARGE_LOGINS_BYTES_MAX,
-    LOGIN_REQUEST_BYTES_MAX, STRANGERS_MAX,
+    LOGIN_REQUEST_BYTES_MAX,
 };
 use crate::base::{LogLimit, MonoMs};
 use crate::metrics::{Cause, Identity, Refusal, Refusals, Repeats};
@@ -25,7 +25,7 @@ pub struct Connections {
     next_id: Cell<u64>,
     /// The connections whose principal is known.
     pub(crate) by_principal: Budget,
-    strangers: RefCell<Strangers>,
+    pub(crate) strangers: RefCell<Strangers>,
     /// Those strangers that have begun a large request, by its bytes.
     pub(crate) large_logins: RefCell<Strangers>,
     faults: RefCell<LogLimit<FAULT_LOG_LINES_PER_SECOND, 1000>>,
@@ -103,21 +103,22 @@ impl Registered {
         self.entry.clone()
     }
 
-    /// Counts the connection as one that has not logged in. That may close another one. Such connections get half of the free
-    /// descriptors, so that a new one always finds a place.
+    /// Counts the connection as one that has not logged in. That may close another one.
     pub fn begin_login(&self, address: IpAddr) {
-        let clients = &self.shard.clients;
-        let connections = &clients.connections;
-        let known = connections.by_principal.ledger().used;
-        let free = clients.descriptors.saturating_sub(known);
-        let max = (free / 2).clamp(1, STRANGERS_MAX);
+        let connections = &self.shard.clients.connections;
+        let max = connections.strangers_max(&self.shard);
         let excess = connections
             .strangers
             .borrow_mut()
             .add(self.id, address, max);
-        if let Some(excess) = excess {
+        self.crowd_out(excess);
+    }
+
+    fn crowd_out(&self, stranger: Option<(u64, IpAddr)>) {
+        if let Some((id, source)) = stranger {
+            self.shard.refusals.count(Limit::Logins, source.to_string());
             let why = "too many connections have not finished their TLS handshake or login";
-            self.close_stranger(excess, why);
+            self.close_stranger((id, source), why);
         }
     }
 
@@ -149,10 +150,11 @@ impl Registered {
     /// Counts the connection for its principal from now on.
     ///
     /// # Errors
-    /// The connection must be closed, because its principal has too many.
+    /// The connection must be closed, because its principal has too many. It stays a stranger until then, so that it can be
+    /// crowded out.
     pub(crate) fn count_for(&mut self, payer: &Payer) -> Result<(), String> {
-        self.end_login();
-        let budget = &self.shard.clients.connections.by_principal;
+        let connections = &self.shard.clients.connections;
+        let budget = &connections.by_principal;
         if !budget.has_room(payer, 1) {
             (self.shard.refusals).count(Limit::Connections, payer.to_string());
             return Err(format!(
@@ -160,6 +162,11 @@ impl Registered {
             ));
         }
         self._place = Some(budget.charge(payer, 1));
+        self.end_login();
+        // One place fewer is free, also if this connection has needed no login.
+        let max = connections.strangers_max(&self.shard);
+        let excess = connections.strangers.borrow_mut().take_excess(max);
+        self.crowd_out(excess);
         Ok(())
     }
 
@@ -190,6 +197,13 @@ impl Connections {
             by_principal: Budget::new(descriptors),
             ..Connections::default()
         }
+    }
+
+    /// The limit for connections that have not logged in. They get half of the free places, so that a new one finds a place.
+    pub(crate) fn strangers_max(&self, shard: &Shard) -> usize {
+        let known = self.by_principal.ledger().used;
+        let free = shard.clients.descriptors.saturating_sub(known);
+        (free / 2).min(shard.config().limit(Limit::Logins)).max(1)
     }
 
     /// Registers a connection, unless the shard has no descriptor for it.

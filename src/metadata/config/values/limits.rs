@@ -32,6 +32,8 @@ pub(super) const LIMITS: &[ConfigDef] = defs! {
         in_effect("The memory of all cores together for the state of clients. By default, half of the host's or the container's.");
     long "ringlog.transactional.ids.max.bytes" = "2147483648", at_least(0), dynamic,
         in_effect("The memory of each core for transactional ids.");
+    int "ringlog.unfinished.logins.max" = "1000", at_least(1), dynamic,
+        in_effect("The most connections of each core that are in their TLS handshake or their login.");
 };
 
 impl BrokerConfig {
@@ -63,6 +65,7 @@ mod tests {
             (Limit::FetchSessionMemory, FETCH_SESSIONS_BYTES_MAX),
             (Limit::DelegationTokens, DELEGATION_TOKENS_MAX),
             (Limit::Subscriptions, SUBSCRIPTIONS_MAX),
+            (Limit::Logins, STRANGERS_MAX),
             (Limit::Request, REQUEST_DECODED_BYTES_MAX),
             (Limit::Response, RESPONSE_BYTES_DEFAULT),
         ] {
