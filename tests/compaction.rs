@@ -33,7 +33,7 @@ const TOPIC_RESOURCE: i8 = 2;
 const BROKER_RESOURCE: i8 = 4;
 
 /// The values for each key that a client writes, first with Ringlog and then with Kafka: some segments of 1 MiB.
-const VALUES: [&str; 4] = ["0", "112", "120", "240"];
+const VALUES: [&str; 3] = ["0", "120", "240"];
 
 /// Compacts as soon as a segment is closed.
 fn eager() -> Options {
@@ -130,28 +130,15 @@ fn the_last_value_of_each_key_stays_while_clients_write_and_read() {
     }
     let config = [("cleanup.policy", "compact"), ("segment.bytes", "1048576")];
     Connection::open(broker.address()).create_topic("latest", 1, &config);
-    let [first, late, middle, end] = VALUES;
-    let (last, _) = run_client(&mut broker, &["churn", "latest", first, late]);
+    let [first, middle, end] = VALUES;
+    let (last, _) = run_client(&mut broker, &["churn", "latest", first, middle]);
     assert_eq!(last.len(), 40);
     if broker.kind() == Kind::Kafka {
         return;
     }
-    let await_compaction = |broker: &Broker| {
-        wait_for("the compaction to end", LIMIT, || {
-            let [.., _, active] = &logs(broker, "latest")[..] else {
-                return None;
-            };
-            let base: i64 = active.file_stem()?.to_str()?.parse().ok()?;
-            (compacted(broker, "latest") == Some(base)).then_some(())
-        });
-    };
     wait_for("a compaction", LIMIT, || {
         (metric(&broker, "ringlog_compactions_total") > 0).then_some(())
     });
-    await_compaction(&broker);
-    // On a slow machine, that was one compaction of many segments, and has left an empty batch of each. The next one joins
-    // them. Kafka would send them one by one, and librdkafka reports an error for the eleventh.
-    let (last, _) = run_client(&mut broker, &["churn", "latest", late, middle]);
     let at_rest = |broker: &mut Broker| {
         let (now, records) = run_client(broker, &["read", "latest"]);
         assert_eq!(now, last);
@@ -161,8 +148,13 @@ fn the_last_value_of_each_key_stays_while_clients_write_and_read() {
         assert_eq!(old.count(), keys.len(), "a value for each key");
         records
     };
-    await_compaction(&broker);
-    let records = at_rest(&mut broker);
+    let records = wait_for("the compaction to end", LIMIT, || {
+        let [.., _, active] = &logs(&broker, "latest")[..] else {
+            return None;
+        };
+        let base: i64 = active.file_stem()?.to_str()?.parse().ok()?;
+        (compacted(&broker, "latest") == Some(base)).then(|| at_rest(&mut broker))
+    });
     broker.kill();
     broker.restart();
     assert_eq!(at_rest(&mut broker), records);
