@@ -138,7 +138,7 @@ impl Figures {
         let settings = topics.iter().zip(settings);
         let settings = settings.filter_map(|(topic, it)| Some((topic.name.clone(), it.ok()?)));
         // The topics matter more than their readers, whose coordinator may be loading.
-        let committed = cluster.groups().and_then(|mut groups| {
+        let committed = cluster.list_groups().and_then(|mut groups| {
             groups.truncate(CONSOLE_GROUPS_MAX);
             cluster.visible_committed(&groups)
         });

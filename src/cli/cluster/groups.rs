@@ -45,7 +45,8 @@ impl Cluster {
         self.patiently(Cluster::list_groups)
     }
 
-    fn list_groups(&mut self) -> Result<Vec<Group>, ClientError> {
+    /// The same without the wait.
+    pub(crate) fn list_groups(&mut self) -> Result<Vec<Group>, ClientError> {
         let mut groups = Vec::new();
         for node in self.nodes() {
             let request = ListGroupsRequest::default();
