@@ -161,7 +161,8 @@ rdkafka_client() {
     fresh rdkafka "$recipe" && return
     have cc && have make || { lacks rdkafka "no C compiler with make"; return; }
     say "the rdkafka crate (builds librdkafka)"
-    quietly rdkafka cargo build --release --locked --manifest-path tests/clients/rdkafka/Cargo.toml \
+    # By default, the C code takes minutes, for speed and symbols that no test needs.
+    CFLAGS="-O1 -g0" quietly rdkafka cargo build --release --locked --manifest-path tests/clients/rdkafka/Cargo.toml \
         --target-dir "$deps/rdkafka" || return 0
     install "$deps/rdkafka/release/rdkafka-client" "$deps/bin/"
     done_with rdkafka "$recipe"
