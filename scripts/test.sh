@@ -6,7 +6,7 @@
 #
 # It uses the system's package manager as root, or with sudo if that needs no password. Everything else goes into
 # .test-deps. It reports dependencies that it cannot install, and skips their tests. With CI=true, that is a failure.
-# RINGLOG_LONG_TRIALS=1 gives the trials their long forms.
+# RINGLOG_LONG_TRIALS=1 gives the trials their long forms, and the property tests fresh seeds.
 # RINGLOG_TEST_BROKER=kafka runs the client tests with Apache Kafka instead.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -222,6 +222,9 @@ if [[ ${CI:-} == true && ${#missing[@]} -gt 0 ]]; then
     printf 'missing, and CI skips nothing: %s\n' "${missing[@]}" >&2
     exit 1
 fi
+
+# The same commit must get the same verdict.
+[[ -n ${RINGLOG_LONG_TRIALS:-} ]] || export PROPTEST_RNG_SEED=${PROPTEST_RNG_SEED:-1}
 
 say "cargo test"
 log=$deps/log-tests
