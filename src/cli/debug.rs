@@ -95,6 +95,8 @@ fn write_bundle(args: &BundleArgs, now: &str, file: &mut File) -> io::Result<()>
         let text = text.unwrap_or_else(|why| format!("not available: {why}"));
         writeln!(file, "\n==== {title}\n{}", escaped_lines(text.trim_end()))
     };
+    // The questions may wait for a cluster in trouble, and these readings should show the moment of the call.
+    let (host, metrics) = (HOST_FILES.map(fs::read_to_string), metrics(args));
     let ringlog = std::env::current_exe()?;
     for question in QUESTIONS {
         let mut command = Command::new(&ringlog);
@@ -118,10 +120,10 @@ fn write_bundle(args: &BundleArgs, now: &str, file: &mut File) -> io::Result<()>
     };
     add(title, output(&mut check))?;
     add("file systems", output(Command::new("df").arg("-lhT")))?;
-    for path in HOST_FILES {
-        add(path, fs::read_to_string(path))?;
+    for (path, text) in HOST_FILES.into_iter().zip(host) {
+        add(path, text)?;
     }
-    add("metrics", metrics(args))?;
+    add("metrics", metrics)?;
     let journal = ["--unit=ringlog", "--lines=20000", "--no-pager"];
     match &args.log {
         Some(path) => add("log", end_of(path)),

@@ -24,6 +24,8 @@ pub fn is_nearly_full(free: u64, total: u64) -> bool {
 
 pub fn run(args: &StatusArgs) -> Result<ExitCode, CommandError> {
     let mut cluster = args.server.connect()?;
+    // This may wait, so it comes before the readings that would be outdated by then.
+    let groups = cluster.groups()?;
     let topics = cluster.topics()?;
     let partitions: Vec<_> = topics.iter().flat_map(|topic| &topic.partitions).collect();
     let offline = partitions.iter().filter(|it| it.leader < 0).count();
@@ -31,7 +33,6 @@ pub fn run(args: &StatusArgs) -> Result<ExitCode, CommandError> {
         .iter()
         .filter(|it| it.isr.len() < it.replicas.len())
         .count();
-    let groups = cluster.groups()?;
     let (sizes, disks) = cluster.sizes()?;
     let full = disks.iter().filter(|disk| {
         let free = disk.usable_bytes.zip(disk.total_bytes);

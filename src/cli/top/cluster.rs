@@ -29,7 +29,8 @@ pub struct Snapshot {
 impl Snapshot {
     pub fn take(cluster: &mut Cluster) -> Result<Snapshot, ClientError> {
         let topics = cluster.topics()?;
-        let groups = cluster.groups()?;
+        // A wait for coordinators would freeze the screen.
+        let groups = cluster.list_groups()?;
         let committed = cluster.visible_committed(&groups)?;
         Ok(Snapshot {
             ends: cluster.offsets(&topics, LATEST)?,
