@@ -113,11 +113,13 @@ impl Acls {
         Some(found)
     }
 
-    /// The ACLs that [`find`](Self::find) looks at. The few of a single resource count as none.
+    /// The number of ACLs that [`find`](Self::find) looks at.
     pub(crate) fn searched_by(&self, filter: &AclFilter) -> usize {
         match (filter.resource_type, &filter.resource_name) {
             (ANY, _) => self.0.by_id.len(),
-            (_, Some(_)) if filter.pattern_type != MATCH => 0,
+            (kind, Some(name)) if filter.pattern_type != MATCH => {
+                (self.0.patterns.get(&kind)).map_or(0, |it| it.with_text(name).sum())
+            }
             (kind, _) => self.0.counts.get(&kind).copied().unwrap_or(0),
         }
     }

@@ -95,6 +95,15 @@ impl<T> Patterns<T> {
         self.literal.get(name)
     }
 
+    /// The values of the patterns with exactly this text, of either type.
+    pub(super) fn with_text(&self, text: &str) -> impl Iterator<Item = &T> {
+        let literal = match text {
+            WILDCARD => self.everything.as_ref(),
+            text => self.literal.get(text),
+        };
+        literal.into_iter().chain(self.prefixed.get(text))
+    }
+
     /// The values for prefixes that a name, or each name with this prefix, begins with.
     pub fn of_prefixes<'p>(&'p self, name: &'p str) -> impl Iterator<Item = &'p T> {
         let lens = self.prefix_lens.range(..=name.len());

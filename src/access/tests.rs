@@ -292,10 +292,11 @@ proptest! {
             }
         }
         prop_assert_eq!(acls.records().count(), all.len());
-        for resource_type_filter in 1..4 {
+        let names = [None, Some("a"), Some("ab"), Some("*")];
+        for (resource_type_filter, resource_name_filter) in (1..4).flat_map(|kind| names.map(|it| (kind, it))) {
             let filter = AclFilter::of_deletion(&DeleteAclsFilter {
                 resource_type_filter,
-                resource_name_filter: None,
+                resource_name_filter,
                 ..Default::default()
             });
             let mut left = acls.searched_by(&filter);

@@ -114,7 +114,7 @@ pub fn delete_acls(
             return invalid_request("Unknown entryFilter.");
         }
         let Some(found) = image.acls().find(filter, &mut left) else {
-            let message = "Too many filters in one request: send the rest in another request";
+            let message = "Too many filters in one request: send the rest in another request, or raise ringlog.request.decoded.max.bytes";
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         };
         let new = found.iter().filter(|(_, id)| !deleted.contains(id));
