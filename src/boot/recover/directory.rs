@@ -161,7 +161,9 @@ impl<'a> Directory<'a> {
         let mut all = BTreeMap::new();
         for base in self.txn_indexes.iter().filter(|it| !self.is_orphan(it)) {
             let bytes = fs::read(self.file(*base, FileKind::TxnIndex))?;
-            all.extend(decode_aborted(&bytes).map(|txn| (txn.last_offset, txn)));
+            // The zeros that a power cut can leave look like a transaction without records.
+            let with_records = decode_aborted(&bytes).filter(|it| it.first_offset < it.last_offset);
+            all.extend(with_records.map(|txn| (txn.last_offset, txn)));
         }
         Ok(all)
     }

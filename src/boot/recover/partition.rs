@@ -337,9 +337,9 @@ impl<'a> Work<'a> {
     fn scan(&mut self, opened: Opened, base: Offset) -> Result<Sound, Refusal> {
         let path = opened.file.path();
         self.scanned.push(path.to_owned());
-        // The history replays only what follows its snapshot. An earlier segment without indexes may lack its aborts, too.
-        let is_bare = base < self.history.snapshot && !self.directory.indexes.contains(&base);
-        let mut earlier = is_bare.then(|| self.producers_at(base));
+        // The history replays only what follows its snapshot. But the `.txnindex` may lack earlier aborts: a shutdown writes it
+        // anew, in place, and may end before that is durable.
+        let mut earlier = (base < self.history.snapshot).then(|| self.producers_at(base));
         let history = &mut self.history;
         let found = opened.scan(base, &self.job.config, |_, batch| {
             let (header, bytes) = (batch.header(), batch.bytes());

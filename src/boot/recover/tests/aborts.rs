@@ -1,4 +1,4 @@
-//! Aborted transactions whose `.txnindex` files are missing.
+//! Aborted transactions whose `.txnindex` files are missing or incomplete.
 
 use super::*;
 use crate::protocol::records::EndTxnMarker;
@@ -76,4 +76,20 @@ fn a_snapshot_shows_where_an_aborted_transaction_began() {
     let nobody = Producers::default().encode_snapshot();
     bench.write(5, FileKind::Snapshot, &nobody);
     assert_eq!(aborted(&bench), [(2, 4)]);
+}
+
+/// A shutdown writes the indexes and the snapshot of the newest segment, and syncs them only at its end.
+#[test]
+fn an_interrupted_shutdown_loses_no_aborts() {
+    for left in [None, Some(&[][..]), Some(&[0; 68])] {
+        let bench = Bench::new();
+        bench.write(0, FileKind::Log, &segment(0, "rarcra"));
+        bench.seal(0, 6);
+        let nobody = Producers::default().encode_snapshot();
+        bench.write(6, FileKind::Snapshot, &nobody);
+        if let Some(bytes) = left {
+            bench.write(0, FileKind::TxnIndex, bytes);
+        }
+        assert_eq!(aborted(&bench), [(0, 1), (4, 5)], "{left:?}");
+    }
 }
