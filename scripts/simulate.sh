@@ -10,9 +10,9 @@ cd "$(dirname "$0")/.."
 
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
-    StaleAbortsCount:10
+    StaleAbortsCount:27
     OrphansCount:3
-    RepairKeepsPrefix:208
+    RepairKeepsPrefix:364
     AbsenceKeepsPrefix:1
     CutKeepsProducers:35
 )
