@@ -6,6 +6,8 @@ mod common;
 mod limits;
 #[path = "quotas/share_fetches.rs"]
 mod share_fetches;
+#[path = "quotas/sizes.rs"]
+mod sizes;
 
 use std::time::{Duration, Instant};
 

@@ -11,7 +11,9 @@ use serde_json::{Map, Value, json};
 
 use super::{Event, OK, result, short, text};
 use crate::access::{CLUSTER, names};
-use crate::base::limits::{AUDIT_CHANGES_MAX, AUDIT_SETTINGS_MAX, AUDITED_REFUSALS_MAX};
+use crate::base::limits::{
+    AUDIT_CHANGES_MAX, AUDIT_SETTINGS_MAX, AUDITED_REFUSALS_MAX, REQUEST_DECODED_BYTES_MAX,
+};
 use crate::metadata::config::{AuditKind, is_public};
 use crate::metadata::controller::operation;
 use crate::protocol::frame::LENGTH_BYTES;
@@ -83,9 +85,21 @@ impl Changes {
 
     /// The events of a request, from its body and from the whole frame of its response.
     pub fn of(api: ApiKey, version: i16, request: &[u8], response: Option<&[u8]>) -> Changes {
+        Changes::within(REQUEST_DECODED_BYTES_MAX, api, version, request, response)
+    }
+
+    /// The same with the memory that the handler had for decoding the request. With less, a change could have no event.
+    pub(crate) fn within(
+        budget_bytes: usize,
+        api: ApiKey,
+        version: i16,
+        request: &[u8],
+        response: Option<&[u8]>,
+    ) -> Changes {
         let exchange = Exchange {
             version,
             request,
+            budget_bytes,
             response,
             lossy: LossyStrings::default(),
         };
@@ -150,6 +164,7 @@ impl Changes {
 struct Exchange<'b> {
     version: i16,
     request: &'b [u8],
+    budget_bytes: usize,
     response: Option<&'b [u8]>,
     lossy: LossyStrings,
 }
@@ -157,7 +172,7 @@ struct Exchange<'b> {
 impl Exchange<'_> {
     /// The request, and its response. A missing response is empty.
     fn read<'a, Q: Message<'a>, R: Message<'a> + Default>(&'a self) -> Option<(Q, R)> {
-        let mut reader = Reader::of_request(self.request, &self.lossy);
+        let mut reader = Reader::of_request(self.request, &self.lossy).within(self.budget_bytes);
         let asked = Q::decode(&mut reader, self.version).ok()?;
         let told = self.response.and_then(|frame| {
             let mut reader = Reader::new(frame.get(LENGTH_BYTES..)?);

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::access::{Access, Principal};
+use crate::base::limits::REQUEST_DECODED_BYTES_SETTING_MAX;
 use crate::base::{LeaderEpoch, ShardId, TopicId, TopicPartition};
 use crate::metadata::controller::{Mutations, ProducerIdBlock};
-use crate::protocol::{ApiKey, DecodeError, Encoded, ErrorCode};
+use crate::protocol::{ApiKey, DecodeError, Encoded, ErrorCode, LossyStrings, Reader};
 use crate::replication::Proposal;
 
 /// A shard's request.
@@ -110,6 +111,13 @@ pub struct ForwardedRequest {
     pub access: Access,
     /// The client's remaining quota for creating and deleting partitions.
     pub mutations: Mutations,
+}
+
+impl ForwardedRequest {
+    /// Reads the body. The shard has decoded it within `ringlog.request.decoded.max.bytes`, whatever that setting is now.
+    pub(crate) fn reader<'a>(&'a self, lossy: &'a LossyStrings) -> Reader<'a> {
+        Reader::of_request(&self.body, lossy).within(REQUEST_DECODED_BYTES_SETTING_MAX)
+    }
 }
 
 /// The whole response frame, and what counts for the client's quota.

@@ -15,7 +15,7 @@ use thiserror::Error;
 use super::cluster::values::date;
 use super::progress::Bar;
 use super::{ServeArgs, serve};
-use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
+use crate::base::limits::STORED_INFLATED_BYTES_MAX;
 use crate::base::text::{escaped, escaped_json, escaped_lines};
 use crate::base::{Offset, TimestampMs};
 use crate::boot::BootError;
@@ -368,7 +368,7 @@ fn each_record(
     mut on_record: impl FnMut(&Record<'_>),
 ) -> Result<(), String> {
     let inflated = batch
-        .inflate(INFLATED_BATCH_BYTES_MAX)
+        .inflate(STORED_INFLATED_BYTES_MAX)
         .map_err(|why| why.to_string())?;
     for record in batch.records(&inflated) {
         on_record(&record.map_err(|why| why.to_string())?);

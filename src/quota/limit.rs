@@ -75,6 +75,8 @@ limits! {
         "new subscriptions to the metrics of clients are refused";
     Request "request", Some("ringlog.request.decoded.max.bytes"),
         "requests that name very many things are refused";
+    DecompressedBatch "decompressed_batch", Some("ringlog.batch.decompressed.max.bytes"),
+        "batches that decompress to very many bytes are refused";
     Response "response", Some("ringlog.response.max.bytes"),
         "large groups, offsets or transactions cannot be described";
 }

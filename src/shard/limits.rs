@@ -31,6 +31,7 @@ pub(crate) const NO_ROOM: &str =
 pub(crate) struct Refusals {
     counts: RefCell<[(u64, String); Limit::ALL.len()]>,
     pub(crate) requests: RefCell<Peak>,
+    pub(crate) batches: RefCell<Peak>,
     responses: RefCell<Peak>,
 }
 
@@ -92,6 +93,7 @@ pub(crate) async fn run_limits(shard: Rc<Shard>) {
             aging_due = shard.now().mono.plus_ms(LIMIT_PEAK_WINDOW_MS);
             shard.coordinators.group_memory.age_records();
             shard.refusals.requests.borrow_mut().age();
+            shard.refusals.batches.borrow_mut().age();
             shard.refusals.responses.borrow_mut().age();
         }
         let pool = size_budgets(&shard, memory_max);
@@ -205,6 +207,7 @@ async fn read(shard: &Shard, limit: Limit, pool: Pool, memory_max: usize) -> Opt
             (image.is_alone() && is_first).then(|| plain(image.subscriptions().count(), max))
         }
         Limit::Request => Some(shard.refusals.requests.borrow().usage(max)),
+        Limit::DecompressedBatch => Some(shard.refusals.batches.borrow().usage(max)),
         Limit::Response => Some(shard.refusals.responses.borrow().usage(max)),
     }
 }

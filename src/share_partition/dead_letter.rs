@@ -4,7 +4,7 @@ use std::iter::Peekable;
 use std::sync::Arc;
 
 use super::{Cause, Undeliverable};
-use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
+use crate::base::limits::STORED_INFLATED_BYTES_MAX;
 use crate::base::{Offset, PartitionIndex, TimestampMs};
 use crate::protocol::records::{BatchBuilder, BatchView, Batches, HEADER_BYTES, Header, Record};
 
@@ -87,7 +87,7 @@ impl<I: Iterator<Item = (Offset, Undeliverable)>> Letters<'_, I> {
         let is_needed = self.waiting.peek()?.0 <= header.last_offset();
         if is_needed
             && !header.attributes.is_control()
-            && let Ok(inflated) = batch.inflate(INFLATED_BATCH_BYTES_MAX)
+            && let Ok(inflated) = batch.inflate(STORED_INFLATED_BYTES_MAX)
         {
             for record in batch.records(&inflated).flatten() {
                 let offset = batch.offset_of(&record);

@@ -2,14 +2,12 @@
 
 use bytes::BytesMut;
 use kafka_protocol::messages::alter_share_group_offsets_request as alter;
-use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::{
     AlterShareGroupOffsetsRequest, ApiVersionsRequest, ConsumerGroupDescribeRequest,
     ConsumerGroupHeartbeatRequest, FindCoordinatorRequest, GroupId, InitProducerIdRequest,
-    ListGroupsRequest, ListTransactionsRequest, OffsetFetchRequest, SaslAuthenticateRequest,
-    SaslHandshakeRequest, ShareFetchRequest, TopicName, TransactionalId,
+    ListTransactionsRequest, SaslAuthenticateRequest, SaslHandshakeRequest, ShareFetchRequest,
+    TopicName, TransactionalId,
 };
-use kafka_protocol::protocol::Request;
 use kafka_protocol::records::{Compression, RecordBatchEncoder, RecordEncodeOptions};
 
 use super::{BROKER, LIMIT};
@@ -18,15 +16,15 @@ use crate::common::metrics::get;
 use crate::common::wire::{Connection, Heard, batch, decode_records, fetch_request, text};
 use crate::common::{Broker, Options, wait_for};
 
-const POLICY_VIOLATION: i16 = 44;
+pub const POLICY_VIOLATION: i16 = 44;
 const SHARE_SESSION_LIMIT_REACHED: i16 = 133;
 const IDS: &str = "ringlog.transactional.ids.max.bytes";
 
-fn with_logins(setting: &str, value: usize) -> Broker {
+pub fn with_logins(setting: &str, value: usize) -> Broker {
     Broker::start_kind(Kind::Ringlog, logins().set(setting, value))
 }
 
-fn logins() -> Options {
+pub fn logins() -> Options {
     let users = r#"a.PlainLoginModule required user_admin="secret" user_ann="secret";"#;
     let protocols = "CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT";
     Options::quick_groups()
@@ -39,7 +37,7 @@ fn logins() -> Options {
         .set("group.share.max.size", 10)
 }
 
-fn log_in(broker: &Broker, user: &str) -> Connection {
+pub fn log_in(broker: &Broker, user: &str) -> Connection {
     let mut connection = Connection::open(broker.address());
     let choice = SaslHandshakeRequest::default().with_mechanism(text("PLAIN"));
     assert_eq!(connection.call(1, &choice).error_code, 0);
@@ -70,7 +68,7 @@ fn take_all(connection: &mut Connection, prefix: &str) -> usize {
     taken.expect("a refusal")
 }
 
-fn await_metric(broker: &Broker, line: &str) {
+pub fn await_metric(broker: &Broker, line: &str) {
     let admin = broker.admin().expect("an admin port");
     wait_for(line, LIMIT, || {
         let page = get(admin, "/metrics");
@@ -104,7 +102,7 @@ fn one_tenant_cannot_use_up_the_transactional_ids() {
     });
 }
 
-fn await_log(broker: &Broker, parts: &[&str]) {
+pub fn await_log(broker: &Broker, parts: &[&str]) {
     wait_for(&format!("{parts:?}"), LIMIT, || {
         let is_it = |line: &str| parts.iter().all(|it| line.contains(it));
         broker.log().lines().any(is_it).then_some(())
@@ -264,47 +262,6 @@ fn the_number_of_unfinished_logins_is_a_setting() {
     assert_eq!(silent[0].hear(LIMIT), Heard::Closed);
     await_log(&broker, &["100% of a limit is in use", LOGINS]);
     await_log(&broker, &["is reached", LOGINS]);
-}
-
-#[test]
-fn the_size_of_requests_is_a_setting() {
-    const REQUEST: &str = "ringlog.request.decoded.max.bytes";
-    let broker = with_logins(REQUEST, 8 << 20);
-    let offsets = |count| {
-        let topic = OffsetFetchRequestTopic::default()
-            .with_name(TopicName(text("t")))
-            .with_partition_indexes(vec![0; count]);
-        let request = OffsetFetchRequest::default().with_group_id(GroupId(text("g")));
-        is_answered(&broker, 7, &request.with_topics(Some(vec![topic])))
-    };
-    // One byte for each on the wire, and 16 in memory.
-    let filter = |count| {
-        let request = ListGroupsRequest::default().with_states_filter(vec![text(""); count]);
-        is_answered(&broker, 4, &request)
-    };
-    assert!(offsets(375_000));
-    await_metric(&broker, r#"ringlog_limit_used{limit="request"} 6291456"#);
-    await_log(&broker, &["75% of a limit is in use", "User:ann", REQUEST]);
-    assert!(offsets(500_000) && filter(524_288));
-    assert!(!offsets(500_001) && !filter(524_289));
-    await_metric(
-        &broker,
-        r#"ringlog_limit_refusals_total{limit="request"} 2"#,
-    );
-
-    log_in(&broker, "admin").configure(BROKER, "", REQUEST, Some("16777216"));
-    wait_for("the new limit", LIMIT, || {
-        (offsets(500_001) && filter(524_289)).then_some(())
-    });
-}
-
-fn is_answered<R: Request>(broker: &Broker, version: i16, request: &R) -> bool {
-    let mut ann = log_in(broker, "ann");
-    ann.send_raw(&ann.frame(version, request));
-    match ann.hear(LIMIT) {
-        Heard::Silence => panic!("neither an answer nor a refusal"),
-        heard => heard != Heard::Closed,
-    }
 }
 
 fn first_batch_of(connection: &mut Connection, producer_id: i64) -> (i16, i64) {

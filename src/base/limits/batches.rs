@@ -7,9 +7,13 @@ pub const RECORD_ERRORS_MAX: usize = 500;
 /// record of 7 bytes could cause a much larger response.
 pub const RECORD_ERRORS_PER_REQUEST_MAX: usize = 5_000;
 
-/// The largest decompressed size of a batch. It is well above the buffer of producers, and small enough for a zip bomb
-/// to do no harm.
+/// The default of `ringlog.batch.decompressed.max.bytes`, the largest decompressed size of a new batch. It is well above the
+/// buffer of producers, and small enough for a zip bomb to do no harm.
 pub const INFLATED_BATCH_BYTES_MAX: usize = 128 << 20;
+
+/// The highest value of that setting, and so the bound of those who must read every stored batch. The setting may have been
+/// higher when a batch arrived, and Kafka has no such limit.
+pub(crate) const STORED_INFLATED_BYTES_MAX: usize = 1 << 30;
 
 /// How much the batches of one request may grow together when they are compressed again with their topic's codec.
 /// Without this limit, a request of some hundred KiB could use any amount of memory. Producers send about 1 MiB at once.

@@ -41,8 +41,8 @@ pub const TOKEN_BYTES_MAX: usize = 512 << 10;
 /// The header of a token, which is parsed before any signature is checked. A chain of certificates fits.
 pub(crate) const TOKEN_HEADER_BYTES_MAX: usize = 16 << 10;
 
-/// The groups and roles of a token. Each one that has ACLs is another lookup for each resource of a request. Microsoft Entra
-/// puts up to 200 groups into a token.
+/// The groups and roles of a token that earlier releases allowed. Only the size of the token limits them now: the provider
+/// chooses them, and only those with ACLs cost work in a request.
 pub const TOKEN_GROUPS_MAX: usize = 256;
 
 /// The keys that are tried for a token that names none. Each costs a core up to a millisecond. A rotation needs two.

@@ -5,7 +5,7 @@ pub const DELEGATION_TOKENS_MAX: usize = 100_000;
 /// The tokens of one owner that earlier releases allowed. Owners now share the tokens like any other budget.
 pub const OWNER_TOKENS_MAX: usize = 4_000;
 
-/// The renewers of one token. Tools name one or two.
+/// The renewers of one token. Tools name one or two. This bound and the next grow with `ringlog.request.decoded.max.bytes`.
 pub const TOKEN_RENEWERS_MAX: usize = 32;
 
 /// The bytes of all names in one token: owner, requester and renewers.

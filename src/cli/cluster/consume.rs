@@ -15,7 +15,7 @@ use super::nodes::{Cluster, EARLIEST, LATEST, Place, Topic};
 use super::topic::positions;
 use super::values::{self, Position};
 use super::{CommandError, ServerArgs};
-use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
+use crate::base::limits::STORED_INFLATED_BYTES_MAX;
 use crate::base::text::{escaped_json, escaped_lines};
 use crate::cli::progress::Bar;
 use crate::client::{Answer, ClientError, check};
@@ -262,7 +262,7 @@ fn read(
                 let why = why.to_string();
                 CommandError::Usage(format!("cannot read the batch {partition}/{at}: {why}"))
             };
-            let inflated = batch.inflate(INFLATED_BATCH_BYTES_MAX);
+            let inflated = batch.inflate(STORED_INFLATED_BYTES_MAX);
             let inflated = inflated.map_err(|why| unreadable(&why))?;
             for record in batch.records(&inflated) {
                 let record = record.map_err(|why| unreadable(&why))?;

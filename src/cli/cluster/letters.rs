@@ -10,7 +10,7 @@ use super::config::{Resource, Setting, describe, describe_visible};
 use super::consume::{each_batch, fetch};
 use super::nodes::{Cluster, EARLIEST, LATEST, Topic};
 use super::topic::delete_before;
-use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
+use crate::base::limits::STORED_INFLATED_BYTES_MAX;
 use crate::client::{ClientError, check};
 use crate::protocol::messages::{ListConfigResourcesRequest, ListConfigResourcesResponse};
 use crate::protocol::{ApiKey, ErrorCode};
@@ -334,7 +334,7 @@ pub fn read(
             let (name, at, why) = (&topic.name, header.base_offset, why.to_string());
             CommandError::Usage(format!("cannot read {name}-{partition} at {at}: {why}"))
         };
-        let inflated = batch.inflate(INFLATED_BATCH_BYTES_MAX);
+        let inflated = batch.inflate(STORED_INFLATED_BYTES_MAX);
         let inflated = inflated.map_err(|why| unreadable(&why))?;
         bytes += inflated.len();
         for record in batch.records(&inflated) {

@@ -20,8 +20,7 @@ use crate::metadata::ApplyError;
 use crate::metadata::controller::ApiError;
 use crate::metadata::controller::{AlterResource, Outcome, alter_configs};
 use crate::protocol::{
-    ApiKey, DecodeError, EncodeError, Encoded, ErrorCode, LossyStrings, Message, Reader,
-    encode_response,
+    ApiKey, DecodeError, EncodeError, Encoded, ErrorCode, LossyStrings, Message, encode_response,
 };
 
 /// The reasons why a request has no response.
@@ -78,7 +77,7 @@ pub fn handle(
 
 impl ForwardedRequest {
     fn decode<'a, M: Message<'a>>(&'a self, lossy: &'a LossyStrings) -> Result<M, DecodeError> {
-        M::decode(&mut Reader::of_request(&self.body, lossy), self.version)
+        M::decode(&mut self.reader(lossy), self.version)
     }
 
     fn encode<'a>(&self, response: &impl Message<'a>) -> Result<Encoded, Unanswered> {

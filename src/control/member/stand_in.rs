@@ -14,7 +14,7 @@ use crate::protocol::messages::{
     AlterConfigsRequest, CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest,
     IncrementalAlterConfigsRequest,
 };
-use crate::protocol::{ApiKey, DecodeError, ErrorCode, LossyStrings, Message, Reader};
+use crate::protocol::{ApiKey, DecodeError, ErrorCode, LossyStrings, Message};
 
 /// A part of a request that the controller allows or refuses.
 struct Need {
@@ -40,7 +40,14 @@ pub fn name_principal(
         let client = Client::new(authorizer, image.acls(), principal.clone(), request.host);
         Access::new(Some(Arc::new(client)), request.api)
     };
-    let chosen = choose(&request.principal, &needs, access);
+    // Groups without rules all have the same rights. A token can have thousands of them, so one stands for all.
+    let (mut groups, others): (Vec<String>, Vec<String>) =
+        (request.principal.groups.iter().cloned()).partition(|it| {
+            image.acls().rules(it).is_some() || authorizer.super_users.contains(it)
+        });
+    groups.extend(others.into_iter().take(1));
+    let client = Principal::clone(&request.principal).in_groups(groups);
+    let chosen = choose(&Arc::new(client), &needs, access);
     request.principal =
         chosen.ok_or(ForwardError::Failed(ErrorCode::ClusterAuthorizationFailed))?;
     Ok(())
@@ -96,10 +103,7 @@ fn needs(request: &ForwardedRequest, image: &ClusterImage) -> Result<Vec<Need>, 
     let configs = |kind, name: &str| need(O::AlterConfigs, ResourceType::with_configs(kind), name);
     let cluster = |operation| vec![need(operation, ResourceType::Cluster, CLUSTER)];
     let lossy = LossyStrings::default();
-    let (r, version) = (
-        &mut Reader::of_request(&request.body, &lossy),
-        request.version,
-    );
+    let (r, version) = (&mut request.reader(&lossy), request.version);
     Ok(match request.api {
         ApiKey::CreateTopics => {
             let asked = CreateTopicsRequest::decode(r, version)?.topics;

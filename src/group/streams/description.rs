@@ -5,7 +5,7 @@
 use bytes::Bytes;
 
 use crate::base::MonoMs;
-use crate::base::limits::{TOPOLOGY_DESCRIPTION_BYTES_MAX, TOPOLOGY_DESCRIPTION_RETRY_MS};
+use crate::base::limits::TOPOLOGY_DESCRIPTION_RETRY_MS;
 use crate::group::consumer::requests::Refusal;
 use crate::group::memory::{CountedBytes, Memory};
 use crate::protocol::ErrorCode;
@@ -19,8 +19,6 @@ pub(super) enum Description {
         encoded: Bytes,
         _held: CountedBytes,
     },
-    /// All members have the same description, so nobody is asked again.
-    TooLarge,
 }
 
 impl Description {
@@ -29,7 +27,7 @@ impl Description {
         let is_due = match self {
             Description::Missing => true,
             Description::Asked(until) => now >= *until,
-            Description::Stored { .. } | Description::TooLarge => false,
+            Description::Stored { .. } => false,
         };
         if is_due {
             *self = Description::Asked(now.plus_ms(TOPOLOGY_DESCRIPTION_RETRY_MS));
@@ -38,19 +36,10 @@ impl Description {
     }
 
     pub(super) fn store(&mut self, encoded: Bytes, memory: &Memory) -> Result<(), Refusal> {
-        let (bytes, failed) = (
-            encoded.len(),
-            ErrorCode::StreamsTopologyDescriptionUpdateFailed,
-        );
-        if bytes > TOPOLOGY_DESCRIPTION_BYTES_MAX {
-            *self = Description::TooLarge;
-            let message = format!(
-                "The description has {bytes} bytes, and the limit is {TOPOLOGY_DESCRIPTION_BYTES_MAX}."
-            );
-            return Err(Refusal::new(failed, message));
-        }
+        let bytes = encoded.len();
         if !memory.has_spare(bytes) {
             let message = "This group or this core has no memory left for the description.";
+            let failed = ErrorCode::StreamsTopologyDescriptionUpdateFailed;
             return Err(Refusal::new(failed, message));
         }
         *self = Description::Stored {
@@ -63,7 +52,7 @@ impl Description {
     pub(super) fn stored(&self) -> Option<Bytes> {
         match self {
             Description::Stored { encoded, .. } => Some(encoded.clone()),
-            Description::Missing | Description::Asked(_) | Description::TooLarge => None,
+            Description::Missing | Description::Asked(_) => None,
         }
     }
 }

@@ -301,7 +301,9 @@ fn descriptions_are_bounded() {
     assert!(desk.is_asked("a") && !desk.stores(100));
     drop(others);
     desk.wait(30_000);
-    assert!(desk.is_asked("a") && !desk.stores(limits::TOPOLOGY_DESCRIPTION_BYTES_MAX + 1));
+    assert!(desk.is_asked("a") && !desk.stores(limits::GROUP_MEMBERS_BYTES_MAX));
+    desk.wait(30_000);
+    assert!(desk.is_asked("a") && desk.stores(5 << 20));
     desk.wait(30_000);
     assert!(!desk.is_asked("a"));
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use thiserror::Error;
 
 use super::{CleanedTransactions, KeyMap};
-use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
+use crate::base::limits::STORED_INFLATED_BYTES_MAX;
 use crate::base::{Offset, ProducerEpoch, ProducerId, TimestampMs};
 use crate::log::transactions::AbortedTxn;
 use crate::protocol::records::{
@@ -64,7 +64,7 @@ impl Sieve {
         if is_void && (!is_control || has_expired) {
             return without_records();
         }
-        let inflated = batch.inflate(INFLATED_BATCH_BYTES_MAX);
+        let inflated = batch.inflate(STORED_INFLATED_BYTES_MAX);
         let inflated = inflated.map_err(RecordFault::from)?;
         let mut stays = Vec::new();
         let mut has_tombstones = false;

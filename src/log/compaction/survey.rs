@@ -2,7 +2,7 @@
 
 use super::{CleanedTransactions, KeyMap};
 use crate::base::Offset;
-use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
+use crate::base::limits::STORED_INFLATED_BYTES_MAX;
 use crate::protocol::records::{BatchView, RecordFault};
 
 /// The first pass of a compaction (Kafka's `Cleaner.buildOffsetMap`).
@@ -29,7 +29,7 @@ impl Survey {
     pub fn note(&mut self, batch: &BatchView<'_>) -> Result<bool, RecordFault> {
         let is_control = batch.header().attributes.is_control();
         if !self.transactions.is_void(batch) && !is_control {
-            let inflated = batch.inflate(INFLATED_BATCH_BYTES_MAX)?;
+            let inflated = batch.inflate(STORED_INFLATED_BYTES_MAX)?;
             for record in batch.records(&inflated) {
                 let record = record?;
                 let offset = batch.offset_of(&record);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::broker::BrokerConfig;
 use super::def::{ConfigDef, InvalidValue, Value};
 use super::topic_table::{TOPIC_CONFIGS, topic_config_def};
-use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
+use crate::base::limits::STORED_INFLATED_BYTES_MAX;
 use crate::base::{NodeId, PartitionIndex};
 use crate::log::Durability;
 use crate::protocol::records::{Codec, TimestampType, TopicCompression};
@@ -255,7 +255,7 @@ impl Values {
         let record_bytes_max = self.size("max.decompressed.message.bytes") as usize;
         let before_max_ms = self.number("message.timestamp.before.max.ms");
         // The header of a batch has neither the sizes of its records nor the oldest of their times.
-        let limits_records = record_bytes_max < INFLATED_BATCH_BYTES_MAX
+        let limits_records = record_bytes_max < STORED_INFLATED_BYTES_MAX
             || (before_max_ms < i64::MAX && !log_append_time);
         TopicConfig {
             segment_bytes: self.segment_bytes(),

@@ -2,7 +2,7 @@
 
 use super::{ApiError, Outcome};
 use crate::base::TimestampMs;
-use crate::base::limits::{TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX, TOKENS_REMOVED_TOGETHER_MAX};
+use crate::base::limits::TOKENS_REMOVED_TOGETHER_MAX;
 use crate::kraft::Record;
 use crate::metadata::config::TokenSettings;
 use crate::metadata::{ClusterImage, Token};
@@ -91,12 +91,7 @@ fn outcome<T>(decided: Decided<T>) -> Outcome<Result<T, ApiError>> {
 
 fn create(image: &ClusterImage, new: NewToken, now: TimestampMs) -> Decided<Token> {
     let settings = settings(image)?;
-    let names = [&new.owner, &new.requester].into_iter();
-    let names_bytes: usize = names.chain(&new.renewers).map(String::len).sum();
-    if !image.has_room_for_token(&new.owner, &new.requester)
-        || new.renewers.len() > TOKEN_RENEWERS_MAX
-        || names_bytes > TOKEN_NAMES_BYTES_MAX
-    {
+    if !image.has_room_for_token(&new.owner, &new.requester) {
         return Err(ErrorCode::PolicyViolation);
     }
     let lifetime_ms = at_most(new.max_lifetime_ms, settings.max_lifetime_ms);

@@ -120,7 +120,7 @@ fn header_and_key_must_fit() {
 
 #[test]
 fn claims_are_checked_as_by_kafka() {
-    let many: Vec<String> = (0..257).map(|n| n.to_string()).collect();
+    let many: Vec<String> = (0..5000).map(|n| n.to_string()).collect();
     for (claims, expected) in [
         (json!({"aud": ["x", "kafka"], "sub": " ann "}), ""),
         (json!({"exp": 971, "nbf": 1030, "iat": 5000.5}), ""),
@@ -141,7 +141,7 @@ fn claims_are_checked_as_by_kafka() {
         (json!({"scope": ["a", "a"]}), "repeated"),
         (json!({"scope": ""}), "empty"),
         (json!({"groups": ["a", 1]}), "list of texts"),
-        (json!({"groups": many}), "more than 256"),
+        (json!({"groups": many}), ""),
         (json!({"_claim_names": {"groups": "src"}}), "left out"),
         (json!({"hasgroups": true}), "left out"),
     ] {

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::keys::Keys;
 use super::{Object, decoded, quoted};
 use crate::base::TimestampMs;
-use crate::base::limits::{TOKEN_BYTES_MAX, TOKEN_GROUPS_MAX, TOKEN_HEADER_BYTES_MAX};
+use crate::base::limits::{TOKEN_BYTES_MAX, TOKEN_HEADER_BYTES_MAX};
 
 /// The conditions for tokens, and the claims that say who the client is.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -166,11 +166,6 @@ impl Rules {
             }
             let names = texts(nested(claims, name), name)?;
             groups.extend(names.iter().map(|name| format!("{kind}:{name}")));
-        }
-        if groups.len() > TOKEN_GROUPS_MAX {
-            return Err(format!(
-                "it has more than {TOKEN_GROUPS_MAX} groups and roles"
-            ));
         }
         Ok(groups.into_iter().collect())
     }

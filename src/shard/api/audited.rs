@@ -14,6 +14,7 @@ use crate::io::send_queue::Piece;
 use crate::metadata::config::AuditKind;
 use crate::protocol::ApiKey;
 use crate::protocol::messages::{ExpireDelegationTokenRequest, RenewDelegationTokenRequest};
+use crate::quota::limit::Limit;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
@@ -33,6 +34,7 @@ pub fn answer(shard: Rc<Shard>, request: Request) -> Answer {
         api: request.header.api,
         version: request.header.api_version,
         token: token_id(&shard, &request),
+        budget_bytes: shard.config().limit(Limit::Request),
         body: Some(request.frame.slice(request.body_at..)),
     };
     let answer = api::answer(shard, request);
@@ -91,6 +93,7 @@ struct Asked {
     api: ApiKey,
     version: i16,
     token: Option<String>,
+    budget_bytes: usize,
     /// `None` once it is recorded.
     body: Option<Bytes>,
 }
@@ -98,7 +101,8 @@ struct Asked {
 impl Asked {
     fn record(&mut self, response: Option<&[u8]>) {
         if let Some(body) = self.body.take() {
-            let mut changes = Changes::of(self.api, self.version, &body, response);
+            let mut changes =
+                Changes::within(self.budget_bytes, self.api, self.version, &body, response);
             if let Some(id) = &self.token {
                 changes.name(id);
             }

@@ -9,6 +9,7 @@
 use std::rc::Rc;
 
 use crate::access::{Operation, ResourceType};
+use crate::base::limits::{TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 use crate::quota::limit::Limit;
@@ -45,10 +46,19 @@ fn refusal(shard: &Shard, request: &Request) -> Option<Response> {
             return Err(ErrorCode::DelegationTokenRequestNotAllowed);
         }
         let are_users = asked.renewers.iter().all(|it| it.principal_type == "User");
-        match are_users && !owner.0.is_empty() {
-            true => Ok(()),
-            false => Err(ErrorCode::InvalidPrincipalType),
+        if !are_users || owner.0.is_empty() {
+            return Err(ErrorCode::InvalidPrincipalType);
         }
+        let renewers = (asked.renewers.iter()).map(|it| (it.principal_type, it.principal_name));
+        let names = renewers.chain([owner, own]);
+        let bytes = names.map(|(kind, name)| kind.len() + ":".len() + name.len());
+        if shard.image().is_alone()
+            && !(request.may_have(asked.renewers.len(), TOKEN_RENEWERS_MAX)
+                && request.may_have(bytes.sum(), TOKEN_NAMES_BYTES_MAX))
+        {
+            return Err(ErrorCode::PolicyViolation);
+        }
+        Ok(())
     };
     let Err(error) = check() else {
         // The controller refuses it, but only shards have metrics.

@@ -2,7 +2,6 @@
 //!
 //! Each kind of thing has its own bound. One setting raises them all in proportion, and one metric shows the nearest.
 
-use crate::audit::changes::is_change;
 use crate::base::limits::{NAMED_BYTES_MAX, REQUEST_DECODED_BYTES_MAX, REQUEST_WATCHED_DIVISOR};
 use crate::protocol::{DecodeError, DecodeFault, Message, Reader};
 use crate::quota::limit::Limit;
@@ -50,14 +49,9 @@ impl Request {
 
     #[cold]
     fn decode_large<'a, M: Message<'a>>(&'a self) -> Result<M, DecodeError> {
-        let version = self.header.api_version;
-        // The audit log and the controller decode a change again, and must not fail where its handler has succeeded.
-        if is_change(self.header.api) {
-            return M::decode(&mut self.reader(REQUEST_DECODED_BYTES_MAX), version);
-        }
         let max = self.held.shard().config().limit(Limit::Request);
         let mut reader = self.reader(max);
-        let decoded = M::decode(&mut reader, version);
+        let decoded = M::decode(&mut reader, self.header.api_version);
         let is_refused = matches!(&decoded, Err(error) if error.fault == DecodeFault::Budget);
         self.note_size(max - reader.budget_bytes(), !is_refused);
         decoded

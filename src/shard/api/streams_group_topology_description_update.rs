@@ -3,7 +3,7 @@
 //! - A member sends the processors and stores of its application, after a heartbeat's response has asked for them (KIP-1331).
 //!   StreamsGroupDescribe shows them.
 //! - The coordinator keeps the description in memory. Kafka needs a plugin for that.
-//! - A description that is too large is STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED.
+//! - A description for which the memory of members has no room is STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED.
 
 use std::rc::Rc;
 

@@ -215,7 +215,9 @@ pub(super) fn check_inflated(
     records: &Bytes,
     inflated: Option<&[u8]>,
 ) -> Checked {
-    let options = options(topic, partition, now, Origin::Client { produce_version });
+    let mut options = options(topic, partition, now, Origin::Client { produce_version });
+    // The caller has applied the broker's setting.
+    options.inflated_bytes_max = (options.inflated_bytes_max).max(inflated.map_or(0, <[u8]>::len));
     let batch = validate_inflated(records, inflated, &options)?;
     let Some(codec) = batch.recompress_to else {
         return Ok((batch, records.slice(..batch.size_bytes())));

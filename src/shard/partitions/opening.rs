@@ -20,8 +20,9 @@ use crate::metadata::Topic;
 use crate::metadata::config::TopicConfig;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{
-    BatchError, BatchHeader, BatchView, Codec, TopicCompression, inflate_as_java,
+    BatchError, BatchHeader, BatchView, Codec, InflateError, TopicCompression, inflate_as_java,
 };
+use crate::quota::limit::Limit;
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::oneshot;
 use crate::shard::clients::peer::Peer;
@@ -79,7 +80,8 @@ pub async fn open_ahead(
     if batches.is_empty() {
         return Some(held);
     }
-    let opening = Opening::new(batches, now, version, errors_left);
+    let bytes_max = shard.config().limit(Limit::DecompressedBatch);
+    let opening = Opening::new(batches, now, version, errors_left, bytes_max);
     let (sender, receiver) = oneshot();
     shard.spawn(async move {
         let checked = opening.run().await;
@@ -89,9 +91,11 @@ pub async fn open_ahead(
     let (checked, held) = receiver.await.unzip();
     peer.is_exclusive.set(false);
     // If no result arrives because the shard ends, the append checks the batches.
-    let checked = checked.and_then(Result::ok).unwrap_or_default();
-    for (item, checked) in opened.into_iter().zip(checked) {
-        item.checked = Some(Box::new(checked));
+    if let Some(Ok(opening)) = checked {
+        opening.report(shard, peer);
+        for (item, checked) in opened.into_iter().zip(opening.checked) {
+            item.checked = Some(Box::new(checked));
+        }
     }
     held
 }
@@ -107,6 +111,11 @@ struct Opening {
     version: i16,
     errors_left: usize,
     growth_left: usize,
+    /// The limit on the decompressed size of each batch.
+    bytes_max: usize,
+    /// The largest size within that limit, and the number of batches beyond it.
+    largest_bytes: usize,
+    too_large: usize,
 }
 
 impl Opening {
@@ -115,6 +124,7 @@ impl Opening {
         now: TimestampMs,
         version: i16,
         errors_left: usize,
+        bytes_max: usize,
     ) -> Opening {
         Opening {
             checked: Vec::with_capacity(waiting.len()),
@@ -123,11 +133,14 @@ impl Opening {
             version,
             errors_left,
             growth_left: RECOMPRESSED_GROWTH_BYTES_MAX,
+            bytes_max,
+            largest_bytes: 0,
+            too_large: 0,
         }
     }
 
     /// Each turn is a job of its own, so it queues behind the batches of other clients.
-    async fn run(mut self) -> io::Result<Vec<Checked>> {
+    async fn run(mut self) -> io::Result<Opening> {
         while !self.waiting.is_empty() {
             let turn = move || {
                 self.take_turn();
@@ -135,7 +148,15 @@ impl Opening {
             };
             self = blocking::open(turn).await?;
         }
-        Ok(self.checked)
+        Ok(self)
+    }
+
+    fn report(&self, shard: &Shard, peer: &Peer) {
+        let (mut sizes, payer) = (shard.refusals.batches.borrow_mut(), peer.principal().into());
+        sizes.note(self.largest_bytes, true, &payer);
+        for _ in 0..self.too_large {
+            sizes.note(self.bytes_max, false, &payer);
+        }
     }
 
     fn take_turn(&mut self) {
@@ -148,17 +169,39 @@ impl Opening {
         }
     }
 
-    /// Returns the decompressed bytes. A batch that is broken, or larger than a turn, counts as a whole turn.
+    /// Returns the decompressed bytes. A batch that is broken or too large counts as a whole turn.
     fn check(&mut self, (topic, partition, records): &Unchecked) -> usize {
         if self.growth_left == 0 {
-            self.checked.push(Err(one_too_many()));
+            // The client sends the other batches again in another request.
+            let message = "too many decompressed bytes in one request: send fewer batches at once";
+            self.checked
+                .push(Err(refusal(ErrorCode::RequestTimedOut, message.to_owned())));
             return 0;
         }
-        let inflated = BatchView::first(records).ok().and_then(|batch| {
-            let codec = batch.header().attributes.codec()?;
-            inflate_as_java(codec, batch.payload(), INFLATED_PER_TURN_BYTES).ok()
-        });
+        // A batch beyond `max.message.bytes` gets another error, after which producers split it.
+        let fits = |it: &BatchView<'_>| {
+            it.header().size_bytes() <= topic.config.max_message_bytes as usize
+        };
+        let inflated = BatchView::first(records)
+            .ok()
+            .filter(fits)
+            .and_then(|batch| {
+                let (codec, payload) = (batch.header().attributes.codec()?, batch.payload());
+                Some(inflate_as_java(
+                    codec,
+                    payload,
+                    self.bytes_max.max(payload.len()),
+                ))
+            });
+        if let Some(Err(fault @ InflateError::TooLarge { .. })) = inflated {
+            self.too_large += 1;
+            self.checked
+                .push(Err(refusal(ErrorCode::InvalidRecord, fault.to_string())));
+            return INFLATED_PER_TURN_BYTES;
+        }
+        let inflated = inflated.and_then(Result::ok);
         let inflated = inflated.as_deref();
+        self.largest_bytes = self.largest_bytes.max(inflated.map_or(0, <[u8]>::len));
         let mut checked =
             check_inflated(topic, *partition, self.now, self.version, records, inflated);
         match &mut checked {
@@ -216,12 +259,10 @@ fn is_recompressed(topic: &TopicConfig, codec: Codec) -> bool {
     matches!(topic.compression, TopicCompression::Always(wanted) if wanted != codec)
 }
 
-/// The error for the other batches once a request has used its memory. The client sends them again in another request.
-fn one_too_many() -> BatchError {
+fn refusal(code: ErrorCode, message: String) -> BatchError {
     BatchError {
-        code: ErrorCode::RequestTimedOut,
-        message: "too many decompressed bytes in one request: send fewer batches at once"
-            .to_owned(),
+        code,
+        message,
         record_errors: Vec::new(),
         reached_log: true,
     }
@@ -231,6 +272,7 @@ fn one_too_many() -> BatchError {
 mod tests {
     use super::*;
     use crate::base::TopicId;
+    use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
     use crate::metadata::testing::{empty_image, partition, topic};
     use crate::protocol::records::{BatchBuilder, deflate};
 
@@ -269,7 +311,8 @@ mod tests {
         batch.push(now, None, Some(vec![0u8; value_bytes].as_slice()), &[]);
         let records = Bytes::from(batch.build().unwrap());
         let waiting = vec![(Arc::clone(topic), PartitionIndex(0), records); batches];
-        let (mut opening, mut turns) = (Opening::new(waiting.into(), now, 9, 0), Vec::new());
+        let mut opening = Opening::new(waiting.into(), now, 9, 0, INFLATED_BATCH_BYTES_MAX);
+        let mut turns = Vec::new();
         while !opening.waiting.is_empty() {
             let before = opening.checked.len();
             opening.take_turn();

@@ -1,14 +1,17 @@
 //! The settings of the limits that clients can use up. Kafka has none of them, because its heap is the limit.
 
 use crate::base::limits::{
-    PARTITION_PRODUCERS_MAX, REQUEST_DECODED_BYTES_MAX, REQUEST_DECODED_BYTES_SETTING_MAX,
-    RESPONSE_BYTES_MAX,
+    INFLATED_ON_CORE_BYTES_MAX, PARTITION_PRODUCERS_MAX, REQUEST_DECODED_BYTES_MAX,
+    REQUEST_DECODED_BYTES_SETTING_MAX, RESPONSE_BYTES_MAX, STORED_INFLATED_BYTES_MAX,
 };
 use crate::metadata::config::broker::BrokerConfig;
 use crate::metadata::config::def::*;
 use crate::quota::limit::Limit;
 
 pub(super) const LIMITS: &[ConfigDef] = defs! {
+    int "ringlog.batch.decompressed.max.bytes" = "134217728",
+        between(INFLATED_ON_CORE_BYTES_MAX as i64, STORED_INFLATED_BYTES_MAX as i64), dynamic,
+        in_effect("The largest decompressed size of a batch that the broker checks.");
     int "ringlog.client.metrics.subscriptions.max" = "1000", at_least(0), dynamic,
         in_effect("The most subscriptions to the metrics of clients on a node of its own.");
     int "ringlog.delegation.tokens.max" = "100000", at_least(0), dynamic,
@@ -67,6 +70,7 @@ mod tests {
             (Limit::Subscriptions, SUBSCRIPTIONS_MAX),
             (Limit::Logins, STRANGERS_MAX),
             (Limit::Request, REQUEST_DECODED_BYTES_MAX),
+            (Limit::DecompressedBatch, INFLATED_BATCH_BYTES_MAX),
             (Limit::Response, RESPONSE_BYTES_DEFAULT),
         ] {
             assert_eq!(config.limit(limit), expected, "{limit:?}");

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use crate::base::TimestampMs;
-use crate::base::limits::{TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX, TOKENS_REMOVED_TOGETHER_MAX};
+use crate::base::limits::TOKENS_REMOVED_TOGETHER_MAX;
 use crate::kraft::{METADATA_VERSION, Record};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::{
@@ -175,18 +175,8 @@ fn one_principal_cannot_use_up_all_tokens() {
 }
 
 #[test]
-fn tokens_are_bounded_and_expired_ones_make_room() {
+fn expired_tokens_make_room() {
     let mut image = image("key");
-    for renewers in [
-        vec!["User:a".to_owned(); TOKEN_RENEWERS_MAX + 1],
-        vec!["a".repeat(TOKEN_NAMES_BYTES_MAX)],
-    ] {
-        let new = NewToken {
-            renewers,
-            ..new_token("a")
-        };
-        assert_eq!(create(&mut image, new).unwrap_err(), PolicyViolation);
-    }
     let token = |at: usize| {
         Record::DelegationToken(DelegationTokenRecord {
             token_id: at.to_string(),

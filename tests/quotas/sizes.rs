@@ -1,0 +1,245 @@
+//! The limits on the content of one request, and the settings that raise them.
+
+use std::fs;
+
+use kafka_protocol::messages::create_acls_request::AclCreation;
+use kafka_protocol::messages::create_delegation_token_request::CreatableRenewers;
+use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;
+use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
+use kafka_protocol::messages::describe_share_group_offsets_request as shares;
+use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
+use kafka_protocol::messages::{
+    CreateAclsRequest, CreateDelegationTokenRequest, DeleteAclsRequest, DescribeConfigsRequest,
+    DescribeShareGroupOffsetsRequest, FindCoordinatorRequest, GroupId, ListGroupsRequest,
+    OffsetFetchRequest, TopicName,
+};
+use kafka_protocol::protocol::Request;
+use kafka_protocol::records::Compression;
+use ringlog::protocol::messages::streams_group_heartbeat as streams;
+use ringlog::protocol::{Message, Reader, decode_header_for, encode_request};
+use tempfile::NamedTempFile;
+
+use super::limits::{POLICY_VIOLATION, await_log, await_metric, log_in, logins, with_logins};
+use super::{BROKER, LIMIT};
+use crate::common::broker::Kind;
+use crate::common::wire::{Connection, Heard, compressed_batch, text};
+use crate::common::{Broker, Options, topics, wait_for};
+
+const REQUEST: &str = "ringlog.request.decoded.max.bytes";
+
+/// Checks that a request is refused by default, and served with twice the setting.
+fn assert_raised(options: Options, is_served: impl Fn(&Broker) -> bool) -> Broker {
+    let broker = Broker::start_kind(Kind::Ringlog, options);
+    log_in(&broker, "admin").create_topic("t", 1, &[]);
+    assert!(!is_served(&broker));
+    await_log(&broker, &["is reached", "User:admin", REQUEST]);
+    log_in(&broker, "admin").configure(BROKER, "", REQUEST, Some("16777216"));
+    await_metric(&broker, r#"ringlog_limit_max{limit="request"} 16777216"#);
+    wait_for("the new limit", LIMIT, || is_served(&broker).then_some(()));
+    broker
+}
+
+#[test]
+fn the_size_of_requests_is_a_setting() {
+    let broker = with_logins(REQUEST, 8 << 20);
+    let offsets = |count| {
+        let topic = OffsetFetchRequestTopic::default()
+            .with_name(TopicName(text("t")))
+            .with_partition_indexes(vec![0; count]);
+        let request = OffsetFetchRequest::default().with_group_id(GroupId(text("g")));
+        is_answered(
+            log_in(&broker, "ann"),
+            7,
+            &request.with_topics(Some(vec![topic])),
+        )
+    };
+    // One byte for each on the wire, and 16 in memory.
+    let filter = |count| {
+        let request = ListGroupsRequest::default().with_states_filter(vec![text(""); count]);
+        is_answered(log_in(&broker, "ann"), 4, &request)
+    };
+    assert!(offsets(375_000));
+    await_metric(&broker, r#"ringlog_limit_used{limit="request"} 6291456"#);
+    await_log(&broker, &["75% of a limit is in use", "User:ann", REQUEST]);
+    assert!(offsets(500_000) && filter(524_288));
+    assert!(!offsets(500_001) && !filter(524_289));
+    await_metric(
+        &broker,
+        r#"ringlog_limit_refusals_total{limit="request"} 2"#,
+    );
+
+    log_in(&broker, "admin").configure(BROKER, "", REQUEST, Some("16777216"));
+    wait_for("the new limit", LIMIT, || {
+        (offsets(500_001) && filter(524_289)).then_some(())
+    });
+}
+
+fn is_answered<R: Request>(mut client: Connection, version: i16, request: &R) -> bool {
+    client.send_raw(&client.frame(version, request));
+    match client.hear(LIMIT) {
+        Heard::Silence => panic!("neither an answer nor a refusal"),
+        heard => heard != Heard::Closed,
+    }
+}
+
+#[test]
+fn a_large_change_is_decided_and_audited() {
+    let file = NamedTempFile::new().expect("a temporary file");
+    let options = logins().set("ringlog.audit.file", file.path().display());
+    let mut request = topics::delete_request("t");
+    request.topic_names.resize(530_000, TopicName::default());
+    let _broker = assert_raised(options, |broker| {
+        is_answered(log_in(broker, "admin"), 4, &request)
+    });
+    wait_for("the event", LIMIT, || {
+        let events = fs::read_to_string(file.path()).ok()?;
+        let event = r#""request":"DeleteTopics","resource":"Topic","name":"t""#;
+        events.contains(event).then_some(())
+    });
+}
+
+#[test]
+fn a_token_may_have_more_renewers() {
+    let renewer = |name: &str| {
+        CreatableRenewers::default()
+            .with_principal_type(text("User"))
+            .with_principal_name(text(name))
+    };
+    for renewers in [vec![renewer("a"); 33], vec![renewer(&"a".repeat(4096))]] {
+        let request = CreateDelegationTokenRequest::default().with_renewers(renewers);
+        assert_raised(logins().set("delegation.token.secret.key", "k"), |broker| {
+            let error = log_in(broker, "admin").call(3, &request).error_code;
+            assert!([0, POLICY_VIOLATION].contains(&error), "{error}");
+            error == 0
+        });
+    }
+}
+
+#[test]
+fn more_settings_may_be_described() {
+    let group = |number: usize| {
+        DescribeConfigsResource::default()
+            .with_resource_type(32)
+            .with_resource_name(text(&number.to_string()))
+            .with_configuration_keys(None)
+    };
+    let describe = |broker: &Broker, groups| {
+        let request = DescribeConfigsRequest::default();
+        let request = request.with_resources((0..groups).map(group).collect());
+        log_in(broker, "admin").call(4, &request).results
+    };
+    assert_raised(logins(), |broker| {
+        let groups = 101_000 / describe(broker, 1)[0].configs.len();
+        describe(broker, groups).iter().all(|it| it.error_code == 0)
+    });
+}
+
+#[test]
+fn more_offsets_of_share_groups_may_be_described() {
+    let topic = shares::DescribeShareGroupOffsetsRequestTopic::default()
+        .with_topic_name(TopicName(text("unknown")))
+        .with_partitions((0..250_000).collect());
+    let group = shares::DescribeShareGroupOffsetsRequestGroup::default()
+        .with_group_id(GroupId(text("g")))
+        .with_topics(Some(vec![topic]));
+    let request = DescribeShareGroupOffsetsRequest::default().with_groups(vec![group]);
+    assert_raised(logins(), |broker| {
+        let group = &log_in(broker, "admin").call(0, &request).groups[0];
+        assert!([0, POLICY_VIOLATION].contains(&group.error_code));
+        group.error_code == 0
+    });
+}
+
+#[test]
+fn filters_may_be_compared_with_more_acls() {
+    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let options = logins()
+        .set("authorizer.class.name", authorizer)
+        .set("super.users", "User:admin");
+    let rule = |number: usize| {
+        AclCreation::default()
+            .with_resource_type(2)
+            .with_resource_name(text(&number.to_string()))
+            .with_resource_pattern_type(3)
+            .with_principal(text("User:ann"))
+            .with_host(text("*"))
+            .with_operation(3)
+            .with_permission_type(3)
+    };
+    let rules = CreateAclsRequest::default().with_creations((0..1000).map(rule).collect());
+    let of_nobody = DeleteAclsFilter::default()
+        .with_resource_type_filter(1)
+        .with_resource_name_filter(None)
+        .with_pattern_type_filter(1)
+        .with_principal_filter(Some(text("User:nobody")))
+        .with_operation(1)
+        .with_permission_type(1);
+    let request = DeleteAclsRequest::default().with_filters(vec![of_nobody; 1001]);
+    assert_raised(options, |broker| {
+        let mut admin = log_in(broker, "admin");
+        assert_eq!(admin.call(2, &rules).results[0].error_code, 0);
+        let results = admin.call(2, &request).filter_results;
+        assert_eq!(results[999].error_code, 0);
+        results[1000].error_code == 0
+    });
+}
+
+#[test]
+fn a_topology_may_name_more_topics() {
+    let subtopology = streams::Subtopology {
+        subtopology_id: "0",
+        source_topics: vec!["t"],
+        repartition_sink_topics: vec!["sink"; 100_000],
+        ..Default::default()
+    };
+    let join = streams::StreamsGroupHeartbeatRequest {
+        group_id: "g",
+        member_id: "member",
+        rebalance_timeout_ms: 60_000,
+        process_id: Some("process"),
+        topology: Some(streams::Topology {
+            epoch: 0,
+            subtopologies: vec![subtopology],
+        }),
+        active_tasks: Some(Vec::new()),
+        standby_tasks: Some(Vec::new()),
+        warmup_tasks: Some(Vec::new()),
+        ..Default::default()
+    };
+    let frame = encode_request(1, None, 0, &join).expect("a request");
+    assert_raised(logins(), |broker| {
+        type Response<'a> = streams::StreamsGroupHeartbeatResponse<'a>;
+        let mut admin = log_in(broker, "admin");
+        admin.call(3, &FindCoordinatorRequest::default().with_key(text("g")));
+        admin.send_raw(&frame.buf);
+        let Heard::Frame(answer) = admin.hear(LIMIT) else {
+            panic!("no response");
+        };
+        let mut reader = Reader::new(&answer);
+        decode_header_for::<Response<'_>>(&mut reader, 0).expect("a header");
+        Response::decode(&mut reader, 0).expect("a body").error_code == 0
+    });
+}
+
+#[test]
+fn the_decompressed_size_of_batches_is_a_setting() {
+    const BATCH: &str = "ringlog.batch.decompressed.max.bytes";
+    const INVALID_RECORD: i16 = 87;
+    let broker = with_logins(BATCH, 1 << 20);
+    let mut ann = log_in(&broker, "ann");
+    ann.create_topic("t", 1, &[]);
+    let zeros = |bytes| compressed_batch(&[&vec![0; bytes]], Compression::Zstd);
+    assert_eq!(ann.produce("t", 0, zeros(900 << 10)), (0, 0));
+    await_log(&broker, &["87% of a limit is in use", "User:ann", BATCH]);
+    assert_eq!(ann.produce("t", 0, zeros(1 << 20)).0, INVALID_RECORD);
+    await_metric(
+        &broker,
+        r#"ringlog_limit_refusals_total{limit="decompressed_batch"} 1"#,
+    );
+
+    ann.configure(BROKER, "", BATCH, Some("200000000"));
+    let beyond_the_default = zeros(130 << 20);
+    wait_for("the new limit", LIMIT, || {
+        (ann.produce("t", 0, beyond_the_default.clone()) == (0, 1)).then_some(())
+    });
+}
