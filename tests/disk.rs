@@ -1,6 +1,8 @@
 //! Full disks, slow disks, and file systems in memory.
 #![cfg(feature = "broker")]
 
+#[path = "disk/aborts.rs"]
+mod aborts;
 mod common;
 
 use std::fs::File;

@@ -17,7 +17,7 @@ use crate::log::files::{
     CHECKPOINTED_TOPICS, CLEAN_SHUTDOWN, CLEANER_OFFSETS, HIGH_WATERMARKS, LOG_START_OFFSETS,
     OffsetCheckpoint, RECOVERY_POINTS, TextError, format_clean_shutdown, format_offset_checkpoints,
     format_topic_ids, is_deleted_directory, parse_offset_checkpoints, parse_partition_directory,
-    parse_topic_ids,
+    parse_topic_ids, partition_directory,
 };
 use crate::metadata::Topic;
 use crate::metadata::topic_name::CLUSTER_METADATA;
@@ -179,7 +179,52 @@ impl Checkpoints {
 
     /// Forgets a partition, durably, before another one can take its name.
     pub fn forget(&self, topic: &str, partition: PartitionIndex) -> io::Result<()> {
-        self.retain(|known, index| (known, index) != (topic, partition))
+        self.set(&mut lock(&self.kept), topic, partition, [None, None])
+    }
+
+    /// Sets the log start and the end of the last compaction for a partition that is about to move here.
+    ///
+    /// # Errors
+    /// If its name has a directory here. A newer topic has taken it then, and these offsets would hide its records. That topic
+    /// calls [`forget`](Self::forget) after it has made the directory, so the lock decides the order.
+    pub(crate) fn expect(
+        &self,
+        topic: &str,
+        partition: PartitionIndex,
+        log_start: Option<Offset>,
+        compacted: Option<Offset>,
+    ) -> io::Result<()> {
+        let mut kept = lock(&self.kept);
+        if fs::exists(self.data_dir.join(partition_directory(topic, partition)))? {
+            return Err(io::ErrorKind::AlreadyExists.into());
+        }
+        self.set(&mut kept, topic, partition, [log_start, compacted])
+    }
+
+    fn set(
+        &self,
+        kept: &mut Kept,
+        topic: &str,
+        partition: PartitionIndex,
+        [log_start, compacted]: [Option<Offset>; 2],
+    ) -> io::Result<()> {
+        let key = (topic.to_owned(), partition);
+        for (name, offsets, offset) in [
+            (LOG_START_OFFSETS, &mut kept.log_starts, log_start),
+            (CLEANER_OFFSETS, &mut kept.cleaner, compacted),
+        ] {
+            if offsets.get(&key).copied() == offset {
+                continue;
+            }
+            let mut changed = offsets.clone();
+            match offset {
+                Some(offset) => changed.insert(key.clone(), offset),
+                None => changed.remove(&key),
+            };
+            self.write(name, &changed)?;
+            *offsets = changed;
+        }
+        Ok(())
     }
 
     /// Removes all partitions durably, except for these.
@@ -251,8 +296,11 @@ impl Checkpoints {
     }
 
     fn write_files(&self, files: Outdated, all: &[PartitionCheckpoint]) -> io::Result<()> {
+        // Shards report at different times, so a deleted topic can meet its successor here. Only one of them gets the name.
+        let topics = all.iter().map(|it| (it.topic.to_string(), it.topic_id));
+        let topics: BTreeMap<_, _> = topics.collect();
         let write = |name, offset: fn(&PartitionCheckpoint) -> Offset| {
-            let entries = all.iter();
+            let entries = all.iter().filter(|it| topics[&*it.topic] == it.topic_id);
             let entries = entries.map(|it| ((it.topic.to_string(), it.partition), offset(it)));
             self.write(name, &entries.collect())
         };
@@ -262,8 +310,6 @@ impl Checkpoints {
             Outdated::All => {
                 write(RECOVERY_POINTS, |it| it.recovery_point)?;
                 write(HIGH_WATERMARKS, |it| it.high_watermark)?;
-                let topics = all.iter().map(|it| (it.topic.to_string(), it.topic_id));
-                let topics: BTreeMap<_, _> = topics.collect();
                 let text = format_topic_ids(&topics.into_iter().collect::<Vec<_>>());
                 replace(&self.data_dir.join(CHECKPOINTED_TOPICS), text.as_bytes())
             }
@@ -474,5 +520,46 @@ mod tests {
         assert_eq!(file(LOG_START_OFFSETS), "0\n2\na 0 5\nc 0 9\n");
         assert_eq!(file(RECOVERY_POINTS), "0\n2\nb 0 20\nc 0 20\n");
         assert_eq!(file(HIGH_WATERMARKS), "0\n2\nb 0 10\nc 0 10\n");
+    }
+
+    #[test]
+    fn a_deleted_topic_does_not_share_the_files_with_its_successor() {
+        let directory = tempfile::tempdir().unwrap();
+        let checkpoints = Checkpoints::read(directory.path(), false);
+        let successor = PartitionCheckpoint {
+            topic_id: TopicId([2; 16]),
+            partition: PartitionIndex(1),
+            ..partition("a", None)
+        };
+        checkpoints.report(ShardId(0), vec![partition("a", None)]);
+        checkpoints.report(ShardId(1), vec![successor]);
+        checkpoints.write_reported().unwrap();
+        let written = fs::read_to_string(directory.path().join(HIGH_WATERMARKS));
+        assert_eq!(written.unwrap(), "0\n1\na 1 10\n");
+    }
+
+    #[test]
+    fn a_move_sets_both_offsets_unless_the_name_is_taken() {
+        let (directory, index) = (tempfile::tempdir().unwrap(), PartitionIndex(0));
+        let checkpoints = Checkpoints::read(directory.path(), false);
+        let stored = || {
+            let restarted = Checkpoints::read(directory.path(), false);
+            (
+                restarted.log_start("a", index),
+                restarted.compacted("a", index),
+            )
+        };
+        for (start, compacted) in [(Some(Offset(9)), Some(Offset(5))), (Some(Offset(3)), None)] {
+            checkpoints.expect("a", index, start, compacted).unwrap();
+            assert_eq!(stored(), (start, compacted));
+        }
+        fs::create_dir(directory.path().join("a-0")).unwrap();
+        checkpoints.forget("a", index).unwrap();
+        assert!(
+            checkpoints
+                .expect("a", index, Some(Offset(9)), None)
+                .is_err()
+        );
+        assert_eq!(stored(), (None, None));
     }
 }

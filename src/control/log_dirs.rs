@@ -23,6 +23,7 @@ pub struct LogDir {
     pub was_clean: bool,
     pub checkpoints: Checkpoints,
     has_failed: AtomicBool,
+    is_gone: AtomicBool,
     is_left_open: AtomicBool,
 }
 
@@ -43,6 +44,7 @@ impl LogDir {
             was_clean,
             checkpoints: Checkpoints::read(path, was_clean),
             has_failed: AtomicBool::new(false),
+            is_gone: AtomicBool::new(false),
             is_left_open: AtomicBool::new(false),
         }
     }
@@ -76,17 +78,23 @@ impl LogDir {
     }
 
     /// True if it has failed in a cluster, whose controller then takes all its replicas offline. A node of its own goes on with
-    /// the partitions that have not failed themselves.
+    /// the partitions that have not failed themselves, unless the directory is gone: they would write to files without a name.
     ///
     /// Its checkpoints then stay as they are. New ones would lack the offline replicas, and so the proof that they had records.
     pub fn is_abandoned(&self, image: &ClusterImage) -> bool {
-        self.has_failed() && !image.is_alone() && image.names_directories()
+        match image.is_alone() {
+            true => self.is_gone.load(Ordering::Relaxed),
+            false => self.has_failed() && image.names_directories(),
+        }
     }
 
     /// Writes the periodic checkpoints. As in Kafka, an error fails the directory. If it is deleted or unmounted, nothing else
     /// shows that before a segment is full, because writes to open files still succeed.
     pub(crate) fn write_checkpoints(&self) -> io::Result<()> {
         self.checkpoints.write_reported().inspect_err(|error| {
+            if error.kind() == io::ErrorKind::NotFound {
+                self.is_gone.store(true, Ordering::Relaxed);
+            }
             if !is_shortage(error) && !self.has_failed() {
                 self.note_failure();
                 tracing::error!(
@@ -284,6 +292,18 @@ mod tests {
     use crate::protocol::messages::metadata_records::PartitionRecord;
 
     const IDS: [TopicId; 3] = [TopicId([1; 16]), TopicId([2; 16]), TopicId([3; 16])];
+
+    #[test]
+    fn a_single_node_abandons_only_a_directory_that_is_gone() {
+        let (root, image) = (tempfile::tempdir().unwrap(), testing::empty_image(1));
+        let log_dir = LogDir::read(IDS[0], root.path(), false);
+        log_dir.note_failure();
+        assert!(!log_dir.is_abandoned(&image));
+        root.close().unwrap();
+        log_dir.checkpoints.report(ShardId(0), Vec::new());
+        assert!(log_dir.write_checkpoints().is_err());
+        assert!(log_dir.is_abandoned(&image));
+    }
 
     /// Otherwise the next start takes the empty replica for a new one, and it is elected.
     #[test]

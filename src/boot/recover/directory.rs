@@ -156,14 +156,27 @@ impl<'a> Directory<'a> {
         sound.next().unwrap_or_else(nothing)
     }
 
+    /// The producers at the beginning of a segment, if its snapshot shows them.
+    pub(super) fn producers_at(&self, base: Offset) -> Option<Producers> {
+        if base == Offset::ZERO {
+            return Some(Producers::default());
+        }
+        Producers::decode_snapshot(&fs::read(self.file(base, FileKind::Snapshot)).ok()?).ok()
+    }
+
     /// The aborted transactions of all segments, by the offset of their marker.
     pub fn aborted(&self) -> io::Result<BTreeMap<Offset, AbortedTxn>> {
         let mut all = BTreeMap::new();
         for base in self.txn_indexes.iter().filter(|it| !self.is_orphan(it)) {
             let bytes = fs::read(self.file(*base, FileKind::TxnIndex))?;
-            // The zeros that a power cut can leave look like a transaction without records.
-            let with_records = decode_aborted(&bytes).filter(|it| it.first_offset < it.last_offset);
-            all.extend(with_records.map(|txn| (txn.last_offset, txn)));
+            // The zeros that a power cut can leave look like a transaction without records, or like one of an older segment.
+            let is_possible =
+                |it: &AbortedTxn| it.first_offset < it.last_offset && *base <= it.last_offset;
+            all.extend(
+                decode_aborted(&bytes)
+                    .filter(is_possible)
+                    .map(|txn| (txn.last_offset, txn)),
+            );
         }
         Ok(all)
     }
@@ -207,7 +220,7 @@ impl<'a> Directory<'a> {
         }
     }
 
-    fn remove_indexes(&self, base: Offset) {
+    pub(super) fn remove_indexes(&self, base: Offset) {
         let kinds = [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex];
         let paths = kinds.map(|kind| self.file(base, kind));
         for path in paths.iter().filter(|path| path.exists()) {

@@ -261,7 +261,7 @@ impl LogEnd {
             epochs: crate::log::files::format_leader_epochs(LeaderEpochs::default().entries()),
             segment: Offset::ZERO,
         };
-        for founded in found(&recovery.log_dir(job.id).path, &[site]) {
+        for founded in found(recovery.log_dir(job.id), &[site]) {
             founded?;
         }
         Ok(LogEnd {

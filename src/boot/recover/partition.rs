@@ -206,6 +206,8 @@ struct Sound {
     active: ActiveSegment,
     end: Offset,
     cut: Option<Cut>,
+    /// True if the disk had no room for its `.txnindex`.
+    lacks_aborts: bool,
 }
 
 impl History {
@@ -326,7 +328,12 @@ impl<'a> Work<'a> {
                 active,
                 end,
                 cut: None,
+                lacks_aborts: false,
             });
+        }
+        // An interrupted shutdown may have torn the `.txnindex`, so that an entry names another producer. The scan finds all true ones.
+        if base == self.history.snapshot || self.directory.producers_at(base).is_some() {
+            self.history.aborted.retain(|marker, _| *marker < base);
         }
         let sound = self.scan(opened, base)?;
         check_end(&sound, self.synced)?;
@@ -355,8 +362,15 @@ impl<'a> Work<'a> {
         let written = self
             .directory
             .write_aborted(base, aborted.map(|(_, txn)| txn));
-        written.map_err(|why| Refusal::io(path, why))?;
+        let lacks_aborts = written.as_ref().is_err_and(is_full);
+        if lacks_aborts {
+            // They are in memory. Without its indexes, the next start scans the segment again.
+            self.directory.remove_indexes(base);
+        } else {
+            written.map_err(|why| Refusal::io(path, why))?;
+        }
         Ok(Sound {
+            lacks_aborts,
             active: found.segment,
             end: found.next_offset,
             cut: found.cut,
@@ -366,8 +380,7 @@ impl<'a> Work<'a> {
 
     /// The producers at the beginning of a segment, as far as its snapshot or the segment before it shows them.
     fn producers_at(&mut self, base: Offset) -> Producers {
-        let stored = std::fs::read(self.directory.file(base, FileKind::Snapshot)).ok();
-        let stored = stored.and_then(|bytes| Producers::decode_snapshot(&bytes).ok());
+        let stored = self.directory.producers_at(base);
         let rebuilt = self.rebuilt.take().filter(|(end, _)| *end == base);
         let rebuilt = rebuilt.map(|(_, producers)| producers);
         stored.or(rebuilt).unwrap_or_default()
@@ -394,7 +407,11 @@ impl<'a> Work<'a> {
         let segment = sound.active.segment;
         let path = sound.opened.file.path();
         truncate(&sound.opened, u64::from(segment.size_bytes))?;
-        match write_indexes(self.directory, &sound.active) {
+        let written = match sound.lacks_aborts {
+            true => Err(io::ErrorKind::StorageFull.into()),
+            false => write_indexes(self.directory, &sound.active),
+        };
+        match written {
             Err(why) if is_full(&why) => {
                 tracing::warn!(
                     file = %path.display(), %why,
@@ -413,6 +430,7 @@ impl<'a> Work<'a> {
             mut active,
             end,
             cut,
+            ..
         } = newest;
         let size = u64::from(active.segment.size_bytes);
         let is_closed =

@@ -18,12 +18,14 @@ impl Source {
     /// Kafka's `groupSegmentsBySize` counts what was in the segments before. That leaves many segments with nothing but an
     /// empty batch, and librdkafka takes a response with nothing else for an error after ten of them.
     pub fn fits_after(&self, base: Offset, bytes: u64, config: &LogConfig) -> bool {
+        // The limits may be lower than when it was written. It grows no larger after nothing than it would alone.
+        let is_first = bytes == 0;
         let bytes = bytes + u64::from(self.segment.size_bytes);
         let interval = u64::from(config.index_interval_bytes).max(HEADER_BYTES as u64);
         let index_bytes = (bytes / interval + 1) * u64::from(TIME_ENTRY_BYTES);
-        bytes <= u64::from(config.segment_bytes)
-            && index_bytes <= u64::from(config.segment_index_bytes)
-            && self.next_base.0 - base.0 <= i64::from(i32::MAX)
+        let has_room = bytes <= u64::from(config.segment_bytes)
+            && index_bytes <= u64::from(config.segment_index_bytes);
+        (is_first || has_room) && self.next_base.0 - base.0 <= i64::from(i32::MAX)
     }
 }
 
@@ -43,6 +45,7 @@ mod tests {
         let far = i64::from(i32::MAX);
         for (bytes, size_bytes, next_base, fits) in [
             (0, 0, 10, true),
+            (0, 20_000, 10, true),
             (7_000, 999, 10, true),
             // An index of five entries has 60 bytes.
             (7_000, 1_000, 10, true),

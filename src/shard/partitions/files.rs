@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use crate::base::defects::{Defect, has};
 use crate::base::limits::PAGE_BYTES;
 use crate::base::{Offset, TopicId};
+use crate::control::log_dirs::LogDir;
 use crate::io::files::{self, Draft};
 use crate::io::fs;
 use crate::io::segment_file::SegmentFile;
@@ -33,8 +34,9 @@ pub type Founded = Option<SegmentFile>;
 /// Creates everything that partitions need before their first write: a directory, the files with the topic id and the
 /// leader epochs, and an empty segment. All of it is then durable. Existing files stay. After an error, a site may be
 /// tried again.
-pub fn found(data_dir: &Path, sites: &[Site]) -> Vec<io::Result<Founded>> {
-    let drafts = sites.iter().map(lay_out).collect();
+pub fn found(log_dir: &LogDir, sites: &[Site]) -> Vec<io::Result<Founded>> {
+    let data_dir = &log_dir.path;
+    let drafts = sites.iter().map(|it| lay_out(log_dir, it)).collect();
     let all_synced = sync_many(data_dir, sites);
     let segments = go_on(sites, drafts, |site, drafts: Drafts| {
         if !all_synced {
@@ -84,7 +86,7 @@ struct Drafts {
 }
 
 /// Creates a site's directory and drafts, without a sync. `None` if the directory belongs to another topic.
-fn lay_out(site: &Site) -> io::Result<Option<Drafts>> {
+fn lay_out(log_dir: &LogDir, site: &Site) -> io::Result<Option<Drafts>> {
     match fs::create_dir(&site.directory) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
         made => made?,
@@ -93,6 +95,11 @@ fn lay_out(site: &Site) -> io::Result<Option<Drafts>> {
         Some(owner) if owner != site.topic => return Ok(None),
         Some(_) => None,
         None => {
+            // The failed move of an earlier topic may have left offsets under this name.
+            let name = site.directory.file_name().and_then(|it| it.to_str());
+            if let Some((topic, index)) = name.and_then(names::parse_partition_directory) {
+                log_dir.checkpoints.forget(topic, index)?;
+            }
             let path = site.directory.join(names::PARTITION_METADATA);
             let text = names::format_partition_metadata(site.topic);
             Some(Draft::write(&path, text.as_bytes())?)
@@ -225,6 +232,10 @@ pub fn write_indexes(
 /// Writes the producer snapshot of a segment that will be deleted. If the disk is full, the snapshot is skipped. It is
 /// only needed to detect duplicates after a restart.
 pub fn write_snapshot(directory: &Path, sealed: &SealedSegment) -> io::Result<()> {
+    // A shutdown may have left indexes of its first part. After a crash, recovery would trust them, and miss later aborts.
+    for kind in [FileKind::Index, FileKind::TimeIndex] {
+        files::remove_file(&segment_path(directory, sealed.segment.base_offset, kind))?;
+    }
     let snapshot = segment_path(directory, sealed.snapshot_offset, FileKind::Snapshot);
     match files::replace(&snapshot, &sealed.producer_snapshot) {
         Err(error) if files::is_full(&error) => Ok(()),
@@ -299,6 +310,30 @@ mod tests {
         assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 4);
     }
 
+    fn log_dir(data: &tempfile::TempDir) -> LogDir {
+        LogDir::read(TopicId::ZERO, data.path(), false)
+    }
+
+    #[test]
+    fn a_new_partition_inherits_no_offsets() {
+        let data = tempfile::tempdir().unwrap();
+        let files = [names::LOG_START_OFFSETS, names::CLEANER_OFFSETS];
+        let files = files.map(|name| data.path().join(name));
+        for file in &files {
+            std::fs::write(file, "0\n2\nt 0 15\nt 1 15\n").unwrap();
+        }
+        let site = Site {
+            directory: data.path().join("t-0"),
+            topic: TopicId([1; 16]),
+            epochs: "0\n0\n".to_owned(),
+            segment: Offset::ZERO,
+        };
+        assert!(found(&log_dir(&data), &[site]).remove(0).is_ok());
+        for file in &files {
+            assert_eq!(std::fs::read_to_string(file).unwrap(), "0\n1\nt 1 15\n");
+        }
+    }
+
     #[test]
     fn a_directory_has_one_topic_until_it_is_moved_away() {
         let data = tempfile::tempdir().unwrap();
@@ -309,7 +344,7 @@ mod tests {
             epochs: "0\n0\n".to_owned(),
             segment: Offset(7),
         };
-        let found_one = |topic| found(data.path(), &[site(topic)]).remove(0);
+        let found_one = |topic| found(&log_dir(&data), &[site(topic)]).remove(0);
         assert!(found_one(1).unwrap().is_some());
         assert!(found_one(1).unwrap().is_some());
         assert_eq!(std::fs::read_dir(&directory).unwrap().count(), 3);
@@ -355,7 +390,7 @@ mod tests {
             scope.spawn(|| {
                 let old = [site("again-0".to_owned(), 9)];
                 for n in 0.. {
-                    let _ = found(data.path(), &old);
+                    let _ = found(&log_dir(&data), &old);
                     let aside = data.path().join(format!("aside-{n}"));
                     let _ = move_aside(&old[0].directory, old[0].topic, &aside);
                     let _ = files::remove_directory(&aside);
@@ -367,7 +402,7 @@ mod tests {
             for round in 0..ROUNDS {
                 let other = format!("other-{round}");
                 let sites = [site("again-0".to_owned(), 1), site(other, 2)];
-                let mut founded = found(data.path(), &sites);
+                let mut founded = found(&log_dir(&data), &sites);
                 let other = founded.pop().unwrap();
                 assert!(matches!(other, Ok(Some(_))), "round {round}: {other:?}");
                 if let Ok(Some(_)) = founded.pop().unwrap() {
@@ -392,7 +427,7 @@ mod tests {
         };
         let mut sites: Vec<_> = (0..20).map(|n| site(format!("t-{n}"))).collect();
         sites[3] = site("missing/t-3".to_owned());
-        let founded = found(data.path(), &sites);
+        let founded = found(&log_dir(&data), &sites);
         for (n, result) in founded.into_iter().enumerate() {
             assert_eq!(result.is_err(), n == 3, "{n}");
         }

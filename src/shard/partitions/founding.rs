@@ -119,7 +119,7 @@ impl Founding {
                 continue;
             }
             let log_dir = self.log_dir.clone();
-            let founded = blocking::run(move || Ok(found(&log_dir.path, &sites))).await;
+            let founded = blocking::run(move || Ok(found(&log_dir, &sites))).await;
             match founded {
                 Ok(results) => {
                     let each = waiting.into_iter().zip(results);

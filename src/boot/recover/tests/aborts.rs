@@ -81,7 +81,17 @@ fn a_snapshot_shows_where_an_aborted_transaction_began() {
 /// A shutdown writes the indexes and the snapshot of the newest segment, and syncs them only at its end.
 #[test]
 fn an_interrupted_shutdown_loses_no_aborts() {
-    for left in [None, Some(&[][..]), Some(&[0; 68])] {
+    // The first sector of a torn entry has its producer and its first offset.
+    let torn =
+        |last_offset: i64| [[0; 18].as_slice(), &last_offset.to_be_bytes(), &[0; 8]].concat();
+    let (same_marker, no_marker) = (torn(5), torn(3));
+    for left in [
+        None,
+        Some(&[][..]),
+        Some(&[0; 68]),
+        Some(&same_marker),
+        Some(&no_marker),
+    ] {
         let bench = Bench::new();
         bench.write(0, FileKind::Log, &segment(0, "rarcra"));
         bench.seal(0, 6);

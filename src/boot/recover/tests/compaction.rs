@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::*;
 use crate::base::limits::COMPACTION_SMALL_STEP_BYTES;
+use crate::log::compaction::Dirt;
 use crate::log::compaction::{Compacted, CompactionRules, swap_steps};
 use crate::log::transactions::{AbortedTxn, encode_aborted};
 use crate::protocol::records::Batches;
@@ -43,7 +44,10 @@ impl Bench {
 
     /// Compacts a log up to the moment at which the files of the first new segment are complete.
     fn compact(&self, log: &Log) -> (Pass, Compacted) {
-        let dirt = log.dirt(None, log.log_end_offset(), NOW.wall, &RULES);
+        self.compact_dirt(log.dirt(None, log.log_end_offset(), NOW.wall, &RULES))
+    }
+
+    fn compact_dirt(&self, dirt: Dirt) -> (Pass, Compacted) {
         let mut pass = Pass::new(Task {
             directory: self.root.path().to_owned(),
             config: self.config.clone(),
@@ -117,10 +121,11 @@ fn a_crash_at_any_step_leaves_the_old_segments_or_the_new_one() {
 /// Otherwise retention would keep it, and all segments after it.
 #[test]
 fn a_segment_without_records_is_as_old_as_they_were() {
-    let mut bench = Bench::keyed();
-    bench.config.segment_bytes = 1; // Each segment stays alone.
+    let bench = Bench::keyed();
     let log = bench.check_end(None, 400);
-    let (_pass, new) = bench.compact(&log);
+    let mut dirt = log.dirt(None, log.log_end_offset(), NOW.wall, &RULES);
+    dirt.sources[1].next_base = Offset(1 << 31); // Too far to be joined with the first.
+    let (_pass, new) = bench.compact_dirt(dirt);
     assert_eq!((new.segment.size_bytes, new.end), (61, Offset(100)));
     assert_eq!(new.segment.largest_timestamp(), NOW.wall);
 }

@@ -23,14 +23,14 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::base::TopicPartition;
 use crate::base::limits::{MOVE_REST_MS_MAX, MOVE_STEP_BYTES};
-use crate::base::{Offset, PartitionIndex, TopicPartition};
 use crate::calls::control::MovedReplicas;
 use crate::calls::shard::{MoveReplica, Reply, SizeAnswer};
 use crate::control::log_dirs::LogDir;
 use crate::io::{blocking, files};
 use crate::log::Segment;
-use crate::log::files::{OffsetCheckpoint, partition_directory};
+use crate::log::files::partition_directory;
 use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::quota::Copies;
@@ -404,8 +404,10 @@ impl Partitions {
         let (to, name, index) = (this.to.clone(), topic.name.clone(), hosted.id.partition);
         let work = move || {
             copy.finish(&written)?;
-            carry_checkpoints(&to, &name, index, start, compacted)?;
-            copy.put_in_place(&to.path.join(partition_directory(&name, index)))
+            to.checkpoints.expect(&name, index, start, compacted)?;
+            let placed = copy.put_in_place(&to.path.join(partition_directory(&name, index)));
+            // If this fails too, the next partition with that name forgets them.
+            placed.inspect_err(|_| drop(to.checkpoints.expect(&name, index, None, None)))
         };
         blocking::run(work).await?;
         hosted.take_place(&this.to);
@@ -455,26 +457,5 @@ impl Partitions {
 async fn remove_copy(remove: impl FnOnce() -> io::Result<()> + Send + 'static) {
     if let Err(error) = blocking::run(remove).await {
         tracing::warn!(%error, "cannot remove an incomplete copy of a partition: the next start does it");
-    }
-}
-
-/// Writes the offsets that recovery needs to the checkpoints of the new data directory.
-fn carry_checkpoints(
-    to: &LogDir,
-    topic: &str,
-    partition: PartitionIndex,
-    log_start: Option<Offset>,
-    compacted: Option<Offset>,
-) -> io::Result<()> {
-    if let Some(offset) = log_start {
-        to.checkpoints.advance_log_starts(vec![OffsetCheckpoint {
-            topic: topic.to_owned(),
-            partition,
-            offset,
-        }])?;
-    }
-    match compacted {
-        Some(end) => to.checkpoints.note_compacted(topic, partition, end),
-        None => Ok(()),
     }
 }
