@@ -2,6 +2,7 @@
 
 use bytes::BytesMut;
 use kafka_protocol::messages::alter_share_group_offsets_request as alter;
+use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::{
     AlterShareGroupOffsetsRequest, ApiVersionsRequest, ConsumerGroupDescribeRequest,
     ConsumerGroupHeartbeatRequest, FindCoordinatorRequest, GroupId, InitProducerIdRequest,
@@ -293,4 +294,33 @@ fn a_partition_forgets_the_producers_of_the_tenant_with_the_most() {
     assert_eq!(first_batch_of(&mut admin, 0), (0, 0), "a duplicate");
     assert_eq!(first_batch_of(&mut ann, 3), (0, 3), "a duplicate");
     assert_eq!(first_batch_of(&mut ann, 1), (0, 4));
+}
+
+#[test]
+fn a_fetch_leaves_open_files_for_others() {
+    const PARTITIONS: i32 = 200;
+    let mut options = Options::default().started_by(&["prlimit", "--nofile=700:700"]);
+    options.shards = 1;
+    let mut broker = Broker::start_kind(Kind::Ringlog, options);
+    let mut client = Connection::open(broker.address());
+    client.create_topic("t", PARTITIONS, &[]);
+    let mut request = fetch_request("t", 0, 0, 1 << 20);
+    let first = request.topics[0].partitions.remove(0);
+    for index in 0..PARTITIONS {
+        assert_eq!(client.produce("t", index, batch(&[b"x"])), (0, 0));
+        (request.topics[0].partitions).push(first.clone().with_partition(index));
+    }
+    broker.kill();
+    broker.restart();
+    let (mut client, mut responses) = (Connection::open(broker.address()), 0);
+    while !request.topics[0].partitions.is_empty() {
+        let parts = client.call(11, &request).responses.remove(0).partitions;
+        assert!(parts.iter().all(|it| it.error_code == 0));
+        let has_records = |it: &&_| matches!(it, PartitionData { records: Some(records), .. } if !records.is_empty());
+        let read = parts.iter().take_while(has_records).count();
+        assert!(read > 0);
+        request.topics[0].partitions.drain(..read);
+        responses += 1;
+    }
+    assert!(responses > 2, "{responses}");
 }

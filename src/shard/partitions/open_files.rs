@@ -84,6 +84,12 @@ impl OpenFiles {
         Opening(self)
     }
 
+    /// True if a response that holds so many files may take another one. It gives none back before it is complete, so it must
+    /// never wait for room, and must leave some for the writers.
+    pub fn may_hold_more(&self, held: usize) -> bool {
+        held < self.files_max / 2 && self.open.borrow_mut().has_room(self.files_max)
+    }
+
     /// Adds a file and returns it. If the key already has a file, this returns that one instead.
     pub fn insert(&self, key: SegmentKey, file: Arc<SegmentFile>) -> Arc<SegmentFile> {
         let mut open = self.open.borrow_mut();

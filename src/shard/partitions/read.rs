@@ -84,7 +84,7 @@ async fn read_all(partitions: &Rc<Partitions>, job: &FetchJob) -> FetchResult {
         available_bytes: 0,
     };
     let mut left = job.max_bytes;
-    let mut any = false;
+    let (mut any, mut files) = (false, 0);
     for (index, item) in job.items.iter().enumerate() {
         if index % READS_PER_TURN == READS_PER_TURN - 1 {
             yield_to_io().await;
@@ -95,6 +95,13 @@ async fn read_all(partitions: &Rc<Partitions>, job: &FetchJob) -> FetchResult {
             read.unwrap_or_else(|error| Read::without_records(FetchPart::failed(error), item));
         any |= read.part.record_bytes > 0;
         left = left.saturating_sub(read.part.record_bytes);
+        if matches!(read.part.pieces.first(), Some(Piece::File { .. })) {
+            files += 1;
+            // The response is full, as at its limit of bytes. The other partitions come first in the next one.
+            if !partitions.files.may_hold_more(files) {
+                (left, result.available_bytes) = (0, usize::MAX);
+            }
+        }
         result.parts.push(read.part);
         result.ends.push(read.end);
         result.available_bytes = result.available_bytes.saturating_add(read.available_bytes);
