@@ -90,6 +90,14 @@ impl Default for Memory {
     }
 }
 
+/// What further memory is for. The later kinds may use more of the budget.
+#[derive(Clone, Copy)]
+enum Claim {
+    Large,
+    Ordinary,
+    Rebalance,
+}
+
 impl Memory {
     /// The memory of the same shard, with these budgets for members and for offsets.
     pub(crate) fn within(&self, members: &Budget, offsets: &Budget) -> Memory {
@@ -130,20 +138,35 @@ impl Memory {
         after: usize,
         shared: usize,
     ) -> Result<(), ErrorCode> {
-        let is_ordinary = after + shared <= limits::GROUP_MEMBER_ORDINARY_BYTES;
-        match (after + shared).saturating_sub(before) {
-            0 => Ok(()),
-            more => self.admit(more, after, is_ordinary),
-        }
+        let claim = match after + shared <= limits::GROUP_MEMBER_ORDINARY_BYTES {
+            true => Claim::Ordinary,
+            false => Claim::Large,
+        };
+        self.admit((after + shared).saturating_sub(before), after, claim)
+    }
+
+    /// The same for what a classic group needs in a rebalance: a known member's metadata, or the leader's assignments. After a
+    /// refusal, its members would own no partitions at all.
+    pub(super) fn check_rebalance(
+        &self,
+        before: usize,
+        after: usize,
+        shared: usize,
+    ) -> Result<(), ErrorCode> {
+        let more = (after + shared).saturating_sub(before);
+        self.admit(more, after, Claim::Rebalance)
     }
 
     /// True if the group may use these further bytes for something other than a member.
     pub(super) fn has_spare(&self, bytes: usize) -> bool {
-        self.admit(bytes, 0, false).is_ok()
+        self.admit(bytes, 0, Claim::Large).is_ok()
     }
 
     /// Lets the group grow at the expense of the client. Only ordinary members may use the last part of what it may have.
-    fn admit(&self, more: usize, member: usize, is_ordinary: bool) -> Result<(), ErrorCode> {
+    fn admit(&self, more: usize, member: usize, claim: Claim) -> Result<(), ErrorCode> {
+        if more == 0 {
+            return Ok(());
+        }
         let (mut account, shard) = (self.account.borrow_mut(), &mut *self.shard.borrow_mut());
         let payer = match shard.client == Payer::UNKNOWN {
             true => account.charge.payer(),
@@ -156,11 +179,15 @@ impl Memory {
             shard.group.note(bytes, is_allowed, payer);
             return Err(ErrorCode::GroupMaxSizeReached);
         }
-        let reserve = match is_ordinary {
-            true => 0,
-            false => (self.members.used_by(payer) + more) / limits::GROUP_ORDINARY_RESERVE_DIVISOR,
+        let is_admitted = match claim {
+            Claim::Rebalance if self.members.has_margin(payer, more) => true,
+            Claim::Rebalance | Claim::Ordinary => self.members.admits(payer, more),
+            Claim::Large => {
+                let own = self.members.used_by(payer) + more;
+                (self.members).admits(payer, more + own / limits::GROUP_ORDINARY_RESERVE_DIVISOR)
+            }
         };
-        if !self.members.admits(payer, more + reserve) {
+        if !is_admitted {
             return Err(ErrorCode::CoordinatorNotAvailable);
         }
         if payer != account.charge.payer() {

@@ -120,13 +120,14 @@ impl Ledger {
         self.by_payer.get(payer).copied().unwrap_or(0)
     }
 
-    fn has_room(&self, payer: &Payer, more: usize) -> bool {
+    /// The payer may exceed its allowance by `margin`.
+    fn has_room(&self, payer: &Payer, more: usize, margin: usize) -> bool {
         let own = self.of(payer);
         let uncounted = match *payer == Payer::UNKNOWN {
             true => 0,
             false => (self.of(&Payer::UNKNOWN)).saturating_sub(allowance(self.max, 0)),
         };
-        own + more <= allowance(self.max, self.used - own - uncounted)
+        own + more <= allowance(self.max, self.used - own - uncounted).saturating_add(margin)
             && self.used + more <= self.max.saturating_mul(BUDGET_OVERDRAFT_FACTOR)
     }
 }
@@ -171,13 +172,21 @@ impl Budget {
 
     /// True if the payer may have these further bytes.
     pub fn has_room(&self, payer: &Payer, more: usize) -> bool {
-        self.ledger().has_room(payer, more)
+        self.ledger().has_room(payer, more, 0)
+    }
+
+    /// True if state that was admitted before may grow by these bytes. It may use half of what its payer must leave for others,
+    /// so that it keeps working while new state is refused.
+    pub(crate) fn has_margin(&self, payer: &Payer, more: usize) -> bool {
+        let ledger = self.ledger();
+        let margin = ledger.of(payer) / (2 * BUDGET_RESERVE_DIVISOR);
+        ledger.has_room(payer, more, margin)
     }
 
     /// The same, but it counts a refusal.
     pub fn admits(&self, payer: &Payer, more: usize) -> bool {
         let mut ledger = self.ledger();
-        let is_admitted = more == 0 || ledger.has_room(payer, more);
+        let is_admitted = more == 0 || ledger.has_room(payer, more, 0);
         if !is_admitted {
             ledger.refusals += 1;
             ledger.last_refused = payer.clone();

@@ -111,10 +111,10 @@ impl Coordinator {
             Some(Group::Consumer(_) | Group::Streams(_) | Group::Share(_)) | None => {
                 self.memory.check(0, after)
             }
-            Some(Group::Classic(group)) => {
-                let member = group.sender(request);
-                group.memory.check(member.map_or(0, Member::bytes), after)
-            }
+            Some(Group::Classic(group)) => match group.sender(request) {
+                Some(member) => group.memory.check_rebalance(member.bytes(), after, 0),
+                None => group.memory.check(0, after),
+            },
         }
     }
 

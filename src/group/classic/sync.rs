@@ -78,7 +78,7 @@ impl Coordinator {
             State::CompletingRebalance if group.is_leader(&request.member_id) => {
                 let bytes = request.assignments.iter().map(|(_, it)| it.len());
                 let replaced = group.members.values().map(|it| it.assignment.len());
-                group.memory.check_beside(replaced.sum(), 0, bytes.sum())
+                group.memory.check_rebalance(replaced.sum(), 0, bytes.sum())
             }
             State::CompletingRebalance | State::Stable => Ok(()),
         }

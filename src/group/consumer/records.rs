@@ -9,6 +9,7 @@ use super::group::ConsumerGroup;
 use super::key::{Key, Resolved};
 use super::member::{Assignment, Classic, Current, Details, Member, MemberState, Owned};
 use super::requests::Refusal;
+use crate::base::limits::REQUEST_DECODED_BYTES_SETTING_MAX;
 use crate::base::{PartitionIndex, TimestampMs};
 use crate::coordinator::CoordinatorRecord;
 use crate::group::Protocol;
@@ -277,7 +278,8 @@ impl Current {
 }
 
 pub(crate) fn read<'a, M: Message<'a>>(value: &'a [u8]) -> Result<M, DecodeError> {
-    let mut r = Reader::new(value);
+    // What the largest request has brought must load again.
+    let mut r = Reader::with_budget(value, 2 * REQUEST_DECODED_BYTES_SETTING_MAX);
     let version = r.i16()?;
     M::decode(&mut r, version)
 }

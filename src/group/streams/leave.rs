@@ -59,6 +59,7 @@ impl StreamsGroup {
     /// The first assignment of the group no longer waits.
     pub(crate) fn on_join_timer(&mut self, cx: &Context<'_>) {
         if !self.members.is_empty() {
+            self.follow(cx.image);
             self.configure(cx.image);
             self.update_targets(cx);
         }

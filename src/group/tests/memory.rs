@@ -213,3 +213,17 @@ fn a_new_assignment_takes_the_memory_of_the_old_one() {
         desk.join(join(&leader, &[("range", b"")]));
     }
 }
+
+#[test]
+fn a_running_group_rebalances_although_new_members_are_refused() {
+    let (mut desk, _) = Desk::within(1_000_000);
+    let (leader, _) = desk.enter(&[("range", b"")]);
+    desk.wait(JOINING_MS);
+    let mut errors = (0..10_000).map(|it| enter_alone(&mut desk, &it.to_string(), &Bytes::new()));
+    assert!(errors.any(|it| it == Some(ErrorCode::CoordinatorNotAvailable)));
+    let mut request = sync(&leader, 1);
+    request.assignments = vec![(leader.clone(), vec![0; 10_000].into())];
+    assert_eq!(desk.answer(request).error, ErrorCode::None);
+    let token = desk.join(join(&leader, &[("range", &[0; 10_000])]));
+    assert_eq!(desk.joined(token).error, ErrorCode::None);
+}

@@ -371,3 +371,17 @@ fn many_tasks_wait_until_the_memory_has_room() {
     members.set_max(1_000_000);
     assert_eq!(beat("second"), (1_000, vec![]));
 }
+
+#[test]
+fn the_first_assignment_has_partitions_that_were_added_during_its_delay() {
+    let mut desk = Desk::with_word_count();
+    desk.streams_beat(entering("a")).unwrap();
+    desk.streams_beat(entering("b")).unwrap();
+    let added = [LINES, WORDS, COUNTS].map(|id| crate::metadata::testing::partition(id, 2, 0));
+    desk.image = Arc::new(desk.image.apply(&added).unwrap());
+    let left = desk.streams_beat(running("b", -1, &[])).unwrap();
+    assert_eq!(left.member_epoch, -1);
+    desk.wait(DELAY_MS);
+    let heard = desk.streams_beat(running("a", 1, &[])).unwrap();
+    assert_eq!(heard.tasks.unwrap()[0].len(), 6);
+}
