@@ -4,6 +4,8 @@
 #[path = "command_line/administration.rs"]
 mod administration;
 mod common;
+#[path = "command_line/damage.rs"]
+mod damage;
 #[path = "command_line/dead_letters.rs"]
 mod dead_letters;
 

@@ -16,7 +16,7 @@ use crate::cli::cluster::consume::time_of_record;
 use crate::cli::cluster::group::{commit, read_topics};
 use crate::cli::cluster::groups::Group;
 use crate::cli::cluster::members::{Member, members};
-use crate::cli::cluster::nodes::{Cluster, LATEST, Place, Topic};
+use crate::cli::cluster::nodes::{Cluster, Place, Topic};
 use crate::cli::cluster::topic::positions;
 use crate::cli::cluster::values::now_ms;
 use crate::client::ClientError;
@@ -65,7 +65,7 @@ impl Lags {
         let read: BTreeSet<&str> = read.map(|(topic, _)| topic.as_str()).collect();
         let mut topics = cluster.topics()?;
         topics.retain(|topic| read.contains(&*topic.name));
-        let ends = cluster.offsets(&topics, LATEST)?;
+        let ends = cluster.ends(&mut topics)?;
         for (place, it) in groups.values_mut().flatten() {
             let behind = ends.get(place).zip(it.offset);
             it.lag = it.lag.or(behind.map(|(end, offset)| (end - offset).max(0)));

@@ -13,7 +13,7 @@ use crate::access::{CLUSTER, Operation, ResourceType};
 use crate::base::limits::CONSOLE_GROUPS_MAX;
 use crate::cli::cluster::config::{Resource, Setting, describe_each};
 use crate::cli::cluster::groups::lags_by_topic;
-use crate::cli::cluster::nodes::{Cluster, EARLIEST, LATEST, Partition, Place, Topic};
+use crate::cli::cluster::nodes::{Cluster, Partition, Place, Topic};
 use crate::cli::cluster::topic::{self, places};
 use crate::cli::cluster::values::now_ms;
 use crate::control::surveyor::Findings;
@@ -45,8 +45,8 @@ pub async fn list(
         topics.retain(|it| (asked.internal || !it.is_internal) && paging.finds(&it.name));
         let total = topics.len();
         sort(cluster, &mut topics, paging.column())?;
-        let topics = paging.page(topics);
-        let figures = Figures::read(cluster, &topics, findings.clone())?;
+        let mut topics = paging.page(topics);
+        let figures = Figures::read(cluster, &mut topics, findings.clone())?;
         let rows = topics.iter().map(|it| figures.row(it, GROUPS_IN_LIST));
         Ok(json!({"time": now_ms(), "total": total, "topics": rows.collect::<Value>()}))
     };
@@ -63,8 +63,7 @@ fn sort(cluster: &mut Cluster, topics: &mut [Topic], column: &str) -> Outcome<()
             topics.sort_by_cached_key(|it| sum(it, &sizes));
         }
         "records" => {
-            let starts = cluster.offsets(&*topics, EARLIEST)?;
-            let ends = cluster.offsets(&*topics, LATEST)?;
+            let [starts, ends] = cluster.extents(topics)?;
             topics.sort_by_cached_key(|it| records(it, &starts, &ends));
         }
         _ => return Err(Failure::wrong("Sort by name, partitions, records or size.")),
@@ -79,8 +78,8 @@ pub async fn one(
 ) -> Reply {
     let findings = findings(&brokers).await;
     let work = move |cluster: &mut Cluster| {
-        let topic = cluster.topic(&asked.name)?;
-        let figures = Figures::read(cluster, std::slice::from_ref(&topic), findings.clone())?;
+        let mut topic = cluster.topic(&asked.name)?;
+        let figures = Figures::read(cluster, std::slice::from_mut(&mut topic), findings.clone())?;
         let row = |partition: &Partition| {
             let place = (topic.name.clone(), partition.index);
             json!({
@@ -126,9 +125,10 @@ struct Figures {
 impl Figures {
     fn read(
         cluster: &mut Cluster,
-        topics: &[Topic],
+        topics: &mut [Topic],
         findings: Option<Arc<Findings>>,
     ) -> Outcome<Figures> {
+        let [starts, ends] = cluster.extents(topics)?;
         let resources: Vec<_> = topics.iter().map(|it| Resource::Topic(&it.name)).collect();
         let settings = describe_each(
             cluster,
@@ -143,8 +143,6 @@ impl Figures {
             cluster.visible_committed(&groups)
         });
         let committed = committed.unwrap_or_default();
-        let starts = cluster.offsets(topics, EARLIEST)?;
-        let ends = cluster.offsets(topics, LATEST)?;
         Ok(Figures {
             // A request that is certain to be refused would fill the audit log.
             sizes: match findings {

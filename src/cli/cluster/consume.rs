@@ -238,6 +238,11 @@ pub fn each_batch(
         };
         // The last batch may be incomplete.
         for batch in Batches::new(bytes).map_while(Result::ok) {
+            // A broker sends old records without reading them. A copy of damaged ones would get a valid checksum.
+            batch.verify_checksum().map_err(|why| {
+                let at = batch.header().base_offset;
+                CommandError::Usage(format!("the batch {index}/{at} is damaged: {why}"))
+            })?;
             on_batch(index, &batch)?;
         }
     }

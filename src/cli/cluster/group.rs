@@ -94,11 +94,11 @@ pub fn run(args: &GroupArgs) -> Result<ExitCode, CommandError> {
 fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
     let groups = cluster.groups()?;
     let committed = cluster.visible_committed(&groups)?;
-    let topics = cluster.topics()?;
+    let mut topics = cluster.topics()?;
     let read = committed.values().flat_map(BTreeMap::keys);
     let read: BTreeSet<&str> = read.map(|(topic, _)| topic.as_str()).collect();
-    let read = topics.iter().filter(|topic| read.contains(&*topic.name));
-    let ends = cluster.offsets(read, LATEST)?;
+    topics.retain(|topic| read.contains(&*topic.name));
+    let ends = cluster.ends(&mut topics)?;
     let row = |group: &Group| {
         let offsets = committed.get(&group.name);
         let lags = offsets

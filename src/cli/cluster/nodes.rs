@@ -255,6 +255,40 @@ impl Cluster {
         topics: impl IntoIterator<Item = &'t Topic>,
         timestamp: i64,
     ) -> Result<BTreeMap<Place, i64>, ClientError> {
+        self.offsets_except(topics, timestamp, None)
+    }
+
+    /// The ends of the partitions, for an overview. Those that are offline lose their leader: a single node names itself even then.
+    pub(crate) fn ends(
+        &mut self,
+        topics: &mut [Topic],
+    ) -> Result<BTreeMap<Place, i64>, ClientError> {
+        let ends = self.offsets_except(&*topics, LATEST, Some(ErrorCode::KafkaStorageError))?;
+        for topic in topics {
+            for partition in &mut topic.partitions {
+                if !ends.contains_key(&(topic.name.clone(), partition.index)) {
+                    partition.leader = -1;
+                }
+            }
+        }
+        Ok(ends)
+    }
+
+    /// The same with their starts. Those are read first, so that none is after its end.
+    pub(crate) fn extents(
+        &mut self,
+        topics: &mut [Topic],
+    ) -> Result<[BTreeMap<Place, i64>; 2], ClientError> {
+        let starts = self.offsets_except(&*topics, EARLIEST, Some(ErrorCode::KafkaStorageError))?;
+        Ok([starts, self.ends(topics)?])
+    }
+
+    fn offsets_except<'t>(
+        &mut self,
+        topics: impl IntoIterator<Item = &'t Topic>,
+        timestamp: i64,
+        skipped: Option<ErrorCode>,
+    ) -> Result<BTreeMap<Place, i64>, ClientError> {
         let mut by_leader: BTreeMap<i32, Vec<ListOffsetsTopic<'_>>> = BTreeMap::new();
         for topic in topics {
             for partition in topic.partitions.iter().filter(|it| it.leader >= 0) {
@@ -282,7 +316,7 @@ impl Cluster {
             };
             let answered = self.patiently(|cluster| {
                 let client = cluster.node(leader)?;
-                offsets_of(&client.call(ApiKey::ListOffsets, &request)?)
+                offsets_of(&client.call(ApiKey::ListOffsets, &request)?, skipped)
             });
             found.extend(answered?);
         }
@@ -351,11 +385,17 @@ fn unknown_topic(name: &str) -> ClientError {
     }
 }
 
-fn offsets_of(answer: &Answer) -> Result<Vec<(Place, i64)>, ClientError> {
+fn offsets_of(
+    answer: &Answer,
+    skipped: Option<ErrorCode>,
+) -> Result<Vec<(Place, i64)>, ClientError> {
     let response: ListOffsetsResponse<'_> = answer.read()?;
     let mut found = Vec::new();
     for topic in &response.topics {
         for partition in &topic.partitions {
+            if skipped.is_some_and(|it| it.code() == partition.error_code) {
+                continue;
+            }
             let place = (topic.name.to_owned(), partition.partition_index);
             let what = || format!("asking for the offsets of {}-{}", place.0, place.1);
             check(partition.error_code, what)?;

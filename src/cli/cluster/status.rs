@@ -26,7 +26,11 @@ pub fn run(args: &StatusArgs) -> Result<ExitCode, CommandError> {
     let mut cluster = args.server.connect()?;
     // This may wait, so it comes before the readings that would be outdated by then.
     let groups = cluster.groups()?;
-    let topics = cluster.topics()?;
+    let mut topics = cluster.topics()?;
+    // In a cluster, the controller takes the leader from an offline partition.
+    if cluster.nodes().len() == 1 {
+        cluster.ends(&mut topics)?;
+    }
     let partitions: Vec<_> = topics.iter().flat_map(|topic| &topic.partitions).collect();
     let offline = partitions.iter().filter(|it| it.leader < 0).count();
     let behind = partitions

@@ -11,9 +11,8 @@ use super::nodes::{Cluster, EARLIEST, LATEST, Place, Topic};
 use super::table::{Cell, Table};
 use super::values::{self, Position};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
-use crate::client::check_with;
+use crate::client::{ClientError, check_with};
 use crate::io::terminal;
-use crate::protocol::ApiKey;
 use crate::protocol::messages::create_partitions::CreatePartitionsTopic;
 use crate::protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 use crate::protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsTopic};
@@ -22,6 +21,7 @@ use crate::protocol::messages::{
     CreatePartitionsRequest, CreatePartitionsResponse, CreateTopicsRequest, CreateTopicsResponse,
     DeleteRecordsRequest, DeleteRecordsResponse, DeleteTopicsRequest, DeleteTopicsResponse,
 };
+use crate::protocol::{ApiKey, ErrorCode};
 
 #[derive(Clone, Debug, Args)]
 pub struct TopicArgs {
@@ -99,7 +99,14 @@ fn change(
             settings,
         } => {
             create(cluster, name, *partitions, *replicas, settings)?;
-            cluster.await_partitions(name, *partitions)?;
+            let denial = ErrorCode::TopicAuthorizationFailed.name();
+            match cluster.await_partitions(name, *partitions) {
+                Err(ClientError::Refused { why, .. }) if why == denial => {
+                    terminal::note(format!("Created {name}. You may not describe it."));
+                    return Ok(ExitCode::SUCCESS);
+                }
+                shown => shown?,
+            }
             name
         }
         TopicCommand::Set { name, settings } => {
@@ -126,11 +133,8 @@ fn change(
 
 fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
     let topics = cluster.topics()?;
-    let topics: Vec<_> = topics.into_iter().filter(|it| !it.is_internal).collect();
-    let (starts, ends) = (
-        cluster.offsets(&topics, EARLIEST)?,
-        cluster.offsets(&topics, LATEST)?,
-    );
+    let mut topics: Vec<_> = topics.into_iter().filter(|it| !it.is_internal).collect();
+    let [starts, ends] = cluster.extents(&mut topics)?;
     let sizes = cluster.visible_sizes()?;
     let kept = retention(cluster, &topics)?;
     let mut worst = worst_lags(cluster, &ends)?;
@@ -215,9 +219,8 @@ fn kept_for(settings: &[Setting]) -> Option<Cell> {
 }
 
 fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCode, CommandError> {
-    let topic = cluster.topic(name)?;
-    let starts = cluster.offsets([&topic], EARLIEST)?;
-    let ends = cluster.offsets([&topic], LATEST)?;
+    let mut topic = cluster.topic(name)?;
+    let [starts, ends] = cluster.extents(std::slice::from_mut(&mut topic))?;
     let sizes = cluster.visible_sizes()?;
     let offset = |offsets: &BTreeMap<Place, i64>, place: &Place| {
         offsets

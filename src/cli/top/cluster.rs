@@ -6,7 +6,7 @@ use std::time::Instant;
 use super::broker::Figures;
 use super::{Headline, count, name, some};
 use crate::cli::cluster::groups::{Committed, Group};
-use crate::cli::cluster::nodes::{Cluster, LATEST, Place, Topic};
+use crate::cli::cluster::nodes::{Cluster, Place, Topic};
 use crate::cli::cluster::table::{Cell, Table};
 use crate::cli::cluster::values;
 use crate::client::ClientError;
@@ -28,12 +28,12 @@ pub struct Snapshot {
 
 impl Snapshot {
     pub fn take(cluster: &mut Cluster) -> Result<Snapshot, ClientError> {
-        let topics = cluster.topics()?;
+        let mut topics = cluster.topics()?;
         // A wait for coordinators would freeze the screen.
         let groups = cluster.list_groups()?;
         let committed = cluster.visible_committed(&groups)?;
         Ok(Snapshot {
-            ends: cluster.offsets(&topics, LATEST)?,
+            ends: cluster.ends(&mut topics)?,
             at: Instant::now(),
             sizes: cluster.visible_sizes()?,
             cluster_id: cluster.id().to_owned(),
