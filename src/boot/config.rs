@@ -99,6 +99,19 @@ fn resolve(
             None => idle.push(name.as_str()),
         }
     }
+    let find = |name: &str| {
+        given
+            .iter()
+            .find(|it| it.name == name && !it.value.is_empty())
+    };
+    if let Some(Given { place, .. }) = find("zookeeper.connect")
+        && find("process.roles").is_none()
+    {
+        told.push(format!(
+            "{place}: Ringlog does not use ZooKeeper, so this node is a cluster of its own, and shares no topic with other \
+             brokers. To join a cluster, set process.roles=broker and controller.quorum.bootstrap.servers"
+        ));
+    }
     if !idle.is_empty() {
         let (count, names) = (idle.len(), idle.join(", "));
         let place = match file.as_os_str().is_empty() {
@@ -419,10 +432,11 @@ mod tests {
     fn settings_without_effect_are_warned_of_once() {
         let text = "\nnum.network.threads=3\nmin.insync.replicas=2\nzookeeper.connect=x";
         let (_, warnings) = with_file(text, &Flags::default()).unwrap();
-        let [replicas, idle] = warnings.as_slice() else {
-            panic!("two lines, not {warnings:?}");
+        let [replicas, alone, idle] = warnings.as_slice() else {
+            panic!("three lines, not {warnings:?}");
         };
         assert!(replicas.starts_with("s.properties:3: min.insync.replicas is 2, but "));
+        assert!(alone.starts_with("s.properties:4: ") && alone.contains("a cluster of its own"));
         let expected =
             "s.properties: without effect in Ringlog (2): num.network.threads, zookeeper.connect";
         assert_eq!(idle, expected);
@@ -446,7 +460,7 @@ mod tests {
             "s.properties: without effect in Ringlog (7): {}",
             names.join(", ")
         );
-        assert_eq!(warnings, [expected]);
+        assert_eq!(warnings[1..], [expected]);
     }
 
     #[test]
