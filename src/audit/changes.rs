@@ -175,7 +175,8 @@ impl Exchange<'_> {
         let mut reader = Reader::of_request(self.request, &self.lossy).within(self.budget_bytes);
         let asked = Q::decode(&mut reader, self.version).ok()?;
         let told = self.response.and_then(|frame| {
-            let mut reader = Reader::new(frame.get(LENGTH_BYTES..)?);
+            // The response is no stranger's, and the limit on its request bounds it.
+            let mut reader = Reader::with_budget(frame.get(LENGTH_BYTES..)?, usize::MAX);
             decode_header_for::<R>(&mut reader, self.version).ok()?;
             R::decode(&mut reader, self.version).ok()
         });

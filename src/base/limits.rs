@@ -43,7 +43,7 @@ pub const CORE_NODE_ID_STEP: i32 = 10_000;
 const _: () = assert!((SHARDS_MAX as i64) * (CORE_NODE_ID_STEP as i64) < i32::MAX as i64);
 
 /// The most bytes that one search by time reads and decompresses: a few large batches. One is enough unless a producer
-/// wrote a wrong maximum timestamp.
+/// wrote a wrong maximum timestamp. A search may also decompress the largest batch that the broker accepts.
 pub const SEARCH_BYTES_MAX: usize = 32 << 20;
 
 /// The bytes that recovery reads at a time after the end of the valid batches, to distinguish an incomplete write from damage.

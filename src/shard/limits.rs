@@ -13,6 +13,7 @@ use crate::base::limits::{
 use crate::base::{LogLimit, MonoMs};
 use crate::io::executor::yield_to_io;
 use crate::io::memory;
+use crate::protocol::records::allow_stored_bytes;
 use crate::quota::Strangers;
 use crate::quota::budget::{Budget, Payer, Pool};
 use crate::quota::limit::{Limit, Usage};
@@ -96,6 +97,7 @@ pub(crate) async fn run_limits(shard: Rc<Shard>) {
             shard.refusals.batches.borrow_mut().age();
             shard.refusals.responses.borrow_mut().age();
         }
+        allow_stored_bytes(shard.config().limit(Limit::DecompressedBatch));
         let pool = size_budgets(&shard, memory_max);
         for (&limit, log) in Limit::ALL.iter().zip(&mut logs) {
             if limit == Limit::Producers {

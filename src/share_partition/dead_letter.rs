@@ -4,9 +4,10 @@ use std::iter::Peekable;
 use std::sync::Arc;
 
 use super::{Cause, Undeliverable};
-use crate::base::limits::STORED_INFLATED_BYTES_MAX;
 use crate::base::{Offset, PartitionIndex, TimestampMs};
-use crate::protocol::records::{BatchBuilder, BatchView, Batches, HEADER_BYTES, Header, Record};
+use crate::protocol::records::{
+    BatchBuilder, BatchView, Batches, HEADER_BYTES, Header, Record, stored_bytes_max,
+};
 
 pub const TOPIC: &str = "__dlq.errors.topic";
 pub const PARTITION: &str = "__dlq.errors.partition";
@@ -87,7 +88,7 @@ impl<I: Iterator<Item = (Offset, Undeliverable)>> Letters<'_, I> {
         let is_needed = self.waiting.peek()?.0 <= header.last_offset();
         if is_needed
             && !header.attributes.is_control()
-            && let Ok(inflated) = batch.inflate(STORED_INFLATED_BYTES_MAX)
+            && let Ok(inflated) = batch.inflate(stored_bytes_max())
         {
             for record in batch.records(&inflated).flatten() {
                 let offset = batch.offset_of(&record);

@@ -15,13 +15,16 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::Request;
 use kafka_protocol::records::Compression;
+use ringlog::base::TimestampMs;
 use ringlog::protocol::messages::streams_group_heartbeat as streams;
+use ringlog::protocol::records::{BatchBuilder, Codec};
 use ringlog::protocol::{Message, Reader, decode_header_for, encode_request};
 use tempfile::NamedTempFile;
 
 use super::limits::{POLICY_VIOLATION, await_log, await_metric, log_in, logins, with_logins};
 use super::{BROKER, LIMIT};
 use crate::common::broker::Kind;
+use crate::common::history::now_ms;
 use crate::common::wire::{Connection, Heard, compressed_batch, text};
 use crate::common::{Broker, Options, topics, wait_for};
 
@@ -87,14 +90,18 @@ fn a_large_change_is_decided_and_audited() {
     let file = NamedTempFile::new().expect("a temporary file");
     let options = logins().set("ringlog.audit.file", file.path().display());
     let mut request = topics::delete_request("t");
-    request.topic_names.resize(530_000, TopicName::default());
+    // Their results must not use up the room for events.
+    let unknown = (0..700_000).map(|it| TopicName(text(&it.to_string())));
+    request.topic_names.splice(..0, unknown);
     let _broker = assert_raised(options, |broker| {
         is_answered(log_in(broker, "admin"), 4, &request)
     });
     wait_for("the event", LIMIT, || {
         let events = fs::read_to_string(file.path()).ok()?;
         let event = r#""request":"DeleteTopics","resource":"Topic","name":"t""#;
-        events.contains(event).then_some(())
+        let event = events.lines().find(|it| it.contains(event))?;
+        assert!(event.contains(r#""result":"OK""#), "{event}");
+        Some(())
     });
 }
 
@@ -224,6 +231,8 @@ fn a_topology_may_name_more_topics() {
 #[test]
 fn the_decompressed_size_of_batches_is_a_setting() {
     const BATCH: &str = "ringlog.batch.decompressed.max.bytes";
+    const CORRUPT_MESSAGE: i16 = 2;
+    const MESSAGE_TOO_LARGE: i16 = 10;
     const INVALID_RECORD: i16 = 87;
     let broker = with_logins(BATCH, 1 << 20);
     let mut ann = log_in(&broker, "ann");
@@ -232,14 +241,34 @@ fn the_decompressed_size_of_batches_is_a_setting() {
     assert_eq!(ann.produce("t", 0, zeros(900 << 10)), (0, 0));
     await_log(&broker, &["87% of a limit is in use", "User:ann", BATCH]);
     assert_eq!(ann.produce("t", 0, zeros(1 << 20)).0, INVALID_RECORD);
+    let mut damaged = zeros(1 << 20).to_vec();
+    damaged[17] ^= 1; // The checksum.
+    assert_eq!(ann.produce("t", 0, damaged.into()).0, CORRUPT_MESSAGE);
     await_metric(
         &broker,
         r#"ringlog_limit_refusals_total{limit="decompressed_batch"} 1"#,
     );
 
-    ann.configure(BROKER, "", BATCH, Some("200000000"));
-    let beyond_the_default = zeros(130 << 20);
-    wait_for("the new limit", LIMIT, || {
-        (ann.produce("t", 0, beyond_the_default.clone()) == (0, 1)).then_some(())
-    });
+    ann.configure(BROKER, "", BATCH, Some("300000000"));
+    await_metric(
+        &broker,
+        r#"ringlog_limit_max{limit="decompressed_batch"} 300000000"#,
+    );
+    let (mut large, later) = (
+        BatchBuilder::new().codec(Codec::Zstd, None),
+        now_ms() + 60_000,
+    );
+    for (time, bytes) in [(later - 1, 260 << 20), (later, 1)] {
+        large.push(TimestampMs(time), None, Some(&vec![0; bytes]), &[]);
+    }
+    let large = bytes::Bytes::from(large.build().expect("a batch"));
+    assert_eq!(ann.produce("t", 0, large.clone()), (0, 1));
+    assert_eq!(ann.list_offset("t", 0, later), 2);
+    // The log takes no batch that its recovery could not read.
+    let plain = [
+        ("compression.type", "uncompressed"),
+        ("max.message.bytes", "300000000"),
+    ];
+    ann.create_topic("plain", 1, &plain);
+    assert_eq!(ann.produce("plain", 0, large).0, MESSAGE_TOO_LARGE);
 }

@@ -11,15 +11,14 @@ pub const RECORD_ERRORS_PER_REQUEST_MAX: usize = 5_000;
 /// buffer of producers, and small enough for a zip bomb to do no harm.
 pub const INFLATED_BATCH_BYTES_MAX: usize = 128 << 20;
 
-/// The highest value of that setting, and so the bound of those who must read every stored batch. The setting may have been
-/// higher when a batch arrived, and Kafka has no such limit.
+/// The highest value of that setting. The commands read batches up to it.
 pub(crate) const STORED_INFLATED_BYTES_MAX: usize = 1 << 30;
 
 /// How much the batches of one request may grow together when they are compressed again with their topic's codec.
 /// Without this limit, a request of some hundred KiB could use any amount of memory. Producers send about 1 MiB at once.
 pub const RECOMPRESSED_GROWTH_BYTES_MAX: usize = 128 << 20;
 
-/// The largest batch that is read from a log into memory. No request can bring in a larger one.
+/// The largest batch that is read from a log into memory. `max.message.bytes` has no effect beyond it.
 pub const LOG_BATCH_BYTES_MAX: usize = 256 << 20;
 
 /// The largest decompressed size of a batch that a shard checks on its own core. A batch of Java's default size fits, and

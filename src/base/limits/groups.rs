@@ -100,7 +100,8 @@ pub const OFFSETS_PER_FETCH_MAX: usize = 500_000;
 /// The states of share-partitions in one response to another broker. Brokers ask for a few at a time.
 pub const GROUP_ANSWER_BYTES_MAX: usize = 128 << 20;
 
-/// The description of a streams group's topology that earlier releases allowed. It now counts as memory of the members.
+/// The encoded description of a streams group's topology: about ten thousand processors. It stays while the group is empty. The
+/// bound grows with `ringlog.request.decoded.max.bytes`.
 pub const TOPOLOGY_DESCRIPTION_BYTES_MAX: usize = 1 << 20;
 /// The time for a member to send that description, before another one is asked. It is the clients' timeout for requests.
 pub const TOPOLOGY_DESCRIPTION_RETRY_MS: i64 = 30_000;

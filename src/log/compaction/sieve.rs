@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use thiserror::Error;
 
 use super::{CleanedTransactions, KeyMap};
-use crate::base::limits::STORED_INFLATED_BYTES_MAX;
 use crate::base::{Offset, ProducerEpoch, ProducerId, TimestampMs};
 use crate::log::transactions::AbortedTxn;
 use crate::protocol::records::{
     BatchBuilder, BatchHeader, BatchView, BuildError, Header, Record, RecordFault, emptied,
+    stored_bytes_max,
 };
 
 /// The reasons why a batch cannot be compacted.
@@ -64,7 +64,7 @@ impl Sieve {
         if is_void && (!is_control || has_expired) {
             return without_records();
         }
-        let inflated = batch.inflate(STORED_INFLATED_BYTES_MAX);
+        let inflated = batch.inflate(stored_bytes_max());
         let inflated = inflated.map_err(RecordFault::from)?;
         let mut stays = Vec::new();
         let mut has_tombstones = false;

@@ -247,13 +247,13 @@ mod snappy {
     fn append_block(out: &mut Vec<u8>, block: &[u8], max_bytes: usize) -> Result<(), InflateError> {
         let len = snap::raw::decompress_len(block).map_err(|_| InflateError::Corrupt)?;
         let start = out.len();
-        if len > max_bytes.saturating_sub(start) {
-            return Err(InflateError::TooLarge { max_bytes });
-        }
         // In this format, three bytes never decompress to more than 64. So a larger length is wrong, and is refused
         // before memory is allocated.
         if len > block.len().saturating_mul(22) {
             return Err(InflateError::Corrupt);
+        }
+        if len > max_bytes.saturating_sub(start) {
+            return Err(InflateError::TooLarge { max_bytes });
         }
         out.resize(start + len, 0);
         let room = out.get_mut(start..).unwrap_or_default();

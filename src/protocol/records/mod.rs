@@ -11,6 +11,7 @@ mod control;
 mod fault;
 mod header;
 mod record;
+mod stored;
 mod validate;
 mod varint;
 mod view;
@@ -25,6 +26,9 @@ pub use header::{
     TimestampType, decrement_sequence, increment_sequence,
 };
 pub use record::{Header, Headers, Record, RecordIter};
+#[cfg(feature = "broker")]
+pub(crate) use stored::allow_stored_bytes;
+pub(crate) use stored::stored_bytes_max;
 #[cfg(feature = "broker")]
 pub(crate) use validate::validate_inflated;
 pub use validate::{

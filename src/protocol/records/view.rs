@@ -6,7 +6,6 @@ use super::{
     BatchFault, BatchHeader, HEADER_BYTES, InflateError, LOG_OVERHEAD, Record, RecordIter,
     TimestampType, inflate,
 };
-use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
 use crate::base::{Offset, TimestampMs};
 use crate::protocol::crc;
 
@@ -73,7 +72,7 @@ impl<'a> BatchView<'a> {
 
     /// The largest timestamp by the header and by those records that can be read. Also returns their decompressed size.
     pub(crate) fn latest_timestamp(&self) -> (TimestampMs, usize) {
-        let inflated = self.inflate(INFLATED_BATCH_BYTES_MAX).unwrap_or_default();
+        let inflated = self.inflate(super::stored_bytes_max()).unwrap_or_default();
         let records = self.records(&inflated).flatten();
         let times = records.map(|record| self.timestamp_of(&record));
         let latest = times.fold(self.header.latest_timestamp(), Ord::max);

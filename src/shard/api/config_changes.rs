@@ -110,7 +110,7 @@ async fn check(
 }
 
 fn read<'a, R: Message<'a>>(frame: &'a [u8], version: i16) -> Result<R, DecodeError> {
-    let mut reader = Reader::new(frame.get(LENGTH_BYTES..).unwrap_or_default());
+    let mut reader = Reader::with_budget(frame.get(LENGTH_BYTES..).unwrap_or_default(), usize::MAX);
     decode_header_for::<R>(&mut reader, version)?;
     R::decode(&mut reader, version)
 }

@@ -9,7 +9,7 @@
 use std::rc::Rc;
 
 use crate::access::{Operation, ResourceType};
-use crate::base::limits::{TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX};
+use crate::base::limits::{STRING_BYTES_MAX, TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 use crate::quota::limit::Limit;
@@ -53,7 +53,8 @@ fn refusal(shard: &Shard, request: &Request) -> Option<Response> {
         let names = renewers.chain([owner, own]);
         let bytes = names.map(|(kind, name)| kind.len() + ":".len() + name.len());
         if shard.image().is_alone()
-            && !(request.may_have(asked.renewers.len(), TOKEN_RENEWERS_MAX)
+            && !(bytes.clone().all(|it| it <= STRING_BYTES_MAX)
+                && request.may_have(asked.renewers.len(), TOKEN_RENEWERS_MAX)
                 && request.may_have(bytes.sum(), TOKEN_NAMES_BYTES_MAX))
         {
             return Err(ErrorCode::PolicyViolation);

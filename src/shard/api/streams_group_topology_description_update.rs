@@ -3,17 +3,18 @@
 //! - A member sends the processors and stores of its application, after a heartbeat's response has asked for them (KIP-1331).
 //!   StreamsGroupDescribe shows them.
 //! - The coordinator keeps the description in memory. Kafka needs a plugin for that.
-//! - A description for which the memory of members has no room is STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED.
+//! - A description that is too large for its request or for the memory of members is STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED.
 
 use std::rc::Rc;
 
 use bytes::Bytes;
 
 use crate::access::Operation;
+use crate::base::limits::TOPOLOGY_DESCRIPTION_BYTES_MAX;
 use crate::coordinator::Paid;
 use crate::group::{Refusal, StoreDescription};
 use crate::protocol::messages::streams_group_topology_description_update as wire;
-use crate::protocol::{ErrorCode, Message};
+use crate::protocol::{ErrorCode, Message, Reader};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
@@ -48,7 +49,8 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
 
 /// Decodes a description that a coordinator has kept.
 pub fn stored(bytes: &[u8]) -> Option<wire::TopologyDescription<'_>> {
-    let update = Update::from_bytes(bytes, STORED_VERSION).ok()?;
+    let update =
+        Update::decode(&mut Reader::with_budget(bytes, usize::MAX), STORED_VERSION).ok()?;
     Some(update.topology_description)
 }
 
@@ -67,6 +69,11 @@ async fn store(
     let encoded = asked
         .to_bytes(STORED_VERSION)
         .map_err(|_| ErrorCode::InvalidRequest)?;
+    if !request.may_have(encoded.len(), TOPOLOGY_DESCRIPTION_BYTES_MAX) {
+        let failed = ErrorCode::StreamsTopologyDescriptionUpdateFailed;
+        let message = "The description is too large: raise ringlog.request.decoded.max.bytes.";
+        return Ok(Err(Refusal::new(failed, message)));
+    }
     let store = StoreDescription {
         group_id: asked.group_id.to_owned(),
         member_id: asked.member_id.to_owned(),

@@ -8,7 +8,9 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 
-use crate::base::limits::{INFLATED_BATCH_BYTES_MAX, RECORD_ERRORS_PER_REQUEST_MAX};
+use crate::base::limits::{
+    INFLATED_BATCH_BYTES_MAX, LOG_BATCH_BYTES_MAX, RECORD_ERRORS_PER_REQUEST_MAX,
+};
 use crate::base::{PartitionIndex, TimestampMs};
 use crate::calls::shard::{Checked, ProduceItem, ProduceJob, ProduceResult, Reply};
 use crate::log::{AppendPlan, BatchInfo, Writer};
@@ -182,7 +184,8 @@ fn options(
         partition,
         origin,
         now,
-        max_message_bytes: usize::try_from(config.max_message_bytes).unwrap_or(0),
+        // Recovery would take a larger batch for damage.
+        max_message_bytes: LOG_BATCH_BYTES_MAX.min(config.max_message_bytes as usize),
         timestamp_type: config.message_timestamp_type,
         before_max_ms: config.message_timestamp_before_max_ms,
         after_max_ms: config.message_timestamp_after_max_ms,

@@ -23,6 +23,7 @@ use crate::log::{ScanFrom, TimeSearch};
 use crate::partition::{Isolation, Partition};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_producers::ProducerState;
+use crate::protocol::records::stored_bytes_max;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::open_files::segment_path;
@@ -242,7 +243,8 @@ async fn searched(
             end_position: written,
             ..search
         };
-        find_record_at(&*file, from, &search, SEARCH_BYTES_MAX).map_err(io::Error::other)
+        let bytes_max = SEARCH_BYTES_MAX.max(stored_bytes_max());
+        find_record_at(&*file, from, &search, bytes_max).map_err(io::Error::other)
     })
     .await?;
     hosted.check_directory()?;

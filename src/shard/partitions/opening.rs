@@ -20,7 +20,8 @@ use crate::metadata::Topic;
 use crate::metadata::config::TopicConfig;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{
-    BatchError, BatchHeader, BatchView, Codec, InflateError, TopicCompression, inflate_as_java,
+    BatchError, BatchHeader, BatchView, Codec, InflateError, RecordError, TopicCompression,
+    inflate_as_java,
 };
 use crate::quota::limit::Limit;
 use crate::shard::Shard;
@@ -172,31 +173,23 @@ impl Opening {
     /// Returns the decompressed bytes. A batch that is broken or too large counts as a whole turn.
     fn check(&mut self, (topic, partition, records): &Unchecked) -> usize {
         if self.growth_left == 0 {
-            // The client sends the other batches again in another request.
-            let message = "too many decompressed bytes in one request: send fewer batches at once";
-            self.checked
-                .push(Err(refusal(ErrorCode::RequestTimedOut, message.to_owned())));
+            self.checked.push(Err(one_too_many()));
             return 0;
         }
-        // A batch beyond `max.message.bytes` gets another error, after which producers split it.
-        let fits = |it: &BatchView<'_>| {
-            it.header().size_bytes() <= topic.config.max_message_bytes as usize
-        };
-        let inflated = BatchView::first(records)
-            .ok()
-            .filter(fits)
-            .and_then(|batch| {
-                let (codec, payload) = (batch.header().attributes.codec()?, batch.payload());
-                Some(inflate_as_java(
-                    codec,
-                    payload,
-                    self.bytes_max.max(payload.len()),
-                ))
-            });
-        if let Some(Err(fault @ InflateError::TooLarge { .. })) = inflated {
+        let inflated = BatchView::first(records).ok().and_then(|batch| {
+            let (codec, payload) = (batch.header().attributes.codec()?, batch.payload());
+            // The check finds these faults first, and producers treat them differently.
+            let is_refused = batch.header().size_bytes() > topic.config.max_message_bytes as usize
+                || (codec == Codec::Zstd && self.version < 7);
+            if is_refused {
+                return None;
+            }
+            let inflated = inflate_as_java(codec, payload, self.bytes_max.max(payload.len()));
+            (inflated.is_ok() || batch.verify_checksum().is_ok()).then_some(inflated)
+        });
+        if let Some(Err(InflateError::TooLarge { max_bytes })) = inflated {
             self.too_large += 1;
-            self.checked
-                .push(Err(refusal(ErrorCode::InvalidRecord, fault.to_string())));
+            self.checked.push(Err(too_large(max_bytes)));
             return INFLATED_PER_TURN_BYTES;
         }
         let inflated = inflated.and_then(Result::ok);
@@ -259,10 +252,28 @@ fn is_recompressed(topic: &TopicConfig, codec: Codec) -> bool {
     matches!(topic.compression, TopicCompression::Always(wanted) if wanted != codec)
 }
 
-fn refusal(code: ErrorCode, message: String) -> BatchError {
+/// Only an error with a record's error brings its message to the client.
+fn too_large(bytes_max: usize) -> BatchError {
+    let message = format!(
+        "the batch decompresses to more than {bytes_max} bytes: raise ringlog.batch.decompressed.max.bytes"
+    );
     BatchError {
-        code,
+        code: ErrorCode::InvalidRecord,
+        record_errors: vec![RecordError {
+            batch_index: 0,
+            message: message.clone(),
+        }],
         message,
+        reached_log: true,
+    }
+}
+
+/// The error for the other batches once a request has used its memory. The client sends them again in another request.
+fn one_too_many() -> BatchError {
+    BatchError {
+        code: ErrorCode::RequestTimedOut,
+        message: "too many decompressed bytes in one request: send fewer batches at once"
+            .to_owned(),
         record_errors: Vec::new(),
         reached_log: true,
     }
