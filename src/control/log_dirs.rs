@@ -10,7 +10,7 @@ use super::checkpoints::{Checkpoints, PartitionCheckpoint};
 use super::turns::{Inflows, Turns};
 use crate::base::{ShardId, TopicId, TopicPartition};
 use crate::io::files::is_shortage;
-use crate::log::files::{LOG_START_OFFSETS, future_directory};
+use crate::log::files::{LOG_START_OFFSETS, META_PROPERTIES, future_directory};
 use crate::metadata::{ClusterImage, INCOMPLETE, LOST, is_named};
 
 /// A data directory with its checkpoint files.
@@ -88,10 +88,11 @@ impl LogDir {
         }
     }
 
-    /// Writes the periodic checkpoints. As in Kafka, an error fails the directory. If it is deleted or unmounted, nothing else
+    /// Writes the periodic checkpoints. As in Kafka, an error fails the directory. If it is deleted, emptied or unmounted, nothing else
     /// shows that before a segment is full, because writes to open files still succeed.
     pub(crate) fn write_checkpoints(&self) -> io::Result<()> {
-        self.checkpoints.write_reported().inspect_err(|error| {
+        let is_ours = std::fs::metadata(self.path.join(META_PROPERTIES));
+        is_ours.and_then(|_| self.checkpoints.write_reported()).inspect_err(|error| {
             if error.kind() == io::ErrorKind::NotFound {
                 self.is_gone.store(true, Ordering::Relaxed);
             }
@@ -294,12 +295,11 @@ mod tests {
     const IDS: [TopicId; 3] = [TopicId([1; 16]), TopicId([2; 16]), TopicId([3; 16])];
 
     #[test]
-    fn a_single_node_abandons_only_a_directory_that_is_gone() {
+    fn a_single_node_abandons_only_a_directory_that_has_lost_its_files() {
         let (root, image) = (tempfile::tempdir().unwrap(), testing::empty_image(1));
         let log_dir = LogDir::read(IDS[0], root.path(), false);
         log_dir.note_failure();
         assert!(!log_dir.is_abandoned(&image));
-        root.close().unwrap();
         log_dir.checkpoints.report(ShardId(0), Vec::new());
         assert!(log_dir.write_checkpoints().is_err());
         assert!(log_dir.is_abandoned(&image));

@@ -5,9 +5,7 @@ use std::sync::Arc;
 
 use super::{Cause, Undeliverable};
 use crate::base::{Offset, PartitionIndex, TimestampMs};
-use crate::protocol::records::{
-    BatchBuilder, BatchView, Batches, HEADER_BYTES, Header, Record, stored_bytes_max,
-};
+use crate::protocol::records::{BatchBuilder, BatchView, Batches, HEADER_BYTES, Header, Record};
 
 pub const TOPIC: &str = "__dlq.errors.topic";
 pub const PARTITION: &str = "__dlq.errors.partition";
@@ -88,7 +86,7 @@ impl<I: Iterator<Item = (Offset, Undeliverable)>> Letters<'_, I> {
         let is_needed = self.waiting.peek()?.0 <= header.last_offset();
         if is_needed
             && !header.attributes.is_control()
-            && let Ok(inflated) = batch.inflate(stored_bytes_max())
+            && let Ok(inflated) = batch.inflate_stored()
         {
             for record in batch.records(&inflated).flatten() {
                 let offset = batch.offset_of(&record);

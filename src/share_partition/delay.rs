@@ -7,7 +7,7 @@
 use super::{Change, LogBatch, Rules, Run, SharePartition, Span, State};
 use crate::base::limits::{DELAY_SCAN_BYTES_MAX, SHARE_UNFINISHED_MAX};
 use crate::base::{Offset, TimestampMs};
-use crate::protocol::records::{Batches, Record, stored_bytes_max};
+use crate::protocol::records::{Batches, Record};
 
 /// Its value is a time in milliseconds since 1970, as decimal text.
 pub const NOT_BEFORE: &str = "ringlog.not.before.ms";
@@ -30,7 +30,7 @@ impl Delays {
                 break;
             }
             // A damaged batch is delivered, and its consumer reports the damage.
-            let inflated = batch.inflate(stored_bytes_max());
+            let inflated = batch.inflate_stored();
             bytes += (inflated.as_ref()).map_or(DELAY_SCAN_BYTES_MAX, |it| it.len());
             let batch_end = batch.header().next_offset();
             for record in batch.records(&inflated.unwrap_or_default()).flatten() {

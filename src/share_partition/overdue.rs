@@ -5,7 +5,7 @@
 use super::{Cause, Span, Undeliverable};
 use crate::base::Offset;
 use crate::base::limits::OVERDUE_RUNS_MAX;
-use crate::protocol::records::{BatchView, Batches, stored_bytes_max};
+use crate::protocol::records::{BatchView, Batches};
 
 /// All records from `first` up to `end` have their letters. No earlier record gets one any more.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -93,7 +93,7 @@ fn present(batch: &BatchView<'_>) -> Vec<Span> {
     if batch.header().record_count == 0 {
         return Vec::new();
     }
-    let Ok(inflated) = batch.inflate(stored_bytes_max()) else {
+    let Ok(inflated) = batch.inflate_stored() else {
         return vec![whole];
     };
     let records = batch.records(&inflated).flatten();

@@ -11,7 +11,9 @@ fn damage_is_reported_and_hides_nothing_else() {
     let mut broker = Broker::start_kind(Kind::Ringlog, Options::default());
     for topic in ["changed", "offline"] {
         assert!(run(&broker, &format!("topic create {topic}"), "").ends_with('0'));
-        assert!(run(&broker, &format!("produce {topic}"), "amount=100\n").ends_with('0'));
+        for line in ["sound\n", "amount=100\n"] {
+            assert!(run(&broker, &format!("produce {topic}"), line).ends_with('0'));
+        }
     }
     broker.terminate("TERM");
     let segment = |topic: &str| (broker.data_dir()).join(format!("{topic}-0/{:020}.log", 0));
@@ -33,5 +35,6 @@ fn damage_is_reported_and_hides_nothing_else() {
         "{topics}"
     );
     let read = run(&broker, "consume changed --from earliest", "");
+    assert!(read.starts_with("sound\n"), "{read}");
     assert!(!read.contains("amount") && read.ends_with('1'), "{read}");
 }

@@ -237,12 +237,18 @@ pub fn each_batch(
             continue;
         };
         // The last batch may be incomplete.
-        for batch in Batches::new(bytes).map_while(Result::ok) {
+        for (at, batch) in Batches::new(bytes).map_while(Result::ok).enumerate() {
             // A broker sends old records without reading them. A copy of damaged ones would get a valid checksum.
-            batch.verify_checksum().map_err(|why| {
-                let at = batch.header().base_offset;
-                CommandError::Usage(format!("the batch {index}/{at} is damaged: {why}"))
-            })?;
+            match batch.verify_checksum() {
+                Ok(()) => {}
+                // The records before it count. Whoever wants more asks again from here.
+                Err(_) if at > 0 => break,
+                Err(why) => {
+                    let at = batch.header().base_offset;
+                    let message = format!("the batch {index}/{at} is damaged: {why}");
+                    return Err(CommandError::Usage(message));
+                }
+            }
             on_batch(index, &batch)?;
         }
     }

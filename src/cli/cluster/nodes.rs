@@ -1,6 +1,6 @@
 //! The nodes of a cluster, its topics, and the offsets and sizes of their partitions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -263,10 +263,11 @@ impl Cluster {
         &mut self,
         topics: &mut [Topic],
     ) -> Result<BTreeMap<Place, i64>, ClientError> {
-        let ends = self.offsets_except(&*topics, LATEST, Some(ErrorCode::KafkaStorageError))?;
-        for topic in topics {
+        let mut offline = BTreeSet::new();
+        let ends = self.offsets_except(&*topics, LATEST, Some(&mut offline))?;
+        for topic in topics.iter_mut().filter(|_| !offline.is_empty()) {
             for partition in &mut topic.partitions {
-                if !ends.contains_key(&(topic.name.clone(), partition.index)) {
+                if offline.contains(&(topic.name.clone(), partition.index)) {
                     partition.leader = -1;
                 }
             }
@@ -279,15 +280,16 @@ impl Cluster {
         &mut self,
         topics: &mut [Topic],
     ) -> Result<[BTreeMap<Place, i64>; 2], ClientError> {
-        let starts = self.offsets_except(&*topics, EARLIEST, Some(ErrorCode::KafkaStorageError))?;
+        let starts = self.offsets_except(&*topics, EARLIEST, Some(&mut BTreeSet::new()))?;
         Ok([starts, self.ends(topics)?])
     }
 
+    /// With `offline`, partitions that are offline go there, and deleted ones are left out. Otherwise both are an error.
     fn offsets_except<'t>(
         &mut self,
         topics: impl IntoIterator<Item = &'t Topic>,
         timestamp: i64,
-        skipped: Option<ErrorCode>,
+        mut offline: Option<&mut BTreeSet<Place>>,
     ) -> Result<BTreeMap<Place, i64>, ClientError> {
         let mut by_leader: BTreeMap<i32, Vec<ListOffsetsTopic<'_>>> = BTreeMap::new();
         for topic in topics {
@@ -316,7 +318,10 @@ impl Cluster {
             };
             let answered = self.patiently(|cluster| {
                 let client = cluster.node(leader)?;
-                offsets_of(&client.call(ApiKey::ListOffsets, &request)?, skipped)
+                offsets_of(
+                    &client.call(ApiKey::ListOffsets, &request)?,
+                    offline.as_deref_mut(),
+                )
             });
             found.extend(answered?);
         }
@@ -387,16 +392,21 @@ fn unknown_topic(name: &str) -> ClientError {
 
 fn offsets_of(
     answer: &Answer,
-    skipped: Option<ErrorCode>,
+    mut offline: Option<&mut BTreeSet<Place>>,
 ) -> Result<Vec<(Place, i64)>, ClientError> {
     let response: ListOffsetsResponse<'_> = answer.read()?;
     let mut found = Vec::new();
     for topic in &response.topics {
         for partition in &topic.partitions {
-            if skipped.is_some_and(|it| it.code() == partition.error_code) {
-                continue;
-            }
             let place = (topic.name.to_owned(), partition.partition_index);
+            if let Some(offline) = &mut offline {
+                if partition.error_code == ErrorCode::KafkaStorageError.code() {
+                    offline.insert(place);
+                    continue;
+                } else if partition.error_code == ErrorCode::UnknownTopicOrPartition.code() {
+                    continue;
+                }
+            }
             let what = || format!("asking for the offsets of {}-{}", place.0, place.1);
             check(partition.error_code, what)?;
             found.push((place, partition.offset));

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::table::{Cell, Table};
 use super::{CommandError, ServerArgs};
+use crate::base::limits::CORE_NODE_ID_STEP;
 use crate::io::terminal;
 
 /// A disk with less free space needs attention.
@@ -27,8 +28,9 @@ pub fn run(args: &StatusArgs) -> Result<ExitCode, CommandError> {
     // This may wait, so it comes before the readings that would be outdated by then.
     let groups = cluster.groups()?;
     let mut topics = cluster.topics()?;
-    // In a cluster, the controller takes the leader from an offline partition.
-    if cluster.nodes().len() == 1 {
+    // In a cluster, the controller takes the leader from an offline partition. The cores of one host may appear as nodes.
+    let nodes = cluster.nodes();
+    if (nodes.iter()).all(|it| (it - nodes[0]) % CORE_NODE_ID_STEP == 0) {
         cluster.ends(&mut topics)?;
     }
     let partitions: Vec<_> = topics.iter().flat_map(|topic| &topic.partitions).collect();

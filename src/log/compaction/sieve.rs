@@ -10,7 +10,6 @@ use crate::base::{Offset, ProducerEpoch, ProducerId, TimestampMs};
 use crate::log::transactions::AbortedTxn;
 use crate::protocol::records::{
     BatchBuilder, BatchHeader, BatchView, BuildError, Header, Record, RecordFault, emptied,
-    stored_bytes_max,
 };
 
 /// The reasons why a batch cannot be compacted.
@@ -64,7 +63,7 @@ impl Sieve {
         if is_void && (!is_control || has_expired) {
             return without_records();
         }
-        let inflated = batch.inflate(stored_bytes_max());
+        let inflated = batch.inflate_stored();
         let inflated = inflated.map_err(RecordFault::from)?;
         let mut stays = Vec::new();
         let mut has_tombstones = false;

@@ -2,7 +2,7 @@
 
 use super::{CleanedTransactions, KeyMap};
 use crate::base::Offset;
-use crate::protocol::records::{BatchView, RecordFault, stored_bytes_max};
+use crate::protocol::records::{BatchView, RecordFault};
 
 /// The first pass of a compaction (Kafka's `Cleaner.buildOffsetMap`).
 pub struct Survey {
@@ -28,7 +28,7 @@ impl Survey {
     pub fn note(&mut self, batch: &BatchView<'_>) -> Result<bool, RecordFault> {
         let is_control = batch.header().attributes.is_control();
         if !self.transactions.is_void(batch) && !is_control {
-            let inflated = batch.inflate(stored_bytes_max())?;
+            let inflated = batch.inflate_stored()?;
             for record in batch.records(&inflated) {
                 let record = record?;
                 let offset = batch.offset_of(&record);

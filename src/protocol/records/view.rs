@@ -65,6 +65,11 @@ impl<'a> BatchView<'a> {
         )
     }
 
+    /// The same for a batch from a log, within the bound for those. One that does not grow needs no more memory than it has.
+    pub(crate) fn inflate_stored(&self) -> Result<Cow<'a, [u8]>, InflateError> {
+        self.inflate(super::stored_bytes_max().max(self.payload().len()))
+    }
+
     /// The records in `inflated`, which comes from [`inflate`](Self::inflate).
     pub fn records<'r>(&self, inflated: &'r [u8]) -> RecordIter<'r> {
         RecordIter::new(inflated, self.header.record_count)
@@ -72,7 +77,7 @@ impl<'a> BatchView<'a> {
 
     /// The largest timestamp by the header and by those records that can be read. Also returns their decompressed size.
     pub(crate) fn latest_timestamp(&self) -> (TimestampMs, usize) {
-        let inflated = self.inflate(super::stored_bytes_max()).unwrap_or_default();
+        let inflated = self.inflate_stored().unwrap_or_default();
         let records = self.records(&inflated).flatten();
         let times = records.map(|record| self.timestamp_of(&record));
         let latest = times.fold(self.header.latest_timestamp(), Ord::max);

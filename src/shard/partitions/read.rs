@@ -97,7 +97,7 @@ async fn read_all(partitions: &Rc<Partitions>, job: &FetchJob) -> FetchResult {
         left = left.saturating_sub(read.part.record_bytes);
         if matches!(read.part.pieces.first(), Some(Piece::File { .. })) {
             files += 1;
-            // The response is full, as at its limit of bytes. The other partitions come first in the next one.
+            // The response is full, as at its limit of bytes. Sessions and clients then put the other partitions first.
             if !partitions.files.may_hold_more(files) {
                 (left, result.available_bytes) = (0, usize::MAX);
             }
