@@ -85,15 +85,13 @@ pub mod telemetry;
 pub mod transaction;
 
 #[cfg(feature = "broker")]
+mod admin;
+#[cfg(feature = "broker")]
 mod bench;
 #[cfg(feature = "broker")]
 pub mod boot;
 #[cfg(feature = "broker")]
-pub mod calls;
-#[cfg(feature = "broker")]
 pub mod cli;
-#[cfg(feature = "broker")]
-mod client;
 #[cfg(feature = "broker")]
 pub mod console;
 #[cfg(feature = "broker")]
@@ -103,8 +101,15 @@ pub mod io;
 #[cfg(feature = "broker")]
 pub mod mesh;
 #[cfg(feature = "broker")]
+mod net;
+#[cfg(feature = "broker")]
+mod node;
+#[cfg(feature = "broker")]
 pub mod shard;
 #[cfg(any(test, feature = "sim"))]
 pub mod sim;
 #[cfg(test)]
 mod tidy;
+
+#[cfg(feature = "broker")]
+pub use node::calls;

@@ -4,6 +4,7 @@ pub mod defects;
 mod ids;
 pub mod limits;
 mod log_limit;
+mod read_at;
 pub(crate) mod text;
 mod time;
 
@@ -12,4 +13,6 @@ pub use ids::{
     TopicId, TopicPartition,
 };
 pub use log_limit::LogLimit;
+#[doc(hidden)]
+pub use read_at::ReadAt;
 pub use time::{MonoMs, Now, TimestampMs};

@@ -1,4 +1,5 @@
-//! Escapes for text that a terminal or a log shows. Clients choose names, and must neither control a terminal nor forge lines.
+//! Text that a terminal or a log shows: numbers, and escapes. Clients choose names, and must neither control a terminal nor
+//! forge lines.
 
 use std::borrow::Cow;
 use std::fmt::Write;
@@ -48,6 +49,25 @@ fn replaced<'t>(text: &'t str, kept: &[char], escape: fn(char, &mut String)) -> 
         }
     }
     Cow::Owned(out)
+}
+
+/// A whole number with its digits in groups of three.
+pub(crate) fn count(value: u64) -> String {
+    grouped(&value.to_string())
+}
+
+/// Puts commas between groups of three digits before the point.
+pub(crate) fn grouped(number: &str) -> String {
+    let (whole, fraction) = number.split_at(number.find('.').unwrap_or(number.len()));
+    let (sign, digits) = whole.split_at(whole.len() - whole.trim_start_matches('-').len());
+    let mut text = sign.to_owned();
+    for (at, digit) in digits.chars().enumerate() {
+        if at > 0 && (digits.len() - at).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text + fraction
 }
 
 #[cfg(test)]

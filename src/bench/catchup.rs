@@ -14,7 +14,7 @@ use crate::bench::options::{CatchupArgs, RecordArgs};
 use crate::bench::outcome::{Kind, Outcome, Progress, Watch};
 use crate::bench::produce;
 use crate::bench::site::Site;
-use crate::client::ClientError;
+use crate::net::client::ClientError;
 
 /// The number of requests in flight while the backlog is sent.
 const BACKLOG_IN_FLIGHT: usize = 5;

@@ -13,10 +13,10 @@ use crate::bench::options::{ConnectionsArgs, What, seconds};
 use crate::bench::outcome::{Flow, Kind, Outcome, Progress, Watch};
 use crate::bench::pacing::{Cutter, Cutting, Pace, Turn};
 use crate::bench::site::outcome;
-use crate::client::Client;
-use crate::client::error_name;
 use crate::io::clock;
 use crate::io::send_queue::Piece;
+use crate::net::client::Client;
+use crate::net::client::error_name;
 use crate::protocol::messages::{ApiVersionsRequest, ApiVersionsResponse};
 use crate::protocol::{ApiKey, ErrorCode, Message, encode_request};
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::bench::CLIENT_ID;
-use crate::client::{Client, ClientError};
 use crate::metadata::config::PeerSecurity;
+use crate::net::client::{Client, ClientError};
 
 /// The settings that all connections of a run share.
 #[derive(Clone, Debug)]

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
-use crate::client::ClientError;
+use crate::net::client::ClientError;
 
 /// The reasons why a run has no result.
 #[derive(Debug, Error)]

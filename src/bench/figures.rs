@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use super::outcome::{Flow, Latency};
+pub(crate) use crate::base::text::count;
+use crate::base::text::grouped;
 
 /// A million bytes. Throughput uses this unit, as network and disk vendors do.
 pub const MB: f64 = 1e6;
@@ -75,28 +77,9 @@ pub fn or_dash(value: Option<f64>) -> String {
     value.map_or_else(|| "-".to_owned(), significant)
 }
 
-/// A whole number with its digits in groups of three.
-pub fn count(value: u64) -> String {
-    grouped(&value.to_string())
-}
-
 /// Memory in MiB.
 pub fn mib(bytes: u64) -> String {
     format!("{} MiB", significant(bytes as f64 / MIB))
-}
-
-/// Puts commas between groups of three digits before the point.
-fn grouped(number: &str) -> String {
-    let (whole, fraction) = number.split_at(number.find('.').unwrap_or(number.len()));
-    let (sign, digits) = whole.split_at(whole.len() - whole.trim_start_matches('-').len());
-    let mut text = sign.to_owned();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text + fraction
 }
 
 #[cfg(test)]

@@ -12,12 +12,12 @@ use bytes::Bytes;
 
 use crate::bench::error::BenchError;
 use crate::bench::timers::Timers;
-use crate::client::{ANSWER_BYTES_MAX, Client, ClientError};
 use crate::io::clock;
 use crate::io::executor::give_way;
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Piece, SendQueue};
 use crate::io::tls::Channel;
+use crate::net::client::{ANSWER_BYTES_MAX, Client, ClientError};
 use crate::protocol::frame::{FrameError, FrameSplitter, LENGTH_BYTES, Split};
 use crate::protocol::{ApiKey, Reader, decode_response_header};
 

@@ -12,7 +12,7 @@
 //! | when records are due, and which make a batch | [`pacing`] |
 //! | the bytes of a batch | [`payload`], [`values`] |
 //! | a consumer | [`fetch`] |
-//! | a connection, before and under load | [`dialer`], [`client`](crate::client), [`lane`] |
+//! | a connection, before and under load | [`dialer`], [`client`](crate::net::client), [`lane`] |
 //! | topics and their leaders | [`cluster`], [`site`] |
 //! | threads, time and counts, Ctrl-C | [`crew`], [`timers`], [`meter`], [`interrupt`] |
 //! | the output: lines, table, JSON, HTML page | [`output`] |
@@ -53,7 +53,7 @@ mod sample;
 use crate::bench::error::BenchError;
 use crate::bench::options::Mode;
 use crate::bench::outcome::{Outcome, Watch};
-use crate::boot::checks;
+use crate::io::checks;
 
 /// The client id of all connections.
 const CLIENT_ID: &str = "ringlog-bench";

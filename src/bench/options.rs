@@ -13,8 +13,8 @@ use crate::bench::dialer::Dialer;
 use crate::bench::error::BenchError;
 use crate::bench::output::OutputArgs;
 use crate::bench::payload::{Shape, Stamp};
-use crate::boot::topology::{self, CoreChoice};
 use crate::io::executor::allowed_cores;
+use crate::io::topology::{self, CoreChoice};
 use crate::metadata::config::PeerSecurity;
 use crate::protocol::records::Codec;
 

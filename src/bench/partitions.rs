@@ -11,8 +11,8 @@ use crate::bench::options::{PartitionsArgs, What};
 use crate::bench::outcome::{Flow, Kind, Outcome, Progress, Watch};
 use crate::bench::produce;
 use crate::bench::site::Site;
-use crate::client::Client;
 use crate::io::clock;
+use crate::net::client::Client;
 use crate::protocol::messages::MetadataResponse;
 
 /// The number of metadata requests for all partitions.

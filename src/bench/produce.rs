@@ -26,10 +26,10 @@ use crate::bench::pacing::{Cut, Cutter, Cutting, Pace, Turn};
 use crate::bench::payload::{Batch, Identity, Payloads, Shape, Stamp};
 use crate::bench::site::Site;
 use crate::bench::values::Values;
-use crate::client::error_name;
-use crate::client::{Client, check};
 use crate::io::clock;
 use crate::io::send_queue::Piece;
+use crate::net::client::error_name;
+use crate::net::client::{Client, check};
 use crate::protocol::messages::produce::{PartitionProduceData, TopicProduceData};
 use crate::protocol::messages::{
     InitProducerIdRequest, InitProducerIdResponse, ProduceRequest, ProduceResponse,

@@ -11,7 +11,7 @@ use crate::bench::fetch::{self, Counting, Fetching, Reading, Span};
 use crate::bench::lane::Bounds;
 use crate::bench::options::{CommonArgs, ReadArgs, TopicArgs, What};
 use crate::bench::outcome::{Outcome, Progress, Watch};
-use crate::client::Client;
+use crate::net::client::Client;
 
 /// The broker and the run's topics.
 pub struct Site {

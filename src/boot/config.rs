@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use thiserror::Error;
 
 use super::environment::Environment;
-use super::properties::{self, Property};
+use crate::metadata::config::properties::{self, Property};
 use crate::metadata::config::{BrokerConfig, ConfigProblem, security_protocol};
 
 /// The value of `--advertise` for one node per core. It can be given with or without an address.

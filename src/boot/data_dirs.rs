@@ -10,10 +10,10 @@ use super::data_dir::{
 };
 use super::recover::METADATA_DIRECTORY;
 use crate::base::{NodeId, TopicId};
-use crate::control::log_dirs::{LogDir, LogDirs};
 use crate::control::metadata_log::keep_private;
 use crate::log::files::MetaProperties;
 use crate::metadata::config::BrokerConfig;
+use crate::node::log_dirs::{LogDir, LogDirs};
 
 /// The paths of the data directories.
 #[derive(Clone, Debug)]

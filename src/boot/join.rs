@@ -11,14 +11,14 @@ use super::recover::groups::note_placed;
 use super::recover::places;
 use super::{BootError, Loaded, check_settings, load_partitions, warn_of_indirect, warn_of_lost};
 use crate::base::limits::CONTROLLER_ANSWER_MS_MAX;
-use crate::control::draft::fresh_id;
-use crate::control::log_dirs::LogDirs;
 use crate::control::member::{Member, MemberError, Registration, ask_for_cluster, find_cluster};
 use crate::control::run::MetadataLeader;
 use crate::io::supervisor;
 use crate::kraft::is_supported;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, ClusterImage, Places, own_incarnation};
+use crate::node::ids::fresh_id;
+use crate::node::log_dirs::LogDirs;
 
 /// Reads the cluster's state, registers the broker, and recovers its replicas. The broker leads nothing before it is ready.
 pub fn join(config: BrokerConfig, broker: Broker, shards: usize) -> Result<Loaded, BootError> {

@@ -7,17 +7,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::address::{self, AddressError, Addresses};
-use super::checks::{self, HostError};
 use super::data_dir::{self, DataDirError};
 use super::data_dirs::DataPaths;
 use super::recover::{METADATA_DIRECTORY, places};
 use super::{BootConfig, BootError, check_settings, join, listen_options};
-use crate::control::draft::fresh_id;
-use crate::control::kerberos;
 use crate::control::metadata_log::MetadataLog;
-use crate::control::provider;
+use crate::io::checks::{self, HostError};
 use crate::kraft::METADATA_VERSIONS;
 use crate::metadata::{Broker, ClusterImage, Places};
+use crate::net::kerberos;
+use crate::net::provider;
+use crate::node::ids::fresh_id;
 use crate::shard::clients::certificates;
 
 /// The time limit for a broker to answer on its admin address.

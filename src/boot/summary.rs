@@ -3,10 +3,10 @@
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 
-use crate::control::log_dirs::LogDirs;
 use crate::io::clock;
 use crate::io::volume::volume_of;
 use crate::metadata::ClusterImage;
+use crate::node::log_dirs::LogDirs;
 use crate::shard::start::RecoveredPartition;
 
 pub fn print(image: &ClusterImage, log_dirs: &LogDirs, recovered: &[Vec<RecoveredPartition>]) {

@@ -1,32 +1,19 @@
 //! Adds users while the broker is stopped, or before its first start.
 
-use std::num::NonZeroU32;
 use std::sync::Arc;
 
 use super::BootError;
 use super::data_dirs::{DataDirs, DataPaths};
 use super::recover::METADATA_DIRECTORY;
-use crate::access::Acl;
 use crate::base::limits::SCRAM_ITERATIONS_MIN;
-use crate::control::draft::fresh_id;
 use crate::control::metadata_log::MetadataLog;
-use crate::io::{clock, random};
+use crate::io::clock;
 use crate::kraft::Record;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, ClusterImage};
+use crate::net::users::{NewUser, salted};
+use crate::node::ids::fresh_id;
 use crate::sasl::scram::Hash;
-use crate::sasl::{Secret, salt};
-
-/// A user who can log in with SCRAM.
-#[derive(Debug)]
-pub struct NewUser {
-    pub name: String,
-    pub password: Secret,
-    /// True if a user who exists gets this password, too.
-    pub replaces: bool,
-    /// Rules in addition to those that exist.
-    pub acls: Vec<Acl>,
-}
 
 /// Adds a user and the rules. Returns true if the password was set. Fails while the broker runs, because the data directory is
 /// locked.
@@ -63,12 +50,4 @@ pub fn add(config: BrokerConfig, user: &NewUser) -> Result<bool, BootError> {
         log.append(&[records], now)?;
     }
     Ok(sets_password)
-}
-
-/// A new salt, and the key from it and the password, after [`SCRAM_ITERATIONS_MIN`] iterations.
-pub fn salted(hash: Hash, password: &str) -> (Vec<u8>, Vec<u8>) {
-    let salt = salt::new(random::bytes());
-    let iterations = NonZeroU32::MIN.saturating_add(SCRAM_ITERATIONS_MIN.unsigned_abs() - 1);
-    let salted = hash.salted_password(password, &salt, iterations);
-    (salt, salted)
 }

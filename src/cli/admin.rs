@@ -7,8 +7,8 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use clap::Args;
 
-use crate::client::{self, ClientError, Stream};
 use crate::metadata::config::{PeerSecurity, PeerTls};
+use crate::net::client::{self, ClientError, Stream};
 use crate::sasl::client::Account;
 
 /// A broker with a core that hangs answers within six seconds.

@@ -22,11 +22,11 @@ use std::process::ExitCode;
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
 use thiserror::Error;
 
+use crate::admin::web::ConsoleRoutes;
 use crate::bench::error::BenchError;
 use crate::bench::output::OutputError;
 use crate::boot::BootError;
 use crate::boot::advice::journal::JournalError;
-use crate::control::web::ConsoleRoutes;
 use crate::io::terminal;
 pub(crate) use check::own_findings;
 use cluster::{ClusterCommand, CommandError};

@@ -8,13 +8,13 @@ use tracing_subscriber::prelude::*;
 use tracing_subscriber::{fmt, registry};
 
 use super::{CliError, LogFormat, ServeArgs};
+use crate::admin::web::ConsoleRoutes;
 use crate::base::text::{escaped, escaped_json};
 use crate::boot::environment::Environment;
-use crate::boot::topology::{self, CoreChoice};
 use crate::boot::{self, BootConfig, BootError, config};
-use crate::control::web::ConsoleRoutes;
 use crate::io::loggers;
 use crate::io::terminal::LogLines;
+use crate::io::topology::{self, CoreChoice};
 
 /// Runs the broker until it shuts down.
 pub fn serve(args: ServeArgs, console: ConsoleRoutes) -> Result<ExitCode, CliError> {

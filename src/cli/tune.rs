@@ -14,8 +14,8 @@ use crate::boot::BootError;
 use crate::boot::advice::journal::Journal;
 use crate::boot::advice::steps::{Kind, STEPS, Step};
 use crate::boot::advice::{Change, Finding, Host, Site};
-use crate::boot::topology::{CoreChoice, choose_among};
 use crate::io::terminal;
+use crate::io::topology::{CoreChoice, choose_among};
 
 /// The changes of one step that the text lists, besides those that failed. A step may have several for each core.
 const LINES_PER_STEP: usize = 4;

@@ -13,9 +13,10 @@ use thiserror::Error;
 use super::cluster::{self, CommandError, ServerArgs};
 use super::{CliError, ServeArgs, serve};
 use crate::access::{ALL_OPERATIONS, ALLOW, Acl, Operation, Principal, ResourceType, WILDCARD};
-use crate::boot::users::{self, NewUser};
-use crate::client::ClientError;
+use crate::boot::users::{self};
 use crate::io::{random, terminal};
+use crate::net::client::ClientError;
+use crate::net::users::NewUser;
 use crate::sasl::Secret;
 
 #[derive(Clone, Debug, Args)]

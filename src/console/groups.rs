@@ -19,7 +19,7 @@ use crate::cli::cluster::members::{Member, members};
 use crate::cli::cluster::nodes::{Cluster, Place, Topic};
 use crate::cli::cluster::topic::positions;
 use crate::cli::cluster::values::now_ms;
-use crate::client::ClientError;
+use crate::net::client::ClientError;
 
 /// The progress of a group in a partition.
 #[derive(Clone, Copy, Default)]

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use crate::base::limits::{CONSOLE_EVENTS_MAX, CONSOLE_HISTORY_MS_MAX};
-use crate::control::metrics::{BUCKETS_US, Cell, ShardMetrics};
 use crate::control::story::differences;
 use crate::metadata::{ClusterImage, Topic};
+use crate::node::metrics::{BUCKETS_US, Cell, ShardMetrics};
 use crate::protocol::ApiKey;
 
 /// The time for which a disk must have been watched before its growth counts.

@@ -12,8 +12,8 @@ use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
+use crate::admin::gate::Denied;
 use crate::base::limits::{CONSOLE_BODY_BYTES_MAX, CONSOLE_REQUEST_MS_MAX, CONSOLE_ROWS_MAX};
-use crate::control::gate::Denied;
 
 /// The result of a handler.
 pub type Answer = Result<Json, Failure>;

@@ -37,7 +37,7 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use tokio::sync::watch;
 
-use crate::control::web::Pages;
+use crate::admin::web::Pages;
 use crate::metadata::ClusterImage;
 use history::History;
 use http::Failure;

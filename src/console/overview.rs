@@ -15,12 +15,12 @@ use super::history::{Sample, counted};
 use super::http::{Answer, Failure, Json, Query};
 use super::login::{Route, listener};
 use super::visitor::Visitor;
+use crate::admin::surveyor::Findings;
 use crate::base::NodeId;
 use crate::cli::cluster::status::is_nearly_full;
 use crate::cli::cluster::values::{now_ms, size};
-use crate::control::metrics::{Cell, ShardMetrics};
-use crate::control::surveyor::Findings;
 use crate::metadata::{Broker, ClusterImage};
+use crate::node::metrics::{Cell, ShardMetrics};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
 const SAMPLES_PER_DISK_READING: usize = 6;

@@ -10,13 +10,13 @@ use super::http::{Body, Failure, Paging, Query};
 use super::settings::{Changes, assignments};
 use super::workers::{Brokers, Outcome, Reply};
 use crate::access::{CLUSTER, Operation, ResourceType};
+use crate::admin::surveyor::Findings;
 use crate::base::limits::CONSOLE_GROUPS_MAX;
 use crate::cli::cluster::config::{Resource, Setting, describe_each};
 use crate::cli::cluster::groups::lags_by_topic;
 use crate::cli::cluster::nodes::{Cluster, Partition, Place, Topic};
 use crate::cli::cluster::topic::{self, places};
 use crate::cli::cluster::values::now_ms;
-use crate::control::surveyor::Findings;
 use crate::protocol::ApiKey;
 
 /// The groups that the list of topics names for each, and that one topic names.

@@ -11,7 +11,7 @@ use axum::response::{IntoResponse, Response};
 use serde_json::json;
 
 use super::http::{Failure, Json};
-use crate::control::gate::{Caller, Denied, challenges};
+use crate::admin::gate::{Caller, Denied, challenges};
 
 /// Writes need this header. A browser lets another site send it only if the server agrees, and this one never does.
 const OF_THE_CONSOLE: &str = "x-ringlog-console";

@@ -20,7 +20,7 @@ use super::visitor::Visitor;
 use crate::base::limits::{CONSOLE_LOGIN_MS_MAX, CONSOLE_REQUEST_MS_MAX, CONSOLE_THREADS_MAX};
 use crate::cli::cluster::CommandError;
 use crate::cli::cluster::nodes::Cluster;
-use crate::client::{Client, ClientError};
+use crate::net::client::{Client, ClientError};
 
 const CLIENT_ID: &str = "ringlog-console";
 

@@ -15,13 +15,12 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::draft::{Draft, fresh_id, fresh_ids};
+use super::draft::Draft;
 use super::handlers;
 use super::metadata_log::MetadataLogError;
 use super::story::Story;
 use crate::base::limits::TOPICS_NAMED_MAX;
 use crate::base::{Offset, ShardId};
-use crate::calls::control::{ControlCall, ControlReply, ControlRequest, IsrAltered};
 use crate::io::clock;
 use crate::kraft::Record;
 use crate::metadata::controller::{
@@ -29,6 +28,8 @@ use crate::metadata::controller::{
     remove_expired_tokens,
 };
 use crate::metadata::{ApplyError, ClusterImage, ImageUpdate, Topic, relocated};
+use crate::node::calls::control::{ControlCall, ControlReply, ControlRequest, IsrAltered};
+use crate::node::ids::{fresh_id, fresh_ids};
 use crate::protocol::ErrorCode;
 
 /// One thing that the driver must do.

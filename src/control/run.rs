@@ -14,21 +14,21 @@ use tokio::sync::watch;
 use tokio::task::yield_now;
 use tokio::time::{sleep, timeout};
 
-use super::audit::Audit;
 use super::controller::{Controller, Effect};
-use super::log_dirs::LogDirs;
 use super::log_writer::{LogWriter, Written};
 use super::member::{Member, MemberError, News};
 use super::metadata_log::MetadataLog;
-use super::metrics::ShardMetrics;
-use super::surveyor::Surveyor;
-use super::web::{self, ConsoleRoutes, Launch, Pages};
+use crate::admin::surveyor::Surveyor;
+use crate::admin::web::{self, ConsoleRoutes, Launch, Pages};
 use crate::base::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::base::{Offset, ShardId};
-use crate::calls::Message;
 use crate::io::supervisor;
 use crate::mesh::{Address, Endpoint, Receiver, Sender};
 use crate::metadata::{ApplyError, Changes, ClusterImage};
+use crate::node::audit::Audit;
+use crate::node::calls::Message;
+use crate::node::log_dirs::LogDirs;
+use crate::node::metrics::ShardMetrics;
 use crate::telemetry::Telemetry;
 
 /// Further signals within this time belong to the first one.

@@ -6,8 +6,8 @@ use std::io;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 
+use crate::base::ReadAt;
 use crate::base::limits::PAGE_BYTES;
-use crate::log::locate::ReadAt;
 
 const PAGE: usize = PAGE_BYTES as usize;
 /// The size of a read.

@@ -3,8 +3,9 @@
 //! | to do this | look here |
 //! | --- | --- |
 //! | start a shard's thread, run tasks on it | [`executor`] |
+//! | check the host, choose cores | [`checks`], [`topology`] |
 //! | hand work to the kernel, and sleep | [`ring`], `readiness` |
-//! | read the clock, wait for a time | [`clock`], [`alarm`] |
+//! | read the clock, wait for a time | [`clock`], [`timer`], [`alarm`] |
 //! | draw random numbers | [`random`] |
 //! | read how much processor time a process has used | [`cpu_clock`] |
 //! | wait for another thread | [`event`] |
@@ -32,6 +33,7 @@
 pub mod alarm;
 #[cfg_attr(feature = "sim", path = "sim/blocking.rs")]
 pub mod blocking;
+pub(crate) mod checks;
 pub mod chunk;
 #[cfg_attr(feature = "sim", path = "sim/clock.rs")]
 pub mod clock;
@@ -79,9 +81,11 @@ pub mod socket;
 pub mod supervisor;
 pub mod tail_buffer;
 pub(crate) mod terminal;
+pub(crate) mod timer;
 #[cfg(not(feature = "sim"))]
 mod timer_fd;
 pub mod tls;
+pub(crate) mod topology;
 mod traffic;
 pub mod volume;
 #[cfg(feature = "sim")]

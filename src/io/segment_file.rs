@@ -11,7 +11,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use super::fs::{self, WriteFile};
-use crate::log::locate::ReadAt;
+use crate::base::ReadAt;
 
 /// An open segment, shared by its writer and its readers. It stays readable after its deletion.
 #[derive(Debug)]

@@ -19,7 +19,7 @@ use super::kernel_tls::{Handover, KernelSender};
 use super::recv_buffer::RecvBuffer;
 use super::send_queue::{Head, Piece, SendQueue};
 use super::socket::{Socket, SocketCounters};
-use crate::log::locate::ReadAt;
+use crate::base::ReadAt;
 
 /// The bytes that are encrypted together, and then sent: a few TLS records.
 const CHUNK_BYTES: usize = 64 * 1024;

@@ -4,7 +4,6 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use crate::access::Principal;
 use crate::protocol::crc::crc32c_of;
 
 /// The principal of a producer, as a checksum of its name. Two names with the same one merely share their room.
@@ -14,11 +13,8 @@ use crate::protocol::crc::crc32c_of;
 pub struct Writer(u32);
 
 impl Writer {
-    pub(crate) fn of(principal: &Principal) -> Writer {
-        match principal.is_anonymous() {
-            true => Writer::default(),
-            false => Writer(crc32c_of(&[principal.name.as_bytes()])),
-        }
+    pub(crate) fn named(name: &str) -> Writer {
+        Writer(crc32c_of(&[name.as_bytes()]))
     }
 }
 

@@ -11,6 +11,7 @@
 pub mod api;
 pub mod catalog;
 pub mod crc;
+pub(crate) mod dead_letter;
 mod error;
 mod error_code;
 pub mod frame;

@@ -12,10 +12,11 @@ use crate::base::limits::{
     AUDIT_BATCH_BYTES_MAX, AUDIT_INTERVAL_MS, AUDIT_PRODUCE_MS_MAX, AUDIT_RETRY_MS,
 };
 use crate::base::{NodeId, PartitionIndex};
-use crate::calls::control::MissingTopics;
-use crate::calls::shard::{ProduceItem, ProduceJob};
-use crate::control::audit::{Audit, Outlet};
+use crate::io::timer::sleep;
 use crate::metadata::{ClusterImage, Route, Topic};
+use crate::node::audit::{Audit, Outlet};
+use crate::node::calls::control::MissingTopics;
+use crate::node::calls::shard::{ProduceItem, ProduceJob};
 use crate::protocol::ErrorCode;
 use crate::protocol::Records;
 use crate::protocol::messages::produce::{
@@ -25,7 +26,6 @@ use crate::protocol::records::BatchBuilder;
 use crate::shard::Shard;
 use crate::shard::api::creation::Creator;
 use crate::shard::replicas::link::Link;
-use crate::shard::timer::sleep;
 
 /// Every Kafka since 2.8 has this version of Produce.
 const VERSION: i16 = 9;

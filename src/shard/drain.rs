@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use crate::base::MonoMs;
 use crate::base::limits::{DRAIN_GRACE_MS, DRAIN_MS_MAX};
-use crate::calls::Message;
-use crate::control::checkpoints::PartitionCheckpoint;
+use crate::io::timer::sleep;
 use crate::io::{blocking, clock, executor, files};
 use crate::mesh::{Address, Receiver};
+use crate::node::calls::Message;
+use crate::node::checkpoints::PartitionCheckpoint;
 use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
@@ -18,7 +19,6 @@ use crate::shard::calls::oneshot::join_all;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::files::leave_segment;
 use crate::shard::partitions::hosted::Hosted;
-use crate::shard::timer::sleep;
 
 /// The number of partitions that are closed at the same time.
 const CLOSED_AT_ONCE: usize = 64;

@@ -4,9 +4,9 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::calls::Message;
 use crate::mesh::Address;
 use crate::metadata::{Change, ImageUpdate, Step, plan};
+use crate::node::calls::Message;
 use crate::shard::Shard;
 use crate::shard::partitions::hosted::Hosted;
 

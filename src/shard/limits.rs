@@ -13,6 +13,7 @@ use crate::base::limits::{
 use crate::base::{LogLimit, MonoMs};
 use crate::io::executor::yield_to_io;
 use crate::io::memory;
+use crate::io::timer::sleep;
 use crate::protocol::records::allow_stored_bytes;
 use crate::quota::Strangers;
 use crate::quota::budget::{Budget, Payer, Pool};
@@ -20,7 +21,6 @@ use crate::quota::limit::{Limit, Usage};
 use crate::quota::peak::Peak;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::timer::sleep;
 use crate::share_state::unfinished_max;
 
 /// The message for a group that does not fit into the [`Room`] of its response.

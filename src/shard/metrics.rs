@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use crate::base::{ShardId, TopicId};
-use crate::control::metrics::ShardMetrics;
 use crate::io::socket::SocketCounters;
 use crate::metrics::{Library, Timeline, TopicFigures};
+use crate::node::metrics::ShardMetrics;
 
 /// The cells that this shard writes.
 #[derive(Clone)]

@@ -29,7 +29,6 @@ pub(crate) mod run;
 pub(crate) mod shares;
 pub(crate) mod start;
 mod survey;
-pub(crate) mod timer;
 pub(crate) mod upkeep;
 
 use std::cell::{Cell, Ref, RefCell};
@@ -40,14 +39,15 @@ use std::sync::Arc;
 
 use crate::base::limits::CONTROLLER_WAIT_MS_MAX;
 use crate::base::{Now, ShardId};
-use crate::calls::control::{ControlCall, ControlReply, ControlRequest};
-use crate::calls::shard::{Call, Reply};
-use crate::calls::{Message, Question};
 use crate::io::clock;
 use crate::io::executor;
+use crate::io::timer;
 use crate::mesh::{Address, Sender};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
+use crate::node::calls::control::{ControlCall, ControlReply, ControlRequest};
+use crate::node::calls::shard::{Call, Reply};
+use crate::node::calls::{Message, Question};
 use calls::pending::{Calls, Pending};
 use clients::Clients;
 use coordinators::Coordinators;

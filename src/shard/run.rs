@@ -6,11 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::limits::{ACCEPTS_PER_TURN, MESH_TURNS};
-use crate::calls::Message;
 use crate::io::executor::{self, yield_to_io};
 use crate::io::listener::{Listener, RawConnection};
+use crate::io::timer;
 use crate::mesh::{Address, Receiver};
 use crate::metadata::{ClusterImage, ImageUpdate};
+use crate::node::calls::Message;
 use crate::quota::Counted;
 use crate::shard::clients::peer::Port;
 use crate::shard::clients::{Clients, certificates, connection};
@@ -18,7 +19,7 @@ use crate::shard::metrics::Metrics;
 use crate::shard::partitions::{Partitions, moves};
 use crate::shard::replicas::{aside, isr};
 use crate::shard::start::{ShardListener, ShardStart};
-use crate::shard::{Shard, audit, drain, limits, survey, timer, upkeep};
+use crate::shard::{Shard, audit, drain, limits, survey, upkeep};
 
 /// The time between two looks of a starting broker whether its cluster has let it in.
 const UNFENCED_CHECK: Duration = Duration::from_millis(10);

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use crate::base::limits::{OPEN_FILES_PER_SHARD_MAX, PROCESS_DESCRIPTORS, SHARD_DESCRIPTORS};
 use crate::base::{ShardId, TopicId, TopicPartition};
-use crate::calls::Message;
-use crate::control::audit::Audit;
-use crate::control::log_dirs::LogDirs;
-use crate::control::metrics::ShardMetrics;
 use crate::io::listener::BoundListener;
 use crate::log::scrub::Damage;
 use crate::mesh::Endpoint;
 use crate::metadata::ClusterImage;
+use crate::node::audit::Audit;
+use crate::node::calls::Message;
+use crate::node::log_dirs::LogDirs;
+use crate::node::metrics::ShardMetrics;
 use crate::partition::Partition;
 use crate::quota::{Buckets, ConnectionCounts};
 use crate::shard::clients::certificates::Certificates;

@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use crate::base::TopicId;
 use crate::base::limits::{METRICS_GROUP_ID_BYTES_MAX, SURVEY_ITEMS_MAX, SURVEY_STEP};
-use crate::control::mailbox::Question;
 use crate::io::event::EventWaiter;
 use crate::io::executor::yield_to_io;
 use crate::metadata::ClusterImage;
 use crate::metrics::{Lag, Position, Survey, TopicFigures};
+use crate::node::mailbox::Question;
 use crate::shard::{Shard, census};
 
 /// Runs until the shard ends.

@@ -9,16 +9,16 @@ use crate::base::limits::{
     CHECKPOINT_INTERVAL_MS, GROUP_CATCH_UP_MS, GROUP_TIMERS_LATE_MS, QUOTA_CLEANUP_INTERVAL_MS,
     TRAFFIC_CLEANUP_INTERVAL_MS, UPKEEP_INTERVAL_MS,
 };
-use crate::calls::control::ExpiredTokens;
 use crate::io::executor::yield_to_io;
+use crate::io::timer::sleep;
 use crate::io::{blocking, clock, memory};
 use crate::log::compaction::Inflow;
+use crate::node::calls::control::ExpiredTokens;
 use crate::partition::Effects;
 use crate::shard::Shard;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::shares::expiry;
-use crate::shard::timer::sleep;
 
 /// Checks connections and partitions periodically.
 pub async fn run_periodic(shard: Rc<Shard>) {

@@ -5,14 +5,9 @@ use std::sync::Arc;
 
 use super::{Cause, Undeliverable};
 use crate::base::{Offset, PartitionIndex, TimestampMs};
+#[doc(inline)]
+pub use crate::protocol::dead_letter::{DELIVERY_COUNT, GROUP, MESSAGE, OFFSET, PARTITION, TOPIC};
 use crate::protocol::records::{BatchBuilder, BatchView, Batches, HEADER_BYTES, Header, Record};
-
-pub const TOPIC: &str = "__dlq.errors.topic";
-pub const PARTITION: &str = "__dlq.errors.partition";
-pub const OFFSET: &str = "__dlq.errors.offset";
-pub const GROUP: &str = "__dlq.errors.group";
-pub const DELIVERY_COUNT: &str = "__dlq.errors.delivery.count";
-pub const MESSAGE: &str = "__dlq.errors.message";
 
 /// The most bytes of the lengths and deltas in a dead letter.
 const FRAMING_BYTES_MAX: usize = 40;

@@ -12,7 +12,6 @@ use std::path::{Path, PathBuf};
 use super::partition::{self, Found};
 use super::{Job, Recovery};
 use crate::base::{LeaderEpoch, Offset, PartitionIndex, TimestampMs};
-use crate::control::log_dirs::LogDirs;
 use crate::group::partition_for;
 use crate::group::records::RecordKey;
 use crate::io::files::{is_full, remove_file, replace};
@@ -21,6 +20,7 @@ use crate::log::files::{FileKind, FileName, GROUPS_LEFT, GROUPS_PLACED};
 use crate::log::{LeaderEpochs, Log};
 use crate::metadata::Topic;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
+use crate::node::log_dirs::LogDirs;
 use crate::protocol::records::{BatchBuilder, Batches};
 use crate::shard::partitions::files::{Site, found};
 

@@ -43,7 +43,6 @@ use std::sync::{Arc, Mutex};
 
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, Now, Offset, PartitionIndex, ShardId, TopicId, TopicPartition};
-use crate::control::log_dirs::{LogDir, LogDirs};
 use crate::io::blocking::side_by_side;
 use crate::io::files::{SINGLE_SYNCS_MAX, create_directory, is_shortage, sync_file_system};
 use crate::io::fs::{remove_dir_all, sync};
@@ -54,6 +53,7 @@ use crate::log::files::{
 use crate::log::{Log, LogConfig};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::metadata::{ClusterImage, PartitionInfo};
+use crate::node::log_dirs::{LogDir, LogDirs};
 use crate::partition::{Effects, Partition};
 use crate::shard::partitions::settings::log_config;
 use crate::shard::start::RecoveredPartition;

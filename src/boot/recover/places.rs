@@ -10,9 +10,9 @@ use thiserror::Error;
 
 use super::old_format;
 use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
-use crate::control::log_dirs::LogDirs;
 use crate::log::files::{MOVED, parse_partition_directory, partition_directory};
 use crate::metadata::{ClusterImage, INCOMPLETE, PartitionInfo, Places, Topic, is_named};
+use crate::node::log_dirs::LogDirs;
 use crate::shard::partitions::files::owner;
 
 /// The reasons why a partition has no clear place.
@@ -197,13 +197,13 @@ fn is_of(directory: &Path, topic: TopicId) -> Result<bool, PlaceError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::control::log_dirs::LogDir;
     use crate::kraft::Record;
     use crate::log::files::{
         CHECKPOINTED_TOPICS, PARTITION_METADATA, RECOVERY_POINTS, format_partition_metadata,
         format_topic_ids,
     };
     use crate::metadata::testing;
+    use crate::node::log_dirs::LogDir;
     use crate::protocol::messages::metadata_records::PartitionRecord;
 
     const TOPIC: TopicId = TopicId([7; 16]);

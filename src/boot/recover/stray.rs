@@ -5,12 +5,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::base::PartitionIndex;
-use crate::control::draft::fresh_id;
 use crate::io::files::rename;
 use crate::io::fs::WriteFile;
 use crate::io::segment_file::SegmentFile;
 use crate::log::files::{partition_directory, stray_directory};
 use crate::log::locate::{Extent, ReadAt, Scan};
+use crate::node::ids::fresh_id;
 
 /// The size of a read.
 const STEP_BYTES: usize = 64 << 10;

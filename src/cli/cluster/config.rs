@@ -13,9 +13,9 @@ use super::nodes::Cluster;
 use super::table::{Cell, Table};
 use super::values::{self, setting};
 use super::{CommandError, ServerArgs};
-use crate::boot::properties;
-use crate::client::{ClientError, check_with};
+use crate::metadata::config::properties;
 use crate::metadata::config::{BrokerConfig, unknown_setting};
+use crate::net::client::{ClientError, check_with};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::describe_configs::{
     DescribeConfigsResource, DescribeConfigsResourceResult,

@@ -6,7 +6,7 @@ use super::CommandError;
 use super::config::{Resource, describe};
 use super::nodes::{Cluster, EARLIEST, LATEST};
 use super::values;
-use crate::bench::figures::count;
+use crate::base::text::count;
 
 const POLICY: &str = "cleanup.policy";
 

@@ -14,9 +14,9 @@ use super::table::{Cell, Table};
 use super::topic::positions;
 use super::values::{self, Position};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
-use crate::bench::figures::count;
-use crate::client::check;
+use crate::base::text::count;
 use crate::io::terminal;
+use crate::net::client::check;
 use crate::protocol::ApiKey;
 use crate::protocol::messages::offset_commit::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,

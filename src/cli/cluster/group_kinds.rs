@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::groups::Group;
 use super::nodes::{Cluster, Place};
-use crate::client::{ClientError, check_with};
+use crate::net::client::{ClientError, check_with};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::alter_share_group_offsets::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,

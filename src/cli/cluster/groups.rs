@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::nodes::{Cluster, Place};
-use crate::client::{ClientError, check, check_with};
+use crate::net::client::{ClientError, check, check_with};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::offset_fetch::OffsetFetchRequestGroup;
 use crate::protocol::messages::{

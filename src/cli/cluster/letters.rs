@@ -11,12 +11,10 @@ use super::consume::{each_batch, fetch};
 use super::nodes::{Cluster, EARLIEST, LATEST, Topic};
 use super::topic::delete_before;
 use crate::base::limits::STORED_INFLATED_BYTES_MAX;
-use crate::client::{ClientError, check};
+use crate::net::client::{ClientError, check};
+use crate::protocol::dead_letter::{DELIVERY_COUNT, GROUP, MESSAGE, OFFSET, PARTITION, TOPIC};
 use crate::protocol::messages::{ListConfigResourcesRequest, ListConfigResourcesResponse};
 use crate::protocol::{ApiKey, ErrorCode};
-use crate::share_partition::dead_letter::{
-    DELIVERY_COUNT, GROUP, MESSAGE, OFFSET, PARTITION, TOPIC,
-};
 
 /// The setting that makes a topic a dead-letter topic.
 const ENABLE: &str = "errors.deadletterqueue.group.enable";

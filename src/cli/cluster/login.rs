@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use crate::boot::properties;
+use crate::metadata::config::properties;
 use crate::metadata::config::{PeerSecurity, client_security};
 
 /// The authorities that the system trusts, on Debian and Alpine, on Red Hat, and on SUSE.

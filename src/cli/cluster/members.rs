@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::groups::Group;
 use super::nodes::{Cluster, Place};
 use crate::base::limits::{ASSIGNED_PARTITIONS_SHOWN_MAX, TOPIC_NAME_CHARS_MAX};
-use crate::client::{Answer, ClientError, check_with};
+use crate::net::client::{Answer, ClientError, check_with};
 use crate::protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerProtocolAssignment,
     DescribeGroupsRequest, DescribeGroupsResponse, ShareGroupDescribeRequest,

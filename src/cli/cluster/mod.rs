@@ -37,9 +37,9 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 use thiserror::Error;
 
-use crate::client::ClientError;
 use crate::io::terminal;
 use crate::metadata::config::PeerSecurity;
+use crate::net::client::ClientError;
 use context::Context;
 use nodes::Cluster;
 use table::Table;

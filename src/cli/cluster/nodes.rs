@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::client::{Answer, Client, ClientError, check, check_with};
 use crate::metadata::config::PeerSecurity;
+use crate::net::client::{Answer, Client, ClientError, check, check_with};
 use crate::protocol::messages::describe_log_dirs::DescribableLogDirTopic;
 use crate::protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
 use crate::protocol::messages::metadata::MetadataRequestTopic;

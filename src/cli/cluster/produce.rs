@@ -16,7 +16,7 @@ use super::values::now_ms;
 use super::{CommandError, ServerArgs};
 use crate::base::TimestampMs;
 use crate::cli::progress::Bar;
-use crate::client::check_with;
+use crate::net::client::check_with;
 use crate::protocol::messages::produce::{PartitionProduceData, TopicProduceData};
 use crate::protocol::messages::{ProduceRequest, ProduceResponse};
 use crate::protocol::records::{BatchBuilder, Header};

@@ -20,7 +20,7 @@ use super::produce::{BATCH_BYTES, partition_of, send};
 use super::redriven::{Redriven, Scope};
 use super::values::now_ms;
 use crate::base::TimestampMs;
-use crate::client::ClientError;
+use crate::net::client::ClientError;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchBuilder, Codec, Header};
 

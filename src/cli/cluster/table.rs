@@ -5,8 +5,8 @@ use std::io;
 use serde_json::{Map, Value};
 
 use super::values;
+use crate::base::text::count;
 use crate::base::text::escaped;
-use crate::bench::figures::count;
 use crate::io::terminal;
 
 /// One value of a table.

@@ -8,8 +8,8 @@ use super::table::{Cell, Table};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::access::{ALLOW, ANY, Acl, PREFIXED, names};
 use crate::base::limits::SCRAM_ITERATIONS_MIN;
-use crate::boot::users::{NewUser, salted};
-use crate::client::{ClientError, check_with};
+use crate::net::client::{ClientError, check_with};
+use crate::net::users::{NewUser, salted};
 use crate::protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, ScramCredentialDeletion,
     ScramCredentialUpsertion,

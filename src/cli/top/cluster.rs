@@ -9,7 +9,7 @@ use crate::cli::cluster::groups::{Committed, Group};
 use crate::cli::cluster::nodes::{Cluster, Place, Topic};
 use crate::cli::cluster::table::{Cell, Table};
 use crate::cli::cluster::values;
-use crate::client::ClientError;
+use crate::net::client::ClientError;
 
 /// A lag moves by about one commit of its group, even if the group keeps up. Clients commit every five seconds by default.
 const COMMIT_INTERVAL_S: f64 = 5.0;

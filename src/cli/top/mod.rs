@@ -174,6 +174,6 @@ fn count(value: f64) -> Cell {
 /// A number with its noun, such as `1 topic` or `2,000 topics`.
 fn some(number: usize, noun: &str) -> String {
     let plural = if number == 1 { "" } else { "s" };
-    let number = crate::bench::figures::count(number as u64);
+    let number = crate::base::text::count(number as u64);
     format!("{number} {noun}{plural}")
 }

@@ -11,8 +11,8 @@ use crate::base::limits::{
     CONSOLE_REQUEST_MS_MAX, SURVEY_REST_FACTOR, SURVEY_REST_MS_MAX, SURVEY_WAIT_MS_MAX,
 };
 use crate::console::http::Failure;
-use crate::control::mailbox::Question;
-use crate::control::metrics::ShardMetrics;
+use crate::node::mailbox::Question;
+use crate::node::metrics::ShardMetrics;
 
 /// The answer of each shard, or `None` if it takes too long.
 pub async fn ask<T>(

@@ -14,9 +14,9 @@ use crate::base::MonoMs;
 use crate::base::limits::{CENSUS_CONNECTIONS_MAX, CLIENT_LIBRARIES_MAX, REFUSALS_OF_CLIENT_MAX};
 use crate::console::http::{Answer, Failure, Json, Paging, Query};
 use crate::console::visitor::Visitor;
-use crate::control::mailbox::Question;
 use crate::io::clock;
 use crate::metrics::{ClientCensus, Identity, OpenConnection, Refusal, Repeats};
+use crate::node::mailbox::Question;
 
 /// The clients of all shards.
 #[derive(Default)]

@@ -10,12 +10,12 @@ use serde_json::{Value, json};
 use tokio::task::spawn_blocking;
 
 use super::Node;
+use crate::admin::web::Launch;
 use crate::boot::advice::{Cost, Finding, Host, advise};
 use crate::boot::preview::Preview;
 use crate::cli::own_findings;
 use crate::console::http::{Answer, Json};
 use crate::console::visitor::Visitor;
-use crate::control::web::Launch;
 
 pub async fn findings(State(node): State<Arc<Node>>, visitor: Visitor) -> Answer {
     visitor.may_describe_cluster()?;

@@ -12,7 +12,7 @@ use axum::Router;
 use axum::routing::{get, post};
 use tokio::sync::watch;
 
-use crate::control::web::Pages;
+use crate::admin::web::Pages;
 use crate::metadata::ClusterImage;
 use census::Shared;
 

@@ -12,10 +12,10 @@ use super::census::ask;
 use crate::base::limits::LOAD_WINDOW_MS;
 use crate::console::http::{Answer, Json};
 use crate::console::visitor::Visitor;
-use crate::control::mailbox::Question;
-use crate::control::metrics::ShardMetrics;
 use crate::io::clock;
 use crate::metrics::{PartitionCensus, PartitionSize};
+use crate::node::mailbox::Question;
+use crate::node::metrics::ShardMetrics;
 use crate::protocol::ApiKey;
 
 /// The counters whose rates the map shows.

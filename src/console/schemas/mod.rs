@@ -17,7 +17,7 @@ use crate::base::limits::{CONSOLE_ROWS_MAX, CONSOLE_SCHEMA_BYTES_MAX, CONSOLE_SC
 use crate::cli::cluster::CommandError;
 use crate::cli::cluster::letters::{Extent, Stored};
 use crate::cli::cluster::nodes::Cluster;
-use crate::client::ClientError;
+use crate::net::client::ClientError;
 use crate::protocol::records::Record;
 use decoder::Decoder;
 pub use decoder::hex;

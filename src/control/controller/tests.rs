@@ -4,14 +4,14 @@ use std::path::Path;
 use super::*;
 use crate::access::Principal;
 use crate::base::{ProducerId, TimestampMs};
-use crate::calls::control::{
-    CoordinatorTopic, ForwardError, ForwardedRequest, ForwardedResponse, MissingTopics,
-    NextProducerIds,
-};
 use crate::control::metadata_log::MetadataLog;
 use crate::metadata::controller::Mutations;
 use crate::metadata::testing::{empty_image, free_access};
 use crate::metadata::topic_name;
+use crate::node::calls::control::{
+    CoordinatorTopic, ForwardError, ForwardedRequest, ForwardedResponse, MissingTopics,
+    NextProducerIds,
+};
 use crate::protocol::messages::create_topics::{
     CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
 };

@@ -6,9 +6,9 @@
 
 use super::{Unanswered, error_fields, refusal};
 use crate::access::{Operation, ResourceType};
-use crate::calls::control::ForwardedRequest;
 use crate::control::draft::Draft;
 use crate::metadata::controller::{AlterQuotas, ApiError, Outcome, alter_client_quotas};
+use crate::node::calls::control::ForwardedRequest;
 use crate::protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, AlteredEntityData, AlteredEntryData,
     EntryData,

@@ -7,9 +7,9 @@
 //! - The response comes when every shard uses the new settings.
 
 use super::{Unanswered, alter_allowed, error_fields};
-use crate::calls::control::ForwardedRequest;
 use crate::control::draft::Draft;
 use crate::metadata::controller::{AlterResource, replace_resource};
+use crate::node::calls::control::ForwardedRequest;
 use crate::protocol::messages::alter_configs::{
     AlterConfigsRequest, AlterConfigsResource, AlterConfigsResourceResponse, AlterConfigsResponse,
 };

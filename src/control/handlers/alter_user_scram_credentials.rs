@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 
 use super::{Unanswered, error_fields, refusal};
 use crate::access::{Operation, ResourceType};
-use crate::calls::control::ForwardedRequest;
 use crate::control::draft::Draft;
 use crate::metadata::controller::{
     AlterCredential, NewCredential, Outcome, alter_scram_credentials,
 };
+use crate::node::calls::control::ForwardedRequest;
 use crate::protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse,
     AlterUserScramCredentialsResult,

@@ -5,9 +5,10 @@
 
 use super::{Unanswered, error_fields};
 use crate::access::Acl;
-use crate::calls::control::ForwardedRequest;
-use crate::control::draft::{Draft, fresh_ids};
+use crate::control::draft::Draft;
 use crate::metadata::controller::create_acls;
+use crate::node::calls::control::ForwardedRequest;
+use crate::node::ids::fresh_ids;
 use crate::protocol::messages::create_acls::{
     AclCreation, AclCreationResult, CreateAclsRequest, CreateAclsResponse,
 };

@@ -7,9 +7,9 @@
 use super::{Unanswered, error_fields, refusal};
 use crate::access::{Operation, ResourceType};
 use crate::base::NodeId;
-use crate::calls::control::ForwardedRequest;
 use crate::control::draft::Draft;
 use crate::metadata::controller::{ApiError, CreatePartitions, Mutations, create_partitions};
+use crate::node::calls::control::ForwardedRequest;
 use crate::protocol::messages::create_partitions::{
     CreatePartitionsAssignment, CreatePartitionsRequest, CreatePartitionsResponse,
     CreatePartitionsTopicResult,

@@ -10,12 +10,13 @@
 use super::{Unanswered, error_fields};
 use crate::access::{Access, CLUSTER, Operation, ResourceType};
 use crate::base::NodeId;
-use crate::calls::control::ForwardedRequest;
-use crate::control::draft::{Draft, fresh_ids};
+use crate::control::draft::Draft;
 use crate::metadata::config::ConfigEntry;
 use crate::metadata::controller::{
     ApiError, CreateTopic, CreatedTopic, Mutations, ReplicaAssignment, create_topics,
 };
+use crate::node::calls::control::ForwardedRequest;
+use crate::node::ids::fresh_ids;
 use crate::protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest,
     CreateTopicsResponse,

@@ -2,10 +2,11 @@
 //! the files of these APIs in `shard::api`.
 
 use super::{Unanswered, error_fields};
-use crate::calls::control::ForwardedRequest;
-use crate::control::draft::{Draft, fresh_id};
+use crate::control::draft::Draft;
 use crate::io::clock;
 use crate::metadata::controller::{NewToken, TokenChange, create_token, expire_token, renew_token};
+use crate::node::calls::control::ForwardedRequest;
+use crate::node::ids::fresh_id;
 use crate::protocol::messages::{
     CreateDelegationTokenRequest, CreateDelegationTokenResponse, ExpireDelegationTokenRequest,
     ExpireDelegationTokenResponse, RenewDelegationTokenRequest, RenewDelegationTokenResponse,

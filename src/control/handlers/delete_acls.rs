@@ -6,9 +6,9 @@
 
 use super::{Unanswered, error_fields};
 use crate::access::{Acl, AclFilter};
-use crate::calls::control::ForwardedRequest;
 use crate::control::draft::Draft;
 use crate::metadata::controller::delete_acls;
+use crate::node::calls::control::ForwardedRequest;
 use crate::protocol::messages::delete_acls::{
     DeleteAclsFilterResult, DeleteAclsMatchingAcl, DeleteAclsRequest, DeleteAclsResponse,
 };

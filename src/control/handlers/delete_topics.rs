@@ -7,9 +7,9 @@
 
 use super::{Unanswered, error_fields};
 use crate::base::TopicId;
-use crate::calls::control::ForwardedRequest;
 use crate::control::draft::Draft;
 use crate::metadata::controller::{DeleteTopic, DeletedTopic, Mutations, delete_topics};
+use crate::node::calls::control::ForwardedRequest;
 use crate::protocol::messages::delete_topics::{
     DeletableTopicResult, DeleteTopicsRequest, DeleteTopicsResponse,
 };

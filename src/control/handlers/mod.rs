@@ -15,10 +15,10 @@ mod update_features;
 
 use super::draft::Draft;
 use crate::access::ResourceType;
-use crate::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
 use crate::metadata::ApplyError;
 use crate::metadata::controller::ApiError;
 use crate::metadata::controller::{AlterResource, Outcome, alter_configs};
+use crate::node::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
 use crate::protocol::{
     ApiKey, DecodeError, EncodeError, Encoded, ErrorCode, LossyStrings, Message, encode_response,
 };

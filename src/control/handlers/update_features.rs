@@ -8,9 +8,9 @@
 
 use super::{Unanswered, error_fields, refusal};
 use crate::access::{Operation, ResourceType};
-use crate::calls::control::ForwardedRequest;
 use crate::control::draft::Draft;
 use crate::metadata::controller::{FeatureUpdate, Outcome, update_features, upgrade_type};
+use crate::node::calls::control::ForwardedRequest;
 use crate::protocol::messages::update_features::{
     UpdatableFeatureResult, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };

@@ -10,12 +10,12 @@ use crate::base::MonoMs;
 use crate::base::limits::{
     CONTROLLER_CHECK_MS, CONTROLLER_SILENCE_MS_MAX, PEER_RESPONSE_BYTES_MAX,
 };
-use crate::control::kerberos::begin_visit;
-use crate::control::provider;
-use crate::control::tls::client_session;
 use crate::io::clock;
 use crate::io::dial::dial;
 use crate::metadata::config::PeerSecurity;
+use crate::net::kerberos::begin_visit;
+use crate::net::provider;
+use crate::net::tls::client_session;
 use crate::protocol::frame::LENGTH_BYTES;
 use crate::protocol::messages::{
     ApiVersionsRequest, ApiVersionsResponse, SaslAuthenticateRequest, SaslAuthenticateResponse,

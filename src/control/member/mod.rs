@@ -26,13 +26,13 @@ use thiserror::Error;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use crate::base::{NodeId, Offset, ShardId, TopicId, TopicPartition};
-use crate::calls::control::{
-    ControlCall, ControlReply, ControlRequest, CoordinatorTopic, MissingTopics,
-};
 use crate::kraft::{ObserveError, Record};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::{internal_topic, missing_topics};
 use crate::metadata::{ApiRanges, ApplyError, ClusterImage};
+use crate::node::calls::control::{
+    ControlCall, ControlReply, ControlRequest, CoordinatorTopic, MissingTopics,
+};
 use link::Cluster;
 pub use link::{ask_for_cluster, find_cluster};
 pub use presence::Registration;

@@ -10,9 +10,9 @@ use super::link::{Cluster, Link};
 use super::{MemberError, News};
 use crate::base::TopicId;
 use crate::base::limits::HEARTBEAT_MS_IN_CHANGE;
-use crate::control::log_dirs::LogDirs;
 use crate::kraft::supported_features;
 use crate::metadata::Broker;
+use crate::node::log_dirs::LogDirs;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::broker_heartbeat::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse,

@@ -12,11 +12,11 @@ use super::{News, spawn};
 use crate::access::Principal;
 use crate::base::limits::CONTROLLER_ANSWER_MS_MAX;
 use crate::base::{NodeId, PartitionIndex, ProducerId, TopicId, TopicPartition};
-use crate::calls::control::{
+use crate::metadata::controller::{CreateTopic, ProducerIdBlock};
+use crate::node::calls::control::{
     ControlCall, ControlReply, ControlRequest, ForwardError, ForwardedRequest, ForwardedResponse,
     IsrAltered, IsrChange,
 };
-use crate::metadata::controller::{CreateTopic, ProducerIdBlock};
 use crate::protocol::messages::DefaultPrincipalData;
 use crate::protocol::messages::allocate_producer_ids::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse,

@@ -8,8 +8,8 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use crate::access::{Access, CLUSTER, Client, Operation, Principal, ResourceType};
-use crate::calls::control::{ForwardError, ForwardedRequest};
 use crate::metadata::ClusterImage;
+use crate::node::calls::control::{ForwardError, ForwardedRequest};
 use crate::protocol::messages::{
     AlterConfigsRequest, CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest,
     IncrementalAlterConfigsRequest,

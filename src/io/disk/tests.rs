@@ -1,11 +1,11 @@
 use std::path::Path;
 
 use super::*;
+use crate::base::ReadAt;
 use crate::base::limits::PAGE_BYTES;
 use crate::io::chunk::ChunkPool;
 use crate::io::executor::tests::run_on_shard;
 use crate::io::tail_buffer::TailBuffer;
-use crate::log::locate::ReadAt;
 
 fn pattern(seed: u64, len: usize) -> Vec<u8> {
     let mut state = seed | 1;

@@ -6,11 +6,11 @@ use std::net::SocketAddr;
 use std::os::fd::RawFd;
 use std::task::{Context, Poll, ready};
 
+use crate::base::ReadAt;
 use crate::io::listener::RawConnection;
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Head, SendQueue};
 use crate::io::wire::End;
-use crate::log::locate::ReadAt;
 
 pub use crate::io::traffic::SocketCounters;
 

@@ -11,8 +11,8 @@ use std::rc::Rc;
 
 use crate::access::Operation;
 use crate::base::{PartitionIndex, ShardId, TopicPartition};
-use crate::calls::shard::MoveReplica;
 use crate::log::files::has_future_directory;
+use crate::node::calls::shard::MoveReplica;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult, AlterReplicaLogDirsRequest,

@@ -12,8 +12,8 @@ use std::rc::Rc;
 
 use crate::access::Operation;
 use crate::base::{Offset, PartitionIndex};
-use crate::calls::shard::DeleteRecords;
 use crate::metadata::topic_name::is_internal;
+use crate::node::calls::shard::DeleteRecords;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::delete_records::{
     DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse,

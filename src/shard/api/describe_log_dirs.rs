@@ -14,11 +14,11 @@ use std::sync::Arc;
 
 use crate::access::Operation;
 use crate::base::{PartitionIndex, TopicId, TopicPartition};
-use crate::calls::shard::SizeQuery;
-use crate::control::log_dirs::{LogDir, LogDirs};
 use crate::io::blocking;
 use crate::io::volume::{Volume, volume_of};
 use crate::metadata::{ClusterImage, Topic};
+use crate::node::calls::shard::SizeQuery;
+use crate::node::log_dirs::{LogDir, LogDirs};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest,

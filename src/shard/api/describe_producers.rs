@@ -9,8 +9,8 @@ use std::rc::Rc;
 
 use crate::access::{Access, Operation, ResourceType};
 use crate::base::PartitionIndex;
-use crate::calls::shard::ProducersQuery;
 use crate::metadata::{ClusterImage, topic_name};
+use crate::node::calls::shard::ProducersQuery;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, TopicResponse,

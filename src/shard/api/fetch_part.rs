@@ -1,7 +1,7 @@
 //! Encodes the part of a Fetch response that belongs to one partition.
 
 use crate::base::{NodeId, Offset, ProducerId};
-use crate::calls::shard::FetchPart;
+use crate::node::calls::shard::FetchPart;
 use crate::protocol::messages::fetch::{
     AbortedTransaction, EpochEndOffset, LeaderIdAndEpoch, PartitionData,
 };

@@ -7,7 +7,7 @@
 
 use std::rc::Rc;
 
-use crate::control::draft::fresh_id;
+use crate::node::ids::fresh_id;
 use crate::protocol::messages::{
     GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse,
 };

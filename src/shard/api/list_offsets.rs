@@ -12,11 +12,11 @@ use std::rc::Rc;
 
 use crate::access::Operation;
 use crate::base::PartitionIndex;
-use crate::calls::shard::{
+use crate::metadata::Route;
+use crate::node::calls::shard::{
     EARLIEST_LOCAL_TIMESTAMP, EARLIEST_PENDING_UPLOAD_TIMESTAMP, EARLIEST_TIMESTAMP,
     LATEST_TIERED_TIMESTAMP, LATEST_TIMESTAMP, MAX_TIMESTAMP, OffsetAnswer, OffsetQuery,
 };
-use crate::metadata::Route;
 use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::list_offsets::{

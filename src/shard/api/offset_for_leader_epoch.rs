@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use crate::access::{CLUSTER, Operation, ResourceType};
 use crate::base::PartitionIndex;
-use crate::calls::shard::{EpochAnswer, EpochQuery};
+use crate::node::calls::shard::{EpochAnswer, EpochQuery};
 use crate::protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
     OffsetForLeaderTopicResult,

@@ -22,9 +22,9 @@ use std::sync::Arc;
 
 use crate::access::Operation;
 use crate::base::{PartitionIndex, ShardId, TopicId};
-use crate::calls::shard::{ProduceItem, ProduceJob, ProduceResult};
 use crate::log::Writer;
 use crate::metadata::{ClusterImage, Route, Topic};
+use crate::node::calls::shard::{ProduceItem, ProduceJob, ProduceResult};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::produce::{
     BatchIndexAndErrorMessage, PartitionProduceData, PartitionProduceResponse, ProduceRequest,
@@ -81,7 +81,10 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         }
         false => Some(held),
     };
-    let writer = Writer::of(&peer.principal.borrow());
+    let writer = match &**peer.principal.borrow() {
+        principal if principal.is_anonymous() => Writer::default(),
+        principal => Writer::named(&principal.name),
+    };
     let calls: Vec<_> = std::mem::take(&mut plan.jobs)
         .into_iter()
         .map(|job| (shard.ask(job.owner, (writer, job.job)), job.places))

@@ -13,6 +13,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use crate::access::Principal;
+use crate::io::timer::sleep;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::sasl_authenticate::{
     SaslAuthenticateRequest, SaslAuthenticateResponse,
@@ -22,7 +23,6 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::{Frame, Response};
 use crate::shard::clients::peer::Peer;
 use crate::shard::clients::session::{Progress, Refused};
-use crate::shard::timer::sleep;
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<SaslAuthenticateRequest<'_>>() {

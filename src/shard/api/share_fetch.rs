@@ -19,8 +19,9 @@ use std::time::Duration;
 use crate::access::Access;
 use crate::base::limits::{SHARE_READ_BYTES_MAX, SHARE_SESSION_UNKNOWN_PARTITIONS_MAX};
 use crate::base::{MonoMs, Offset, ShardId, TopicPartition};
-use crate::calls::share::{AcquireJob, Budget, SharePart, ShareResult, ShareWatchJob};
 use crate::io::executor::yield_to_io;
+use crate::io::timer::sleep;
+use crate::node::calls::share::{AcquireJob, Budget, SharePart, ShareResult, ShareWatchJob};
 use crate::protocol::messages::share_fetch::{
     AcquiredRecords, FetchTopic, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchRequest,
     ShareFetchResponse, ShareFetchableTopicResponse,
@@ -32,7 +33,6 @@ use crate::shard::api::response::Response;
 use crate::shard::api::share_request::{Hints, Named, Topics, acknowledge, partition, session_key};
 use crate::shard::clients::peer::Peer;
 use crate::shard::clients::share_sessions::{SessionKey, ShareSession};
-use crate::shard::timer::sleep;
 use crate::share_partition::session::{CLOSING_EPOCH, OPENING_EPOCH};
 use crate::share_partition::{Acknowledgement, AcquireMode, Span, Wish};
 use crate::share_state::StateError;

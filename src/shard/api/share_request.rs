@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use crate::access::{Access, Operation};
 use crate::base::{NodeId, PartitionIndex, TopicId, TopicPartition};
-use crate::calls::share::{Acknowledge, Member};
 use crate::metadata::{ClusterImage, Node, Topic};
+use crate::node::calls::share::{Acknowledge, Member};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::shard::calls::scatter::Scatter;

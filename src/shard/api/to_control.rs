@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 
-use crate::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
+use crate::node::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
 use crate::protocol::{ApiKey, DecodeError, messages};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;

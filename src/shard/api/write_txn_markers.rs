@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 use crate::access::{CLUSTER, Operation, ResourceType};
 use crate::base::{PartitionIndex, ProducerEpoch, ProducerId, TopicPartition};
-use crate::calls::shard::TxnMarker;
+use crate::node::calls::shard::TxnMarker;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerResult,

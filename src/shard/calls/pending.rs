@@ -11,10 +11,10 @@ use std::rc::Rc;
 use std::task::{Context, Poll};
 
 use crate::base::ShardId;
-use crate::calls::control::ControlReply;
-use crate::calls::shard::Reply;
-use crate::calls::{Message, Question};
 use crate::io::executor;
+use crate::node::calls::control::ControlReply;
+use crate::node::calls::shard::Reply;
+use crate::node::calls::{Message, Question};
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::{self, Receiver, Sender};
 

@@ -4,8 +4,8 @@
 use std::rc::Rc;
 
 use crate::base::ShardId;
-use crate::calls::Question;
-use crate::calls::shard::{Call, Reply};
+use crate::node::calls::Question;
+use crate::node::calls::shard::{Call, Reply};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 

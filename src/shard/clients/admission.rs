@@ -14,9 +14,9 @@ use crate::base::limits::DELAYED_CONNECTION_CHECK_MS;
 use crate::io::blocking;
 use crate::io::executor::yield_to_io;
 use crate::io::listener::RawConnection;
+use crate::io::timer::sleep;
 use crate::quota::{ConnectionCounts, Counted};
 use crate::shard::Shard;
-use crate::shard::timer::sleep;
 
 /// Host names with their limits.
 type Hosts = Arc<[(String, usize)]>;

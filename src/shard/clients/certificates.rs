@@ -11,9 +11,9 @@ use rustls::ServerConfig;
 
 use crate::base::limits::CERTIFICATE_CHECK_MS;
 use crate::certificates::{Rules, alternative_names, subject};
-use crate::control::tls::{client_config, own_certificate, server_config, shake_hands};
 use crate::io::blocking;
 use crate::metadata::config::{BrokerConfig, Keystore, PeerTls, Place, Tls};
+use crate::net::tls::{client_config, own_certificate, server_config, shake_hands};
 use crate::shard::Shard;
 
 /// The listeners with TLS, by name.

@@ -31,6 +31,7 @@ use crate::io::listener::RawConnection;
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::SendQueue;
 use crate::io::socket::Socket;
+use crate::io::timer::{Sleep, sleep};
 use crate::io::tls::Channel;
 use crate::metrics::Cause;
 use crate::protocol::frame::{FrameError, FrameSplitter, LENGTH_BYTES, Split};
@@ -46,7 +47,6 @@ use crate::shard::clients::refusals::tls_fault;
 use crate::shard::clients::registry::{Entry, Registered};
 use crate::shard::clients::session::Session;
 use crate::shard::clients::timings::{Timing, Timings};
-use crate::shard::timer::{Sleep, sleep};
 
 /// Serves a connection until it ends.
 pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, port: Port) {

@@ -20,12 +20,12 @@ use std::sync::Arc;
 
 use crate::base::LogLimit;
 use crate::base::limits::{REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS};
-use crate::control::audit::Audit;
 use crate::fetch_session::FetchSessions;
 use crate::io::random;
+use crate::io::timer::TaskBell;
+use crate::node::audit::Audit;
 use crate::quota::ConnectionCounts;
 use crate::shard::start::ShardStart;
-use crate::shard::timer::TaskBell;
 use crate::telemetry::Telemetry;
 
 /// The clients of a shard.

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use crate::base::limits::LOGIN_INTERVAL_MS_MIN;
 use crate::base::{MonoMs, Now, TimestampMs};
-use crate::control::{kerberos, provider};
+use crate::io::timer::sleep;
 use crate::io::{blocking, random};
 use crate::metadata::config::{ListenerSecurity, Logins};
 use crate::metadata::{ClusterImage, split_principal};
+use crate::net::{kerberos, provider};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 use crate::sasl::kerberos::Accepted;
@@ -16,7 +17,6 @@ use crate::sasl::oauth::exchange::Opening;
 use crate::sasl::oauth::token::Identity;
 use crate::sasl::scram::Hash;
 use crate::sasl::{Delegation, Login, Mechanism, Passwords, Refusal, Step, Users};
-use crate::shard::timer::sleep;
 
 /// The login of a connection.
 pub struct Session {

@@ -7,8 +7,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::{ShardId, TopicPartition};
-use crate::calls::share::{Leave, Member};
 use crate::metadata::{ClusterImage, Route};
+use crate::node::calls::share::{Leave, Member};
 use crate::protocol::ErrorCode;
 use crate::quota::budget::{Charge, Payer};
 use crate::shard::Shard;

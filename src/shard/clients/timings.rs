@@ -5,8 +5,8 @@
 
 use std::collections::VecDeque;
 
-use crate::control::metrics::{ShardMetrics, Stage};
 use crate::io::clock::mono_us;
+use crate::node::metrics::{ShardMetrics, Stage};
 use crate::protocol::ApiKey;
 
 /// The times of a request that has begun.

@@ -6,10 +6,11 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::{NodeId, ShardId, TopicPartition};
-use crate::calls::shard::TxnMarker;
 use crate::io::executor;
+use crate::io::timer::sleep;
 use crate::kraft::markers_version;
 use crate::metadata::{ClusterImage, Elsewhere};
+use crate::node::calls::shard::TxnMarker;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
@@ -20,7 +21,6 @@ use crate::shard::calls::oneshot::join_all;
 use crate::shard::calls::scatter::Scatter;
 use crate::shard::coordinators::host::Host;
 use crate::shard::coordinators::joining::in_order;
-use crate::shard::timer::sleep;
 use crate::transaction::{
     Complete, Coordinator, EPOCH_PER_TRANSACTION, Ending, Named, Request, Response, TakeEnding,
 };

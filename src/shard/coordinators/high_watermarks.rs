@@ -5,8 +5,8 @@ use std::io;
 use std::rc::Rc;
 
 use crate::base::{NodeId, Offset, PartitionIndex, TopicPartition};
-use crate::calls::shard::{LATEST_TIMESTAMP, OffsetAnswer, OffsetQuery};
 use crate::metadata::{ClusterImage, Elsewhere};
+use crate::node::calls::shard::{LATEST_TIMESTAMP, OffsetAnswer, OffsetQuery};
 use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::list_offsets::{

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use crate::base::limits::{COORDINATOR_BATCH_BYTES_MAX, COORDINATOR_WAITING_MAX, STORY_WINDOW_MS};
 use crate::base::{LogLimit, MonoMs, Offset, ProducerId};
 use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Effects, Machine, ReplyToken};
+use crate::io::timer::in_time;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::protocol::ErrorCode;
@@ -14,7 +15,6 @@ use crate::protocol::records::{BatchBuilder, NO_SEQUENCE};
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
 use crate::shard::partitions::hosted::Hosted;
-use crate::shard::timer::in_time;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Stage {

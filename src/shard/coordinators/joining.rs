@@ -11,10 +11,11 @@ use std::time::Duration;
 
 use crate::base::limits::TRANSACTION_WAIT_MS_MAX;
 use crate::base::{NodeId, ProducerEpoch, ProducerId, ShardId, TopicPartition};
-use crate::calls::shard::JoinTransaction;
+use crate::io::timer::sleep;
 use crate::log::{JoiningProducer, Ticket};
 use crate::metadata::Elsewhere;
 use crate::metadata::topic_name::TRANSACTION_STATE;
+use crate::node::calls::shard::JoinTransaction;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnTopic,
@@ -23,7 +24,6 @@ use crate::protocol::messages::add_partitions_to_txn::{
 use crate::shard::Shard;
 use crate::shard::calls::scatter::Scatter;
 use crate::shard::coordinators::route::{ask_transactions_at, find_coordinator};
-use crate::shard::timer::sleep;
 use crate::transaction::{AddPartitions, EPOCH_PER_TRANSACTION, Named, VerifyPartitions};
 
 /// The pause before a busy coordinator is asked again.

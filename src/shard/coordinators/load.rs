@@ -9,13 +9,13 @@ use crate::base::{Offset, ProducerId};
 use crate::coordinator::latest::Latest;
 use crate::coordinator::{Machine, TopicIds};
 use crate::io::executor::yield_to_io;
+use crate::io::timer::sleep;
 use crate::log::BatchInfo;
 use crate::log::transactions::{Fate, end_of_transaction};
 use crate::protocol::records::{BatchHeader, BatchView, Batches};
 use crate::shard::Shard;
 use crate::shard::coordinators::host::{Host, Stage};
 use crate::shard::partitions::watch::Watch;
-use crate::shard::timer::sleep;
 
 /// The bytes of the log that one step replays. The core does other work between two steps.
 const STEP_BYTES: usize = 1024 * 1024;

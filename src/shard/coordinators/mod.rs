@@ -23,16 +23,16 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::{MonoMs, ProducerId, TopicPartition};
-use crate::calls::shard::{GroupJob, ShareStateJob, TransactionJob};
 use crate::coordinator::Machine;
 use crate::group::{self, EndOffsets, GroupRequest, Memory};
+use crate::io::timer::TaskBell;
 use crate::metadata::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
+use crate::node::calls::shard::{GroupJob, ShareStateJob, TransactionJob};
 use crate::protocol::ErrorCode;
 use crate::quota::budget::Budget;
 use crate::shard::Shard;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::settings::{group_config, transaction_config};
-use crate::shard::timer::TaskBell;
 use crate::share_state as shares;
 use crate::transaction;
 use host::{AnyHost, Host};

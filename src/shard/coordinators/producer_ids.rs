@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use crate::base::ProducerId;
-use crate::calls::control::NextProducerIds;
+use crate::node::calls::control::NextProducerIds;
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::{Sender, oneshot};

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use crate::base::Offset;
 use crate::base::limits::SHARE_STATE_CALL_MS_MAX;
-use crate::calls::shard::DeleteRecords;
+use crate::io::timer::sleep;
+use crate::node::calls::shard::DeleteRecords;
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::shard::coordinators::host::Host;
-use crate::shard::timer::sleep;
 use crate::share_state::{Coordinator, Request, Response};
 
 /// Prunes the partition of a coordinator until that is unloaded.

@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
-use crate::calls::shard::{GroupJob, TransactionJob};
 use crate::group::{GroupRequest, partition_for};
 use crate::metadata::topic_name::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use crate::metadata::{ClusterImage, Elsewhere, Route};
+use crate::node::calls::shard::{GroupJob, TransactionJob};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::transaction::TransactionRequest;

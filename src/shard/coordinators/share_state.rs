@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use crate::base::limits::{SHARE_STATE_CALL_MS_MAX, SHARE_STATE_OPERATIONS_PER_STEP};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicPartition};
-use crate::calls::shard::ShareStateJob;
 use crate::io::executor::yield_to_io;
+use crate::io::timer::{in_time, sleep};
 use crate::metadata::topic_name::SHARE_GROUP_STATE;
 use crate::metadata::{Elsewhere, Route};
+use crate::node::calls::shard::ShareStateJob;
 use crate::protocol::ErrorCode;
 use crate::quota::budget::Payer;
 use crate::shard::Shard;
@@ -18,7 +19,6 @@ use crate::shard::api::creation::Creator;
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::find_coordinator;
 use crate::shard::coordinators::share_peers::ask_peer;
-use crate::shard::timer::{in_time, sleep};
 use crate::share_state::{Operation, Outcome, Request, Response, ShareKey, ShareState, StateError};
 
 /// The pause before the first retry. Each further one doubles it.

@@ -10,18 +10,19 @@ use crate::base::{
     GenerationId, LeaderEpoch, MonoMs, NodeId, Offset, PartitionIndex, ProducerEpoch, ProducerId,
     ShardId, TopicId, TopicPartition,
 };
-use crate::calls::shard::{GroupJob, JoinTransaction, TxnMarker};
-use crate::control::log_dirs::LogDirs;
 use crate::coordinator::ReplyToken;
 use crate::group::{
     CommitPartition, CommitTopic, FetchTopic, JoinGroup, OffsetCommit, OffsetFetch, Protocol,
     Request, Response, TxnOffsetCommit,
 };
 use crate::io::executor::{self, allowed_cores, spawn_shard};
+use crate::io::timer::{self, sleep};
 use crate::log::JoiningProducer;
 use crate::mesh::{MeshBounds, connect};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::metadata::{ClusterImage, ImageUpdate, testing};
+use crate::node::calls::shard::{GroupJob, JoinTransaction, TxnMarker};
+use crate::node::log_dirs::LogDirs;
 use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::metadata_records::PartitionRecord;
@@ -33,7 +34,6 @@ use crate::shard::metrics::Metrics;
 use crate::shard::partitions::Partitions;
 use crate::shard::replicas::copy::FetchedRecords;
 use crate::shard::start::{Descriptors, ShardStart};
-use crate::shard::timer::{self, sleep};
 
 const PARTITION: TopicPartition = TopicPartition {
     topic: TopicId([1; 16]),

@@ -12,9 +12,10 @@ use crate::base::limits::{
     INFLATED_BATCH_BYTES_MAX, LOG_BATCH_BYTES_MAX, RECORD_ERRORS_PER_REQUEST_MAX,
 };
 use crate::base::{PartitionIndex, TimestampMs};
-use crate::calls::shard::{Checked, ProduceItem, ProduceJob, ProduceResult, Reply};
+use crate::io::timer::in_time;
 use crate::log::{AppendPlan, BatchInfo, Writer};
 use crate::metadata::Topic;
+use crate::node::calls::shard::{Checked, ProduceItem, ProduceJob, ProduceResult, Reply};
 use crate::partition::{Acks, Appended, Effects};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{
@@ -24,7 +25,6 @@ use crate::protocol::records::{
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
-use crate::shard::timer::in_time;
 
 /// The receiver of an acknowledgement.
 pub enum AckSink {

@@ -14,6 +14,7 @@ use crate::io::clock::mono_us;
 use crate::io::disk::{Completion, DiskRing, OpId};
 use crate::io::files::is_shortage;
 use crate::io::segment_file::SegmentFile;
+use crate::io::timer::sleep;
 use crate::io::{blocking, files, fs};
 use crate::log::SegmentToDelete;
 use crate::log::write_plan::{IoFailed, ReserveError, ReserveOp, WriteOp};
@@ -23,7 +24,6 @@ use crate::shard::partitions::files::{
     create_segment, cut, rename_deleted, write_indexes, write_snapshot,
 };
 use crate::shard::partitions::hosted::Hosted;
-use crate::shard::timer::sleep;
 
 mod dating;
 

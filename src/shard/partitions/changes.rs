@@ -4,8 +4,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::{LeaderEpoch, Offset, TopicId, TopicPartition};
-use crate::control::log_dirs::LogDir;
 use crate::metadata::{PartitionInfo, Topic};
+use crate::node::log_dirs::LogDir;
 use crate::partition::{Effects, Partition};
 use crate::replication::{Replica, Replicas};
 use crate::shard::partitions::Partitions;

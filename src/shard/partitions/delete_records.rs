@@ -9,16 +9,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::{MonoMs, Offset, TopicId};
-use crate::calls::shard::{DeleteRecords, Reply};
-use crate::control::log_dirs::LogDir;
 use crate::io::blocking;
+use crate::io::timer::sleep;
 use crate::log::files::OffsetCheckpoint;
+use crate::node::calls::shard::{DeleteRecords, Reply};
+use crate::node::log_dirs::LogDir;
 use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::{FileJob, Hosted};
 use crate::shard::partitions::watch::until_readable;
-use crate::shard::timer::sleep;
 
 /// A partition whose start has moved, but not durably yet.
 struct Moved {

@@ -10,11 +10,11 @@ use std::rc::Rc;
 
 use crate::io::blocking;
 use crate::io::files::{is_shortage, replace};
+use crate::io::timer::{TaskBell, sleep};
 use crate::log::files::LEADER_EPOCHS;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::apply::SPACE_RETRY;
 use crate::shard::partitions::hosted::Hosted;
-use crate::shard::timer::{TaskBell, sleep};
 
 /// The partitions of a shard whose leader epochs have changed.
 #[derive(Default)]

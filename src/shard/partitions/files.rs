@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use crate::base::defects::{Defect, has};
 use crate::base::limits::PAGE_BYTES;
 use crate::base::{Offset, TopicId};
-use crate::control::log_dirs::LogDir;
 use crate::io::files::{self, Draft};
 use crate::io::fs;
 use crate::io::segment_file::SegmentFile;
@@ -14,6 +13,7 @@ use crate::log::SealedSegment;
 use crate::log::files::{self as names, FileKind, FileName};
 use crate::log::index::index_files;
 use crate::log::locate::ReadAt;
+use crate::node::log_dirs::LogDir;
 use crate::shard::partitions::open_files::segment_path;
 
 /// A new partition without files.

@@ -11,15 +11,15 @@ use std::time::Duration;
 
 use crate::base::Offset;
 use crate::base::limits::{DIRECTORY_WAIT_MS_MAX, FOUNDED_TOGETHER_MAX};
-use crate::control::log_dirs::LogDir;
 use crate::io::blocking;
 use crate::io::files::is_shortage;
 use crate::io::segment_file::SegmentFile;
+use crate::io::timer::{TaskBell, sleep};
+use crate::node::log_dirs::LogDir;
 use crate::shard::calls::oneshot::{Sender, oneshot};
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::files::{Founded, Site, found};
 use crate::shard::partitions::hosted::Hosted;
-use crate::shard::timer::{TaskBell, sleep};
 
 /// The first pause before the files of a new partition are tried again.
 const DIRECTORY_RETRY: Duration = Duration::from_millis(2);

@@ -12,17 +12,18 @@ use std::time::Duration;
 
 use crate::base::limits::{QUIET_MS, WRITE_BYTES_MAX};
 use crate::base::{MonoMs, Offset, PartitionIndex, TopicPartition};
-use crate::control::checkpoints::PartitionCheckpoint;
-use crate::control::log_dirs::LogDir;
 use crate::io::chunk::{ChunkPool, ChunkSlice, WritePiece};
 use crate::io::segment_file::SegmentFile;
 use crate::io::tail_buffer::TailBuffer;
+use crate::io::timer::sleep;
 use crate::log::Segment;
 use crate::log::compaction::Compacted;
 use crate::log::files::{format_leader_epochs, partition_directory};
 use crate::log::transactions::Fate;
 use crate::log::write_plan::WriteOp;
 use crate::metadata::Topic;
+use crate::node::checkpoints::PartitionCheckpoint;
+use crate::node::log_dirs::LogDir;
 use crate::partition::{Effects, Partition};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::BatchHeader;
@@ -32,7 +33,6 @@ use crate::shard::partitions::damages::{Damages, Suspects};
 use crate::shard::partitions::moves::Move;
 use crate::shard::partitions::moves::copy::Written;
 use crate::shard::replicas::repair::Repair;
-use crate::shard::timer::sleep;
 
 /// The interval at which a job checks if the files have changed their place.
 const PLACE_POLL: Duration = Duration::from_millis(1);

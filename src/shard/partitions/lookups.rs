@@ -8,11 +8,6 @@ use std::rc::Rc;
 
 use crate::base::limits::SEARCH_BYTES_MAX;
 use crate::base::{LeaderEpoch, Offset, TimestampMs, TopicPartition};
-use crate::calls::shard::{
-    EARLIEST_LOCAL_TIMESTAMP, EARLIEST_PENDING_UPLOAD_TIMESTAMP, EARLIEST_TIMESTAMP, EpochAnswer,
-    EpochQuery, LATEST_TIERED_TIMESTAMP, LATEST_TIMESTAMP, MAX_TIMESTAMP, OffsetAnswer,
-    OffsetQuery, ProducersQuery, Reply, SizeAnswer, SizeQuery,
-};
 use crate::io::blocking;
 use crate::io::executor::yield_to_io;
 use crate::io::segment_file::SegmentFile;
@@ -20,6 +15,11 @@ use crate::log::files::FileKind;
 use crate::log::index::{OffsetIndexFile, TimeIndexFile};
 use crate::log::locate::{RecordAt, find_record_at};
 use crate::log::{ScanFrom, TimeSearch};
+use crate::node::calls::shard::{
+    EARLIEST_LOCAL_TIMESTAMP, EARLIEST_PENDING_UPLOAD_TIMESTAMP, EARLIEST_TIMESTAMP, EpochAnswer,
+    EpochQuery, LATEST_TIERED_TIMESTAMP, LATEST_TIMESTAMP, MAX_TIMESTAMP, OffsetAnswer,
+    OffsetQuery, ProducersQuery, Reply, SizeAnswer, SizeQuery,
+};
 use crate::partition::{Isolation, Partition};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_producers::ProducerState;

@@ -5,10 +5,10 @@ use std::pin::Pin;
 use std::rc::Rc;
 
 use crate::base::ProducerId;
-use crate::calls::shard::{JoinTransaction, Reply, TxnMarker};
 use crate::io::executor;
 use crate::log::BatchInfo;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
+use crate::node::calls::shard::{JoinTransaction, Reply, TxnMarker};
 use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchView, HEADER_BYTES};

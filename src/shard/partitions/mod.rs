@@ -36,18 +36,18 @@ use std::sync::Arc;
 
 use crate::base::limits::TAIL_POOL_BYTES_MAX;
 use crate::base::{Now, PartitionIndex, TopicPartition};
-use crate::control::log_dirs::LogDirs;
 use crate::io::chunk::ChunkPool;
 use crate::io::disk::DiskRing;
+use crate::io::timer::TaskBell;
 use crate::io::{clock, executor};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{ClusterImage, Route};
+use crate::node::log_dirs::LogDirs;
 use crate::protocol::ErrorCode;
 use crate::quota::Buckets;
 use crate::shard::metrics::Metrics;
 use crate::shard::replicas::{aside, fetcher, isr};
 use crate::shard::start::ShardStart;
-use crate::shard::timer::TaskBell;
 use hosted::Hosted;
 
 /// The partitions of a shard, and the shared parts of their I/O.

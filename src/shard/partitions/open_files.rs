@@ -10,9 +10,9 @@ use std::time::Duration;
 use crate::base::limits::OPEN_FILES_WAIT_MS_MAX;
 use crate::base::{Offset, TopicPartition};
 use crate::io::segment_file::SegmentFile;
+use crate::io::timer::sleep;
 use crate::io::{blocking, clock};
 use crate::log::files::{FileKind, FileName};
-use crate::shard::timer::sleep;
 
 /// The interval between checks for a free descriptor.
 const ROOM_RETRY: Duration = Duration::from_millis(5);

@@ -14,10 +14,10 @@ use crate::base::limits::{
     RECORD_ERRORS_PER_REQUEST_MAX,
 };
 use crate::base::{PartitionIndex, TimestampMs};
-use crate::calls::shard::{Checked, ProduceItem};
 use crate::io::blocking;
 use crate::metadata::Topic;
 use crate::metadata::config::TopicConfig;
+use crate::node::calls::shard::{Checked, ProduceItem};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{
     BatchError, BatchHeader, BatchView, Codec, InflateError, RecordError, TopicCompression,

@@ -10,7 +10,6 @@ use std::sync::Arc;
 
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, Offset};
-use crate::calls::shard::{FetchItem, FetchJob, FetchPart, FetchResult, Follower, Reply, WatchJob};
 use crate::io::blocking;
 use crate::io::executor::yield_to_io;
 use crate::io::residency;
@@ -22,6 +21,9 @@ use crate::log::locate::{ColdFound, Extent, ReadAt, end_offset, find_range, find
 use crate::log::scrub::{Damaged, around, search_start};
 use crate::log::{ColdRead, ReadPlan, ReadStep, ScanFrom};
 use crate::metadata::config::FetchZeroCopy;
+use crate::node::calls::shard::{
+    FetchItem, FetchJob, FetchPart, FetchResult, Follower, Reply, WatchJob,
+};
 use crate::partition::{EpochCheck, Isolation, Offsets, Partition};
 use crate::protocol::ErrorCode;
 use crate::quota::Copies;

@@ -10,17 +10,17 @@ use std::time::Duration;
 
 use crate::base::limits::RETIRE_WAIT_MS_MAX;
 use crate::base::{PartitionIndex, TopicId, TopicPartition};
-use crate::control::checkpoints::Checkpoints;
-use crate::control::log_dirs::LogDir;
 use crate::io::files::is_shortage;
+use crate::io::timer::sleep;
 use crate::io::{blocking, files, random};
 use crate::log::files::deleted_directory;
 use crate::metadata::Topic;
+use crate::node::checkpoints::Checkpoints;
+use crate::node::log_dirs::LogDir;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::apply::SPACE_RETRY;
 use crate::shard::partitions::files::{move_aside, owner};
 use crate::shard::partitions::hosted::Hosted;
-use crate::shard::timer::sleep;
 
 /// The number of removed replicas of each partition whose directories still have their names. A reassignment may bring a
 /// partition back meanwhile, and the topic's id does not tell the two replicas apart.

@@ -15,6 +15,7 @@ use crate::base::limits::{SCRUB_CHECK_MS_MAX, SCRUB_STEP_BYTES};
 use crate::base::{MonoMs, Offset, PartitionIndex, TopicId, TopicPartition};
 use crate::io::direct_read::DirectFile;
 use crate::io::files::{remove_file, replace};
+use crate::io::timer::sleep;
 use crate::io::{blocking, random};
 use crate::log::files::{DAMAGED, FileKind, format_damage, parse_damage};
 use crate::log::index::OffsetIndexFile;
@@ -23,7 +24,6 @@ use crate::log::{OffsetEntry, Segment};
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::open_files::segment_path;
-use crate::shard::timer::sleep;
 
 /// The next part to check.
 #[derive(Clone, Copy)]

@@ -12,11 +12,11 @@ use std::sync::Arc;
 
 use crate::base::TopicId;
 use crate::io::segment_file::SegmentFile;
+use crate::io::timer::TaskBell;
 use crate::log::write_plan::SyncOp;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::apply::DiskOp;
 use crate::shard::partitions::hosted::Hosted;
-use crate::shard::timer::TaskBell;
 
 /// The syncs of a shard.
 #[derive(Default)]

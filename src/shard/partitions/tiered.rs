@@ -5,8 +5,8 @@
 
 use std::rc::Rc;
 
-use crate::calls::control::MovedReplicas;
 use crate::metadata::{Change, INCOMPLETE, LOST, Step};
+use crate::node::calls::control::MovedReplicas;
 use crate::partition::Effects;
 use crate::shard::Shard;
 use crate::shard::partitions::Partitions;

@@ -15,6 +15,7 @@ use crate::base::{Offset, TimestampMs};
 use crate::io::blocking;
 use crate::io::files::{Draft, is_shortage, remove_file, replace, sync_parent};
 use crate::io::segment_file::SegmentFile;
+use crate::io::timer::sleep;
 use crate::log::files::{FileKind, FileName, RECOVERY_POINT, format_recovery_point};
 use crate::log::index;
 use crate::log::locate::{Extent, LocateError, Scan};
@@ -29,7 +30,6 @@ use crate::shard::partitions::apply::SPACE_RETRY;
 use crate::shard::partitions::files::{create_segment, cut, tail_page};
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::open_files::segment_path;
-use crate::shard::timer::sleep;
 
 /// A log after its truncation.
 struct Truncated {

@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use crate::base::limits::{CROWDED_WATCH_MS, READABLE_WAIT_MS_MAX};
 use crate::base::{MonoMs, Offset, TopicPartition};
-use crate::calls::shard::Follower;
+use crate::io::timer::sleep;
+use crate::node::calls::shard::Follower;
 use crate::quota::Copies;
 use crate::shard::partitions::Partitions;
-use crate::shard::timer::sleep;
 
 /// The waiting fetches of a shard.
 #[derive(Default)]

@@ -17,16 +17,16 @@ use std::time::Duration;
 
 use crate::base::limits::{ASIDE_CHECK_MS, ROOM_TO_RETURN_BYTES, ROOM_TO_RETURN_SHARE};
 use crate::base::{NodeId, TopicId, TopicPartition};
-use crate::calls::control::MovedReplicas;
-use crate::control::log_dirs::LogDir;
 use crate::io::blocking;
+use crate::io::timer::{TaskBell, sleep};
 use crate::io::volume::{Volume, volume_of};
 use crate::metadata::{INCOMPLETE, LOST, PartitionInfo};
+use crate::node::calls::control::MovedReplicas;
+use crate::node::log_dirs::LogDir;
 use crate::shard::Shard;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::replicas::repair::Turns;
-use crate::shard::timer::{TaskBell, sleep};
 
 /// The replicas with a full disk or damaged records, until they are well again.
 #[derive(Default)]

@@ -13,6 +13,7 @@ use crate::base::limits::{
 };
 use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset, TopicPartition};
 use crate::io::executor::yield_to_io;
+use crate::io::timer::{TaskBell, sleep};
 use crate::kraft::follower_fetch_version;
 use crate::log::EpochEnd;
 use crate::metadata::ClusterImage;
@@ -30,7 +31,6 @@ use crate::shard::replicas::copy::FetchedRecords;
 use crate::shard::replicas::link::{Link, within};
 use crate::shard::replicas::offsets::{EARLIEST, LATEST, leaders_offsets};
 use crate::shard::replicas::session::Session;
-use crate::shard::timer::{TaskBell, sleep};
 
 /// The brokers from which this shard copies partitions.
 #[derive(Default)]

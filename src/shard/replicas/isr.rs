@@ -7,15 +7,15 @@ use std::time::Duration;
 
 use crate::base::LeaderEpoch;
 use crate::base::limits::ISR_RETRY_MS;
-use crate::calls::control::{IsrAltered, IsrChange};
-use crate::calls::shard::{FetchItem, Follower};
+use crate::io::timer::{TaskBell, sleep};
+use crate::node::calls::control::{IsrAltered, IsrChange};
+use crate::node::calls::shard::{FetchItem, Follower};
 use crate::partition::{Effects, EpochCheck};
 use crate::protocol::ErrorCode;
 use crate::replication::FollowerFetch;
 use crate::shard::Shard;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
-use crate::shard::timer::{TaskBell, sleep};
 
 /// The changes of the ISR that the controller has not seen.
 #[derive(Default)]

@@ -8,18 +8,19 @@ use bytes::Bytes;
 
 use crate::base::limits::{PEER_CONNECT_MS_MAX, PEER_RESPONSE_BYTES_MAX, PEER_RESPONSE_MS_MAX};
 use crate::base::{MonoMs, NodeId};
-use crate::control::kerberos::begin_visit;
-use crate::control::provider;
-use crate::control::tls::client_session;
 use crate::io::blocking;
 use crate::io::clock;
 use crate::io::connect::connect;
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Piece, SendQueue};
 use crate::io::socket::Socket;
+use crate::io::timer::in_time;
 use crate::io::tls::Channel;
 use crate::metadata::config::{PeerSecurity, PeerTls};
 use crate::metadata::{ClusterImage, Endpoint};
+use crate::net::kerberos::begin_visit;
+use crate::net::provider;
+use crate::net::tls::client_session;
 use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES};
 use crate::protocol::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
@@ -27,7 +28,6 @@ use crate::protocol::messages::{
 use crate::protocol::{Message, Reader, decode_header_for, encode_request};
 use crate::sasl::client::renewal_ms;
 use crate::shard::clients::connection::frame_len;
-use crate::shard::timer::in_time;
 
 pub struct Link {
     channel: Channel,

@@ -4,8 +4,8 @@
 use std::future::Future;
 use std::pin::Pin;
 
-use crate::calls::shard::Reply;
-use crate::calls::share::{Acknowledge, Leave};
+use crate::node::calls::shard::Reply;
+use crate::node::calls::share::{Acknowledge, Leave};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::Receiver;

@@ -6,18 +6,18 @@ use std::rc::Rc;
 
 use crate::base::Offset;
 use crate::base::limits::SHARE_READ_BYTES_MAX;
-use crate::calls::shard::{FetchItem, FetchJob, FetchPart, Reply};
-use crate::calls::share::{AcquireJob, Budget, Seen, SharePart, ShareResult, ShareWatchJob};
 use crate::io::executor::yield_to_io;
+use crate::io::timer::TaskBell;
 use crate::log::locate::{BatchAt, Extent};
 use crate::log::transactions::Fate;
+use crate::node::calls::shard::{FetchItem, FetchJob, FetchPart, Reply};
+use crate::node::calls::share::{AcquireJob, Budget, Seen, SharePart, ShareResult, ShareWatchJob};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::watch::Watch;
 use crate::shard::shares::served::Served;
 use crate::shard::shares::{Settings, delays, pieces};
-use crate::shard::timer::TaskBell;
 use crate::share_partition::{Acquired, LogBatch, Span};
 
 /// The number of partitions to serve before other tasks of the core get their turn.

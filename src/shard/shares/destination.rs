@@ -8,11 +8,11 @@ use crate::base::limits::{DEAD_LETTER_READ_BYTES_MAX, DEAD_LETTER_WRITE_MS_MAX};
 use crate::base::{
     LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, ShardId, TopicPartition,
 };
-use crate::calls::shard::{
-    FetchItem, FetchJob, OffsetQuery, ProduceItem, ProduceJob, ProducersQuery,
-};
 use crate::io::blocking;
 use crate::metadata::Topic;
+use crate::node::calls::shard::{
+    FetchItem, FetchJob, OffsetQuery, ProduceItem, ProduceJob, ProducersQuery,
+};
 use crate::partition::Isolation;
 use crate::protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, ProducerState, TopicRequest,

@@ -10,12 +10,13 @@ use std::time::Duration;
 
 use crate::base::limits::{EXPIRY_INTERVAL_MS_MAX, EXPIRY_INTERVAL_MS_MIN, SHARE_READ_BYTES_MAX};
 use crate::base::{Offset, PartitionIndex, TimestampMs, TopicPartition};
-use crate::calls::share::{Member, ShareWatchJob};
 use crate::group::ListShares;
 use crate::io::executor::yield_to_io;
+use crate::io::timer::sleep;
 use crate::metadata::Elsewhere;
 use crate::metadata::config::{DEAD_LETTER_AFTER_MS, ShareOffsetReset};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
+use crate::node::calls::share::{Member, ShareWatchJob};
 use crate::protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
     DescribeShareGroupOffsetsResponse,
@@ -26,7 +27,6 @@ use crate::shard::shares::acquire::{await_checks, log_batches, look, read};
 use crate::shard::shares::overdue::{Overdue, own};
 use crate::shard::shares::served::Served;
 use crate::shard::shares::{dead_letters, delays, keeper, pieces};
-use crate::shard::timer::sleep;
 
 /// Starts a task for each group that has got the setting since the last call.
 pub fn follow_settings(shard: &Rc<Shard>) {

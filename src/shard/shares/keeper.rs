@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use crate::base::limits::{DELAY_SLEEP_MS_MAX, DELAY_SLEEP_MS_MIN, SHARE_RETRY_MS};
 use crate::base::{Offset, TopicPartition};
-use crate::calls::shard::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, OffsetQuery};
+use crate::io::timer::sleep;
 use crate::metadata::config::ShareOffsetReset;
+use crate::node::calls::shard::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, OffsetQuery};
 use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
@@ -14,7 +15,6 @@ use crate::shard::coordinators::share_state;
 use crate::shard::shares::dead_letters;
 use crate::shard::shares::outbox::Outbox;
 use crate::shard::shares::served::Served;
-use crate::shard::timer::sleep;
 use crate::share_partition::SharePartition;
 use crate::share_partition::digest::Digest;
 use crate::share_partition::sender::producer_id;

@@ -32,9 +32,9 @@ use std::sync::Arc;
 
 use crate::base::TopicPartition;
 use crate::base::limits::{CACHED_SHARE_GROUPS_MAX, SHARE_CHECK_INTERVAL_MS};
-use crate::calls::share::Member;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::ShareGroupSettings;
+use crate::node::calls::share::Member;
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::share_partition::Rules;

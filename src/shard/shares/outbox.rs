@@ -9,14 +9,14 @@ use std::time::Duration;
 
 use crate::base::limits::{DEAD_LETTER_SEARCH_BYTES_MAX, DEAD_LETTER_WRITE_MS_MAX, SHARE_RETRY_MS};
 use crate::base::{Offset, ProducerEpoch, ProducerId, TopicPartition};
-use crate::calls::shard::LATEST_TIMESTAMP;
 use crate::io::blocking;
+use crate::io::timer::sleep;
+use crate::node::calls::shard::LATEST_TIMESTAMP;
 use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::BatchBuilder;
 use crate::shard::Shard;
 use crate::shard::shares::destination::Destination;
-use crate::shard::timer::sleep;
 use crate::share_partition::sender::{Search, Sender};
 
 /// The knowledge of one writer about the dead-letter partition.

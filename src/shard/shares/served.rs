@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use crate::base::MonoMs;
 use crate::base::limits::SHARE_CHECK_WAIT_MS_MAX;
-use crate::calls::share::{Member, SessionId};
+use crate::io::timer::{TaskBell, in_time};
+use crate::node::calls::share::{Member, SessionId};
 use crate::protocol::ErrorCode;
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
 use crate::shard::partitions::hosted::Hosted;
 use crate::shard::shares::outbox::Outbox;
-use crate::shard::timer::{TaskBell, in_time};
 use crate::share_partition::SharePartition;
 use crate::share_state::{ShareKey, StateError};
 
@@ -22,7 +22,7 @@ pub struct Served {
     phase: RefCell<Phase>,
     /// The members that have fetched, each with its latest session.
     members: RefCell<BTreeMap<Arc<str>, SessionId>>,
-    /// See [`Seen`](crate::calls::share::Seen).
+    /// See [`Seen`](crate::node::calls::share::Seen).
     edition: Cell<u64>,
     /// The fetches that wait for the next edition.
     pub watchers: RefCell<BTreeMap<u64, Rc<TaskBell>>>,

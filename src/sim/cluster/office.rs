@@ -19,7 +19,6 @@ use crate::base::limits::{
     CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, HEARTBEAT_MS_IN_CHANGE,
 };
 use crate::base::{TopicId, TopicPartition};
-use crate::calls::control::{ControlCall, ControlReply, IsrAltered, IsrChange};
 use crate::control::member::link::Cluster;
 use crate::control::member::presence::Wish;
 use crate::control::member::requests::{Job, isr_altered, isr_request};
@@ -28,6 +27,7 @@ use crate::io::alarm::sleep;
 use crate::io::executor::{self, OUTSIDE};
 use crate::io::{clock, random, wire};
 use crate::kraft::{Heard, Observer};
+use crate::node::calls::control::{ControlCall, ControlReply, IsrAltered, IsrChange};
 use crate::protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use crate::protocol::messages::fetch::{FetchResponse, FetchableTopicResponse, PartitionData};
 use crate::protocol::messages::metadata_records::{BrokerEndpoint, RegisterBrokerRecord};

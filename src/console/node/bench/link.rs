@@ -8,12 +8,12 @@ use crate::base::limits::{BENCH_PATIENCE_S, BENCH_RETENTION_MS};
 use crate::bench::cluster::delete;
 use crate::bench::dialer::Dialer;
 use crate::bench::error::BenchError;
-use crate::client::{ClientError, check_with};
 use crate::console::visitor::Visitor;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{
     ClientCertificates, ListenerSecurity, Logins, Place, SecurityProtocol, Tls, client_security,
 };
+use crate::net::client::{ClientError, check_with};
 use crate::protocol::messages::create_topics::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
 };
@@ -219,7 +219,8 @@ fn property(text: &str) -> String {
 fn any_password_arrives_unchanged() {
     let password = " a\"; b='\\n\nsecurity.protocol=PLAINTEXT é😀\\";
     let entry = format!("Console required password={};", quoted(password));
-    let file = crate::boot::properties::parse(&format!("name={}\n", property(&entry))).unwrap();
+    let file = crate::metadata::config::properties::parse(&format!("name={}\n", property(&entry)))
+        .unwrap();
     assert_eq!(file.len(), 1);
     let entry = crate::sasl::jaas::Entry::parse(&file[0].value).unwrap();
     assert_eq!(entry.options["password"], password);

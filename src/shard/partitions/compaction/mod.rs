@@ -25,12 +25,12 @@ use crate::io::clock::mono_us;
 use crate::io::executor::yield_to_io;
 use crate::io::files::is_shortage;
 use crate::io::segment_file::SegmentFile;
+use crate::io::timer::sleep;
 use crate::log::compaction::{Compacted, CompactionRules, Dirt, SwapStep, swap_steps};
 use crate::partition::Effects;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::apply::SPACE_RETRY;
 use crate::shard::partitions::hosted::Hosted;
-use crate::shard::timer::sleep;
 use pass::{Pass, PassError, Step, Task, remove_drafts, swap};
 
 /// Partitions that are looked at before others on the core have their turn.

@@ -25,19 +25,19 @@ use std::time::Duration;
 
 use crate::base::TopicPartition;
 use crate::base::limits::{MOVE_REST_MS_MAX, MOVE_STEP_BYTES};
-use crate::calls::control::MovedReplicas;
-use crate::calls::shard::{MoveReplica, Reply, SizeAnswer};
-use crate::control::log_dirs::LogDir;
+use crate::io::timer::{TaskBell, sleep};
 use crate::io::{blocking, files};
 use crate::log::Segment;
 use crate::log::files::partition_directory;
+use crate::node::calls::control::MovedReplicas;
+use crate::node::calls::shard::{MoveReplica, Reply, SizeAnswer};
+use crate::node::log_dirs::LogDir;
 use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::quota::Copies;
 use crate::shard::Shard;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
-use crate::shard::timer::{TaskBell, sleep};
 use copy::Copy;
 
 /// The interval at which a move checks if the files are at rest.

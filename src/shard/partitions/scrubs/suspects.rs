@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use crate::base::limits::{SCRUB_STEP_BYTES, SUSPICION_PAUSE_MS};
 use crate::base::{NodeId, Offset};
+use crate::io::timer::sleep;
 use crate::log::scrub::start_of;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;
-use crate::shard::timer::sleep;
 
 impl Partitions {
     /// A follower gets records. It cannot tell its leader of a wrong checksum, in Kafka's protocol. But it asks for the same

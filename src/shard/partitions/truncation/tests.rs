@@ -7,18 +7,19 @@ use crate::base::{
     TopicPartition,
 };
 use crate::boot::recover::Recovery;
-use crate::calls::shard::{FetchItem, FetchJob, Follower, ProduceItem, ProduceJob, Reply};
-use crate::control::log_dirs::LogDirs;
-use crate::control::metrics::ShardMetrics;
 use crate::io::executor;
 use crate::io::executor::tests::run_on_shard;
 use crate::io::send_queue::Piece;
+use crate::io::timer;
 use crate::log::files::{LEADER_EPOCHS, REMOVED_SUFFIX, parse_leader_epochs};
 use crate::log::locate::ReadAt;
 use crate::log::{ActiveSegment, LogConfig};
 use crate::mesh::{MeshBounds, connect};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{ClusterImage, testing};
+use crate::node::calls::shard::{FetchItem, FetchJob, Follower, ProduceItem, ProduceJob, Reply};
+use crate::node::log_dirs::LogDirs;
+use crate::node::metrics::ShardMetrics;
 use crate::partition::Partition;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchBuilder, BatchView, EndTxnMarker, HEADER_BYTES};
@@ -27,7 +28,6 @@ use crate::shard::metrics::Metrics;
 use crate::shard::partitions::append::produce;
 use crate::shard::partitions::read::fetch;
 use crate::shard::start::{Descriptors, ShardStart};
-use crate::shard::timer;
 
 const ID: TopicPartition = TopicPartition {
     topic: TopicId([1; 16]),

@@ -14,6 +14,7 @@ use crate::io::executor::yield_to_io;
 use crate::io::files::remove_file;
 use crate::io::fs::WriteFile;
 use crate::io::segment_file::SegmentFile;
+use crate::io::timer::sleep;
 use crate::kraft::follower_fetch_version;
 use crate::log::files::FileKind;
 use crate::log::locate::ReadAt;
@@ -28,7 +29,6 @@ use crate::shard::partitions::open_files::segment_path;
 use crate::shard::replicas::fetcher::{follower_request, wanted_from};
 use crate::shard::replicas::link::{Answer, Link};
 use crate::shard::replicas::offsets::{LATEST, leaders_offsets};
-use crate::shard::timer::sleep;
 
 /// The leader's log, as a replica reads it for a repair.
 pub struct Source<'a> {

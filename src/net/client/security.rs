@@ -6,9 +6,9 @@ use std::net::TcpStream;
 use rustls::{ClientConnection, StreamOwned};
 
 use super::{Client, ClientError, check_with};
-use crate::control::tls::client_session;
 use crate::io::random;
 use crate::metadata::config::PeerTls;
+use crate::net::tls::client_session;
 use crate::protocol::ApiKey;
 use crate::protocol::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,

@@ -50,6 +50,7 @@ pub fn start(config: &BrokerConfig) -> Result<(), String> {
         }
         if rules.audiences.is_empty() || rules.issuer.is_none() {
             tracing::warn!(
+                target: "ringlog::control::provider",
                 listener = %listener.name,
                 "tokens for other services are accepted: set sasl.oauthbearer.expected.audience and .issuer"
             );

@@ -9,14 +9,14 @@ use tokio::sync::{Mutex, oneshot};
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{Instant, timeout_at};
 
-use super::log_dirs::LogDirs;
-use super::mailbox::Question;
-use super::metrics::ShardMetrics;
 use crate::base::limits::{SURVEY_REST_FACTOR, SURVEY_REST_MS_MAX, SURVEY_WAIT_MS_MAX};
 use crate::io::clock;
 use crate::io::volume::{Volume, volume_of};
 use crate::metadata::ClusterImage;
 use crate::metrics::{GroupLag, LagSheet, Summary, Survey};
+use crate::node::log_dirs::LogDirs;
+use crate::node::mailbox::Question;
+use crate::node::metrics::ShardMetrics;
 
 const WAIT: Duration = Duration::from_millis(SURVEY_WAIT_MS_MAX);
 

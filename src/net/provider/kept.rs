@@ -76,6 +76,7 @@ impl<S: Source> Store<S> {
         };
         if is_exposed(endpoint) {
             tracing::warn!(
+                target: "ringlog::control::provider::kept",
                 "others in the network can read and replace {name}: use https for {location}"
             );
         }
@@ -122,7 +123,7 @@ impl<S: Source> Kept<S> {
         let weak = Arc::downgrade(&kept);
         let thread = thread::Builder::new().name("oauth".to_owned());
         if let Err(error) = thread.spawn(move || keep_fresh(&weak, &heard, pause)) {
-            tracing::error!(%error, "cannot start the thread that renews {}: restart the broker", S::NAME);
+            tracing::error!(target: "ringlog::control::provider::kept", %error, "cannot start the thread that renews {}: restart the broker", S::NAME);
         }
         kept
     }
@@ -173,13 +174,14 @@ fn keep_fresh<S: Source>(kept: &Weak<Kept<S>>, wishes: &Receiver<()>, mut next: 
         match kept.renew() {
             Ok(fresh_ms) => {
                 if failures > 0 {
-                    tracing::info!("{location} delivers {name} again");
+                    tracing::info!(target: "ringlog::control::provider::kept", "{location} delivers {name} again");
                 }
                 (next, failures) = (pause(fresh_ms), 0);
             }
             Err(Failure { why, .. }) => {
                 if failures == 0 {
                     tracing::warn!(
+                        target: "ringlog::control::provider::kept",
                         "cannot renew {name} from {location}, so the broker uses its last copy and retries: {why}"
                     );
                 }

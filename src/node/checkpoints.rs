@@ -386,6 +386,7 @@ fn read_entries<T>(path: &Path, parse: fn(&str) -> Result<Vec<T>, TextError>) ->
     };
     entries.unwrap_or_else(|why| {
         tracing::warn!(
+            target: "ringlog::control::checkpoints",
             file = %path.display(), %why,
             "ignored an unreadable checkpoint: recovery reads more of the logs instead"
         );

@@ -30,13 +30,13 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
 use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 
-use super::audit::Audit;
 use super::exposition::{self, Format};
 use super::gate::{self, Gate, Origin};
-use super::metrics::ShardMetrics;
 use super::surveyor::Surveyor;
 use crate::base::limits::{ADMIN_CONNECTION_MS_MAX, ADMIN_CONNECTIONS_MAX, ADMIN_HEAD_BYTES_MAX};
 use crate::metadata::ClusterImage;
+use crate::node::audit::Audit;
+use crate::node::metrics::ShardMetrics;
 use crate::telemetry::Telemetry;
 
 /// The pause between attempts to accept while the process has no free descriptor.
@@ -99,6 +99,7 @@ pub fn spawn(
         };
         if let Err(error) = served {
             tracing::error!(
+                target: "ringlog::control::web",
                 %error,
                 "the admin server stopped: metrics and health are unavailable until the broker restarts"
             );
@@ -228,7 +229,7 @@ impl BoundedListener {
             match self.listener.accept().await {
                 Ok((stream, peer)) => return (stream, peer, self.place().await),
                 Err(error) => {
-                    tracing::debug!(%error, "cannot accept an admin connection");
+                    tracing::debug!(target: "ringlog::control::web", %error, "cannot accept an admin connection");
                     sleep(EXHAUSTED_PAUSE).await;
                 }
             }

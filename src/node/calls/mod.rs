@@ -15,7 +15,7 @@ pub trait Question {
 
 macro_rules! questions {
     ($call:ident => $reply:ident; $($question:ty: $kind:ident -> $answer:ty;)*) => {$(
-        impl $crate::calls::Question for $question {
+        impl $crate::node::calls::Question for $question {
             type Call = $call;
             type Reply = $reply;
             type Answer = $answer;

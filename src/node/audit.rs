@@ -114,6 +114,7 @@ impl Audit {
         }
         if self.waiting() > 0 {
             tracing::warn!(
+                target: "ringlog::control::audit",
                 missing_in_file = waiting(&self.for_file),
                 missing_in_topic = waiting(&self.for_topic),
                 "the broker stops before the audit log has its last events"
@@ -135,8 +136,11 @@ impl Audit {
             if !lines.is_empty() {
                 let written = append(path, self.settings.file_bytes_max, &lines);
                 match (&written, is_failing) {
-                    (Ok(()), true) => tracing::info!(path, "the audit file is written again"),
+                    (Ok(()), true) => {
+                        tracing::info!(target: "ringlog::control::audit", path, "the audit file is written again")
+                    }
                     (Err(why), false) => tracing::error!(
+                        target: "ringlog::control::audit",
                         path, %why,
                         "cannot write the audit file: events wait in memory, and are dropped once it is full"
                     ),

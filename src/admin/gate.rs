@@ -17,15 +17,15 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
-use super::audit::{Audit, Decisions};
-use super::provider;
-use super::tls::server_config;
 use crate::access::{Access, CLUSTER, Client, Operation, Principal, ResourceType};
 use crate::audit::{Actor, Event};
 use crate::base::limits::{ADMIN_REFUSAL_LOG_MS_MIN, ADMIN_RELOAD_MS_MAX, CERTIFICATE_CHECK_MS};
 use crate::certificates::{Rules, subject};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, ClientCertificates, Logins, Tls};
+use crate::net::provider;
+use crate::net::tls::server_config;
+use crate::node::audit::{Audit, Decisions};
 use crate::protocol::ApiKey;
 use crate::sasl::client::Account;
 use crate::sasl::http::{Authorization, Basic, token_account};
@@ -96,14 +96,14 @@ pub enum Denied {
 /// Logs the address of the console, and a warning if the port is not safe there.
 pub fn announce(config: &BrokerConfig, mut address: SocketAddr) {
     if let Some(warning) = warning(config, address) {
-        tracing::warn!("{warning}");
+        tracing::warn!(target: "ringlog::control::gate", "{warning}");
     }
     if address.ip().is_unspecified() {
         address.set_ip(Ipv4Addr::LOCALHOST.into());
     }
     let has_tls = config.admin_security().is_some_and(|it| it.tls.is_some());
     let scheme = if has_tls { "https" } else { "http" };
-    tracing::info!("the console is at {scheme}://{address}");
+    tracing::info!(target: "ringlog::control::gate", "the console is at {scheme}://{address}");
 }
 
 /// The reason why the port is not safe at this address, in one line.
@@ -234,7 +234,7 @@ impl Gate {
         let pause = Duration::from_millis(ADMIN_REFUSAL_LOG_MS_MIN);
         if last.is_none_or(|last| last.elapsed() >= pause) {
             *last = Some(Instant::now());
-            tracing::info!(%host, "a login at the admin port failed: {why}");
+            tracing::info!(target: "ringlog::control::gate", %host, "a login at the admin port failed: {why}");
         }
     }
 }

@@ -13,9 +13,9 @@ use prometheus_client::registry::Registry;
 
 use super::client_metrics::OfClients;
 use super::families::OfBroker;
-use super::metrics::{Cell, ShardMetrics};
 use super::surveyor::Findings;
 use crate::io::memory::resident_bytes;
+use crate::node::metrics::{Cell, ShardMetrics};
 use crate::protocol::ApiKey;
 use crate::quota::Quota;
 use crate::telemetry::Telemetry;

@@ -33,6 +33,7 @@ impl LogDir {
         // A clean shutdown writes it, also if it has no entries.
         if was_clean && !path.join(LOG_START_OFFSETS).exists() {
             tracing::warn!(
+                target: "ringlog::control::log_dirs",
                 directory = %path.display(),
                 "the file {LOG_START_OFFSETS} is missing, so deleted records may be back: delete them again, or stop the broker \
                  and restore the file"
@@ -99,6 +100,7 @@ impl LogDir {
             if !is_shortage(error) && !self.has_failed() {
                 self.note_failure();
                 tracing::error!(
+                    target: "ringlog::control::log_dirs",
                     directory = %self.path.display(), %error,
                     "cannot write the checkpoints, so the data directory counts as failed: check its disk, and restart the broker"
                 );
@@ -121,6 +123,7 @@ impl LogDir {
         let is_left_open = self.is_left_open.load(Ordering::Acquire);
         if is_left_open || !self.checkpoints.mark_clean(image.broker_epoch())? {
             tracing::warn!(
+                target: "ringlog::control::log_dirs",
                 directory = %self.path.display(),
                 "not all partitions could be closed: the next start recovers all of this directory"
             );
@@ -269,6 +272,7 @@ impl LogDirs {
     pub fn close(&self, image: &ClusterImage) -> io::Result<()> {
         if !self.are_losses_reported(image) {
             tracing::warn!(
+                target: "ringlog::control::log_dirs",
                 "the controller does not know yet that some replicas lack records: the next start recovers all partitions"
             );
             return Ok(());

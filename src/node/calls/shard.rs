@@ -10,10 +10,10 @@ use bytes::Bytes;
 use crate::base::{
     LeaderEpoch, MonoMs, NodeId, Offset, ProducerEpoch, ProducerId, TopicId, TopicPartition,
 };
-use crate::calls::share::{Acknowledge, AcquireJob, Leave, ShareResult, ShareWatchJob};
 use crate::group;
 use crate::io::send_queue::Piece;
 use crate::log::{JoiningProducer, Ticket, Writer};
+use crate::node::calls::share::{Acknowledge, AcquireJob, Leave, ShareResult, ShareWatchJob};
 use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_producers::ProducerState;

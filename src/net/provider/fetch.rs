@@ -18,10 +18,10 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use crate::base::limits::PROVIDER_ANSWER_BYTES_MAX;
-use crate::control::tls::client_config;
 use crate::io::dial::dial;
 use crate::metadata::config::provider::{Endpoint, Location, SYSTEM_AUTHORITIES};
 use crate::metadata::config::{PeerTls, Place};
+use crate::net::tls::client_config;
 use crate::sasl::oauth::grant::{Credentials, error_code};
 
 /// The files in which Debian, Red Hat, SUSE and Alpine keep their CA certificates.

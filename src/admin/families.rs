@@ -12,10 +12,10 @@ use prometheus_client::encoding::{
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 
-use super::metrics::{ApiMetrics, BUCKETS_US, Histogram, ShardMetrics, Stage};
 use super::surveyor::Findings;
 use crate::io::cpu_clock;
 use crate::metrics::{Summary, TopicFigures};
+use crate::node::metrics::{ApiMetrics, BUCKETS_US, Histogram, ShardMetrics, Stage};
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::quota::limit::Limit;
 
