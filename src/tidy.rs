@@ -1,5 +1,5 @@
-//! The house rules, enforced by scanning the tree: which modules may use which others, where `unsafe` is allowed, the
-//! length of files, and unfinished code. CONTRIBUTING.md lists the rules.
+//! The house rules that Cargo cannot enforce, checked by scanning the tree: what pure code may not use, the reasons for
+//! `unsafe`, the length of files, and unfinished code. CONTRIBUTING.md lists the rules.
 
 mod access;
 mod circles;
@@ -8,51 +8,11 @@ mod source;
 
 use source::{Named, Source};
 
-/// Bytes and state machines.
-const PURE: &[&str] = &[
-    "access",
-    "audit",
-    "base",
-    "certificates",
-    "protocol",
-    "log",
-    "metrics",
-    "partition",
-    "pattern",
-    "replication",
-    "coordinator",
-    "fetch_session",
-    "group",
-    "kraft",
-    "quota",
-    "sasl",
-    "share_partition",
-    "share_state",
-    "telemetry",
-    "transaction",
-    "metadata",
-];
+/// The crates of bytes and state machines.
+const PURE: [&str; 6] = ["base", "protocol", "log", "auth", "metadata", "coordinator"];
 
-/// Modules and crates that pure code may not use, because they access the operating system.
-const IMPURE: [&str; 24] = [
-    "crate::io",
-    "crate::mesh",
-    "crate::shard",
-    "crate::control",
-    "crate::bench",
-    "crate::boot",
-    "crate::cli",
-    "crate::node::calls",
-    "crate::net::client",
-    "crate::console",
-    "crate::sim",
-    "glommio",
-    "tokio",
-    "libc",
-    "axum",
-    "io_uring",
-    "socket2",
-    "getrandom",
+/// The parts of the standard library that access the operating system.
+const IMPURE: [&str; 6] = [
     "std::fs",
     "std::net",
     "std::thread",
@@ -61,18 +21,9 @@ const IMPURE: [&str; 24] = [
     "std::time::SystemTime",
 ];
 
-/// The only modules that know the runtime.
-const KNOW_GLOMMIO: [&str; 4] = ["io", "mesh", "shard", "boot"];
-
-/// The only modules with `unsafe`.
-const MAY_BE_UNSAFE: [&str; 2] = ["io", "mesh"];
-
-/// The pure code that `io` may use: the basic types, and one trait for searches in a log's files.
-const IO_MAY_NAME: [&str; 3] = ["crate::io", "crate::base", "crate::log::locate::ReadAt"];
-
 /// The maximum number of lines in a file, except for generated code.
 const LINES_MAX: usize = 600;
-const GENERATED: &str = "src/protocol/messages/";
+const GENERATED: &str = "crates/protocol/src/messages/";
 
 /// The maximum distance between an `unsafe` and the comment with its reason.
 const SAFETY_WITHIN_LINES: usize = 8;
@@ -96,23 +47,8 @@ type Fault = (usize, String);
 type Rule = fn(&Source) -> Vec<Fault>;
 
 #[test]
-fn pure_modules_name_only_pure_ones() {
+fn pure_crates_leave_the_system_alone() {
     check(pure);
-}
-
-#[test]
-fn base_names_no_other_module() {
-    check(vocabulary);
-}
-
-#[test]
-fn io_knows_nothing_of_kafka() {
-    check(edge);
-}
-
-#[test]
-fn only_the_data_plane_knows_its_runtime() {
-    check(runtime);
 }
 
 #[test]
@@ -136,41 +72,13 @@ fn nothing_is_left_behind() {
 }
 
 fn pure(file: &Source) -> Vec<Fault> {
-    if !PURE.contains(&file.module()) {
+    if !file.library().is_some_and(|it| PURE.contains(&it)) {
         return Vec::new();
     }
     let rule = "pure code has no clock, files, sockets, threads or randomness";
     naming(file, rule, |path| {
         IMPURE.iter().any(|name| path.is_in(name))
     })
-}
-
-fn vocabulary(file: &Source) -> Vec<Fault> {
-    if file.module() != "base" {
-        return Vec::new();
-    }
-    let rule = "base is the vocabulary and names no other module";
-    naming(file, rule, |path| {
-        path.is_of_crate() && !path.is_in("crate::base")
-    })
-}
-
-fn edge(file: &Source) -> Vec<Fault> {
-    if file.module() != "io" {
-        return Vec::new();
-    }
-    let allowed = |path: &Named| IO_MAY_NAME.iter().any(|name| path.is_in(name));
-    naming(file, "io knows nothing of Kafka", |path| {
-        path.is_of_crate() && !allowed(path)
-    })
-}
-
-fn runtime(file: &Source) -> Vec<Fault> {
-    if !file.path.starts_with("src/") || KNOW_GLOMMIO.contains(&file.module()) {
-        return Vec::new();
-    }
-    let rule = "only io, mesh, shard and boot know glommio, so that it can be replaced";
-    naming(file, rule, |path| path.is_in("glommio"))
 }
 
 fn safety(file: &Source) -> Vec<Fault> {
@@ -182,21 +90,9 @@ fn safety(file: &Source) -> Vec<Fault> {
             .any(|text| text.contains("SAFETY:") || text.contains("# Safety"))
     };
     let uses = file.paths().into_iter().filter(|path| path.is_in("unsafe"));
-    uses.filter_map(|Named { line, .. }| {
-        // Tests may use system calls that only a test needs, for example to cut the power.
-        let is_test = file.path.starts_with("tests/");
-        if !is_test && !MAY_BE_UNSAFE.contains(&file.module()) {
-            Some((line, "unsafe code lives in io and mesh".to_owned()))
-        } else if !explained(line) {
-            Some((
-                line,
-                "unsafe code says why it is sound (// SAFETY: ...)".to_owned(),
-            ))
-        } else {
-            None
-        }
-    })
-    .collect()
+    let advice = "unsafe code says why it is sound (// SAFETY: ...)";
+    let unexplained = uses.filter(|path| !explained(path.line));
+    unexplained.map(|it| (it.line, advice.to_owned())).collect()
 }
 
 fn length(file: &Source) -> Vec<Fault> {
@@ -214,7 +110,7 @@ fn length(file: &Source) -> Vec<Fault> {
 /// The simulation and tests have no clients that choose names.
 fn printing(file: &Source) -> Vec<Fault> {
     let is_trial = |part: &str| matches!(part, "sim" | "tests");
-    if !file.path.starts_with("src/") || file.path.split(['/', '.']).any(is_trial) {
+    if file.library().is_none() || file.path.split(['/', '.']).any(is_trial) {
         return Vec::new();
     }
     let lines = (1..).zip(file.code.lines());
@@ -270,51 +166,22 @@ fn check(rule: Rule) {
 
 #[test]
 fn rules_find_what_they_forbid() {
-    let cases: [(Rule, &str, &str, &[usize]); 21] = [
+    let clock = "\nfn f() { std::time::Instant::now(); }";
+    let cases: [(Rule, &str, &str, &[usize]); 11] = [
         (printing, "src/cli/a.rs", "f();\neprintln!();", &[2]),
-        (pure, "src/log/a.rs", "use crate::{base, io};", &[1]),
-        (
-            pure,
-            "src/log/a.rs",
-            "\nfn f() { std::time::Instant::now(); }",
-            &[2],
-        ),
-        (pure, "src/log/a.rs", "use super::super::shard;", &[1]),
-        (
-            pure,
-            "src/log/a.rs",
-            "use super::control; // crate::io",
-            &[],
-        ),
-        (pure, "src/io/a.rs", "use std::fs;", &[]),
-        (
-            vocabulary,
-            "src/base/a.rs",
-            "pub(crate) use crate::base::limits;",
-            &[],
-        ),
-        (vocabulary, "src/base/a.rs", "use crate::log::Log;", &[1]),
-        (edge, "src/io/a.rs", "use crate::log::locate::ReadAt;", &[]),
-        (
-            edge,
-            "src/io/a.rs",
-            "use crate::log::{\nlocate::ReadAt,\nLog};",
-            &[3],
-        ),
-        (runtime, "src/control/a.rs", "use glommio::timer;", &[1]),
-        (runtime, "src/shard/a.rs", "use glommio::timer;", &[]),
-        (safety, "src/io/a.rs", "// SAFETY: it is.\nunsafe {}", &[]),
-        (safety, "src/io/a.rs", "unsafe {}", &[1]),
+        (printing, "crates/tools/src/a.rs", "println!();", &[1]),
+        (pure, "crates/log/src/log/a.rs", clock, &[2]),
+        (pure, "crates/log/src/log/a.rs", "f(); // std::fs", &[]),
+        (pure, "crates/io/src/io/a.rs", clock, &[]),
         (safety, "tests/a.rs", "// SAFETY: it is.\nunsafe {}", &[]),
-        (safety, "tests/a.rs", "unsafe {}", &[1]),
-        (
-            safety,
-            "src/shard/a.rs",
-            "// SAFETY: it is.\nunsafe {}",
-            &[2],
-        ),
+        (safety, "crates/io/src/io/a.rs", "unsafe {}", &[1]),
         (length, "src/io/a.rs", &"\n".repeat(601), &[600]),
-        (length, "src/protocol/messages/a.rs", &"\n".repeat(601), &[]),
+        (
+            length,
+            "crates/protocol/src/messages/a.rs",
+            &"\n".repeat(601),
+            &[],
+        ),
         (left_behind, "src/io/a.rs", "f(); dbg! (x)\n\"dbg!\"", &[1]),
         (
             left_behind,

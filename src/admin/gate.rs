@@ -19,8 +19,8 @@ use tokio::time::{sleep, timeout};
 
 use crate::access::{Access, CLUSTER, Client, Operation, Principal, ResourceType};
 use crate::audit::{Actor, Event};
-use crate::base::limits::{ADMIN_REFUSAL_LOG_MS_MIN, ADMIN_RELOAD_MS_MAX, CERTIFICATE_CHECK_MS};
 use crate::certificates::{Rules, subject};
+use crate::limits::{ADMIN_REFUSAL_LOG_MS_MIN, ADMIN_RELOAD_MS_MAX, CERTIFICATE_CHECK_MS};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, ClientCertificates, Logins, Tls};
 use crate::net::provider;

@@ -9,9 +9,9 @@ use tokio::sync::{Mutex, oneshot};
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{Instant, timeout_at};
 
-use crate::base::limits::{SURVEY_REST_FACTOR, SURVEY_REST_MS_MAX, SURVEY_WAIT_MS_MAX};
 use crate::io::clock;
 use crate::io::volume::{Volume, volume_of};
+use crate::limits::{SURVEY_REST_FACTOR, SURVEY_REST_MS_MAX, SURVEY_WAIT_MS_MAX};
 use crate::metadata::ClusterImage;
 use crate::metrics::{GroupLag, LagSheet, Summary, Survey};
 use crate::node::log_dirs::LogDirs;

@@ -33,7 +33,7 @@ use tokio_rustls::TlsAcceptor;
 use super::exposition::{self, Format};
 use super::gate::{self, Gate, Origin};
 use super::surveyor::Surveyor;
-use crate::base::limits::{ADMIN_CONNECTION_MS_MAX, ADMIN_CONNECTIONS_MAX, ADMIN_HEAD_BYTES_MAX};
+use crate::limits::{ADMIN_CONNECTION_MS_MAX, ADMIN_CONNECTIONS_MAX, ADMIN_HEAD_BYTES_MAX};
 use crate::metadata::ClusterImage;
 use crate::node::audit::Audit;
 use crate::node::metrics::ShardMetrics;

@@ -25,7 +25,6 @@ use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use crate::admin::gate;
 use crate::admin::web::{ConsoleRoutes, Launch};
-use crate::base::limits::{OPEN_FILES_PER_SHARD_MAX, PARTITIONS_PER_REQUEST_MAX, TOPICS_NAMED_MAX};
 use crate::base::{Now, ShardId};
 use crate::control::controller::Controller;
 use crate::control::member::MemberError;
@@ -34,6 +33,7 @@ use crate::control::run::{ControlError, ControlStart, MetadataLeader, ShardNews}
 use crate::io::executor::spawn_shard;
 use crate::io::listener::ListenOptions;
 use crate::io::{checks, clock, memory, supervisor, topology};
+use crate::limits::{OPEN_FILES_PER_SHARD_MAX, PARTITIONS_PER_REQUEST_MAX, TOPICS_NAMED_MAX};
 use crate::mesh::{self, MeshBounds};
 use crate::metadata::config::{BrokerConfig, ClientCertificates, ListenerSecurity};
 use crate::metadata::controller::start;

@@ -5,12 +5,12 @@ use std::process::ExitCode;
 use clap::Args;
 
 use super::CliError;
-use super::cluster::login;
 use crate::bench;
 use crate::bench::error::BenchError;
 use crate::bench::options::Mode;
 use crate::bench::output::Output;
 use crate::io::terminal;
+use crate::tools::cluster::login;
 
 /// The benchmark to run.
 #[derive(Clone, Debug, Args)]

@@ -11,10 +11,10 @@ use std::process::{Command, ExitCode};
 
 use clap::{Args, Subcommand};
 
-use super::admin::AdminArgs;
-use super::cluster::{CommandError, login, values};
 use crate::base::text::escaped_lines;
 use crate::io::terminal;
+use crate::tools::admin::AdminArgs;
+use crate::tools::cluster::{CommandError, login, values};
 
 /// The end of the log that a bundle has.
 const LOG_BYTES_MAX: u64 = 4 << 20;

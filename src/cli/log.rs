@@ -12,19 +12,19 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use thiserror::Error;
 
-use super::cluster::values::date;
-use super::progress::Bar;
 use super::{ServeArgs, serve};
-use crate::base::limits::STORED_INFLATED_BYTES_MAX;
 use crate::base::text::{escaped, escaped_json, escaped_lines};
 use crate::base::{Offset, TimestampMs};
 use crate::boot::BootError;
 use crate::io::segment_file::SegmentFile;
 use crate::io::terminal;
+use crate::limits::STORED_INFLATED_BYTES_MAX;
 use crate::log::files::{FileKind, FileName, parse_partition_directory};
 use crate::log::recovery::{Recovered, recover};
 use crate::log::{ActiveSegment, LogConfig};
 use crate::protocol::records::{BatchView, Record};
+use crate::tools::cluster::values::date;
+use crate::tools::progress::Bar;
 
 #[derive(Clone, Debug, Subcommand)]
 pub enum LogCommand {

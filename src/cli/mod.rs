@@ -1,18 +1,13 @@
 //! The command line.
 
-mod admin;
 mod bench;
 mod check;
-pub(crate) mod cluster;
 mod debug;
 mod generate;
-mod health;
 mod log;
-mod progress;
 mod serve;
 #[cfg(feature = "sim")]
 mod sim;
-mod top;
 mod tune;
 mod user;
 
@@ -28,8 +23,9 @@ use crate::bench::output::OutputError;
 use crate::boot::BootError;
 use crate::boot::advice::journal::JournalError;
 use crate::io::terminal;
+use crate::tools::cluster::{self, ClusterCommand, CommandError};
+use crate::tools::{health, top};
 pub(crate) use check::own_findings;
-use cluster::{ClusterCommand, CommandError};
 
 /// A Kafka-compatible broker for Linux.
 #[derive(Clone, Debug, Parser)]

@@ -8,7 +8,6 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
-use super::cluster::{CommandError, NOT_CONFIRMED};
 use super::{CliError, ServeArgs, check, serve};
 use crate::boot::BootError;
 use crate::boot::advice::journal::Journal;
@@ -16,6 +15,7 @@ use crate::boot::advice::steps::{Kind, STEPS, Step};
 use crate::boot::advice::{Change, Finding, Host, Site};
 use crate::io::terminal;
 use crate::io::topology::{CoreChoice, choose_among};
+use crate::tools::cluster::{CommandError, NOT_CONFIRMED};
 
 /// The changes of one step that the text lists, besides those that failed. A step may have several for each core.
 const LINES_PER_STEP: usize = 4;

@@ -10,7 +10,6 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use thiserror::Error;
 
-use super::cluster::{self, CommandError, ServerArgs};
 use super::{CliError, ServeArgs, serve};
 use crate::access::{ALL_OPERATIONS, ALLOW, Acl, Operation, Principal, ResourceType, WILDCARD};
 use crate::boot::users::{self};
@@ -18,6 +17,7 @@ use crate::io::{random, terminal};
 use crate::net::client::ClientError;
 use crate::net::users::NewUser;
 use crate::sasl::Secret;
+use crate::tools::cluster::{self, CommandError, ServerArgs};
 
 #[derive(Clone, Debug, Args)]
 pub struct UserArgs {

@@ -5,10 +5,10 @@ use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
 use super::schemas::{Schemas, hex};
-use crate::base::limits::CONSOLE_SHOWN_BYTES_MAX;
-use crate::cli::cluster::CommandError;
-use crate::cli::cluster::letters::Stored;
-use crate::cli::cluster::nodes::Cluster;
+use crate::limits::CONSOLE_SHOWN_BYTES_MAX;
+use crate::tools::cluster::CommandError;
+use crate::tools::cluster::letters::Stored;
+use crate::tools::cluster::nodes::Cluster;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
 #[serde(rename_all = "lowercase")]

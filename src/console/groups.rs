@@ -11,15 +11,15 @@ use super::http::{Body, Failure, Paging, Query};
 use super::records::position;
 use super::topics::Named;
 use super::workers::{Brokers, Outcome, Reply};
-use crate::base::limits::{CONSOLE_GROUPS_MAX, CONSOLE_ROWS_MAX, CONSOLE_SCAN_MS_MAX};
-use crate::cli::cluster::consume::time_of_record;
-use crate::cli::cluster::group::{commit, read_topics};
-use crate::cli::cluster::groups::Group;
-use crate::cli::cluster::members::{Member, members};
-use crate::cli::cluster::nodes::{Cluster, Place, Topic};
-use crate::cli::cluster::topic::positions;
-use crate::cli::cluster::values::now_ms;
+use crate::limits::{CONSOLE_GROUPS_MAX, CONSOLE_ROWS_MAX, CONSOLE_SCAN_MS_MAX};
 use crate::net::client::ClientError;
+use crate::tools::cluster::consume::time_of_record;
+use crate::tools::cluster::group::{commit, read_topics};
+use crate::tools::cluster::groups::Group;
+use crate::tools::cluster::members::{Member, members};
+use crate::tools::cluster::nodes::{Cluster, Place, Topic};
+use crate::tools::cluster::topic::positions;
+use crate::tools::cluster::values::now_ms;
 
 /// The progress of a group in a partition.
 #[derive(Clone, Copy, Default)]

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use crate::base::limits::{CONSOLE_EVENTS_MAX, CONSOLE_HISTORY_MS_MAX};
 use crate::control::story::differences;
+use crate::limits::{CONSOLE_EVENTS_MAX, CONSOLE_HISTORY_MS_MAX};
 use crate::metadata::{ClusterImage, Topic};
 use crate::node::metrics::{BUCKETS_US, Cell, ShardMetrics};
 use crate::protocol::ApiKey;

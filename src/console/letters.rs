@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 use super::data::{Format, View};
 use super::http::{Body, Failure, Paging, Query};
 use super::workers::{Brokers, Reply};
-use crate::base::limits::{CONSOLE_REDRIVE_SECONDS_MAX, CONSOLE_REDRIVES_MAX, CONSOLE_ROWS_MAX};
-use crate::cli::cluster::letters::{self, Extent, Letter, Position, Selection};
-use crate::cli::cluster::nodes::Cluster;
-use crate::cli::cluster::redrive::{self, Order, REDRIVES_MAX};
+use crate::limits::{CONSOLE_REDRIVE_SECONDS_MAX, CONSOLE_REDRIVES_MAX, CONSOLE_ROWS_MAX};
+use crate::tools::cluster::letters::{self, Extent, Letter, Position, Selection};
+use crate::tools::cluster::nodes::Cluster;
+use crate::tools::cluster::redrive::{self, Order, REDRIVES_MAX};
 
 pub async fn list(brokers: Brokers) -> Reply {
     let work = |cluster: &mut Cluster| {

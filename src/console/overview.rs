@@ -17,10 +17,10 @@ use super::login::{Route, listener};
 use super::visitor::Visitor;
 use crate::admin::surveyor::Findings;
 use crate::base::NodeId;
-use crate::cli::cluster::status::is_nearly_full;
-use crate::cli::cluster::values::{now_ms, size};
 use crate::metadata::{Broker, ClusterImage};
 use crate::node::metrics::{Cell, ShardMetrics};
+use crate::tools::cluster::status::is_nearly_full;
+use crate::tools::cluster::values::{now_ms, size};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
 const SAMPLES_PER_DISK_READING: usize = 6;

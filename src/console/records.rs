@@ -10,14 +10,14 @@ use super::data::{Format, View};
 use super::http::{Body, Failure, Paging, Query};
 use super::scan::{Direction, Ranges, Scan};
 use super::workers::{Brokers, Outcome, Reply};
-use crate::base::limits::CONSOLE_PARTITIONS_MAX;
-use crate::cli::cluster::consume::Filter;
-use crate::cli::cluster::letters::{Extent, Stored};
-use crate::cli::cluster::nodes::{Cluster, Topic};
-use crate::cli::cluster::produce::{Line, write_one};
-use crate::cli::cluster::topic::positions;
-use crate::cli::cluster::values::Position;
+use crate::limits::CONSOLE_PARTITIONS_MAX;
 use crate::protocol::records::Record;
+use crate::tools::cluster::consume::Filter;
+use crate::tools::cluster::letters::{Extent, Stored};
+use crate::tools::cluster::nodes::{Cluster, Topic};
+use crate::tools::cluster::produce::{Line, write_one};
+use crate::tools::cluster::topic::positions;
+use crate::tools::cluster::values::Position;
 
 #[derive(Deserialize)]
 pub struct Search {

@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use crate::base::limits::{CONSOLE_HEADERS_MAX, CONSOLE_SCAN_BYTES_MAX, CONSOLE_SCAN_MS_MAX};
-use crate::cli::cluster::CommandError;
-use crate::cli::cluster::consume::{each_batch, fetch_up_to};
-use crate::cli::cluster::letters::{HEADER_BYTES, Stored};
-use crate::cli::cluster::nodes::{Cluster, Topic};
+use crate::limits::{CONSOLE_HEADERS_MAX, CONSOLE_SCAN_BYTES_MAX, CONSOLE_SCAN_MS_MAX};
 use crate::protocol::records::{BatchView, Record};
+use crate::tools::cluster::CommandError;
+use crate::tools::cluster::consume::{each_batch, fetch_up_to};
+use crate::tools::cluster::letters::{HEADER_BYTES, Stored};
+use crate::tools::cluster::nodes::{Cluster, Topic};
 
 /// The bytes that one fetch asks for, and the least of them for each partition.
 const FETCH_BYTES: usize = 1 << 20;

@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 
 use super::http::{Body, Failure, Query};
 use super::workers::{Brokers, Outcome, Reply};
-use crate::cli::cluster::config::{Resource, Setting, alter, check_name, describe};
-use crate::cli::cluster::nodes::Cluster;
 use crate::metadata::config::{Check, broker_config_def, topic_config_def};
+use crate::tools::cluster::config::{Resource, Setting, alter, check_name, describe};
+use crate::tools::cluster::nodes::Cluster;
 
 /// Names by their numbers in DescribeConfigs.
 const SOURCES: [&str; 6] = ["unknown", "topic", "node", "cluster", "file", "default"];

@@ -11,13 +11,13 @@ use super::settings::{Changes, assignments};
 use super::workers::{Brokers, Outcome, Reply};
 use crate::access::{CLUSTER, Operation, ResourceType};
 use crate::admin::surveyor::Findings;
-use crate::base::limits::CONSOLE_GROUPS_MAX;
-use crate::cli::cluster::config::{Resource, Setting, describe_each};
-use crate::cli::cluster::groups::lags_by_topic;
-use crate::cli::cluster::nodes::{Cluster, Partition, Place, Topic};
-use crate::cli::cluster::topic::{self, places};
-use crate::cli::cluster::values::now_ms;
+use crate::limits::CONSOLE_GROUPS_MAX;
 use crate::protocol::ApiKey;
+use crate::tools::cluster::config::{Resource, Setting, describe_each};
+use crate::tools::cluster::groups::lags_by_topic;
+use crate::tools::cluster::nodes::{Cluster, Partition, Place, Topic};
+use crate::tools::cluster::topic::{self, places};
+use crate::tools::cluster::values::now_ms;
 
 /// The groups that the list of topics names for each, and that one topic names.
 const GROUPS_IN_LIST: usize = 3;

@@ -17,10 +17,10 @@ use super::Console;
 use super::http::{Failure, Json};
 use super::login::Route;
 use super::visitor::Visitor;
-use crate::base::limits::{CONSOLE_LOGIN_MS_MAX, CONSOLE_REQUEST_MS_MAX, CONSOLE_THREADS_MAX};
-use crate::cli::cluster::CommandError;
-use crate::cli::cluster::nodes::Cluster;
+use crate::limits::{CONSOLE_LOGIN_MS_MAX, CONSOLE_REQUEST_MS_MAX, CONSOLE_THREADS_MAX};
 use crate::net::client::{Client, ClientError};
+use crate::tools::cluster::CommandError;
+use crate::tools::cluster::nodes::Cluster;
 
 const CLIENT_ID: &str = "ringlog-console";
 

@@ -19,10 +19,10 @@ use super::draft::Draft;
 use super::handlers;
 use super::metadata_log::MetadataLogError;
 use super::story::Story;
-use crate::base::limits::TOPICS_NAMED_MAX;
 use crate::base::{Offset, ShardId};
 use crate::io::clock;
 use crate::kraft::Record;
+use crate::limits::TOPICS_NAMED_MAX;
 use crate::metadata::controller::{
     ApiError, Outcome, ProducerIdBlock, allocate_producer_ids, auto_create, create_internal_topic,
     remove_expired_tokens,

@@ -22,11 +22,11 @@ use std::path::{Path, PathBuf};
 
 pub use error::MetadataLogError;
 
-use crate::base::limits::{METADATA_LOG_BYTES_MAX, METADATA_RESERVE_BYTES};
 use crate::base::{LeaderEpoch, NodeId, Offset, TimestampMs};
 use crate::io::files::{close_to_others, is_full, overwrite, remove_file, replace, sync_directory};
 use crate::io::fs::{WriteFile, sync};
 use crate::kraft::{Batch, Quorum, Record, SnapshotName, Stamp, encode_snapshot};
+use crate::limits::{METADATA_LOG_BYTES_MAX, METADATA_RESERVE_BYTES};
 use crate::log::EpochEntry;
 use crate::log::files::{
     LEADER_EPOCHS, RECOVERY_POINT, format_leader_epochs, format_recovery_point, parse_leader_epochs,

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::base::limits::{CHANGE_LOG_LINES_MAX, STORY_WINDOW_MS};
 use crate::base::{LogLimit, NodeId};
 use crate::io::clock;
+use crate::limits::{CHANGE_LOG_LINES_MAX, STORY_WINDOW_MS};
 use crate::metadata::{ClusterImage, ImageUpdate, PartitionInfo, Topic};
 
 type Settings = BTreeMap<String, String>;

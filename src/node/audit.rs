@@ -16,9 +16,9 @@ use crate::access::{Line, Operation, ResourceType, Witness, names};
 use crate::audit::changes::Changes;
 use crate::audit::{Actor, Backlog, Event, OK, Recent, dropped_line, text};
 use crate::base::NodeId;
-use crate::base::limits::{AUDIT_BATCH_BYTES_MAX, AUDIT_INTERVAL_MS, AUDIT_STOP_MS_MAX};
 use crate::io::clock;
 use crate::io::files::close_to_others;
+use crate::limits::{AUDIT_BATCH_BYTES_MAX, AUDIT_INTERVAL_MS, AUDIT_STOP_MS_MAX};
 use crate::metadata::config::{AuditKind, AuditSettings, BrokerConfig};
 
 /// The settings of the audit log, and the lines that are not written yet.

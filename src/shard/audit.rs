@@ -8,11 +8,11 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::limits::{
-    AUDIT_BATCH_BYTES_MAX, AUDIT_INTERVAL_MS, AUDIT_PRODUCE_MS_MAX, AUDIT_RETRY_MS,
-};
 use crate::base::{NodeId, PartitionIndex};
 use crate::io::timer::sleep;
+use crate::limits::{
+    AUDIT_BATCH_BYTES_MAX, AUDIT_INTERVAL_MS, AUDIT_PRODUCE_MS_MAX, AUDIT_RETRY_MS,
+};
 use crate::metadata::{ClusterImage, Route, Topic};
 use crate::node::audit::{Audit, Outlet};
 use crate::node::calls::control::MissingTopics;

@@ -2,10 +2,10 @@
 
 use std::cmp::Reverse;
 
-use crate::base::limits::{BIGGEST_PARTITIONS_MAX, SURVEY_STEP};
 use crate::io::clock::mono_us;
 use crate::io::cpu_clock;
 use crate::io::executor::yield_to_io;
+use crate::limits::{BIGGEST_PARTITIONS_MAX, SURVEY_STEP};
 use crate::metrics::{ClientCensus, OpenConnection, PartitionCensus, PartitionSize};
 use crate::shard::Shard;
 

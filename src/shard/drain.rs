@@ -6,9 +6,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::MonoMs;
-use crate::base::limits::{DRAIN_GRACE_MS, DRAIN_MS_MAX};
 use crate::io::timer::sleep;
 use crate::io::{blocking, clock, executor, files};
+use crate::limits::{DRAIN_GRACE_MS, DRAIN_MS_MAX};
 use crate::mesh::{Address, Receiver};
 use crate::node::calls::Message;
 use crate::node::checkpoints::PartitionCheckpoint;

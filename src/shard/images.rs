@@ -40,7 +40,7 @@ impl Shard {
     /// answer later, when the directories of removed partitions are renamed. Then they cannot return after a crash. A
     /// disk that hangs delays this by at most [`RETIRE_WAIT_MS_MAX`], because all later changes wait, too.
     ///
-    /// [`RETIRE_WAIT_MS_MAX`]: crate::base::limits::RETIRE_WAIT_MS_MAX
+    /// [`RETIRE_WAIT_MS_MAX`]: crate::limits::RETIRE_WAIT_MS_MAX
     pub fn apply_image(self: &Rc<Self>, update: &ImageUpdate) {
         let version = update.image.version();
         self.applying.borrow_mut().begin(version);

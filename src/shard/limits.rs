@@ -5,15 +5,15 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::limits::{
-    DELAYS_COUNTED_PER_TURN, LARGE_LOGINS_BYTES_MAX, LIMIT_PEAK_WINDOW_MS, LIMIT_REFUSAL_WINDOW_MS,
-    LIMIT_WARNING_PERCENT, LIMIT_WARNING_WINDOW_MS, PRODUCERS_CHECK_INTERVAL_MS,
-    STATE_MEMORY_DIVISOR, SURVEY_STEP, UPKEEP_INTERVAL_MS,
-};
 use crate::base::{LogLimit, MonoMs};
 use crate::io::executor::yield_to_io;
 use crate::io::memory;
 use crate::io::timer::sleep;
+use crate::limits::{
+    DELAYS_COUNTED_PER_TURN, LARGE_LOGINS_BYTES_MAX, LIMIT_PEAK_WINDOW_MS, LIMIT_REFUSAL_WINDOW_MS,
+    LIMIT_WARNING_PERCENT, LIMIT_WARNING_WINDOW_MS, PRODUCERS_CHECK_INTERVAL_MS,
+    STATE_MEMORY_DIVISOR, SURVEY_STEP, UPKEEP_INTERVAL_MS,
+};
 use crate::protocol::records::allow_stored_bytes;
 use crate::quota::Strangers;
 use crate::quota::budget::{Budget, Payer, Pool};

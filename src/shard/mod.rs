@@ -37,11 +37,11 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::base::limits::CONTROLLER_WAIT_MS_MAX;
 use crate::base::{Now, ShardId};
 use crate::io::clock;
 use crate::io::executor;
 use crate::io::timer;
+use crate::limits::CONTROLLER_WAIT_MS_MAX;
 use crate::mesh::{Address, Sender};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;

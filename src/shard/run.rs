@@ -5,10 +5,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::limits::{ACCEPTS_PER_TURN, MESH_TURNS};
 use crate::io::executor::{self, yield_to_io};
 use crate::io::listener::{Listener, RawConnection};
 use crate::io::timer;
+use crate::limits::{ACCEPTS_PER_TURN, MESH_TURNS};
 use crate::mesh::{Address, Receiver};
 use crate::metadata::{ClusterImage, ImageUpdate};
 use crate::node::calls::Message;

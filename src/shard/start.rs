@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use crate::base::limits::{OPEN_FILES_PER_SHARD_MAX, PROCESS_DESCRIPTORS, SHARD_DESCRIPTORS};
 use crate::base::{ShardId, TopicId, TopicPartition};
 use crate::io::listener::BoundListener;
+use crate::limits::{OPEN_FILES_PER_SHARD_MAX, PROCESS_DESCRIPTORS, SHARD_DESCRIPTORS};
 use crate::log::scrub::Damage;
 use crate::mesh::Endpoint;
 use crate::metadata::ClusterImage;
@@ -101,7 +101,7 @@ pub struct RecoveredPartition {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::limits::SHARD_DESCRIPTORS_MIN;
+    use crate::limits::SHARD_DESCRIPTORS_MIN;
 
     #[test]
     fn descriptors_are_never_promised_twice() {

@@ -5,9 +5,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::TopicId;
-use crate::base::limits::{METRICS_GROUP_ID_BYTES_MAX, SURVEY_ITEMS_MAX, SURVEY_STEP};
 use crate::io::event::EventWaiter;
 use crate::io::executor::yield_to_io;
+use crate::limits::{METRICS_GROUP_ID_BYTES_MAX, SURVEY_ITEMS_MAX, SURVEY_STEP};
 use crate::metadata::ClusterImage;
 use crate::metrics::{Lag, Position, Survey, TopicFigures};
 use crate::node::mailbox::Question;

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use crate::base::MonoMs;
 use crate::base::defects::{Defect, has};
-use crate::base::limits::{
-    CHECKPOINT_INTERVAL_MS, GROUP_CATCH_UP_MS, GROUP_TIMERS_LATE_MS, QUOTA_CLEANUP_INTERVAL_MS,
-    TRAFFIC_CLEANUP_INTERVAL_MS, UPKEEP_INTERVAL_MS,
-};
 use crate::io::executor::yield_to_io;
 use crate::io::timer::sleep;
 use crate::io::{blocking, clock, memory};
+use crate::limits::{
+    CHECKPOINT_INTERVAL_MS, GROUP_CATCH_UP_MS, GROUP_TIMERS_LATE_MS, QUOTA_CLEANUP_INTERVAL_MS,
+    TRAFFIC_CLEANUP_INTERVAL_MS, UPKEEP_INTERVAL_MS,
+};
 use crate::log::compaction::Inflow;
 use crate::node::calls::control::ExpiredTokens;
 use crate::partition::Effects;

@@ -6,15 +6,33 @@ use super::source::{self, Source};
 
 #[test]
 fn no_files_import_each_other_in_a_loop() {
-    let loops = loops(&imports(source::tree()));
-    assert!(loops.is_empty(), "files that import each other: {loops:#?}");
+    for files in libraries() {
+        let loops = loops(&imports(&files));
+        assert!(loops.is_empty(), "files that import each other: {loops:#?}");
+    }
 }
 
-/// A loop of modules needs no loop of files: `shard` uses files of `control`, so no file of `control` may use `shard`.
+/// The files of each crate, without those of tests. Cargo allows no loop between crates.
+fn libraries() -> impl Iterator<Item = Vec<&'static Source>> {
+    let mut libraries = BTreeMap::<_, Vec<_>>::new();
+    for file in source::tree()
+        .iter()
+        .filter(|it| !it.path.contains("/tests"))
+    {
+        if let Some(library) = file.library() {
+            libraries.entry(library).or_default().push(file);
+        }
+    }
+    libraries.into_values()
+}
+
+/// A loop of modules needs no loop of files: `shard` uses files of `node`, so no file of `node` may use `shard`.
 #[test]
 fn no_top_modules_import_each_other_in_a_loop() {
-    let ours = |file: &&Source| file.path.starts_with("src/") && !file.path.contains("/tests");
-    let files: Vec<&Source> = source::tree().iter().filter(ours).collect();
+    libraries().for_each(check_top_modules);
+}
+
+fn check_top_modules(files: Vec<&Source>) {
     let modules: BTreeSet<&str> = files.iter().map(|file| file.module()).collect();
     let mut imports: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for file in files {
@@ -32,16 +50,12 @@ fn no_top_modules_import_each_other_in_a_loop() {
 
 /// The imports of each file. The `mod.rs` of a folder has the shared parts of its files, so it does not count as part
 /// of a loop. A folder that has only tests does not count.
-fn imports(files: &[Source]) -> BTreeMap<&str, BTreeSet<&str>> {
+fn imports<'a>(files: &[&'a Source]) -> BTreeMap<&'a str, BTreeSet<&'a str>> {
     let is_folder = |file: &Source| {
         let folder = format!("{}/", file.path.trim_end_matches(".rs"));
-        let is_part =
-            |other: &Source| other.path.starts_with(&folder) && !other.path.contains("/tests");
-        file.path.ends_with("/mod.rs") || files.iter().any(is_part)
+        file.path.ends_with("/mod.rs") || files.iter().any(|it| it.path.starts_with(&folder))
     };
-    let ours = files.iter().filter(|file| {
-        file.path.starts_with("src/") && !file.path.contains("/tests") && !is_folder(file)
-    });
+    let ours = files.iter().copied().filter(|file| !is_folder(file));
     let modules: BTreeMap<Vec<String>, &Source> =
         ours.map(|file| (file.module_path(), file)).collect();
     let imported = |file: &&Source| {
@@ -97,5 +111,8 @@ fn loops_are_found() {
     ]
     .map(|(path, text)| Source::new(path, text));
     let expected = BTreeSet::from(["src/a/x.rs", "src/a/y.rs", "src/b.rs"]);
-    assert_eq!(loops(&imports(&files)), BTreeSet::from([expected]));
+    assert_eq!(
+        loops(&imports(&files.each_ref())),
+        BTreeSet::from([expected])
+    );
 }

@@ -71,14 +71,15 @@ fn the_quickstart_shows_the_examples_as_they_are() {
 
 #[test]
 fn files_that_the_documents_name_exist() {
-    const FOLDERS: [&str; 9] = [
+    const FOLDERS: [&str; 10] = [
         "src/",
         "tests/",
         "scripts/",
         "benches/",
         "docs/",
         "examples/",
-        "schema/",
+        "crates/",
+        "tuning/",
         "fuzz/",
         "packaging/",
     ];
@@ -149,7 +150,14 @@ fn check(find: impl Fn(&Path, &str) -> Vec<String>) {
 
 /// All Markdown files of the project.
 fn documents() -> Vec<PathBuf> {
-    let folders = ["", "docs", "docs/internals", "schema", "tests/clients"];
+    let folders = [
+        "",
+        "docs",
+        "docs/internals",
+        "crates/protocol/schema",
+        "tests/clients",
+        "tuning",
+    ];
     let files = folders
         .iter()
         .flat_map(|folder| fs::read_dir(root().join(folder)).expect("the folder exists"));
@@ -163,7 +171,7 @@ fn documents() -> Vec<PathBuf> {
 fn a_group_api_has_the_files_that_contributing_names() {
     let is_counted = |file: &&Source| {
         let is_other = file.path.contains("/messages/") || file.path.contains("/tests/");
-        file.path.starts_with("src/") && !is_other && file.code.contains("OffsetDelete")
+        file.library().is_some() && !is_other && file.code.contains("OffsetDelete")
     };
     let guide = read("CONTRIBUTING.md");
     let files: Vec<&str> = source::tree()
@@ -179,16 +187,18 @@ fn a_group_api_has_the_files_that_contributing_names() {
 
 #[test]
 fn every_dependency_has_its_reason() {
-    let architecture = read("ARCHITECTURE.md");
     let manifest = read("Cargo.toml");
-    let sections = manifest.split("\n[").filter(|section| {
-        section.starts_with("dependencies]") || section.starts_with("dev-dependencies]")
-    });
-    let names =
-        sections.flat_map(|section| section.lines().filter_map(|line| line.split_once(" = ")));
-    for (name, _) in names {
-        let told = architecture.contains(&format!("\n- **{name}**: "));
-        assert!(told, "ARCHITECTURE.md should say why {name} was chosen");
+    let mut sections = manifest.split("\n[");
+    let shared = sections.find(|it| it.starts_with("workspace.dependencies]"));
+    let lines: Vec<&str> = shared.expect("the dependencies").lines().collect();
+    for pair in lines.windows(2) {
+        let is_foreign = pair[1].contains(" = ") && !pair[1].starts_with("ringlog-");
+        let has_reason = pair[0].starts_with('#') || pair[1].starts_with('#');
+        assert!(
+            has_reason || !is_foreign,
+            "a comment should say why: {}",
+            pair[1]
+        );
     }
 }
 

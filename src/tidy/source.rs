@@ -6,7 +6,7 @@ use std::{fs, iter, mem};
 
 /// A Rust file.
 pub struct Source {
-    /// The path relative to the package.
+    /// The path relative to the workspace.
     pub path: String,
     pub text: String,
     /// The text with spaces instead of comments and literals. The lines are the same.
@@ -46,16 +46,32 @@ impl Source {
         }
     }
 
-    /// The top module: `log` for `src/log/append.rs`.
-    pub fn module(&self) -> &str {
-        let inside = self.path.strip_prefix("src/").unwrap_or("");
-        inside.split(['/', '.']).next().unwrap_or("")
+    /// The crate whose library it is part of: `log` for `crates/log/src/lib.rs`, and `ringlog` for `src/lib.rs`.
+    pub fn library(&self) -> Option<&str> {
+        match self.path.split('/').collect::<Vec<_>>()[..] {
+            ["src", ..] => Some("ringlog"),
+            ["crates", name, "src", ..] => Some(name),
+            _ => None,
+        }
     }
 
-    /// Its module: `crate`, `log`, `append` for `src/log/append.rs`.
+    /// Its path in its crate's `src`.
+    fn inside(&self) -> &str {
+        self.path.split_once("src/").map_or("", |(_, it)| it)
+    }
+
+    /// The top module: `shard` for `src/shard/run.rs`.
+    pub fn module(&self) -> &str {
+        self.inside().split(['/', '.']).next().unwrap_or("")
+    }
+
+    /// Its module: `crate`, `shard`, `run` for `src/shard/run.rs`.
     pub fn module_path(&self) -> Vec<String> {
-        let module = self.path.trim_end_matches(".rs").trim_end_matches("/mod");
-        let below = module.split('/').skip(1).filter(|part| *part != "lib");
+        let module = self
+            .inside()
+            .trim_end_matches(".rs")
+            .trim_end_matches("/mod");
+        let below = module.split('/').filter(|part| *part != "lib");
         iter::once("crate")
             .chain(below)
             .map(str::to_owned)
@@ -103,7 +119,7 @@ pub fn tree() -> &'static [Source] {
 fn read_tree() -> Vec<Source> {
     let root = root();
     let mut files = Vec::new();
-    for folder in ["src", "tests", "benches", "examples", "fuzz"] {
+    for folder in ["src", "crates", "tests", "benches", "examples", "fuzz"] {
         collect(&root.join(folder), &mut files);
     }
     files.sort();
@@ -117,7 +133,7 @@ fn read_tree() -> Vec<Source> {
     files.iter().map(read).collect()
 }
 
-/// The package's folder.
+/// The workspace's folder.
 pub fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }

@@ -5,10 +5,10 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::base::limits::{CUT_FILE_BYTES_MAX, CUT_FILES_MAX};
 use crate::base::{Now, Offset};
 use crate::io::files::{copy_part, sync_parent};
 use crate::io::fs::remove_file;
+use crate::limits::{CUT_FILE_BYTES_MAX, CUT_FILES_MAX};
 use crate::log::files::{cut_file, is_cut_file};
 use crate::log::recovery::Cut;
 

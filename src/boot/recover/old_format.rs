@@ -5,8 +5,8 @@ use std::io;
 use std::path::Path;
 
 use crate::base::Offset;
-use crate::base::limits::{LOG_BATCH_BYTES_MAX, OLD_FORMAT_BATCHES_MAX};
 use crate::io::segment_file::SegmentFile;
+use crate::limits::{LOG_BATCH_BYTES_MAX, OLD_FORMAT_BATCHES_MAX};
 use crate::log::files::{FileKind, FileName};
 use crate::log::index::OffsetIndexFile;
 use crate::log::locate::ReadAt;

@@ -7,10 +7,10 @@ use std::time::UNIX_EPOCH;
 
 use super::directory::Directory;
 use super::old_format;
-use crate::base::limits::CHECKED_INDEX_ENTRIES;
 use crate::base::{Offset, TimestampMs};
 use crate::io::files::replace;
 use crate::io::segment_file::SegmentFile;
+use crate::limits::CHECKED_INDEX_ENTRIES;
 use crate::log::files::FileKind;
 use crate::log::index::{self, OffsetIndexFile, TimeIndexFile, index_files};
 use crate::log::locate::{Extent, ReadAt, Scan};

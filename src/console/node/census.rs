@@ -7,10 +7,10 @@ use axum::http::StatusCode;
 use tokio::sync::{Mutex, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::base::limits::{
+use crate::console::http::Failure;
+use crate::limits::{
     CONSOLE_REQUEST_MS_MAX, SURVEY_REST_FACTOR, SURVEY_REST_MS_MAX, SURVEY_WAIT_MS_MAX,
 };
-use crate::console::http::Failure;
 use crate::node::mailbox::Question;
 use crate::node::metrics::ShardMetrics;
 

@@ -11,10 +11,10 @@ use serde_json::{Value, json};
 use super::Node;
 use super::census::ask;
 use crate::base::MonoMs;
-use crate::base::limits::{CENSUS_CONNECTIONS_MAX, CLIENT_LIBRARIES_MAX, REFUSALS_OF_CLIENT_MAX};
 use crate::console::http::{Answer, Failure, Json, Paging, Query};
 use crate::console::visitor::Visitor;
 use crate::io::clock;
+use crate::limits::{CENSUS_CONNECTIONS_MAX, CLIENT_LIBRARIES_MAX, REFUSALS_OF_CLIENT_MAX};
 use crate::metrics::{ClientCensus, Identity, OpenConnection, Refusal, Repeats};
 use crate::node::mailbox::Question;
 

@@ -9,10 +9,10 @@ use tokio::time::sleep;
 
 use super::Node;
 use super::census::ask;
-use crate::base::limits::LOAD_WINDOW_MS;
 use crate::console::http::{Answer, Json};
 use crate::console::visitor::Visitor;
 use crate::io::clock;
+use crate::limits::LOAD_WINDOW_MS;
 use crate::metrics::{PartitionCensus, PartitionSize};
 use crate::node::mailbox::Question;
 use crate::node::metrics::ShardMetrics;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::decoder::Decoder;
-use crate::base::limits::CONSOLE_TYPE_NAME_BYTES_MAX;
+use crate::limits::CONSOLE_TYPE_NAME_BYTES_MAX;
 
 pub struct Schema {
     root: Type,

@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde::de::IgnoredAny;
 
-use crate::base::limits::CONSOLE_NESTING_MAX;
+use crate::limits::CONSOLE_NESTING_MAX;
 
 /// Bytes that are read from the front.
 pub struct Input<'a>(pub &'a [u8]);

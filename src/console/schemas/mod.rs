@@ -13,12 +13,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 
 use super::scan::{Direction, Scan};
-use crate::base::limits::{CONSOLE_ROWS_MAX, CONSOLE_SCHEMA_BYTES_MAX, CONSOLE_SCHEMAS_MAX};
-use crate::cli::cluster::CommandError;
-use crate::cli::cluster::letters::{Extent, Stored};
-use crate::cli::cluster::nodes::Cluster;
+use crate::limits::{CONSOLE_ROWS_MAX, CONSOLE_SCHEMA_BYTES_MAX, CONSOLE_SCHEMAS_MAX};
 use crate::net::client::ClientError;
 use crate::protocol::records::Record;
+use crate::tools::cluster::CommandError;
+use crate::tools::cluster::letters::{Extent, Stored};
+use crate::tools::cluster::nodes::Cluster;
 use decoder::Decoder;
 pub use decoder::hex;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::base::limits::{CONSOLE_NESTING_MAX, CONSOLE_TYPE_NAME_BYTES_MAX};
+use crate::limits::{CONSOLE_NESTING_MAX, CONSOLE_TYPE_NAME_BYTES_MAX};
 
 /// The file is the first scope. Messages and enums are the others.
 pub struct File {

@@ -7,11 +7,9 @@ use std::time::{Duration, Instant};
 use rustls::StreamOwned;
 
 use crate::base::MonoMs;
-use crate::base::limits::{
-    CONTROLLER_CHECK_MS, CONTROLLER_SILENCE_MS_MAX, PEER_RESPONSE_BYTES_MAX,
-};
 use crate::io::clock;
 use crate::io::dial::dial;
+use crate::limits::{CONTROLLER_CHECK_MS, CONTROLLER_SILENCE_MS_MAX, PEER_RESPONSE_BYTES_MAX};
 use crate::metadata::config::PeerSecurity;
 use crate::net::kerberos::begin_visit;
 use crate::net::provider;
@@ -265,7 +263,7 @@ mod tests {
     use std::net::TcpListener;
 
     use super::*;
-    use crate::base::limits::PEER_RESPONSE_MS_MAX;
+    use crate::limits::PEER_RESPONSE_MS_MAX;
 
     /// A controller that is frozen accepts connections, and does not answer.
     #[test]

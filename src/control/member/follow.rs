@@ -8,8 +8,8 @@ use super::connection::Connection;
 use super::link::Cluster;
 use super::{MemberError, News};
 use crate::base::LeaderEpoch;
-use crate::base::limits::{CONTROLLER_RETRY_MS, METADATA_SNAPSHOT_BYTES_MAX};
 use crate::kraft::{Heard, ObserveError, Observer, SnapshotName};
+use crate::limits::{CONTROLLER_RETRY_MS, METADATA_SNAPSHOT_BYTES_MAX};
 use crate::metadata::topic_name::CLUSTER_METADATA;
 use crate::protocol::messages::fetch::FetchResponse;
 use crate::protocol::messages::fetch_snapshot::{

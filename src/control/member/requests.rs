@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 use super::link::{Cluster, Link};
 use super::{News, spawn};
 use crate::access::Principal;
-use crate::base::limits::CONTROLLER_ANSWER_MS_MAX;
 use crate::base::{NodeId, PartitionIndex, ProducerId, TopicId, TopicPartition};
+use crate::limits::CONTROLLER_ANSWER_MS_MAX;
 use crate::metadata::controller::{CreateTopic, ProducerIdBlock};
 use crate::node::calls::control::{
     ControlCall, ControlReply, ControlRequest, ForwardError, ForwardedRequest, ForwardedResponse,

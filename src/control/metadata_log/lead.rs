@@ -2,12 +2,12 @@
 
 use super::load::{Loaded, Segment, log_path};
 use super::{MetadataLog, MetadataLogError, keep_private, open_segment};
-use crate::base::limits::METADATA_LOG_BYTES_MAX;
 use crate::base::{LeaderEpoch, Offset, TimestampMs};
 use crate::io::files::create_directory;
 use crate::kraft::{
     Batch, Quorum, Record, SnapshotName, encode_snapshot, leader_change, new_cluster,
 };
+use crate::limits::METADATA_LOG_BYTES_MAX;
 use crate::log::EpochEntry;
 use crate::metadata::ClusterImage;
 use crate::metadata::controller::first_settings;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::access::{Access, Principal};
-use crate::base::limits::REQUEST_DECODED_BYTES_SETTING_MAX;
 use crate::base::{LeaderEpoch, ShardId, TopicId, TopicPartition};
+use crate::limits::REQUEST_DECODED_BYTES_SETTING_MAX;
 use crate::metadata::controller::{Mutations, ProducerIdBlock};
 use crate::protocol::{ApiKey, DecodeError, Encoded, ErrorCode, LossyStrings, Reader};
 use crate::replication::Proposal;

@@ -10,9 +10,9 @@
 
 use std::rc::Rc;
 
-use crate::base::limits::CLIENT_NAME_CHARS_MAX;
 use crate::base::{NodeId, ShardId};
 use crate::kraft::{ELIGIBLE_LEADERS, KRAFT_VERSION, supported_features};
+use crate::limits::CLIENT_NAME_CHARS_MAX;
 use crate::metadata::{ClusterImage, FEATURES};
 use crate::protocol::messages::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,

@@ -9,7 +9,7 @@
 use std::rc::Rc;
 
 use crate::access::{Operation, ResourceType};
-use crate::base::limits::{STRING_BYTES_MAX, TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX};
+use crate::limits::{STRING_BYTES_MAX, TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 use crate::quota::limit::Limit;

@@ -6,7 +6,7 @@
 use std::rc::Rc;
 
 use crate::access::{AclFilter, Operation, ResourceType};
-use crate::base::limits::COMPARED_ACLS_MAX;
+use crate::limits::COMPARED_ACLS_MAX;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::delete_acls::{
     DeleteAclsFilter, DeleteAclsFilterResult, DeleteAclsRequest, DeleteAclsResponse,

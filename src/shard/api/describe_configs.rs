@@ -13,9 +13,9 @@ use std::collections::HashSet;
 use std::rc::Rc;
 
 use crate::access::{Access, Operation, ResourceType};
-use crate::base::limits::DESCRIBED_SETTINGS_MAX;
 use crate::io::executor::yield_to_io;
 use crate::io::loggers;
+use crate::limits::DESCRIBED_SETTINGS_MAX;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{ConfigEntry, ConfigSource, ConfigType};
 use crate::metadata::controller::{self, ApiError};

@@ -10,9 +10,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::access::{Access, Operation, ResourceType};
-use crate::base::limits::SHARE_OFFSETS_DESCRIBED_MAX;
 use crate::base::{PartitionIndex, TopicId, TopicPartition};
 use crate::group::ListShares;
+use crate::limits::SHARE_OFFSETS_DESCRIBED_MAX;
 use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_share_group_offsets::{

@@ -16,10 +16,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::Poll;
 
-use crate::base::limits::CROWDED_WATCH_MS;
 use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset, PartitionIndex, ShardId, TopicId};
 use crate::fetch_session::{Context, FetchOutcome, FetchParams, PartitionKey, TopicKey, Wanted};
 use crate::io::executor::yield_to_io;
+use crate::limits::CROWDED_WATCH_MS;
 use crate::metadata::{ClusterImage, Route};
 use crate::node::calls::shard::{FetchItem, FetchJob, FetchPart, FetchResult, Follower, WatchJob};
 use crate::protocol::ErrorCode;

@@ -9,10 +9,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::access::{Access, Operation, ResourceType};
-use crate::base::limits::{PATTERN_SIZE_MAX, PATTERN_STEPS_MAX, PATTERN_STEPS_PER_TURN};
 use crate::base::{PartitionIndex, ProducerId};
 use crate::io::blocking;
 use crate::io::executor::yield_to_io;
+use crate::limits::{PATTERN_SIZE_MAX, PATTERN_STEPS_MAX, PATTERN_STEPS_PER_TURN};
 use crate::metadata::Route;
 use crate::metadata::topic_name::TRANSACTION_STATE;
 use crate::pattern::Pattern;

@@ -11,9 +11,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::access::{Access, Operation, ResourceType};
-use crate::base::limits::OFFSETS_PER_FETCH_MAX;
 use crate::base::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 use crate::group::{FetchTopic, FetchedOffset, FetchedTopic, OffsetFetch};
+use crate::limits::OFFSETS_PER_FETCH_MAX;
 use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::offset_fetch::{

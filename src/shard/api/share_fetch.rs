@@ -17,10 +17,10 @@ use std::task::Poll;
 use std::time::Duration;
 
 use crate::access::Access;
-use crate::base::limits::{SHARE_READ_BYTES_MAX, SHARE_SESSION_UNKNOWN_PARTITIONS_MAX};
 use crate::base::{MonoMs, Offset, ShardId, TopicPartition};
 use crate::io::executor::yield_to_io;
 use crate::io::timer::sleep;
+use crate::limits::{SHARE_READ_BYTES_MAX, SHARE_SESSION_UNKNOWN_PARTITIONS_MAX};
 use crate::node::calls::share::{AcquireJob, Budget, SharePart, ShareResult, ShareWatchJob};
 use crate::protocol::messages::share_fetch::{
     AcquiredRecords, FetchTopic, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchRequest,

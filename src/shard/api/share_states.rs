@@ -3,8 +3,8 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::base::limits::GROUP_ANSWER_BYTES_MAX;
 use crate::base::{PartitionIndex, TopicId, TopicPartition};
+use crate::limits::GROUP_ANSWER_BYTES_MAX;
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;

@@ -2,7 +2,7 @@
 //!
 //! Each kind of thing has its own bound. One setting raises them all in proportion, and one metric shows the nearest.
 
-use crate::base::limits::{NAMED_BYTES_MAX, REQUEST_DECODED_BYTES_MAX, REQUEST_WATCHED_DIVISOR};
+use crate::limits::{NAMED_BYTES_MAX, REQUEST_DECODED_BYTES_MAX, REQUEST_WATCHED_DIVISOR};
 use crate::protocol::{DecodeError, DecodeFault, Message, Reader};
 use crate::quota::limit::Limit;
 use crate::shard::api::request::Request;

@@ -12,11 +12,11 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::access::{Access, Operation};
-use crate::base::limits::{STREAMS_TASKS_MAX, STREAMS_TOPICS_MAX};
 use crate::coordinator::Paid;
 use crate::group::{
     InternalTopic, Refusal, StreamsEndpoint, StreamsHeard, StreamsHeartbeat, Subtopology, Topology,
 };
+use crate::limits::{STREAMS_TASKS_MAX, STREAMS_TOPICS_MAX};
 use crate::metadata::controller::CreateTopic;
 use crate::metadata::topic_name;
 use crate::protocol::ErrorCode;

@@ -10,9 +10,9 @@ use std::rc::Rc;
 use bytes::Bytes;
 
 use crate::access::Operation;
-use crate::base::limits::TOPOLOGY_DESCRIPTION_BYTES_MAX;
 use crate::coordinator::Paid;
 use crate::group::{Refusal, StoreDescription};
+use crate::limits::TOPOLOGY_DESCRIPTION_BYTES_MAX;
 use crate::protocol::messages::streams_group_topology_description_update as wire;
 use crate::protocol::{ErrorCode, Message, Reader};
 use crate::shard::Shard;

@@ -10,11 +10,11 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::limits::DELAYED_CONNECTION_CHECK_MS;
 use crate::io::blocking;
 use crate::io::executor::yield_to_io;
 use crate::io::listener::RawConnection;
 use crate::io::timer::sleep;
+use crate::limits::DELAYED_CONNECTION_CHECK_MS;
 use crate::quota::{ConnectionCounts, Counted};
 use crate::shard::Shard;
 

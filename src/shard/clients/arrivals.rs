@@ -8,7 +8,7 @@ use std::cell::Cell;
 use std::task::{Context, Poll};
 
 use crate::base::MonoMs;
-use crate::base::limits::{
+use crate::limits::{
     ARRIVAL_FREE_BYTES, ARRIVAL_STALL_MS, ARRIVAL_TURN_MS_MAX, ORDINARY_REQUEST_BYTES_MAX,
     SHARD_ARRIVING_BYTES_MAX,
 };

@@ -9,9 +9,9 @@ use std::time::{Duration, SystemTime};
 
 use rustls::ServerConfig;
 
-use crate::base::limits::CERTIFICATE_CHECK_MS;
 use crate::certificates::{Rules, alternative_names, subject};
 use crate::io::blocking;
+use crate::limits::CERTIFICATE_CHECK_MS;
 use crate::metadata::config::{BrokerConfig, Keystore, PeerTls, Place, Tls};
 use crate::net::tls::{client_config, own_certificate, server_config, shake_hands};
 use crate::shard::Shard;

@@ -19,11 +19,6 @@ use bytes::Bytes;
 
 use crate::access::Principal;
 use crate::base::MonoMs;
-use crate::base::limits::{
-    ARRIVAL_FREE_BYTES, CONNECTION_IN_FLIGHT_BYTES_MAX, CONNECTION_IN_FLIGHT_MAX,
-    CONNECTION_TURN_US_MAX, CONNECTION_TURNS_PER_POLL, CONNECTION_UNSENT_BYTES_MAX,
-    FAREWELL_MS_MAX, LOGIN_MS_MAX,
-};
 use crate::certificates::Rules;
 use crate::io::clock::mono_us;
 use crate::io::executor::give_way;
@@ -33,6 +28,11 @@ use crate::io::send_queue::SendQueue;
 use crate::io::socket::Socket;
 use crate::io::timer::{Sleep, sleep};
 use crate::io::tls::Channel;
+use crate::limits::{
+    ARRIVAL_FREE_BYTES, CONNECTION_IN_FLIGHT_BYTES_MAX, CONNECTION_IN_FLIGHT_MAX,
+    CONNECTION_TURN_US_MAX, CONNECTION_TURNS_PER_POLL, CONNECTION_UNSENT_BYTES_MAX,
+    FAREWELL_MS_MAX, LOGIN_MS_MAX,
+};
 use crate::metrics::Cause;
 use crate::protocol::frame::{FrameError, FrameSplitter, LENGTH_BYTES, Split};
 use crate::quota::Counted;

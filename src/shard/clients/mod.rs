@@ -19,10 +19,10 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 use crate::base::LogLimit;
-use crate::base::limits::{REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS};
 use crate::fetch_session::FetchSessions;
 use crate::io::random;
 use crate::io::timer::TaskBell;
+use crate::limits::{REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS};
 use crate::node::audit::Audit;
 use crate::quota::ConnectionCounts;
 use crate::shard::start::ShardStart;

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
 use crate::base::ShardId;
-use crate::base::limits::{ORDINARY_REQUEST_BYTES_MAX, SHARD_IN_FLIGHT_BYTES_MAX};
+use crate::limits::{ORDINARY_REQUEST_BYTES_MAX, SHARD_IN_FLIGHT_BYTES_MAX};
 use crate::node::calls::Message;
 use crate::shard::Shard;
 use crate::shard::clients::peer::Peer;

@@ -13,8 +13,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::MonoMs;
-use crate::base::limits::REFUSED_CONNECTION_MS_MAX;
 use crate::io::clock::mono_us;
+use crate::limits::REFUSED_CONNECTION_MS_MAX;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::Mutations;

@@ -6,11 +6,11 @@ use std::net::IpAddr;
 use std::rc::{Rc, Weak};
 use std::task::Waker;
 
-use crate::base::limits::{
+use crate::base::{LogLimit, MonoMs};
+use crate::limits::{
     FAULT_LOG_CHARS_MAX, FAULT_LOG_LINES_PER_SECOND, LARGE_LOGINS_BYTES_MAX,
     LOGIN_REQUEST_BYTES_MAX,
 };
-use crate::base::{LogLimit, MonoMs};
 use crate::metrics::{Cause, Identity, Refusal, Refusals, Repeats};
 use crate::quota::Strangers;
 use crate::quota::budget::{Budget, Charge, Payer};

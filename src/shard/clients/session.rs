@@ -3,10 +3,10 @@
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
-use crate::base::limits::LOGIN_INTERVAL_MS_MIN;
 use crate::base::{MonoMs, Now, TimestampMs};
 use crate::io::timer::sleep;
 use crate::io::{blocking, random};
+use crate::limits::LOGIN_INTERVAL_MS_MIN;
 use crate::metadata::config::{ListenerSecurity, Logins};
 use crate::metadata::{ClusterImage, split_principal};
 use crate::net::{kerberos, provider};

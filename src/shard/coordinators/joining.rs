@@ -9,9 +9,9 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::limits::TRANSACTION_WAIT_MS_MAX;
 use crate::base::{NodeId, ProducerEpoch, ProducerId, ShardId, TopicPartition};
 use crate::io::timer::sleep;
+use crate::limits::TRANSACTION_WAIT_MS_MAX;
 use crate::log::{JoiningProducer, Ticket};
 use crate::metadata::Elsewhere;
 use crate::metadata::topic_name::TRANSACTION_STATE;

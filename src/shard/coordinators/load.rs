@@ -4,12 +4,12 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::limits::COORDINATOR_BATCH_BYTES_MAX;
 use crate::base::{Offset, ProducerId};
 use crate::coordinator::latest::Latest;
 use crate::coordinator::{Machine, TopicIds};
 use crate::io::executor::yield_to_io;
 use crate::io::timer::sleep;
+use crate::limits::COORDINATOR_BATCH_BYTES_MAX;
 use crate::log::BatchInfo;
 use crate::log::transactions::{Fate, end_of_transaction};
 use crate::protocol::records::{BatchHeader, BatchView, Batches};

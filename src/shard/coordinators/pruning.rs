@@ -8,8 +8,8 @@ use std::rc::{Rc, Weak};
 use std::time::Duration;
 
 use crate::base::Offset;
-use crate::base::limits::SHARE_STATE_CALL_MS_MAX;
 use crate::io::timer::sleep;
+use crate::limits::SHARE_STATE_CALL_MS_MAX;
 use crate::node::calls::shard::DeleteRecords;
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;

@@ -5,10 +5,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::limits::{SHARE_STATE_CALL_MS_MAX, SHARE_STATE_OPERATIONS_PER_STEP};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicPartition};
 use crate::io::executor::yield_to_io;
 use crate::io::timer::{in_time, sleep};
+use crate::limits::{SHARE_STATE_CALL_MS_MAX, SHARE_STATE_OPERATIONS_PER_STEP};
 use crate::metadata::topic_name::SHARE_GROUP_STATE;
 use crate::metadata::{Elsewhere, Route};
 use crate::node::calls::shard::ShareStateJob;

@@ -5,7 +5,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::limits::COORDINATOR_WAITING_MAX;
 use crate::base::{
     GenerationId, LeaderEpoch, MonoMs, NodeId, Offset, PartitionIndex, ProducerEpoch, ProducerId,
     ShardId, TopicId, TopicPartition,
@@ -17,6 +16,7 @@ use crate::group::{
 };
 use crate::io::executor::{self, allowed_cores, spawn_shard};
 use crate::io::timer::{self, sleep};
+use crate::limits::COORDINATOR_WAITING_MAX;
 use crate::log::JoiningProducer;
 use crate::mesh::{MeshBounds, connect};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;

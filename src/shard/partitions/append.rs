@@ -8,11 +8,9 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 
-use crate::base::limits::{
-    INFLATED_BATCH_BYTES_MAX, LOG_BATCH_BYTES_MAX, RECORD_ERRORS_PER_REQUEST_MAX,
-};
 use crate::base::{PartitionIndex, TimestampMs};
 use crate::io::timer::in_time;
+use crate::limits::{INFLATED_BATCH_BYTES_MAX, LOG_BATCH_BYTES_MAX, RECORD_ERRORS_PER_REQUEST_MAX};
 use crate::log::{AppendPlan, BatchInfo, Writer};
 use crate::metadata::Topic;
 use crate::node::calls::shard::{Checked, ProduceItem, ProduceJob, ProduceResult, Reply};

@@ -451,5 +451,5 @@ impl Partitions {
 }
 
 pub fn disk_ring() -> DiskRing {
-    DiskRing::new(crate::base::limits::DISK_RING_ENTRIES)
+    DiskRing::new(crate::limits::DISK_RING_ENTRIES)
 }

@@ -3,8 +3,8 @@
 use std::cell::{Cell, RefCell};
 use std::ops::Range;
 
-use crate::base::limits::FOLLOWER_STUCK_MS;
 use crate::base::{MonoMs, NodeId, Offset};
+use crate::limits::FOLLOWER_STUCK_MS;
 use crate::log::scrub::Damage;
 
 /// The damaged parts of one log. A file has their places for the next start, which checks them again.

@@ -4,11 +4,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::base::defects::{Defect, has};
-use crate::base::limits::PAGE_BYTES;
 use crate::base::{Offset, TopicId};
 use crate::io::files::{self, Draft};
 use crate::io::fs;
 use crate::io::segment_file::SegmentFile;
+use crate::limits::PAGE_BYTES;
 use crate::log::SealedSegment;
 use crate::log::files::{self as names, FileKind, FileName};
 use crate::log::index::index_files;

@@ -10,11 +10,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::Offset;
-use crate::base::limits::{DIRECTORY_WAIT_MS_MAX, FOUNDED_TOGETHER_MAX};
 use crate::io::blocking;
 use crate::io::files::is_shortage;
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::{TaskBell, sleep};
+use crate::limits::{DIRECTORY_WAIT_MS_MAX, FOUNDED_TOGETHER_MAX};
 use crate::node::log_dirs::LogDir;
 use crate::shard::calls::oneshot::{Sender, oneshot};
 use crate::shard::partitions::Partitions;

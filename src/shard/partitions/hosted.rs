@@ -10,12 +10,12 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::limits::{QUIET_MS, WRITE_BYTES_MAX};
 use crate::base::{MonoMs, Offset, PartitionIndex, TopicPartition};
 use crate::io::chunk::{ChunkPool, ChunkSlice, WritePiece};
 use crate::io::segment_file::SegmentFile;
 use crate::io::tail_buffer::TailBuffer;
 use crate::io::timer::sleep;
+use crate::limits::{QUIET_MS, WRITE_BYTES_MAX};
 use crate::log::Segment;
 use crate::log::compaction::Compacted;
 use crate::log::files::{format_leader_epochs, partition_directory};

@@ -6,11 +6,11 @@ use std::path::Path;
 use std::pin::Pin;
 use std::rc::Rc;
 
-use crate::base::limits::SEARCH_BYTES_MAX;
 use crate::base::{LeaderEpoch, Offset, TimestampMs, TopicPartition};
 use crate::io::blocking;
 use crate::io::executor::yield_to_io;
 use crate::io::segment_file::SegmentFile;
+use crate::limits::SEARCH_BYTES_MAX;
 use crate::log::files::FileKind;
 use crate::log::index::{OffsetIndexFile, TimeIndexFile};
 use crate::log::locate::{RecordAt, find_record_at};

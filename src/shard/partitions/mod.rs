@@ -34,12 +34,12 @@ use std::future::Future;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::base::limits::TAIL_POOL_BYTES_MAX;
 use crate::base::{Now, PartitionIndex, TopicPartition};
 use crate::io::chunk::ChunkPool;
 use crate::io::disk::DiskRing;
 use crate::io::timer::TaskBell;
 use crate::io::{clock, executor};
+use crate::limits::TAIL_POOL_BYTES_MAX;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{ClusterImage, Route};
 use crate::node::log_dirs::LogDirs;

@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::limits::OPEN_FILES_WAIT_MS_MAX;
 use crate::base::{Offset, TopicPartition};
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::sleep;
 use crate::io::{blocking, clock};
+use crate::limits::OPEN_FILES_WAIT_MS_MAX;
 use crate::log::files::{FileKind, FileName};
 
 /// The interval between checks for a free descriptor.

@@ -8,13 +8,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::base::limits::{
+use crate::base::{PartitionIndex, TimestampMs};
+use crate::io::blocking;
+use crate::limits::{
     INFLATED_ON_CORE_BYTES_MAX, INFLATED_ON_CORE_PER_REQUEST_BYTES_MAX, INFLATED_ON_CORE_RATIO_MAX,
     INFLATED_PER_TURN_BYTES, OPENED_PER_TURN_MAX, RECOMPRESSED_GROWTH_BYTES_MAX,
     RECORD_ERRORS_PER_REQUEST_MAX,
 };
-use crate::base::{PartitionIndex, TimestampMs};
-use crate::io::blocking;
 use crate::metadata::Topic;
 use crate::metadata::config::TopicConfig;
 use crate::node::calls::shard::{Checked, ProduceItem};
@@ -283,7 +283,7 @@ fn one_too_many() -> BatchError {
 mod tests {
     use super::*;
     use crate::base::TopicId;
-    use crate::base::limits::INFLATED_BATCH_BYTES_MAX;
+    use crate::limits::INFLATED_BATCH_BYTES_MAX;
     use crate::metadata::testing::{empty_image, partition, topic};
     use crate::protocol::records::{BatchBuilder, deflate};
 

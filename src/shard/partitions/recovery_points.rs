@@ -10,10 +10,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::Offset;
-use crate::base::limits::{RECOVERY_POINT_PAUSE_MS, RECOVERY_POINTS_PER_ROUND};
 use crate::io::blocking;
 use crate::io::files::overwrite;
 use crate::io::timer::{TaskBell, sleep};
+use crate::limits::{RECOVERY_POINT_PAUSE_MS, RECOVERY_POINTS_PER_ROUND};
 use crate::log::files::{RECOVERY_POINT, format_recovery_point};
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::{FileJob, Hosted};

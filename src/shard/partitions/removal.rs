@@ -8,11 +8,11 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::limits::RETIRE_WAIT_MS_MAX;
 use crate::base::{PartitionIndex, TopicId, TopicPartition};
 use crate::io::files::is_shortage;
 use crate::io::timer::sleep;
 use crate::io::{blocking, files, random};
+use crate::limits::RETIRE_WAIT_MS_MAX;
 use crate::log::files::deleted_directory;
 use crate::metadata::Topic;
 use crate::node::checkpoints::Checkpoints;

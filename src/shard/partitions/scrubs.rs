@@ -11,12 +11,12 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::limits::{SCRUB_CHECK_MS_MAX, SCRUB_STEP_BYTES};
 use crate::base::{MonoMs, Offset, PartitionIndex, TopicId, TopicPartition};
 use crate::io::direct_read::DirectFile;
 use crate::io::files::{remove_file, replace};
 use crate::io::timer::sleep;
 use crate::io::{blocking, random};
+use crate::limits::{SCRUB_CHECK_MS_MAX, SCRUB_STEP_BYTES};
 use crate::log::files::{DAMAGED, FileKind, format_damage, parse_damage};
 use crate::log::index::OffsetIndexFile;
 use crate::log::scrub::{Closed, Damage, Place, start_of};

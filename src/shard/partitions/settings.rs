@@ -3,8 +3,8 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use crate::base::TopicPartition;
-use crate::base::limits::COORDINATOR_ACTIVE_BYTES_MAX;
 use crate::group::GroupConfig;
+use crate::limits::COORDINATOR_ACTIVE_BYTES_MAX;
 use crate::log::LogConfig;
 use crate::metadata::config::{BrokerConfig, TopicConfig};
 use crate::metadata::topic_name::{CONSUMER_OFFSETS, TRANSACTION_STATE};

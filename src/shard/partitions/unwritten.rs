@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 
-use crate::base::limits::SHARD_UNWRITTEN_BYTES_MAX;
+use crate::limits::SHARD_UNWRITTEN_BYTES_MAX;
 
 /// The bytes that are not written yet, of all partitions of a shard.
 #[derive(Default)]

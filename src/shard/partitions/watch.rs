@@ -7,9 +7,9 @@ use std::rc::{Rc, Weak};
 use std::task::{Poll, Waker};
 use std::time::Duration;
 
-use crate::base::limits::{CROWDED_WATCH_MS, READABLE_WAIT_MS_MAX};
 use crate::base::{MonoMs, Offset, TopicPartition};
 use crate::io::timer::sleep;
+use crate::limits::{CROWDED_WATCH_MS, READABLE_WAIT_MS_MAX};
 use crate::node::calls::shard::Follower;
 use crate::quota::Copies;
 use crate::shard::partitions::Partitions;

@@ -15,11 +15,11 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::limits::{ASIDE_CHECK_MS, ROOM_TO_RETURN_BYTES, ROOM_TO_RETURN_SHARE};
 use crate::base::{NodeId, TopicId, TopicPartition};
 use crate::io::blocking;
 use crate::io::timer::{TaskBell, sleep};
 use crate::io::volume::{Volume, volume_of};
+use crate::limits::{ASIDE_CHECK_MS, ROOM_TO_RETURN_BYTES, ROOM_TO_RETURN_SHARE};
 use crate::metadata::{INCOMPLETE, LOST, PartitionInfo};
 use crate::node::calls::control::MovedReplicas;
 use crate::node::log_dirs::LogDir;

@@ -8,13 +8,13 @@ use std::ops::Bound;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::limits::{
-    ASIDE_CHECK_MS, FOLLOWER_RESTART_MS_MAX, FOLLOWER_RETRY_MS, FOLLOWER_SAFE_MS_MAX,
-};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset, TopicPartition};
 use crate::io::executor::yield_to_io;
 use crate::io::timer::{TaskBell, sleep};
 use crate::kraft::follower_fetch_version;
+use crate::limits::{
+    ASIDE_CHECK_MS, FOLLOWER_RESTART_MS_MAX, FOLLOWER_RETRY_MS, FOLLOWER_SAFE_MS_MAX,
+};
 use crate::log::EpochEnd;
 use crate::metadata::ClusterImage;
 use crate::partition::Effects;

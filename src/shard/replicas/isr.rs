@@ -6,8 +6,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::LeaderEpoch;
-use crate::base::limits::ISR_RETRY_MS;
 use crate::io::timer::{TaskBell, sleep};
+use crate::limits::ISR_RETRY_MS;
 use crate::node::calls::control::{IsrAltered, IsrChange};
 use crate::node::calls::shard::{FetchItem, Follower};
 use crate::partition::{Effects, EpochCheck};

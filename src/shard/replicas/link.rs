@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::base::limits::{PEER_CONNECT_MS_MAX, PEER_RESPONSE_BYTES_MAX, PEER_RESPONSE_MS_MAX};
 use crate::base::{MonoMs, NodeId};
 use crate::io::blocking;
 use crate::io::clock;
@@ -16,6 +15,7 @@ use crate::io::send_queue::{Piece, SendQueue};
 use crate::io::socket::Socket;
 use crate::io::timer::in_time;
 use crate::io::tls::Channel;
+use crate::limits::{PEER_CONNECT_MS_MAX, PEER_RESPONSE_BYTES_MAX, PEER_RESPONSE_MS_MAX};
 use crate::metadata::config::{PeerSecurity, PeerTls};
 use crate::metadata::{ClusterImage, Endpoint};
 use crate::net::kerberos::begin_visit;

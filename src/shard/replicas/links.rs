@@ -8,7 +8,7 @@ use std::rc::Rc;
 use tokio::sync::Semaphore;
 
 use crate::base::NodeId;
-use crate::base::limits::{BUSY_LINKS_MAX, IDLE_LINKS_MAX, PEER_CONNECT_MS_MAX};
+use crate::limits::{BUSY_LINKS_MAX, IDLE_LINKS_MAX, PEER_CONNECT_MS_MAX};
 use crate::metadata::ClusterImage;
 use crate::protocol::Message;
 use crate::shard::replicas::link::{Answer, Link, within};

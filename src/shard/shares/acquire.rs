@@ -5,9 +5,9 @@ use std::pin::Pin;
 use std::rc::Rc;
 
 use crate::base::Offset;
-use crate::base::limits::SHARE_READ_BYTES_MAX;
 use crate::io::executor::yield_to_io;
 use crate::io::timer::TaskBell;
+use crate::limits::SHARE_READ_BYTES_MAX;
 use crate::log::locate::{BatchAt, Extent};
 use crate::log::transactions::Fate;
 use crate::node::calls::shard::{FetchItem, FetchJob, FetchPart, Reply};

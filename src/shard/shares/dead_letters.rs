@@ -9,9 +9,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::Offset;
-use crate::base::limits::{DEAD_LETTER_READ_BYTES_MAX, DEAD_LETTER_RETRY_MS_MAX, SHARE_RETRY_MS};
 use crate::io::blocking;
 use crate::io::timer::sleep;
+use crate::limits::{DEAD_LETTER_READ_BYTES_MAX, DEAD_LETTER_RETRY_MS_MAX, SHARE_RETRY_MS};
 use crate::metadata::Topic;
 use crate::metadata::controller::CreateTopic;
 use crate::protocol::ErrorCode;

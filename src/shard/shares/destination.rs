@@ -4,11 +4,11 @@ use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::base::limits::{DEAD_LETTER_READ_BYTES_MAX, DEAD_LETTER_WRITE_MS_MAX};
 use crate::base::{
     LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, ShardId, TopicPartition,
 };
 use crate::io::blocking;
+use crate::limits::{DEAD_LETTER_READ_BYTES_MAX, DEAD_LETTER_WRITE_MS_MAX};
 use crate::metadata::Topic;
 use crate::node::calls::shard::{
     FetchItem, FetchJob, OffsetQuery, ProduceItem, ProduceJob, ProducersQuery,

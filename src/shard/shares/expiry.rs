@@ -8,11 +8,11 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::limits::{EXPIRY_INTERVAL_MS_MAX, EXPIRY_INTERVAL_MS_MIN, SHARE_READ_BYTES_MAX};
 use crate::base::{Offset, PartitionIndex, TimestampMs, TopicPartition};
 use crate::group::ListShares;
 use crate::io::executor::yield_to_io;
 use crate::io::timer::sleep;
+use crate::limits::{EXPIRY_INTERVAL_MS_MAX, EXPIRY_INTERVAL_MS_MIN, SHARE_READ_BYTES_MAX};
 use crate::metadata::Elsewhere;
 use crate::metadata::config::{DEAD_LETTER_AFTER_MS, ShareOffsetReset};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;

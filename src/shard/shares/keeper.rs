@@ -3,9 +3,9 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::limits::{DELAY_SLEEP_MS_MAX, DELAY_SLEEP_MS_MIN, SHARE_RETRY_MS};
 use crate::base::{Offset, TopicPartition};
 use crate::io::timer::sleep;
+use crate::limits::{DELAY_SLEEP_MS_MAX, DELAY_SLEEP_MS_MIN, SHARE_RETRY_MS};
 use crate::metadata::config::ShareOffsetReset;
 use crate::node::calls::shard::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, OffsetQuery};
 use crate::partition::Isolation;

@@ -31,7 +31,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::TopicPartition;
-use crate::base::limits::{CACHED_SHARE_GROUPS_MAX, SHARE_CHECK_INTERVAL_MS};
+use crate::limits::{CACHED_SHARE_GROUPS_MAX, SHARE_CHECK_INTERVAL_MS};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::ShareGroupSettings;
 use crate::node::calls::share::Member;

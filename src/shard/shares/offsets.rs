@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::base::limits::OVERDUE_COMMIT_PARTITIONS_MAX;
 use crate::base::{GenerationId, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicPartition};
 use crate::group::{CommitPartition, CommitTopic, OffsetCommit, OffsetFetch};
+use crate::limits::OVERDUE_COMMIT_PARTITIONS_MAX;
 use crate::metadata::Elsewhere;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::protocol::ErrorCode;

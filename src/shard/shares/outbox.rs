@@ -7,10 +7,10 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::limits::{DEAD_LETTER_SEARCH_BYTES_MAX, DEAD_LETTER_WRITE_MS_MAX, SHARE_RETRY_MS};
 use crate::base::{Offset, ProducerEpoch, ProducerId, TopicPartition};
 use crate::io::blocking;
 use crate::io::timer::sleep;
+use crate::limits::{DEAD_LETTER_SEARCH_BYTES_MAX, DEAD_LETTER_WRITE_MS_MAX, SHARE_RETRY_MS};
 use crate::node::calls::shard::LATEST_TIMESTAMP;
 use crate::partition::Isolation;
 use crate::protocol::ErrorCode;

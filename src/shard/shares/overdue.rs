@@ -9,10 +9,10 @@ use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::base::limits::{DEAD_LETTER_READ_BYTES_MAX, STRING_BYTES_MAX};
 use crate::base::{MonoMs, Offset, TopicPartition};
 use crate::io::blocking;
 use crate::io::executor::yield_to_io;
+use crate::limits::{DEAD_LETTER_READ_BYTES_MAX, STRING_BYTES_MAX};
 use crate::log::transactions::Fate;
 use crate::metadata::Topic;
 use crate::metadata::config::ShareOffsetReset;

@@ -6,8 +6,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::MonoMs;
-use crate::base::limits::SHARE_CHECK_WAIT_MS_MAX;
 use crate::io::timer::{TaskBell, in_time};
+use crate::limits::SHARE_CHECK_WAIT_MS_MAX;
 use crate::node::calls::share::{Member, SessionId};
 use crate::protocol::ErrorCode;
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};

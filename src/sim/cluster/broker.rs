@@ -14,7 +14,6 @@ use super::mix::{Ingredient, Mix};
 use super::office::Office;
 use super::{port_of, rack_of};
 use crate::base::NodeId;
-use crate::base::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::boot::join::Joining;
 use crate::boot::{BootError, Loaded};
 use crate::control::controller::Controller;
@@ -23,6 +22,7 @@ use crate::control::run::{Control, ControlError, MetadataLeader, ShardNews, Sour
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, Process};
 use crate::io::{clock, fs};
+use crate::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, Endpoint};
 use crate::sim::broker::shard_starts;

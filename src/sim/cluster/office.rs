@@ -15,9 +15,6 @@ use tokio::sync::{oneshot, watch};
 
 use super::CONTROLLER;
 use super::controller::Controller;
-use crate::base::limits::{
-    CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, HEARTBEAT_MS_IN_CHANGE,
-};
 use crate::base::{TopicId, TopicPartition};
 use crate::control::member::link::Cluster;
 use crate::control::member::presence::Wish;
@@ -27,6 +24,7 @@ use crate::io::alarm::sleep;
 use crate::io::executor::{self, OUTSIDE};
 use crate::io::{clock, random, wire};
 use crate::kraft::{Heard, Observer};
+use crate::limits::{CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, HEARTBEAT_MS_IN_CHANGE};
 use crate::node::calls::control::{ControlCall, ControlReply, IsrAltered, IsrChange};
 use crate::protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use crate::protocol::messages::fetch::{FetchResponse, FetchableTopicResponse, PartitionData};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::*;
-use crate::base::limits::COMPACTION_SMALL_STEP_BYTES;
+use crate::limits::COMPACTION_SMALL_STEP_BYTES;
 use crate::log::compaction::Dirt;
 use crate::log::compaction::{Compacted, CompactionRules, swap_steps};
 use crate::log::transactions::{AbortedTxn, encode_aborted};

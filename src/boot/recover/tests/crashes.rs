@@ -1,11 +1,11 @@
 //! Crashes at any time while a partition is written. The broker's own code decides what to write next.
 
 use super::*;
-use crate::base::limits::PAGE_BYTES;
+use crate::base::testing::Random;
 use crate::kraft::Record;
+use crate::limits::PAGE_BYTES;
 use crate::log::write_plan::{WriteOp, WriteQueue};
 use crate::protocol::messages::metadata_records::PartitionRecord;
-use crate::protocol::records::tests::Random;
 
 const SECTOR: usize = 512;
 

@@ -15,14 +15,14 @@ use super::link::Link;
 use super::lock;
 use super::run::{Options, Phase, Run};
 use crate::admin::web::Launch;
-use crate::base::limits::{
-    BENCH_DISK_CHECK_MS, BENCH_DISK_PERCENT_MAX, BENCH_FREE_BYTES_MIN, BENCH_OUTPUT_BYTES_MAX,
-    BENCH_PATIENCE_S,
-};
-use crate::cli::cluster::values;
 use crate::io::executor::allowed_cores;
 use crate::io::interrupt::interrupt;
 use crate::io::volume::volume_of;
+use crate::limits::{
+    BENCH_DISK_CHECK_MS, BENCH_DISK_PERCENT_MAX, BENCH_FREE_BYTES_MIN, BENCH_OUTPUT_BYTES_MAX,
+    BENCH_PATIENCE_S,
+};
+use crate::tools::cluster::values;
 
 const PATIENCE: Duration = Duration::from_secs(BENCH_PATIENCE_S);
 

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, header};
 
-use crate::base::limits::{BENCH_PATIENCE_S, BENCH_RETENTION_MS};
 use crate::bench::cluster::delete;
 use crate::bench::dialer::Dialer;
 use crate::bench::error::BenchError;
 use crate::console::visitor::Visitor;
+use crate::limits::{BENCH_PATIENCE_S, BENCH_RETENTION_MS};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{
     ClientCertificates, ListenerSecurity, Logins, Place, SecurityProtocol, Tls, client_security,

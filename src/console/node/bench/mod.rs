@@ -17,10 +17,10 @@ use tokio::task::spawn_blocking;
 
 use super::Node;
 use crate::access::{CLUSTER, Operation, ResourceType};
-use crate::base::limits::BENCH_RUNS_KEPT_MAX;
 use crate::console::http::{Answer, Body, Failure, Json};
 use crate::console::visitor::Visitor;
 use crate::io::clock;
+use crate::limits::BENCH_RUNS_KEPT_MAX;
 use crate::metadata::ClusterImage;
 use crate::protocol::ApiKey;
 use child::Job;

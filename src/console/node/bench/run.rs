@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::base::limits::{
+use crate::limits::{
     BENCH_PARTITIONS, BENCH_PRODUCERS, BENCH_RATE, BENCH_RECORD_BYTES, BENCH_SECONDS,
 };
 

@@ -14,11 +14,6 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::defects::{Defect, has};
-use crate::base::limits::{
-    COMPACTION_CHECK_MS_MAX, COMPACTION_KEYS_BYTES_MIN, COMPACTION_PAUSE_MS_MIN,
-    COMPACTION_RETRY_MS_MAX, COMPACTION_SMALL_STEP_BYTES, COMPACTION_STEP_BYTES,
-    COMPACTION_TURN_POLL_MS,
-};
 use crate::base::{MonoMs, Offset, ShardId, TopicPartition};
 use crate::io::blocking;
 use crate::io::clock::mono_us;
@@ -26,6 +21,11 @@ use crate::io::executor::yield_to_io;
 use crate::io::files::is_shortage;
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::sleep;
+use crate::limits::{
+    COMPACTION_CHECK_MS_MAX, COMPACTION_KEYS_BYTES_MIN, COMPACTION_PAUSE_MS_MIN,
+    COMPACTION_RETRY_MS_MAX, COMPACTION_SMALL_STEP_BYTES, COMPACTION_STEP_BYTES,
+    COMPACTION_TURN_POLL_MS,
+};
 use crate::log::compaction::{Compacted, CompactionRules, Dirt, SwapStep, swap_steps};
 use crate::partition::Effects;
 use crate::shard::partitions::Partitions;

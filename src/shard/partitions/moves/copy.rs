@@ -5,12 +5,12 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use crate::base::limits::MOVE_STEP_BYTES;
 use crate::base::{Offset, TimestampMs};
 use crate::io::files::{
     copy_part, create_directory, remove_file, rename, replace, sync_file_system,
 };
 use crate::io::fs::{self, WriteFile};
+use crate::limits::MOVE_STEP_BYTES;
 use crate::log::files::{FileKind, FileName, MOVED, is_passing_file};
 
 const INDEXES: [FileKind; 3] = [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex];

@@ -24,9 +24,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::TopicPartition;
-use crate::base::limits::{MOVE_REST_MS_MAX, MOVE_STEP_BYTES};
 use crate::io::timer::{TaskBell, sleep};
 use crate::io::{blocking, files};
+use crate::limits::{MOVE_REST_MS_MAX, MOVE_STEP_BYTES};
 use crate::log::Segment;
 use crate::log::files::partition_directory;
 use crate::node::calls::control::MovedReplicas;

@@ -4,9 +4,9 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::limits::{SCRUB_STEP_BYTES, SUSPICION_PAUSE_MS};
 use crate::base::{NodeId, Offset};
 use crate::io::timer::sleep;
+use crate::limits::{SCRUB_STEP_BYTES, SUSPICION_PAUSE_MS};
 use crate::log::scrub::start_of;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;

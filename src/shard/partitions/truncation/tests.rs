@@ -8,7 +8,7 @@ use crate::base::{
 };
 use crate::boot::recover::Recovery;
 use crate::io::executor;
-use crate::io::executor::tests::run_on_shard;
+use crate::io::executor::testing::run_on_shard;
 use crate::io::send_queue::Piece;
 use crate::io::timer;
 use crate::log::files::{LEADER_EPOCHS, REMOVED_SUFFIX, parse_leader_epochs};

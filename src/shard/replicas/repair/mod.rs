@@ -14,10 +14,10 @@ use std::rc::Rc;
 use tokio::sync::Semaphore;
 
 use crate::base::defects::{Defect, has};
-use crate::base::limits::{
+use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset};
+use crate::limits::{
     PAGE_BYTES, PATCH_BYTES_MAX, REPAIR_PAUSE_FACTOR, REPAIR_PAUSE_MS_MIN, REPAIRS_MAX,
 };
-use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset};
 use crate::log::scrub::Damage;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::hosted::Hosted;

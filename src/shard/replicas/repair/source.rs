@@ -7,7 +7,6 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::Redo;
-use crate::base::limits::{FOLLOWER_RETRY_MS, REPAIR_STUCK_MS};
 use crate::base::{LeaderEpoch, Offset};
 use crate::io::blocking;
 use crate::io::executor::yield_to_io;
@@ -16,6 +15,7 @@ use crate::io::fs::WriteFile;
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::sleep;
 use crate::kraft::follower_fetch_version;
+use crate::limits::{FOLLOWER_RETRY_MS, REPAIR_STUCK_MS};
 use crate::log::files::FileKind;
 use crate::log::locate::ReadAt;
 use crate::log::scrub::Damage;

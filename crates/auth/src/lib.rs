@@ -1,0 +1,16 @@
+//! Who a client is, and what it may do, without I/O.
+//!
+//! | content | module |
+//! | --- | --- |
+//! | principals and ACLs | [`access`] |
+//! | how clients log in | [`sasl`] |
+//! | certificates and their keys | [`certificates`] |
+#![forbid(unsafe_code)]
+
+pub mod access;
+pub mod certificates;
+pub mod limits;
+pub mod sasl;
+
+use ringlog_base as base;
+use ringlog_protocol as protocol;

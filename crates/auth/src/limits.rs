@@ -1,0 +1,46 @@
+//! The bounds of this crate, and those of the crates that it uses. Each has its reason, and relations between them are checked at compile time.
+
+pub use ringlog_protocol::limits::*;
+
+/// Refusals of one request in the audit log. A request can name thousands of resources, and the log must stay readable.
+pub const AUDITED_REFUSALS_MAX: usize = 100;
+
+/// The iterations of a SCRAM credential: Kafka's bounds. Fewer would make a stolen credential too weak, and more would keep
+/// clients busy.
+pub const SCRAM_ITERATIONS_MIN: i32 = 4096;
+pub const SCRAM_ITERATIONS_MAX: i32 = 16_384;
+
+/// The bytes of a request that any stranger may send, unless `sasl.server.max.receive.size` allows less. Passwords and most
+/// tokens fit. Larger requests share [`LARGE_LOGINS_BYTES_MAX`].
+pub const LOGIN_REQUEST_BYTES_MAX: usize = 16 << 10;
+
+/// The larger requests of a shard's strangers: 350 of Active Directory's largest tickets at once. Without this limit, a few
+/// hundred strangers could fill the memory for partly received requests, and so stop those of clients that have logged in.
+pub const LARGE_LOGINS_BYTES_MAX: usize = 16 << 20;
+
+/// The iterations of all key derivations of one keystore: for its digest, its certificates and its key. They take a few seconds.
+/// keytool uses 30,000 in all. Without a bound, a small file could keep a start or a renewal busy for hours.
+pub(crate) const KEYSTORE_ITERATIONS_MAX: u32 = 10_000_000;
+
+/// The shortest time between two logins of one connection, as in Kafka.
+pub const LOGIN_INTERVAL_MS_MIN: i64 = 1000;
+
+/// The most bytes of a token of OAUTHBEARER: the default of `sasl.server.max.receive.size`.
+pub const TOKEN_BYTES_MAX: usize = 512 << 10;
+
+/// The header of a token, which is parsed before any signature is checked. A chain of certificates fits.
+pub(crate) const TOKEN_HEADER_BYTES_MAX: usize = 16 << 10;
+
+/// The groups and roles of a token that earlier releases allowed. Only the size of the token limits them now: the provider
+/// chooses them, and only those with ACLs cost work in a request.
+pub const TOKEN_GROUPS_MAX: usize = 256;
+
+/// The keys that are tried for a token that names none. Each costs a core up to a millisecond. A rotation needs two.
+pub const TOKEN_KEYS_TRIED_MAX: usize = 2;
+
+/// The bytes of an identity provider's answer, and the keys in it. Providers have about ten keys of 2 KiB.
+pub const PROVIDER_ANSWER_BYTES_MAX: usize = 1 << 20;
+pub const PROVIDER_KEYS_MAX: usize = 1000;
+
+/// The characters of a resource's name that a refusal keeps. Names of groups can be long.
+pub const DENIED_NAME_CHARS_MAX: usize = 256;

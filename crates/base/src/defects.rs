@@ -1,0 +1,108 @@
+//! Defects that a simulation switches on, to prove that it would find them. Ringlog once had most of them. Unit tests
+//! switch them on, too. An optimised build without the feature `sim` has none, and the compiler removes the checks.
+
+macro_rules! defects {
+    ($($name:ident: $text:literal;)*) => {
+        #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+        pub enum Defect {
+            $(#[doc = $text] $name,)*
+        }
+
+        impl Defect {
+            pub const ALL: &[Defect] = &[$(Defect::$name,)*];
+        }
+    };
+}
+
+defects! {
+    AckBeforeSync: "A produce with `acks=all` is answered when its batch is written.";
+    ReadBeforeSync: "The high watermark moves when records are written, not when they are synced.";
+    ReadPastWatermark: "A read from a file ends where the written records end.";
+    SyncCoversLaterWrites: "A sync counts for writes that ended while it ran.";
+    FailedSyncIsRetried: "After a failed sync, the partition syncs again and believes the result.";
+    DuplicateIsNotAwaited: "A duplicate is answered before the batch that it repeats is safe.";
+    NewSegmentIsNotSynced: "The name of a new segment is not synced.";
+    RecoveredIsNotSynced: "Recovery serves what it has read without a sync.";
+    RecoveryForgetsProducers: "Recovery forgets the sequence numbers of idempotent producers.";
+    EpochStays: "A start does not raise the leader epochs.";
+    DeletionByName: "A deletion removes the directory with its topic's name, whoever has it now.";
+    OffsetsByName: "Committed offsets belong to whichever topic has the name at the start.";
+    LateMembersExpire: "A group member expires although its heartbeat has arrived.";
+    ProposedDoNotCount: "The high watermark does not wait for replicas that are proposed for the ISR.";
+    LeavingDoNotCount: "The high watermark no longer waits for replicas that should leave the ISR, before the controller agrees.";
+    JoinBeforeEpochStart: "A follower joins the ISR before it has reached the start of the leader's epoch.";
+    JoinBeforeWatermark: "A follower joins the ISR before it has reached the high watermark.";
+    WatermarkMovesAlone: "The high watermark moves while the ISR is smaller than `min.insync.replicas`.";
+    MinInsyncIsIgnored: "`acks=all` succeeds with fewer replicas than `min.insync.replicas`.";
+    OldBrokersCount: "A leader ignores the broker epochs of fetches, so those from before a restart count.";
+    OldLeadersCount: "Leaders and followers of different epochs exchange records.";
+    CutByLeaderOnly: "A follower truncates its log without a look at its own epochs.";
+    EpochStartIsForgotten: "A leader knows the start of its epoch only with its first record.";
+    LeaderCommitsAlone: "The high watermark does not wait for followers.";
+    FetchBeforeSync: "A follower fetches again before its records are synced.";
+    FollowersForgetProducers: "Followers do not note the sequence numbers of idempotent producers.";
+    WaitersOutliveTheRole: "Requests that wait for the high watermark still wait after the end of the leadership.";
+    StaleAbortsCount: "A log that begins anew keeps its aborted transactions, and compaction waits for their markers.";
+    OrphansCount: "Recovery loads the aborted transactions of deleted segments, and compaction waits for their markers.";
+    CutKeepsProducers: "A follower that is cut to its leader's log start keeps the producers of its own records below it.";
+    RepairKeepsPrefix: "The repair of a compacted log keeps the records before the damage.";
+    AbsenceKeepsPrefix: "A follower of a compacted log keeps its records after an absence longer than `delete.retention.ms`.";
+    RepairedStaysUncleanable: "A log whose compaction has failed is not compacted after its repair.";
+}
+
+impl Defect {
+    /// The defects of replication. A node of its own does not show them.
+    pub const OF_CLUSTERS: &[Defect] = &[
+        Defect::ProposedDoNotCount,
+        Defect::LeavingDoNotCount,
+        Defect::JoinBeforeEpochStart,
+        Defect::JoinBeforeWatermark,
+        Defect::WatermarkMovesAlone,
+        Defect::MinInsyncIsIgnored,
+        Defect::OldBrokersCount,
+        Defect::OldLeadersCount,
+        Defect::CutByLeaderOnly,
+        Defect::EpochStartIsForgotten,
+        Defect::LeaderCommitsAlone,
+        Defect::FetchBeforeSync,
+        Defect::FollowersForgetProducers,
+        Defect::WaitersOutliveTheRole,
+        Defect::StaleAbortsCount,
+        Defect::OrphansCount,
+        Defect::CutKeepsProducers,
+        Defect::RepairKeepsPrefix,
+        Defect::AbsenceKeepsPrefix,
+    ];
+}
+
+/// True if this simulation has the defect.
+#[cfg(not(any(test, debug_assertions, feature = "sim")))]
+pub const fn has(_defect: Defect) -> bool {
+    false
+}
+
+/// True if this simulation has the defect.
+#[cfg(any(test, debug_assertions, feature = "sim"))]
+pub fn has(defect: Defect) -> bool {
+    PRESENT.get() == Some(defect)
+}
+
+#[cfg(any(test, debug_assertions, feature = "sim"))]
+thread_local! {
+    static PRESENT: std::cell::Cell<Option<Defect>> = const { std::cell::Cell::new(None) };
+}
+
+/// Switches a defect on for this thread. A simulation has only one.
+#[cfg(any(test, debug_assertions, feature = "sim"))]
+pub fn switch_on(defect: Defect) {
+    PRESENT.set(Some(defect));
+}
+
+/// True if a test fails with the defect.
+#[cfg(any(test, debug_assertions, feature = "sim"))]
+pub fn is_found(defect: Defect, test: impl FnOnce() + std::panic::UnwindSafe) -> bool {
+    switch_on(defect);
+    let has_failed = std::panic::catch_unwind(test).is_err();
+    PRESENT.set(None);
+    has_failed
+}

@@ -1,0 +1,16 @@
+//! The security contexts of GSSAPI. The system's library has them, and the pure login uses them.
+
+/// The keys that both sides share. Errors are reasons for the log.
+pub trait Context: Send {
+    /// Signs a message.
+    fn wrap(&mut self, message: &[u8]) -> Result<Vec<u8>, String>;
+
+    /// Verifies a message of the other side, and returns its content.
+    fn unwrap(&mut self, signed: &[u8]) -> Result<Vec<u8>, String>;
+}
+
+/// The client's context.
+pub trait Initiator: Context {
+    /// Takes the server's token, which is empty at first. Returns the next one, and true once the context is complete.
+    fn advance(&mut self, token: &[u8]) -> Result<(Vec<u8>, bool), String>;
+}

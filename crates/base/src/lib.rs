@@ -1,0 +1,23 @@
+//! The basic types: ids, offsets, epochs and times, and every bound ([`limits`]). This module uses no other.
+#![forbid(unsafe_code)]
+
+pub mod defects;
+pub mod gss;
+mod ids;
+pub mod limits;
+mod log_limit;
+mod read_at;
+#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
+pub mod testing;
+pub mod text;
+mod time;
+
+pub use ids::{
+    GenerationId, LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerEpoch, ProducerId, ShardId,
+    TopicId, TopicPartition,
+};
+pub use log_limit::LogLimit;
+#[doc(hidden)]
+pub use read_at::ReadAt;
+pub use time::{MonoMs, Now, TimestampMs};

@@ -1,0 +1,58 @@
+//! The bounds that several crates share, and those of the crates that do I/O. Each has its reason, and relations between them are checked at compile time.
+
+/// The unit of direct I/O: every write begins and ends on a multiple of it. 4 KiB suits all current disks.
+pub const PAGE_BYTES: u64 = 4096;
+
+/// Shards of one process. The mesh needs memory for the queues between each pair of them.
+pub const SHARDS_MAX: usize = 256;
+
+/// The default of `socket.request.max.bytes`, as in Kafka.
+pub const REQUEST_BYTES_MAX_DEFAULT: usize = 100 << 20;
+
+/// Blocking jobs in flight on one shard: enough to hide a disk's latency, and few enough to wait for.
+pub const BLOCKING_JOBS_MAX: usize = 256;
+
+/// Descriptors that belong to no shard: the admin server's connections, the metadata log and the lock file.
+pub const PROCESS_DESCRIPTORS: usize = ADMIN_CONNECTIONS_MAX + 32;
+
+/// Descriptors that a shard needs for itself: rings, timers, bells, its listener, and files that are being replaced.
+pub const SHARD_DESCRIPTORS: usize = 48;
+
+/// The fewest descriptors of a shard: its own, and some for segments and connections.
+pub const SHARD_DESCRIPTORS_MIN: usize = SHARD_DESCRIPTORS + 32;
+
+/// Connections of the admin server. A further one replaces the oldest.
+pub const ADMIN_CONNECTIONS_MAX: usize = 64;
+
+/// The assigned partitions that are read for all members of a group. Each has a copy of its topic's name, and the
+/// members choose names and numbers.
+pub const ASSIGNED_PARTITIONS_SHOWN_MAX: usize = 200_000;
+
+/// The default limit for the connections of a shard in their TLS handshake or login. Each may hold 128 KiB, and wait for a
+/// millisecond of CPU time.
+pub const STRANGERS_MAX: usize = 1000;
+
+/// The shortest pause between requests to the provider, whatever the settings say.
+pub const PROVIDER_PAUSE_MS_MIN: u64 = 100;
+
+/// The shortest pause before a refresh that an unknown key id causes. Strangers can invent ids without end.
+pub const PROVIDER_ASKED_MS_MIN: u64 = 3000;
+
+/// The longest time for which a login waits for that refresh, and the time between its checks.
+pub const PROVIDER_KEY_WAIT_MS_MAX: u64 = 2 * PROVIDER_ASKED_MS_MIN;
+pub const PROVIDER_KEY_POLL_MS: u64 = 50;
+
+/// The time between two readings of a file with keys or a token, and between requests for a token of unknown lifetime.
+pub const PROVIDER_FILE_CHECK_MS: u64 = 10_000;
+
+/// The shortest time between two requests for the broker's own token, even if it expires sooner.
+pub const PROVIDER_TOKEN_MS_MIN: u64 = 1000;
+
+/// The different sources of keys, or of tokens. Each has a thread. A broker needs at most one for each listener.
+pub const PROVIDER_SOURCES_MAX: usize = 64;
+
+/// The longest wait for room in systemd's socket. It is full only while systemd itself hangs.
+pub const NOTIFY_MS_MAX: u64 = 5_000;
+
+/// The time that a starting broker asks systemd for, again and again. A process that is frozen for longer fails to start.
+pub const START_EXTENSION_MS: u64 = 60_000;

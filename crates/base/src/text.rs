@@ -1,0 +1,96 @@
+//! Text that a terminal or a log shows: numbers, and escapes. Clients choose names, and must neither control a terminal nor
+//! forge lines.
+
+use std::borrow::Cow;
+use std::fmt::Write;
+
+/// True for a character that acts instead of being shown: C0, DEL and C1, the separators of lines and paragraphs, and
+/// Unicode's `Bidi_Control`.
+fn acts(character: char) -> bool {
+    character.is_control()
+        || matches!(
+            character,
+            '\u{2028}' | '\u{2029}' | '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}'
+        )
+}
+
+/// The text as one line, with escapes such as `\n` and `\u{1b}`.
+pub fn escaped(text: &str) -> Cow<'_, str> {
+    replaced(text, &[], as_in_rust)
+}
+
+/// The same for a text whose line feeds and tabs are its layout.
+pub fn escaped_lines(text: &str) -> Cow<'_, str> {
+    replaced(text, &['\n', '\t'], as_in_rust)
+}
+
+/// Encoded JSON with the same meaning. Encoders escape only C0, so a line feed is outside of any string.
+pub fn escaped_json(json: &str) -> Cow<'_, str> {
+    replaced(json, &['\n'], |character, out| {
+        // A string takes any text.
+        let _ = write!(out, "\\u{:04x}", u32::from(character));
+    })
+}
+
+fn as_in_rust(character: char, out: &mut String) {
+    out.extend(character.escape_default());
+}
+
+fn replaced<'t>(text: &'t str, kept: &[char], escape: fn(char, &mut String)) -> Cow<'t, str> {
+    let is_replaced = |character: char| acts(character) && !kept.contains(&character);
+    if !text.contains(is_replaced) {
+        return Cow::Borrowed(text);
+    }
+    let mut out = String::with_capacity(text.len());
+    for character in text.chars() {
+        match is_replaced(character) {
+            true => escape(character, &mut out),
+            false => out.push(character),
+        }
+    }
+    Cow::Owned(out)
+}
+
+/// A whole number with its digits in groups of three.
+pub fn count(value: u64) -> String {
+    grouped(&value.to_string())
+}
+
+/// Puts commas between groups of three digits before the point.
+pub fn grouped(number: &str) -> String {
+    let (whole, fraction) = number.split_at(number.find('.').unwrap_or(number.len()));
+    let (sign, digits) = whole.split_at(whole.len() - whole.trim_start_matches('-').len());
+    let mut text = sign.to_owned();
+    for (at, digit) in digits.chars().enumerate() {
+        if at > 0 && (digits.len() - at).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text + fraction
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value;
+
+    use super::*;
+
+    const NAME: &str = "é\\\u{1b}[2J\r\n\t\0\u{7f}\u{85}\u{9b}\u{2028}\u{202e}\u{2066}名";
+
+    #[test]
+    fn a_name_stays_text() {
+        let end = r"\u{0}\u{7f}\u{85}\u{9b}\u{2028}\u{202e}\u{2066}名";
+        assert_eq!(escaped(NAME), format!(r"é\\u{{1b}}[2J\r\n\t{end}"));
+        assert_eq!(escaped(&escaped(NAME)), escaped(NAME));
+        assert_eq!(escaped_lines(NAME), format!("é\\\\u{{1b}}[2J\\r\n\t{end}"));
+    }
+
+    #[test]
+    fn json_keeps_its_meaning() {
+        let json = Value::from(NAME).to_string();
+        let shown = escaped_json(&json);
+        assert!(!shown.contains(acts), "{shown:?}");
+        assert_eq!(serde_json::from_str::<Value>(&shown).unwrap(), NAME);
+    }
+}

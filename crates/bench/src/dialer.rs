@@ -1,0 +1,22 @@
+//! Opens the connections of a run.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::CLIENT_ID;
+use crate::metadata::config::PeerSecurity;
+use crate::net::client::{Client, ClientError};
+
+/// The settings that all connections of a run share.
+#[derive(Clone, Debug)]
+pub struct Dialer {
+    /// The time limit for every response of the broker.
+    pub timeout: Duration,
+    pub security: Arc<PeerSecurity>,
+}
+
+impl Dialer {
+    pub fn connect(&self, address: &str) -> Result<Client, ClientError> {
+        Client::connect_with(address, CLIENT_ID, self.timeout, &self.security)
+    }
+}

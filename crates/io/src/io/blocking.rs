@@ -1,0 +1,305 @@
+//! Runs blocking work off the shard's core.
+//!
+//! Each shard has a few threads for this, which may run on any core. A finished job joins a list and rings the shard's
+//! doorbell. Client requests and the log's own work use separate threads. So the log always gets disk space in time,
+//! however many clients read.
+
+use std::cell::{Cell, RefCell};
+use std::collections::HashMap;
+use std::future::{Future, poll_fn};
+use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::pin::Pin;
+use std::rc::Rc;
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::{Poll, Waker};
+
+use super::event::{EventFd, EventWaiter};
+use crate::limits::{BLOCKING_JOBS_MAX, STRANGERS_MAX};
+
+thread_local! {
+    static POOLS: RefCell<Option<Rc<Pools>>> = const { RefCell::new(None) };
+}
+
+struct Pools {
+    upkeep: Rc<Pool>,
+    reads: Rc<Pool>,
+    searches: Rc<Pool>,
+    batches: Rc<Pool>,
+    handshakes: Rc<Pool>,
+    background: Rc<Pool>,
+    logins: Rc<Pool>,
+    visits: Rc<Pool>,
+    names: Rc<Pool>,
+}
+
+type Job = Box<dyn FnOnce() + Send>;
+
+/// Runs a task on the shard.
+type Spawn = fn(Pin<Box<dyn Future<Output = ()>>>);
+
+/// The loop of a thread.
+type Work = fn(&Mutex<Receiver<(u64, Job)>>, &Ended);
+
+/// The shard's side of some threads.
+struct Pool {
+    jobs: Sender<(u64, Job)>,
+    next: Cell<u64>,
+    /// Jobs that have not ended, including those whose caller was dropped.
+    open: Cell<usize>,
+    waiting: RefCell<HashMap<u64, Waker>>,
+    turns: RefCell<Vec<Waker>>,
+}
+
+/// The finished jobs, which the threads share with the shard.
+struct Ended {
+    jobs: Mutex<Vec<u64>>,
+    doorbell: EventFd,
+}
+
+/// Starts the threads of the current shard. They run on the cores on which the shard may run now.
+pub(super) fn start(name: &str, spawn: Spawn) -> io::Result<()> {
+    let pools = Pools {
+        upkeep: start_pool(&format!("{name}-io"), 2, work, spawn)?,
+        reads: start_pool(&format!("{name}-read"), 2, work, spawn)?,
+        searches: start_pool(&format!("{name}-find"), 1, work, spawn)?,
+        batches: start_pool(&format!("{name}-open"), 1, work, spawn)?,
+        handshakes: start_pool(&format!("{name}-tls"), 1, work_later, spawn)?,
+        background: start_pool(&format!("{name}-back"), 1, work_last, spawn)?,
+        logins: start_pool(&format!("{name}-auth"), 1, work, spawn)?,
+        visits: start_pool(&format!("{name}-peer"), 1, work, spawn)?,
+        names: start_pool(&format!("{name}-dns"), 2, work, spawn)?,
+    };
+    POOLS.set(Some(Rc::new(pools)));
+    Ok(())
+}
+
+fn start_pool(name: &str, threads: usize, work: Work, spawn: Spawn) -> io::Result<Rc<Pool>> {
+    let ended = Arc::new(Ended {
+        jobs: Mutex::default(),
+        doorbell: EventFd::new()?,
+    });
+    let (jobs, queue) = channel();
+    let queue = Arc::new(Mutex::new(queue));
+    for _ in 0..threads {
+        let (queue, ended) = (queue.clone(), ended.clone());
+        let thread = std::thread::Builder::new().name(name.to_owned());
+        thread.spawn(move || work(&queue, &ended))?;
+    }
+    let pool = Rc::new(Pool {
+        jobs,
+        next: Cell::new(0),
+        open: Cell::new(0),
+        waiting: RefCell::default(),
+        turns: RefCell::default(),
+    });
+    let waiter = EventWaiter::new(&ended.doorbell)?;
+    spawn(Box::pin(collect(pool.clone(), ended, waiter)));
+    Ok(pool)
+}
+
+/// Ends the threads after their current jobs.
+pub(super) fn stop() {
+    POOLS.set(None);
+}
+
+/// Runs `work` on this number of threads, including the current one, and waits for all of them.
+pub fn side_by_side(threads: usize, work: impl Fn() + Sync) {
+    std::thread::scope(|scope| {
+        for _ in 1..threads {
+            scope.spawn(&work);
+        }
+        work();
+    });
+}
+
+/// Works while no other thread needs the core.
+fn work_last(queue: &Mutex<Receiver<(u64, Job)>>, ended: &Ended) {
+    // SAFETY: setpriority takes no pointers. 0 is this thread. A refusal only costs others some time.
+    unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, 19) };
+    work(queue, ended);
+}
+
+/// Works with about a tenth of a core that another thread needs. So busy cores still accept clients.
+fn work_later(queue: &Mutex<Receiver<(u64, Job)>>, ended: &Ended) {
+    // SAFETY: setpriority takes no pointers.
+    unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, 10) };
+    work(queue, ended);
+}
+
+fn work(queue: &Mutex<Receiver<(u64, Job)>>, ended: &Ended) {
+    loop {
+        let next = queue.lock().unwrap_or_else(PoisonError::into_inner).recv();
+        let Ok((id, job)) = next else { return };
+        job();
+        let mut jobs = ended.jobs.lock().unwrap_or_else(PoisonError::into_inner);
+        jobs.push(id);
+        ended.doorbell.ring();
+    }
+}
+
+async fn collect(pool: Rc<Pool>, ended: Arc<Ended>, waiter: EventWaiter) {
+    loop {
+        waiter.rung().await;
+        let jobs = std::mem::take(&mut *ended.jobs.lock().unwrap_or_else(PoisonError::into_inner));
+        pool.open.set(pool.open.get() - jobs.len());
+        for id in jobs {
+            let waiting = pool.waiting.borrow_mut().remove(&id);
+            waiting.into_iter().for_each(Waker::wake);
+        }
+        pool.turns.borrow_mut().drain(..).for_each(Waker::wake);
+    }
+}
+
+impl Pool {
+    /// Waits until another job may start.
+    async fn turn(&self) {
+        poll_fn(|cx| {
+            if self.open.get() < BLOCKING_JOBS_MAX {
+                self.open.set(self.open.get() + 1);
+                return Poll::Ready(());
+            }
+            self.turns.borrow_mut().push(cx.waker().clone());
+            Poll::Pending
+        })
+        .await;
+    }
+}
+
+/// Runs `job`, which the log needs, on one of the shard's blocking threads, and returns its result. It must wait for
+/// nothing but the disk.
+///
+/// At most [`BLOCKING_JOBS_MAX`] jobs of a kind run at a time; others wait. A job still runs if its caller is dropped.
+/// If a job panics, only its caller gets an error.
+pub async fn run<F, R>(job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    run_on(|pools| &pools.upkeep, job).await
+}
+
+/// Like [`run`], for a job that serves only one request of a client, such as a read of old records.
+pub async fn read<F, R>(job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    run_on(|pools| &pools.reads, job).await
+}
+
+/// Like [`run`], for a job that decompresses batches to search for a record. Only one runs at a time, because it uses a
+/// whole core.
+pub async fn search<F, R>(job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    run_on(|pools| &pools.searches, job).await
+}
+
+/// Like [`run`], for a job that decompresses or compresses new batches.
+pub async fn open<F, R>(job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    run_on(|pools| &pools.batches, job).await
+}
+
+/// The same for a long job that nobody waits for. It gets the time that other threads leave.
+pub async fn background<F, R>(job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    run_on(|pools| &pools.background, job).await
+}
+
+/// Like [`run`], for a job that checks a login. Strangers can cause these jobs, so no other work waits for them.
+pub async fn login<F, R>(job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    run_on(|pools| &pools.logins, job).await
+}
+
+/// Like [`run`], for the node's own credentials: a step of a login at another node, or loading a keystore. It may wait for
+/// a third server or derive keys for seconds, which must not hold up other work.
+pub async fn visit<F, R>(job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    run_on(|pools| &pools.visits, job).await
+}
+
+/// Like [`run`], for a job that looks up host names. A name server may be silent for many seconds.
+pub async fn look_up<F, R>(job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    run_on(|pools| &pools.names, job).await
+}
+
+/// Like [`run`], for a step of a TLS handshake. It fails if too many are queued. A thousand strangers that wait for a turn
+/// would all be woken after each job.
+pub async fn handshake<F, R>(job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    let pool = pool(|pools| &pools.handshakes)?;
+    // Jobs of closed connections stay in the queue until their turn.
+    if pool.open.get() >= 4 * STRANGERS_MAX {
+        return Err(io::Error::other("too many handshakes wait"));
+    }
+    pool.open.set(pool.open.get() + 1);
+    submit(pool, job).await
+}
+
+fn pool(choose: fn(&Pools) -> &Rc<Pool>) -> io::Result<Rc<Pool>> {
+    let pool = POOLS.with_borrow(|pools| pools.as_deref().map(choose).cloned());
+    pool.ok_or_else(|| io::Error::other("the shard has ended"))
+}
+
+async fn run_on<F, R>(choose: fn(&Pools) -> &Rc<Pool>, job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    let pool = pool(choose)?;
+    pool.turn().await;
+    submit(pool, job).await
+}
+
+/// Runs a job that counts as open already.
+async fn submit<F, R>(pool: Rc<Pool>, job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    let slot = Arc::new(Mutex::new(None));
+    let result = slot.clone();
+    let job: Job = Box::new(move || {
+        let returned = catch_unwind(AssertUnwindSafe(job))
+            .unwrap_or_else(|_| Err(io::Error::other("a blocking job panicked")));
+        *result.lock().unwrap_or_else(PoisonError::into_inner) = Some(returned);
+    });
+    let id = pool.next.replace(pool.next.get() + 1);
+    pool.jobs
+        .send((id, job))
+        .map_err(|_| io::Error::other("the shard's blocking threads have ended"))?;
+    let result = poll_fn(|cx| {
+        let returned = slot.lock().unwrap_or_else(PoisonError::into_inner).take();
+        if let Some(returned) = returned {
+            return Poll::Ready(returned);
+        }
+        pool.waiting.borrow_mut().insert(id, cx.waker().clone());
+        Poll::Pending
+    });
+    result.await
+}

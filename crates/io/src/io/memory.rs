@@ -1,0 +1,103 @@
+//! Measures the memory of the process, returns to the system what the allocator has kept, and hides it.
+
+use std::fs;
+use std::path::Path;
+
+// Links mimalloc, even into programs that use another allocator.
+use mimalloc as _;
+
+// SAFETY: this is the declaration in `mimalloc.h`.
+unsafe extern "C" {
+    fn mi_collect(force: bool);
+}
+
+/// Returns memory that the current thread has freed to the system. The allocator does this only while the thread is
+/// busy, so an idle thread would keep it.
+pub fn give_back() {
+    // SAFETY: the function may be called at any time, and does not change memory that is in use.
+    unsafe { mi_collect(false) }
+}
+
+/// The memory that the process uses.
+pub fn resident_bytes() -> Option<u64> {
+    bytes_in(Path::new("/proc/self/status"), "VmRSS:")
+}
+
+/// The memory that the process may use: that of the host, or the lowest limit of its control groups.
+pub fn allowed_bytes() -> Option<u64> {
+    allowed_below(Path::new("/"))
+}
+
+fn allowed_below(root: &Path) -> Option<u64> {
+    let groups = fs::read_to_string(root.join("proc/self/cgroup")).unwrap_or_default();
+    let mut limits = Vec::from_iter(bytes_in(&root.join("proc/meminfo"), "MemTotal:"));
+    for line in groups.lines() {
+        let (mount, file, group) = match line.splitn(3, ':').collect::<Vec<_>>()[..] {
+            [_, "", group] => ("sys/fs/cgroup", "memory.max", group),
+            [_, "memory", group] => ("sys/fs/cgroup/memory", "memory.limit_in_bytes", group),
+            _ => continue,
+        };
+        // The limits of parents hold, too. A container may see only its own group, in the place of the root.
+        for group in Path::new(group.trim_start_matches('/')).ancestors() {
+            let text = fs::read_to_string(root.join(mount).join(group).join(file));
+            limits.extend(text.ok().and_then(|it| it.trim().parse::<u64>().ok()));
+        }
+    }
+    limits.into_iter().min()
+}
+
+/// A figure of the kernel, such as `VmRSS: 12 kB`.
+fn bytes_in(file: &Path, name: &str) -> Option<u64> {
+    let text = fs::read_to_string(file).ok()?;
+    let line = text.lines().find_map(|line| line.strip_prefix(name))?;
+    let kib: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
+    Some(kib * 1024)
+}
+
+/// Forbids core dumps, also to a program. Other processes of the same user can no longer read this one's memory.
+pub fn hide() -> std::io::Result<()> {
+    let not_dumpable: libc::c_ulong = 0;
+    // SAFETY: this option of prctl takes one number, and no pointers.
+    match unsafe { libc::prctl(libc::PR_SET_DUMPABLE, not_dumpable) } {
+        0 => Ok(()),
+        _ => Err(std::io::Error::last_os_error()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lowest_limit_of_the_host_and_the_control_groups_counts() {
+        let (v1, v2) = ("4:memory:/docker/a\n0::/\n", "0::/a/b\n");
+        for (groups, file, text, expected) in [
+            (v2, "a/b/memory.max", "max\n", 8192),
+            (v2, "a/b/memory.max", "1000\n", 1000),
+            (v2, "a/memory.max", "2000\n", 2000),
+            (v2, "c/memory.max", "2000\n", 8192),
+            ("0::/\n", "memory.max", "3000\n", 3000),
+            (v1, "memory/memory.limit_in_bytes", "4000\n", 4000),
+            (v1, "memory/memory.limit_in_bytes", "9000\n", 8192),
+        ] {
+            let root = tempfile::tempdir().unwrap();
+            let write = |path: &str, text: &str| {
+                let path = root.path().join(path);
+                fs::create_dir_all(path.parent().unwrap()).unwrap();
+                fs::write(path, text).unwrap();
+            };
+            write("proc/meminfo", "MemTotal:   8 kB\nMemFree:   1 kB\n");
+            write("proc/self/cgroup", groups);
+            write(&format!("sys/fs/cgroup/{file}"), text);
+            assert_eq!(allowed_below(root.path()), Some(expected), "{file}");
+        }
+    }
+
+    #[test]
+    fn memory_in_use_stays() {
+        let kept = vec![7_u8; 1 << 20];
+        drop(vec![1_u8; 8 << 20]);
+        give_back();
+        assert!(kept.iter().all(|byte| *byte == 7));
+    }
+}

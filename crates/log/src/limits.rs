@@ -1,0 +1,58 @@
+//! The bounds of this crate, and those of the crates that it uses. Each has its reason, and relations between them are checked at compile time.
+
+pub use ringlog_protocol::limits::*;
+
+/// The bytes that recovery reads at a time after the end of the valid batches, to distinguish an incomplete write from damage.
+/// It needs no more memory than a large batch.
+pub const RECOVERY_LOOKAHEAD_BYTES: usize = 4 << 20;
+
+/// Characters of a topic name. With a partition number after it, it must fit in a directory name.
+pub const TOPIC_NAME_CHARS_MAX: usize = 249;
+
+/// Batches of one partition whose exact positions are kept in memory (32 bytes each); reads before them scan.
+pub const RECENT_BATCHES_MAX: usize = 2048;
+
+/// Producers that are about to begin a transaction in one partition. Beyond that, they have to ask again.
+pub const PRODUCERS_MAX: usize = 65_536;
+
+/// The first reservation of a new segment. It is small, so that a thousand idle partitions do not fill a disk.
+pub const RESERVE_STEP_MIN_BYTES: u64 = 64 << 10;
+
+/// The largest single reservation, and so the most disk space that a partition holds without using it.
+pub const RESERVE_STEP_MAX_BYTES: u64 = 64 << 20;
+
+/// Acknowledgements that wait for one partition, and the same number of watchers. Its connections cannot have more in
+/// flight.
+pub const PARKED_MAX: usize = 65_536;
+const _: () = assert!(RESERVE_STEP_MIN_BYTES.is_multiple_of(PAGE_BYTES));
+const _: () = assert!(RESERVE_STEP_MAX_BYTES.is_multiple_of(PAGE_BYTES));
+
+/// The largest gap between two batches that a follower accepts: a year of a million records a second. It needs a segment for
+/// every two billion offsets.
+pub const OFFSET_GAP_MAX: i64 = 1 << 45;
+
+/// The largest batch that is read from a log into memory. `max.message.bytes` has no effect beyond it.
+pub const LOG_BATCH_BYTES_MAX: usize = 256 << 20;
+
+/// The bytes that are read and decompressed in one step, before retention deletes a segment with unchecked batches. A step
+/// delays other work of the same thread, such as a compaction.
+pub(crate) const DATING_STEP_BYTES: usize = 4 << 20;
+
+/// The highest value of `ringlog.partition.producers.max`, at about 300 bytes for each producer. It also holds during a
+/// recovery, and between two checks.
+pub const PARTITION_PRODUCERS_MAX: usize = 20_000_000;
+
+/// While clients write, a compaction rests this many times as long as it works. Disks in clouds have a budget of bytes, and
+/// serve nobody for a tenth of a second once it is used up.
+pub const COMPACTION_REST_TIMES: u32 = 19;
+
+/// The longest of these pauses. Steps are also long if all cores are busy, and the compaction must still end.
+pub const COMPACTION_REST_MS_MAX: u64 = 100;
+
+/// A compaction rests only while it handles this many times the bytes that compacted topics get. With the default dirty ratio,
+/// it reads three bytes and writes up to two for each new one.
+pub const COMPACTION_LEAD: u64 = 8;
+
+/// Producers of one partition whose refused batches are remembered, with 64 bytes each. Beyond that, some are forgotten, and
+/// get Kafka's answers.
+pub const POSTPONED_PRODUCERS_MAX: usize = 256;

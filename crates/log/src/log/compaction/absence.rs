@@ -1,0 +1,92 @@
+//! Finds out if a follower has been away for so long that its leader has compacted away deletions which it never saw.
+//!
+//! A tombstone or a marker stays for `delete.retention.ms`. A follower that misses one keeps the deleted value for ever, or the
+//! transaction open. Kafka accepts that.
+
+use crate::base::{Offset, TimestampMs};
+use crate::log::Log;
+use crate::protocol::records::Batches;
+
+impl Log {
+    /// True if `records`, which continue this log, may have lost a tombstone or a marker. The leader has committed the records
+    /// below `committed`, and has removed no deletion that was written after `kept_since`.
+    ///
+    /// The times of the records count, so the answer is the same after a restart. It is never true for a replica that may be
+    /// elected, because such a replica has all committed records.
+    pub fn may_miss_deletions(
+        &self,
+        records: &[u8],
+        committed: Offset,
+        kept_since: TimestampMs,
+    ) -> bool {
+        let mut next = self.log_end_offset;
+        if next >= committed || next == self.log_start_offset {
+            return false;
+        }
+        let mut newest_first = [&self.active.segment]
+            .into_iter()
+            .chain(self.closed.iter().rev());
+        let newest = newest_first.find(|segment| segment.size_bytes > 0);
+        // A producer's clock may be ahead.
+        let written = newest.map(|it| it.largest_timestamp().min(it.last_modified));
+        if written.is_none_or(|written| written > kept_since) {
+            return false;
+        }
+        let compacted = Batches::new(records).flatten().find(|batch| {
+            let header = batch.header();
+            let from = std::mem::replace(&mut next, header.next_offset());
+            from.plus(header.record_count.into()) != next
+        });
+        compacted.is_some_and(|batch| batch.verify_checksum().is_ok())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::{MonoMs, Now};
+    use crate::log::LogConfig;
+    use crate::protocol::records::{BatchBuilder, BatchView};
+
+    /// A batch with records at these offsets after its base.
+    fn batch(base: i64, deltas: &[i32], time: i64) -> Vec<u8> {
+        let mut batch = BatchBuilder::new().base_offset(Offset(base));
+        for delta in deltas {
+            batch.push_at(*delta, TimestampMs(time), Some(b"key"), None, &[]);
+        }
+        batch.build().unwrap()
+    }
+
+    #[test]
+    fn only_a_gap_after_old_records_can_hide_a_deletion() {
+        let now = Now {
+            wall: TimestampMs(2_000),
+            mono: MonoMs(0),
+        };
+        let whole = [batch(2, &[0, 1], 0), batch(4, &[0], 0)].concat();
+        let gap = batch(3, &[0], 0);
+        let later_gap = [batch(2, &[0], 0), batch(4, &[0], 0)].concat();
+        let thinned = batch(2, &[0, 2], 0);
+        let mut damaged = gap.clone();
+        *damaged.last_mut().unwrap() ^= 1;
+        // The time of the follower's records, what follows them, the leader's high watermark, and the oldest deletion.
+        for (time, records, committed, kept_since, expected) in [
+            (1_000, &whole, 9, 1_500, false),
+            (1_000, &gap, 9, 1_500, true),
+            (1_000, &later_gap, 9, 1_500, true),
+            (1_000, &thinned, 9, 1_500, true),
+            (1_000, &damaged, 9, 1_500, false),
+            (1_000, &gap, 9, 500, false),
+            (1_000, &gap, 2, 1_500, false),
+            (9_000, &gap, 9, 2_500, true),
+        ] {
+            let (committed, kept_since) = (Offset(committed), TimestampMs(kept_since));
+            let mut log = Log::new(now, LogConfig::default(), Offset::ZERO);
+            assert!(!log.may_miss_deletions(records, committed, kept_since));
+            let own = batch(0, &[0, 1], time);
+            log.replicate(now, &BatchView::first(&own).unwrap());
+            let found = log.may_miss_deletions(records, committed, kept_since);
+            assert_eq!(found, expected, "{records:?} {committed} {kept_since:?}");
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! The exact positions of the newest batches, so that reads near the end need no scan.
+
+use std::collections::VecDeque;
+
+use crate::base::{Offset, TimestampMs};
+use crate::limits::RECENT_BATCHES_MAX;
+
+/// The position of a recent batch. Its segment is the one with its offsets.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct RecentBatch {
+    pub base_offset: Offset,
+    pub last_offset: Offset,
+    /// Its position in the segment's file.
+    pub position: u32,
+    pub size_bytes: u32,
+    /// Its largest timestamp.
+    pub max_timestamp: TimestampMs,
+}
+
+impl RecentBatch {
+    /// The position after its last byte.
+    pub fn end_position(&self) -> u32 {
+        self.position + self.size_bytes
+    }
+}
+
+/// The last batches of the log, without gaps up to its end. Their number is limited.
+#[derive(Clone, Debug, Default)]
+pub struct RecentBatches {
+    batches: VecDeque<RecentBatch>,
+}
+
+impl RecentBatches {
+    pub(crate) fn push(&mut self, batch: RecentBatch) {
+        if self.batches.len() == RECENT_BATCHES_MAX {
+            self.batches.pop_front();
+        }
+        self.batches.push_back(batch);
+    }
+
+    /// The index of the batch that contains `offset`, or of the next one if the offset is in a gap. `None` if the
+    /// window begins after it.
+    pub(crate) fn find(&self, offset: Offset) -> Option<usize> {
+        let first = self.batches.front()?;
+        if offset < first.base_offset {
+            return None;
+        }
+        let at = self.batches.partition_point(|b| b.last_offset < offset);
+        (at < self.batches.len()).then_some(at)
+    }
+
+    pub(crate) fn get(&self, index: usize) -> Option<&RecentBatch> {
+        self.batches.get(index)
+    }
+
+    /// The number of batches from `from` on that satisfy `inside`. These must be consecutive.
+    pub(crate) fn end_of(&self, from: usize, inside: impl Fn(&RecentBatch) -> bool) -> usize {
+        self.batches.partition_point(inside).max(from)
+    }
+
+    /// Forgets batches that are no longer in memory according to `gone`, oldest first.
+    pub(crate) fn evict_while(&mut self, gone: impl Fn(&RecentBatch) -> bool) {
+        while self.batches.front().is_some_and(&gone) {
+            self.batches.pop_front();
+        }
+        if self.batches.is_empty() {
+            self.batches.shrink_to_fit();
+        }
+    }
+
+    /// True if the window is empty.
+    pub fn is_empty(&self) -> bool {
+        self.batches.is_empty()
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &RecentBatch> {
+        self.batches.iter()
+    }
+}

@@ -1,0 +1,316 @@
+//! Looks for damage in segments, part by part, and keeps reads away from it.
+
+use super::locate::{Extent, ReadAt, Scan};
+use super::{OffsetEntry, ReadStep, Segment};
+use crate::base::Offset;
+
+/// A place in a segment where a batch begins.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Place {
+    /// The position in the file.
+    pub position: u32,
+    /// The offsets below it are before this position.
+    pub offset: Offset,
+}
+
+/// A part of a segment whose records cannot be read any more.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Damage {
+    /// The segment, by base offset.
+    pub segment: Offset,
+    /// The first damaged batch.
+    pub from: Place,
+    /// The next intact batch, or the end of the segment.
+    pub to: Place,
+}
+
+impl Damage {
+    /// All records of a segment, because its file is missing.
+    pub fn of_whole(segment: &Segment, next_base: Offset) -> Damage {
+        Damage {
+            segment: segment.base_offset,
+            from: start_of(segment),
+            to: Place {
+                position: segment.size_bytes,
+                offset: next_base,
+            },
+        }
+    }
+}
+
+/// The offset is in a damaged part of the log.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Damaged;
+
+/// A closed segment, or the written part of another one, whose batches are checked.
+pub struct Closed<'f, R> {
+    pub file: &'f R,
+    pub segment: Segment,
+    /// The base offset of the next segment.
+    pub next_base: Offset,
+}
+
+impl<R: ReadAt> Closed<'_, R> {
+    pub fn start(&self) -> Place {
+        start_of(&self.segment)
+    }
+
+    fn end(&self) -> Place {
+        Place {
+            position: self.segment.size_bytes,
+            offset: self.next_base,
+        }
+    }
+
+    /// Checks the checksums and offsets of batches from `from` on, until they have `bytes` bytes. Returns the end of the intact
+    /// ones. If that is less, the next batch is damaged.
+    pub fn intact_from(&self, from: Place, bytes: u32) -> Place {
+        let stop = from.position.saturating_add(bytes);
+        let stop = stop.min(self.segment.size_bytes);
+        let mut scan = self.scan(from.position);
+        let mut end = from;
+        while end.position < stop
+            && let Ok(Some(batch)) = scan.next_whole()
+            && batch.header().base_offset >= end.offset
+            && batch.header().next_offset() <= self.next_base
+        {
+            let size = u32::try_from(batch.bytes().len()).unwrap_or(u32::MAX);
+            end = Place {
+                position: end.position.saturating_add(size),
+                offset: batch.header().next_offset(),
+            };
+        }
+        end
+    }
+
+    /// The damage that begins at `from`. It ends with the next intact batch, which follows at once or is in the index.
+    pub fn damage_at(&self, from: Place, indexed: impl Iterator<Item = u32>) -> Damage {
+        let header = self.scan(from.position).next().ok().flatten();
+        let follower = header.and_then(|batch| u32::try_from(batch.end()).ok());
+        let later = indexed.filter(|position| *position > from.position);
+        let mut candidates = follower.into_iter().chain(later);
+        let to = candidates.find_map(|position| self.intact_at(position, from.offset));
+        Damage {
+            segment: self.segment.base_offset,
+            from,
+            to: to.unwrap_or(self.end()),
+        }
+    }
+
+    /// The place from which to check the batch with `offset`: the last intact batch before it that is in the index.
+    pub fn place_before(&self, offset: Offset, index: &[OffsetEntry]) -> Place {
+        let base = self.segment.base_offset;
+        let is_before = |entry: &&OffsetEntry| base.plus(entry.relative_offset.into()) < offset;
+        let mut before = index.iter().rev().filter(is_before);
+        let found = before.find_map(|entry| {
+            let place = self.intact_at(entry.position, base);
+            place.filter(|place| place.offset < offset)
+        });
+        found.unwrap_or(self.start())
+    }
+
+    fn intact_at(&self, position: u32, after: Offset) -> Option<Place> {
+        let mut scan = self.scan(position);
+        let batch = scan.next_whole().ok()??;
+        let offset = batch.header().base_offset;
+        let is_in_order = offset >= after && batch.header().next_offset() <= self.next_base;
+        is_in_order.then_some(Place { position, offset })
+    }
+
+    fn scan(&self, position: u32) -> Scan<'_, R> {
+        let (from, end) = (position.into(), self.segment.size_bytes.into());
+        Scan::new(self.file, Extent { from, end })
+    }
+}
+
+/// The first batch of a segment.
+pub fn start_of(segment: &Segment) -> Place {
+    Place {
+        position: 0,
+        offset: segment.base_offset,
+    }
+}
+
+/// Shortens a read from `offset` on, so that it ends before the next damage.
+pub fn around(damages: &[Damage], offset: Offset, step: ReadStep) -> Result<ReadStep, Damaged> {
+    let mut step = step;
+    for damage in damages {
+        let (from, to) = (damage.from, damage.to);
+        match &mut step {
+            ReadStep::Plan(plan) if plan.segment == damage.segment => {
+                let end = plan.position.saturating_add(plan.len);
+                if plan.position < from.position && end > from.position {
+                    plan.len = from.position - plan.position;
+                    plan.next_offset = from.offset;
+                } else if plan.position < to.position && end > from.position {
+                    return Err(Damaged);
+                }
+            }
+            ReadStep::Cold(cold) if cold.segment == damage.segment => {
+                if offset < from.offset {
+                    if cold.end_position > from.position {
+                        cold.end_position = from.position;
+                        cold.next_segment = None; // Only empty batches may be left here.
+                    }
+                } else if offset < to.offset {
+                    return Err(Damaged);
+                }
+            }
+            _ => {}
+        }
+    }
+    Ok(step)
+}
+
+/// The position from which to search for an offset in a segment: after the last damage before it.
+pub fn search_start(damages: &[Damage], segment: Offset, offset: Offset) -> u32 {
+    let before = damages
+        .iter()
+        .filter(|it| it.segment == segment && it.to.offset <= offset);
+    before.map(|it| it.to.position).max().unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::TimestampMs;
+    use crate::log::{ColdRead, ReadPlan, ScanFrom};
+    use crate::protocol::records::BatchBuilder;
+
+    /// Five batches of two records each, from offset 10 on. All have the same size.
+    fn segment() -> (Vec<u8>, Segment, u32) {
+        let mut file = Vec::new();
+        for base in [10, 12, 14, 16, 18] {
+            let mut batch = BatchBuilder::new().base_offset(Offset(base));
+            for _ in 0..2 {
+                batch.push(TimestampMs(0), None, Some(b"some value"), &[]);
+            }
+            file.extend_from_slice(&batch.build().unwrap());
+        }
+        let size_bytes = file.len() as u32;
+        let segment = Segment {
+            size_bytes,
+            ..Segment::empty(Offset(10), TimestampMs(0))
+        };
+        (file, segment, size_bytes / 5)
+    }
+
+    #[test]
+    fn damage_is_found_with_its_end() {
+        let (intact, segment, size) = segment();
+        let place = |batch: u32| Place {
+            position: batch * size,
+            offset: Offset(10 + 2 * i64::from(batch)),
+        };
+        let damaged = |at: u32| {
+            let mut file = intact.clone();
+            file[at as usize] ^= 0x40;
+            file
+        };
+        let check = |file: &Vec<u8>, expected: Place, to: Place| {
+            let closed = Closed {
+                file,
+                segment,
+                next_base: Offset(20),
+            };
+            let end = closed.intact_from(closed.start(), u32::MAX);
+            assert_eq!(end, expected);
+            if end != closed.end() {
+                let indexed = [0, 2 * size, 4 * size].into_iter();
+                let damage = closed.damage_at(end, indexed);
+                assert_eq!((damage.from, damage.to), (expected, to));
+            }
+        };
+        check(&intact, place(5), place(5));
+        // A record, the length and the offset of the second batch.
+        check(&damaged(size + 70), place(1), place(2));
+        check(&damaged(size + 8), place(1), place(2));
+        check(&damaged(size), place(1), place(2));
+        // Without its length, the next batch is found by the index.
+        check(&damaged(2 * size + 8), place(2), place(4));
+        check(&damaged(4 * size + 8), place(4), place(5));
+        let closed = Closed {
+            file: &intact,
+            segment,
+            next_base: Offset(20),
+        };
+        assert_eq!(closed.intact_from(place(1), 1), place(2));
+    }
+
+    #[test]
+    fn a_check_begins_at_an_intact_batch_before_its_offset() {
+        let (mut file, segment, size) = segment();
+        file[3 * size as usize + 70] ^= 1;
+        let closed = Closed {
+            file: &file,
+            segment,
+            next_base: Offset(20),
+        };
+        let index = [1, 3].map(|batch| OffsetEntry {
+            relative_offset: 2 * batch + 1,
+            position: batch * size,
+        });
+        for (offset, batch) in [(10, 0), (13, 0), (14, 1), (17, 1), (19, 1)] {
+            let place = closed.place_before(Offset(offset), &index);
+            assert_eq!(place.position, batch * size, "{offset}");
+        }
+    }
+
+    #[test]
+    fn reads_end_before_damage_and_begin_after_it() {
+        let place = |position, offset| Place {
+            position,
+            offset: Offset(offset),
+        };
+        let damage = Damage {
+            segment: Offset(10),
+            from: place(100, 12),
+            to: place(200, 14),
+        };
+        let cold = |end_position| {
+            ReadStep::Cold(ColdRead {
+                segment: Offset(10),
+                scan_from: ScanFrom::IndexFile,
+                target: Offset(0),
+                max_bytes: 1000,
+                min_one_batch: true,
+                end_position,
+                is_end_exact: true,
+                end_offset: Offset(20),
+                next_segment: None,
+            })
+        };
+        let plan = |position, len, next| {
+            ReadStep::Plan(ReadPlan {
+                segment: Offset(10),
+                position,
+                len,
+                next_offset: Offset(next),
+            })
+        };
+        for (offset, step, expected) in [
+            (10, cold(500), Ok(cold(100))),
+            (11, cold(50), Ok(cold(50))),
+            (12, cold(500), Err(Damaged)),
+            (13, cold(500), Err(Damaged)),
+            (14, cold(500), Ok(cold(500))),
+            (10, plan(0, 500, 20), Ok(plan(0, 100, 12))),
+            (12, plan(100, 50, 20), Err(Damaged)),
+            (14, plan(200, 50, 20), Ok(plan(200, 50, 20))),
+            (10, ReadStep::Empty, Ok(ReadStep::Empty)),
+        ] {
+            assert_eq!(around(&[damage], Offset(offset), step), expected);
+        }
+        let ReadStep::Cold(read) = cold(500) else {
+            unreachable!()
+        };
+        let next_segment = Some(Offset(20));
+        let leads_on = ReadStep::Cold(ColdRead {
+            next_segment,
+            ..read
+        });
+        assert_eq!(around(&[damage], Offset(10), leads_on), Ok(cold(100)));
+        let start = |segment, offset| search_start(&[damage], Offset(segment), Offset(offset));
+        assert_eq!([start(10, 13), start(10, 14), start(20, 24)], [0, 200, 0]);
+    }
+}

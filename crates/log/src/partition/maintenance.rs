@@ -1,0 +1,152 @@
+//! Maintenance of a partition: flush, retention, roll and closing.
+
+use super::{Effect, Effects, Partition};
+use crate::base::{Now, Offset};
+use crate::log::transactions::AbortedTxn;
+use crate::log::{Retention, SealedSegment, Segment};
+use crate::protocol::ErrorCode;
+
+impl Partition {
+    /// Handles what depends on the time: `flush.ms`, and followers that lag behind. Call it every few seconds.
+    pub fn tick(&mut self, now: Now, out: &mut Effects) {
+        if self.role.tick(now.mono, self.log.log_end_offset()) {
+            self.progress(out);
+        }
+        let due = self.last_flush.plus_ms(self.log.config().flush_ms);
+        if now.mono >= due {
+            self.last_flush = now.mono;
+            self.flush(out);
+        }
+    }
+
+    /// Forgets producers whose latest records are older than `producer.id.expiration.ms`. As in Kafka, the timestamps
+    /// of the records count. So this must be called rarely, or an idempotent producer could not write records with old
+    /// timestamps.
+    pub fn expire_producers(&mut self, now: Now) {
+        self.log.expire_producers(now);
+    }
+
+    /// Forgets idle producers if there are more than `max`.
+    pub fn limit_producers(&mut self, max: usize) {
+        self.log.limit_producers(max);
+    }
+
+    /// Notes whose producer this is, for that limit.
+    pub fn count_producer_for(&mut self, id: crate::base::ProducerId, writer: crate::log::Writer) {
+        self.log.count_producer_for(id, writer);
+    }
+
+    /// Starts to sync all appended records. [`is_settled`](Self::is_settled) returns true once they are durable.
+    pub fn flush(&mut self, out: &mut Effects) {
+        if self.unavailable().is_none() {
+            self.writes.want_sync(self.log.log_end_offset());
+            self.pump(out);
+        }
+    }
+
+    /// True if all records are durable and no I/O is in flight. A closed partition only has to have no I/O in flight.
+    pub fn is_settled(&self) -> bool {
+        let durable = self.writes.synced_offset() == self.log.log_end_offset();
+        self.is_still() && (durable || self.unavailable().is_some())
+    }
+
+    /// True if no I/O is in flight.
+    pub fn is_still(&self) -> bool {
+        let truncating = self.truncating.as_ref().is_some_and(|t| t.is_under_way);
+        self.writes.is_idle() && !truncating && self.replacing.is_none()
+    }
+
+    /// Begins no I/O until [`resume`](Self::resume), because the files are about to move. Appends stay in memory.
+    pub fn hold(&mut self) {
+        self.is_held = true;
+    }
+
+    /// Begins I/O again.
+    pub fn resume(&mut self, out: &mut Effects) {
+        self.is_held = false;
+        self.progress(out);
+    }
+
+    /// The active segment as if it were sealed now. A clean shutdown writes its index files from this.
+    pub fn sealed_view(&self) -> SealedSegment {
+        let sealed = self.log.sealed_view();
+        SealedSegment {
+            aborted: self.aborted_in(&sealed.segment),
+            ..sealed
+        }
+    }
+
+    /// The aborted transactions whose markers are in the newest segment.
+    pub(super) fn aborted_in(&self, segment: &Segment) -> Vec<AbortedTxn> {
+        self.transactions.aborted_from(segment.base_offset).to_vec()
+    }
+
+    /// Deletes old segments by the topic's rules.
+    pub fn retention(&mut self, now: Now, out: &mut Effects) {
+        let is_busy = self.truncating.is_some() || self.replacing.is_some();
+        if self.unavailable().is_some() || is_busy {
+            return; // The next check comes soon enough.
+        }
+        let epochs = self.log.epochs().entries().first().copied();
+        // Nobody reads expired records, so they need no sync for readers.
+        let written = self.role.committed(self.writes.written_offset());
+        let bound = written.map_or(self.high_watermark, |end| end.max(self.high_watermark));
+        let Retention { roll, deleted } = self.log.retention(now, bound);
+        if let Some(dating) = self.log.begin_dating(now, bound) {
+            out.push(Effect::Date(Box::new(dating)));
+        }
+        let start = self.log.log_start_offset();
+        if start > self.high_watermark {
+            (self.high_watermark, self.high_watermark_place) = (start, Some((start, 0)));
+        }
+        if let Some(roll) = roll {
+            self.rolled(*roll);
+        }
+        if !deleted.is_empty() {
+            self.transactions.forget_deleted(&self.log);
+        }
+        for segment in deleted {
+            if self.writes.is_unsealed(segment.segment) {
+                self.doomed.push(segment);
+            } else {
+                out.push(Effect::Delete(segment));
+            }
+        }
+        if self.log.epochs().entries().first().copied() != epochs {
+            out.push(Effect::WriteEpochs);
+        }
+        self.progress(out);
+    }
+
+    /// Advances the log start offset (DeleteRecords), at most to the high watermark. The next retention pass deletes
+    /// the segments below it.
+    pub fn advance_start(
+        &mut self,
+        offset: Offset,
+        out: &mut Effects,
+    ) -> Result<Offset, ErrorCode> {
+        if let Some(code) = self.refusal() {
+            return Err(code);
+        }
+        if offset > self.high_watermark || offset < Offset::ZERO {
+            return Err(ErrorCode::OffsetOutOfRange);
+        }
+        if self.log.advance_start(offset) {
+            out.push(Effect::WriteEpochs);
+        }
+        Ok(self.log.log_start_offset())
+    }
+
+    /// Closes the partition. All waiting and all further requests get `code`. The driver still reports the I/O in
+    /// flight.
+    pub fn close(&mut self, code: ErrorCode, out: &mut Effects) {
+        self.closed.get_or_insert(code);
+        self.release_all(code, out);
+    }
+
+    /// Takes the partition offline after a disk error in another file, such as an index or a checkpoint.
+    pub fn poison(&mut self, out: &mut Effects) {
+        self.writes.poison();
+        self.release_all(ErrorCode::KafkaStorageError, out);
+    }
+}

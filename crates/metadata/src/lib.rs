@@ -1,0 +1,26 @@
+//! The state of the cluster, and what follows from its settings, without I/O.
+//!
+//! | content | module |
+//! | --- | --- |
+//! | the state, its changes, all settings | [`metadata`], [`metadata::controller`], [`metadata::config`] |
+//! | the records and files of Kafka's metadata log | [`kraft`] |
+//! | quotas and budgets, and what clients have used of them | [`quota`] |
+//! | who did what, from where, and with what result | [`audit`] |
+//! | regular expressions from clients | [`pattern`] |
+//! | the figures of topics and groups for a scrape; lag | [`metrics`] |
+//! | the metrics that clients push | [`telemetry`] |
+#![forbid(unsafe_code)]
+
+pub mod audit;
+pub mod kraft;
+pub mod limits;
+pub mod metadata;
+pub mod metrics;
+pub mod pattern;
+pub mod quota;
+pub mod telemetry;
+
+use ringlog_auth::{access, sasl};
+use ringlog_base as base;
+use ringlog_log::log;
+use ringlog_protocol as protocol;

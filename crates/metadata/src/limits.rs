@@ -1,0 +1,183 @@
+//! The bounds of this crate, and those of the crates that it uses. Each has its reason, and relations between them are checked at compile time.
+
+pub use ringlog_auth::limits::*;
+pub use ringlog_log::limits::*;
+
+/// The distance between the node ids of two cores of a broker, if cores are advertised as nodes. The broker's own id
+/// must be below it, so that cores of different brokers never share an id.
+pub const CORE_NODE_ID_STEP: i32 = 10_000;
+
+const _: () = assert!((SHARDS_MAX as i64) * (CORE_NODE_ID_STEP as i64) < i32::MAX as i64);
+
+/// The highest value of that setting. The response to such a request still fits into a frame.
+pub const REQUEST_DECODED_BYTES_SETTING_MAX: usize = 16 * REQUEST_DECODED_BYTES_MAX;
+
+/// Partitions that one request may create. A larger request is refused as a whole, before any partition is placed.
+pub const PARTITIONS_PER_REQUEST_MAX: usize = 10_000;
+
+/// The highest default number of partitions. One topic with its settings must fit in one metadata change.
+pub const DEFAULT_PARTITIONS_MAX: usize = PARTITIONS_PER_REQUEST_MAX - 100;
+
+/// Producer ids in one block of the metadata log. A restart loses the rest of a block.
+pub const PRODUCER_ID_BLOCK: i64 = 1000;
+
+/// How long the use of a quota is remembered after a client has left. Kafka remembers it as long.
+pub const QUOTA_BUCKET_IDLE_MS: u64 = 3_600_000;
+
+/// The memory for counters of quotas that no connection uses: ten thousand with short names. Those of connections come on
+/// top. Without this limit, a client with a new id in each request could use any amount of memory.
+pub const QUOTA_BUCKETS_UNUSED_BYTES_MAX: usize = 2 << 20;
+
+/// Client instances that send telemetry requests and are remembered. Kafka remembers as many.
+pub const CLIENT_INSTANCES_MAX: usize = 16_384;
+
+/// How long a client instance is remembered after its last request, if its push interval is short.
+pub const CLIENT_INSTANCE_IDLE_MS: i64 = 60_000;
+
+/// Bytes of pushed metrics that wait to be read: thousands of ordinary pushes.
+pub const CLIENT_PUSHES_BYTES_MAX: usize = 64 << 20;
+
+/// Metrics of one client that are shown. A Java client has a few hundred, and more for each partition.
+pub const CLIENT_SERIES_MAX: usize = 2_000;
+
+/// Metrics of all clients that are shown. With ordinary labels, they take about 20 MB, and so does the metrics page.
+pub const CLIENTS_SERIES_MAX: usize = 50_000;
+
+/// Labels of a client's metric. Kafka's clients use up to four.
+pub const CLIENT_LABELS_MAX: usize = 10;
+
+/// Bytes of a name or a label that comes from a client.
+pub const CLIENT_TEXT_BYTES_MAX: usize = 200;
+
+/// Bytes of all labels of a client's metric. With it, the largest metrics page has about 50 MB.
+pub const CLIENT_LABELS_BYTES_MAX: usize = 600;
+
+/// The default limit for client metrics subscriptions. The patterns of all of them are checked for each new client.
+pub const SUBSCRIPTIONS_MAX: usize = 1_000;
+
+/// The states of a subscription's pattern. These patterns stay in memory, with up to 32 KiB each.
+pub const SUBSCRIPTION_PATTERN_SIZE_MAX: usize = 1_024;
+
+/// The bytes of a pattern: as many as Kafka's records can store. A list of a thousand topics fits.
+pub(crate) const PATTERN_BYTES_MAX: usize = STRING_BYTES_MAX;
+
+/// The states of a pattern that a match may visit at each position of a name. The names in a list do not count.
+pub const PATTERN_SIZE_MAX: usize = 4_096;
+
+/// The work for one name, or for all patterns that select a client. The largest pattern needs it for the longest name of a
+/// topic. A step takes about 10 ns in the worst case, and ordinary patterns skip most of their steps.
+pub const PATTERN_STEPS_MAX: usize = 256 * PATTERN_SIZE_MAX;
+
+/// The work for many names after which the core does other work: about a millisecond in the worst case.
+pub const PATTERN_STEPS_PER_TURN: usize = 100_000;
+
+/// Levels of a pattern. Each one needs some stack, and a repeated group with alternatives has four.
+pub const PATTERN_DEPTH_MAX: u32 = 64;
+
+/// The default memory for one shard's fetch sessions: over 200,000 partitions. A client without a session names its partitions
+/// in each request.
+pub const FETCH_SESSIONS_BYTES_MAX: usize = 64 << 20;
+
+/// The interval at which a shard checks its connections and partitions.
+pub const UPKEEP_INTERVAL_MS: u64 = 1000;
+
+/// Records in a batch of a metadata snapshot. Kafka reads batches of up to 8 MiB, and a string has up to 32 KiB.
+pub const SNAPSHOT_BATCH_RECORDS_MAX: usize = 200;
+
+/// ACLs that one DeleteAcls request may compare with its filters, which takes the control thread some 50 ms. The filters of a
+/// large request could otherwise keep it busy for minutes, and its answer would repeat the same ACLs for each of them.
+pub const COMPARED_ACLS_MAX: usize = 1_000_000;
+
+/// The bytes of one class of events that wait for the audit file or topic. That is enough for [`AUDIT_CHANGES_MAX`] events.
+pub const AUDIT_BACKLOG_BYTES_MAX: usize = 4 << 20;
+
+/// The events of one request that changes something: as many as Kafka's controller changes at once.
+pub const AUDIT_CHANGES_MAX: usize = 10_000;
+
+/// The settings in one event: more than a topic has. And the characters of each text: more than a topic's name has.
+pub const AUDIT_SETTINGS_MAX: usize = 64;
+pub const AUDIT_TEXT_CHARS_MAX: usize = 256;
+
+/// A connection that keeps reading or writing a topic gets an event this often. It remembers so many topics.
+pub const AUDIT_REPEAT_MS: i64 = 60_000;
+pub const AUDIT_RECENT_MAX: usize = 10_000;
+
+/// The highest value of that setting. The commands read batches up to it.
+pub const STORED_INFLATED_BYTES_MAX: usize = 1 << 30;
+
+/// The largest decompressed size of a batch that a shard checks on its own core. A batch of Java's default size fits, and
+/// needs less time than the way to a blocking thread and back.
+pub const INFLATED_ON_CORE_BYTES_MAX: usize = 256 << 10;
+
+/// A budget keeps this part of its core's share, whatever the others use. Otherwise a start with too many transactional ids
+/// would leave no room for any member of a group.
+pub(crate) const BUDGET_FLOOR_DIVISOR: usize = 20;
+
+/// Transactional ids: about five million. They stay for a week, and Flink takes one for each subtask and checkpoint.
+pub const TRANSACTIONAL_IDS_BUDGET_BYTES: usize = 2 << 30;
+
+/// The members of groups: hundreds of thousands of ordinary size.
+pub const GROUP_MEMBERS_BUDGET_BYTES: usize = 1 << 30;
+
+/// Committed offsets: more than ten million.
+pub const GROUP_OFFSETS_BUDGET_BYTES: usize = 2 << 30;
+
+/// The share-partitions of share coordinators, without their batches: about four million.
+pub const SHARE_PARTITIONS_BUDGET_BYTES: usize = 1 << 30;
+
+/// One response about groups, offsets or transactions: the largest group with topic names of 60 characters, or five million
+/// transactional ids of 80. Without a limit, a tiny request could return the data of all coordinators.
+pub const RESPONSE_BYTES_DEFAULT: usize = 512 << 20;
+
+/// The highest value of that setting. The sizes are estimates, and a frame has at most 2 GiB.
+pub(crate) const RESPONSE_BYTES_MAX: usize = 1 << 30;
+
+/// A principal must leave this part of what the others have left. It is small, because all clients of a broker without logins
+/// are one principal.
+pub(crate) const BUDGET_RESERVE_DIVISOR: usize = 10;
+
+/// Loaded state leaves a reserve however large it is, so each restart can add a tenth of a budget. That ends at this multiple.
+pub(crate) const BUDGET_OVERDRAFT_FACTOR: usize = 2;
+
+/// Kafka does not start with less memory for the keys of each thread that compacts.
+pub const CLEANER_BUFFER_BYTES_MIN: i64 = 1 << 20;
+
+/// Records in one fetch of a follower, whatever `replica.fetch.response.max.bytes` is. Each core has one for each leader.
+pub const FOLLOWER_FETCH_BYTES_MAX: i32 = 64 << 20;
+
+/// How long a leader waits for new records, whatever `replica.fetch.wait.max.ms` is. This is its default.
+pub const FOLLOWER_WAIT_MS_MAX: i32 = 500;
+
+/// The time between heartbeats while the broker starts or shuts down, and waits for the controller.
+pub const HEARTBEAT_MS_IN_CHANGE: u64 = 50;
+
+/// The time limit for a connection to the provider, and for its answer, unless `sasl.login.*.timeout.ms` is set.
+pub const PROVIDER_ANSWER_MS_DEFAULT: u64 = 10_000;
+
+/// Topics on the metrics page, with five series each. Beyond that, it shows the largest ones.
+pub const METRICS_TOPICS_MAX: usize = 2_000;
+
+/// Groups on the page, with three series each. Beyond that, it shows those with the most members.
+pub const METRICS_GROUPS_MAX: usize = 2_000;
+
+/// Pairs of a group and a topic on the page, with three series each. Beyond that, it shows those that lag most.
+pub const METRICS_LAGS_MAX: usize = 5_000;
+
+/// Client libraries on the page. Clients choose the names. Beyond that, it shows those with the most connections.
+pub const METRICS_LIBRARIES_MAX: usize = 100;
+
+/// Spans of time in which a partition remembers when its records arrived. Each needs 24 bytes. With 32, a span is
+/// shorter than its age, even after a month.
+pub const TIMELINE_SPANS_MAX: usize = 32;
+
+/// Different refusals that a shard remembers. Each needs at most a few KiB, and a new one is compared with all of them.
+pub const REFUSALS_KEPT_MAX: usize = 256;
+
+/// The default of `ringlog.delegation.tokens.max`. Every user may create tokens, and each change copies their index.
+pub const DELEGATION_TOKENS_MAX: usize = 100_000;
+
+/// The tokens of one owner that earlier releases allowed. Owners now share the tokens like any other budget.
+pub const OWNER_TOKENS_MAX: usize = 4_000;
+
+/// The expired tokens that one batch of the metadata log removes, as in Kafka.
+pub const TOKENS_REMOVED_TOGETHER_MAX: usize = 1000;

@@ -1,0 +1,69 @@
+//! The settings of topics and of the broker: tables, parsing, typed values and DescribeConfigs.
+//!
+//! A value comes from the first of three sources: the topic's own setting, the broker's settings (`server.properties`
+//! and flags), or the default. The tables follow Kafka's `LogConfig`, `AbstractKafkaConfig` and
+//! `ServerTopicConfigSynonyms`, but the descriptions are Ringlog's own.
+
+mod admin;
+mod audit;
+mod authorizer;
+mod broker;
+mod broker_table;
+mod changed;
+mod client;
+mod cluster;
+mod connections;
+mod copies;
+mod cordon;
+mod def;
+mod describe;
+mod dynamic;
+mod group_settings;
+mod group_table;
+mod guards;
+mod kerberos;
+mod listener;
+mod not_yet_table;
+mod oauth;
+mod peers;
+pub mod properties;
+pub mod provider;
+mod secrets;
+mod security;
+mod share_settings;
+mod tls;
+mod tokens;
+mod topic;
+mod topic_table;
+mod values;
+
+#[cfg(test)]
+mod tests;
+
+pub use audit::{AuditKind, AuditSettings, is_public};
+pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy, broker_config_def, unknown_setting};
+pub use broker_table::run_time_config_def;
+pub use changed::{READ_AT_START, is_of_store, store_def};
+pub use client::client_security;
+pub use cluster::FetchLimits;
+pub use connections::listener_limit_def;
+pub use def::{Check, ConfigDef, ConfigProblem, ConfigType, InvalidValue, Status, Value};
+pub(super) use describe::describe_created_topic;
+pub use describe::{
+    ConfigEntry, ConfigSource, ConfigSynonym, describe_broker_config, describe_broker_defaults,
+    describe_client_metrics_config, describe_group_config, describe_topic_config,
+};
+pub use dynamic::DynamicConfigs;
+pub use group_settings::{ConsumerGroupSettings, StreamsGroupSettings};
+pub(super) use group_table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
+pub use listener::{Listener, security_protocol};
+pub use peers::{PeerSecurity, Peers};
+pub use security::{ListenerSecurity, Logins, SecurityProtocol};
+pub use share_settings::{
+    DEAD_LETTER_AFTER_MS, DEAD_LETTER_SKIP, ShareGroupSettings, ShareOffsetReset,
+    ShareStateSettings,
+};
+pub use tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
+pub use tokens::TokenSettings;
+pub use topic::{ThrottledReplicas, TopicConfig};
+pub use topic_table::{TOPIC_CONFIGS, topic_config_def};

@@ -1,0 +1,79 @@
+//! The settings of the limits that clients can use up. Kafka has none of them, because its heap is the limit.
+
+use crate::limits::{
+    INFLATED_ON_CORE_BYTES_MAX, PARTITION_PRODUCERS_MAX, REQUEST_DECODED_BYTES_MAX,
+    REQUEST_DECODED_BYTES_SETTING_MAX, RESPONSE_BYTES_MAX, STORED_INFLATED_BYTES_MAX,
+};
+use crate::metadata::config::broker::BrokerConfig;
+use crate::metadata::config::def::*;
+use crate::quota::limit::Limit;
+
+pub(super) const LIMITS: &[ConfigDef] = defs! {
+    int "ringlog.batch.decompressed.max.bytes" = "134217728",
+        between(INFLATED_ON_CORE_BYTES_MAX as i64, STORED_INFLATED_BYTES_MAX as i64), dynamic,
+        in_effect("The largest decompressed size of a batch that the broker checks.");
+    int "ringlog.client.metrics.subscriptions.max" = "1000", at_least(0), dynamic,
+        in_effect("The most subscriptions to the metrics of clients on a node of its own.");
+    int "ringlog.delegation.tokens.max" = "100000", at_least(0), dynamic,
+        in_effect("The most delegation tokens on a node of its own.");
+    long "ringlog.fetch.sessions.max.bytes" = "67108864", at_least(0), dynamic,
+        in_effect("The memory of each core for fetch sessions.");
+    long "ringlog.group.members.max.bytes" = "1073741824", at_least(0), dynamic,
+        in_effect("The memory of each core for the members of groups.");
+    long "ringlog.group.offsets.max.bytes" = "2147483648", at_least(0), dynamic,
+        in_effect("The memory of each core for committed offsets.");
+    int "ringlog.partition.producers.max" = "1000000", between(1, PARTITION_PRODUCERS_MAX as i64), dynamic,
+        in_effect("The most idempotent producers that a partition remembers.");
+    int "ringlog.request.decoded.max.bytes" = "8388608",
+        between(REQUEST_DECODED_BYTES_MAX as i64, REQUEST_DECODED_BYTES_SETTING_MAX as i64), dynamic,
+        in_effect("The memory for the names and numbers of one request. The other limits on its content grow in proportion.");
+    int "ringlog.response.max.bytes" = "536870912", between(0, RESPONSE_BYTES_MAX as i64), dynamic,
+        in_effect("The largest response about groups, offsets or transactions.");
+    long "ringlog.share.partitions.max.bytes" = "1073741824", at_least(0), dynamic,
+        in_effect("The memory of each core for the share-partitions of its share coordinators.");
+    long "ringlog.state.max.bytes", at_least(0), dynamic,
+        in_effect("The memory of all cores together for the state of clients. By default, half of the host's or the container's.");
+    long "ringlog.transactional.ids.max.bytes" = "2147483648", at_least(0), dynamic,
+        in_effect("The memory of each core for transactional ids.");
+    int "ringlog.unfinished.logins.max" = "1000", at_least(1), dynamic,
+        in_effect("The most connections of each core that are in their TLS handshake or their login.");
+};
+
+impl BrokerConfig {
+    /// The value of a limit's setting, or 0 if it has none.
+    pub fn limit(&self, limit: Limit) -> usize {
+        self.limit_or(limit, 0)
+    }
+
+    pub fn limit_or(&self, limit: Limit, default: usize) -> usize {
+        let value = limit.setting().and_then(|name| self.number(name));
+        value.map_or(default, |it| usize::try_from(it).unwrap_or(0))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::limits::*;
+
+    #[test]
+    fn the_defaults_are_those_with_the_reasons() {
+        let config = BrokerConfig::default();
+        for (limit, expected) in [
+            (Limit::TransactionalIds, TRANSACTIONAL_IDS_BUDGET_BYTES),
+            (Limit::GroupMembers, GROUP_MEMBERS_BUDGET_BYTES),
+            (Limit::GroupOffsets, GROUP_OFFSETS_BUDGET_BYTES),
+            (Limit::SharePartitions, SHARE_PARTITIONS_BUDGET_BYTES),
+            (Limit::ShareSessions, config.share_sessions_max()),
+            (Limit::FetchSessionMemory, FETCH_SESSIONS_BYTES_MAX),
+            (Limit::DelegationTokens, DELEGATION_TOKENS_MAX),
+            (Limit::Subscriptions, SUBSCRIPTIONS_MAX),
+            (Limit::Logins, STRANGERS_MAX),
+            (Limit::Request, REQUEST_DECODED_BYTES_MAX),
+            (Limit::DecompressedBatch, INFLATED_BATCH_BYTES_MAX),
+            (Limit::Response, RESPONSE_BYTES_DEFAULT),
+        ] {
+            assert_eq!(config.limit(limit), expected, "{limit:?}");
+        }
+    }
+}

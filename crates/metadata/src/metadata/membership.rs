@@ -1,0 +1,392 @@
+//! The image of a broker in a cluster. Controllers on other nodes write the metadata log, and other brokers have replicas.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use super::directories::{INCOMPLETE, LOST, Places, is_named};
+use super::image::{ApiRanges, Broker, ClusterImage, Endpoint};
+use super::spread::{Spread, spread};
+use super::topic::{PartitionInfo, Topic};
+use crate::base::{NodeId, PartitionIndex, TopicId, TopicPartition};
+use crate::kraft::Record;
+use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
+
+/// The start of each incarnation id of Ringlog. Kafka's are UUIDs of version 4, whose seventh byte is never a `g`.
+const OWN_INCARNATIONS: &[u8] = b"ringlog";
+
+/// The id with which this process registers. It shows other brokers that this one is Ringlog.
+pub fn own_incarnation(mut random: TopicId) -> TopicId {
+    random.0[..OWN_INCARNATIONS.len()].copy_from_slice(OWN_INCARNATIONS);
+    random
+}
+
+impl ClusterImage {
+    /// True if this node leads the metadata log itself. Then it is the only broker.
+    pub fn is_alone(&self) -> bool {
+        self.static_settings.is_controller()
+    }
+
+    /// True if a partition has a replica on this node. In a cluster, it may have moved away while the node was stopped.
+    pub fn is_here(&self, info: &PartitionInfo) -> bool {
+        self.is_alone() || info.replicas.contains(&self.settings.node_id)
+    }
+
+    /// The epoch of a broker's registration. `None` while the broker is fenced or shuts down.
+    pub fn active_epoch(&self, node: NodeId) -> Option<i64> {
+        let registration = self.carried.registration(node)?;
+        let is_active = !registration.fenced && !registration.in_controlled_shutdown;
+        is_active.then_some(registration.broker_epoch)
+    }
+
+    /// The epoch with which a broker's replica may be in the ISR. `None` also if its data directory is offline: the controller
+    /// would accept it there, but never elect it. An incomplete replica may join, because that is how it becomes complete.
+    pub fn joining_epoch(&self, info: &PartitionInfo, node: NodeId) -> Option<i64> {
+        let is_offline = |directory| directory != INCOMPLETE && self.has_failed(node, directory);
+        let is_offline = info.reported_directory(node).is_some_and(is_offline);
+        self.active_epoch(node).filter(|_| !is_offline)
+    }
+
+    /// The process that is registered with this node's id. `None` if the id is not registered.
+    pub fn incarnation(&self) -> Option<TopicId> {
+        let registration = self.carried.registration(self.settings.node_id);
+        registration.map(|registration| registration.incarnation_id)
+    }
+
+    /// True if a broker of Kafka has a replica of the partition.
+    pub fn has_kafka_replica(&self, id: TopicPartition) -> bool {
+        let is_kafka = |node: &NodeId| self.kafka_brokers.contains(node);
+        let info = || self.partition(id.topic, id.partition);
+        !self.kafka_brokers.is_empty() && info().is_some_and(|it| it.replicas.iter().any(is_kafka))
+    }
+
+    /// The registrations that followers need to join the ISR.
+    pub(super) fn active_epochs(&self) -> Vec<Option<i64>> {
+        let brokers = self.brokers.keys();
+        brokers.map(|node| self.active_epoch(*node)).collect()
+    }
+
+    /// Takes over the registration of a broker. Clients see the brokers that are not fenced.
+    pub(super) fn renew_broker(&mut self, node: NodeId) {
+        if self.is_alone() {
+            return;
+        }
+        let registration = self.carried.registration(node);
+        match registration.is_some_and(|it| !it.incarnation_id.0.starts_with(OWN_INCARNATIONS)) {
+            true => self.kafka_brokers.insert(node),
+            false => self.kafka_brokers.remove(&node),
+        };
+        match registration {
+            Some(registration) if !registration.fenced => {
+                self.brokers.insert(node, Broker::registered(registration));
+                self.online_directories
+                    .insert(node, registration.log_dirs.clone());
+            }
+            _ => {
+                self.brokers.remove(&node);
+                self.online_directories.remove(&node);
+            }
+        }
+    }
+
+    /// True if this data directory of a broker that runs has failed. Old brokers name no directories.
+    pub(super) fn has_failed(&self, node: NodeId, directory: TopicId) -> bool {
+        let online = self
+            .online_directories
+            .get(&node)
+            .filter(|it| !it.is_empty());
+        directory == LOST
+            || is_named(directory) && online.is_some_and(|it| !it.contains(&directory))
+    }
+
+    /// The brokers that are registered, but do not run.
+    pub fn fenced_brokers(&self) -> Vec<Broker> {
+        let fenced = self.carried.records().filter_map(|record| match record {
+            Record::RegisterBroker(it) if it.fenced && !self.is_alone() => {
+                Some(Broker::registered(it))
+            }
+            _ => None,
+        });
+        fenced.collect()
+    }
+
+    /// True if a broker with this node's id runs with other data directories.
+    pub fn has_namesake(&self) -> bool {
+        let theirs = self.online_directories.get(&self.settings.node_id);
+        theirs.is_some_and(|it| !it.is_empty() && !it.iter().any(|id| self.log_dirs.contains(id)))
+    }
+
+    /// The same state with a controller that has these versions. `None` if that is no change.
+    pub fn with_controller_versions(&self, controller_versions: ApiRanges) -> Option<ClusterImage> {
+        (controller_versions != self.controller_versions).then(|| ClusterImage {
+            controller_versions,
+            ..self.clone()
+        })
+    }
+
+    pub fn controller_versions(&self) -> &ApiRanges {
+        &self.controller_versions
+    }
+
+    /// The image of this node before any record.
+    pub fn emptied(&self) -> ClusterImage {
+        let empty = ClusterImage::empty(self.static_settings.clone());
+        ClusterImage {
+            cluster_id: self.cluster_id.clone(),
+            directory: self.directory,
+            log_dirs: self.log_dirs.clone(),
+            avoided_log_dirs: self.avoided_log_dirs.clone(),
+            spread: Spread::over(self.spread.shards()),
+            ..empty
+        }
+    }
+
+    /// The same state with the replicas of this node in the directories where their files are.
+    pub fn with_places(mut self, places: &Places) -> ClusterImage {
+        self.change_partitions(|id, info| {
+            if let Some(place) = places.get(&id) {
+                info.directory = *place;
+            }
+        });
+        self
+    }
+
+    /// The same state with the replicas of this node where an earlier image has them. A snapshot of the metadata log does
+    /// not name their shards.
+    pub fn placed_like(mut self, earlier: &ClusterImage) -> ClusterImage {
+        self.change_partitions(|id, info| {
+            if let Some(known) = earlier.partition(id.topic, id.partition) {
+                (info.shard, info.is_pinned) = (known.shard, true);
+                info.directory = known.directory;
+            }
+        });
+        self.spread = spread(&mut self.topics, earlier.spread.shards());
+        self
+    }
+
+    fn change_partitions(&mut self, change: impl Fn(TopicPartition, &mut PartitionInfo)) {
+        let all: Vec<Arc<Topic>> = self.topics.iter().cloned().collect();
+        for topic in all {
+            let mut topic = Topic::clone(&topic);
+            for (partition, info) in (0..).map(PartitionIndex).zip(&mut topic.partitions) {
+                let topic = topic.id;
+                change(TopicPartition { topic, partition }, info);
+            }
+            self.topics.remove(topic.id);
+            self.topics.insert(Arc::new(topic));
+        }
+    }
+
+    /// Chooses the data directory of a replica on this node, if the metadata log names none of them.
+    pub(super) fn choose_directory(&self, id: TopicPartition, info: &mut PartitionInfo) {
+        let is_here = info.replicas.contains(&self.settings.node_id);
+        if self.is_alone() || !is_here || self.log_dirs.contains(&info.directory) {
+            return;
+        }
+        // The same choice each time, because a snapshot does not contain the last one.
+        let number = u128::from_be_bytes(id.topic.0) as usize;
+        let turn = number.wrapping_add(id.partition.get() as usize);
+        let open: Vec<TopicId> = self.open_log_dirs().collect();
+        info.directory = open[turn % open.len()];
+    }
+
+    /// The replicas of this node by data directory, for the controller. Those of the earlier image are left out.
+    pub fn replicas_by_directory<'a>(
+        &self,
+        topics: impl Iterator<Item = &'a Arc<Topic>>,
+        earlier: Option<&ClusterImage>,
+    ) -> HashMap<TopicId, Vec<TopicPartition>> {
+        let me = self.settings.node_id;
+        let is_known = |id: TopicPartition| {
+            let info = earlier.and_then(|image| image.partition(id.topic, id.partition));
+            info.is_some_and(|info| info.replicas.contains(&me))
+        };
+        let mut replicas: HashMap<TopicId, Vec<TopicPartition>> = HashMap::new();
+        for topic in topics {
+            for (partition, info) in (0..).map(PartitionIndex).zip(&topic.partitions) {
+                let topic = topic.id;
+                let id = TopicPartition { topic, partition };
+                if info.replicas.contains(&me) && !is_known(id) {
+                    replicas.entry(info.directory).or_default().push(id);
+                }
+            }
+        }
+        replicas
+    }
+}
+
+impl Broker {
+    fn registered(registration: &RegisterBrokerRecord) -> Broker {
+        let endpoints = registration.end_points.iter().map(|endpoint| Endpoint {
+            listener: endpoint.name.clone(),
+            security_protocol: endpoint.security_protocol,
+            host: endpoint.host.clone(),
+            port: endpoint.port,
+            core_ports: Vec::new(),
+        });
+        Broker {
+            id: NodeId(registration.broker_id),
+            endpoints: endpoints.collect(),
+            rack: registration.rack.clone(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kraft::Record;
+    use crate::metadata::config::{BrokerConfig, TopicConfig};
+    use crate::metadata::controller::missing_topics;
+    use crate::metadata::testing;
+    use crate::protocol::messages::metadata_records::{
+        ConfigRecord, PartitionChangeRecord, PartitionRecord,
+    };
+
+    const TOPIC: TopicId = TopicId([7; 16]);
+    const IDS: [TopicId; 2] = [TopicId([0xa1; 16]), TopicId([0xa2; 16])];
+    const OTHER: TopicId = TopicId([0xb1; 16]);
+    /// Kafka's value for a replica whose broker has not reported its directory.
+    const UNASSIGNED: TopicId = TopicId([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
+
+    fn on_broker_2(partition_id: i32) -> Record {
+        Record::Partition(PartitionRecord {
+            partition_id,
+            topic_id: TOPIC,
+            replicas: vec![2],
+            isr: vec![2],
+            leader: 2,
+            directories: vec![OTHER],
+            ..PartitionRecord::default()
+        })
+    }
+
+    fn reassigned(partition_id: i32, replicas: Option<Vec<i32>>) -> Record {
+        Record::PartitionChange(PartitionChangeRecord {
+            partition_id,
+            topic_id: TOPIC,
+            replicas,
+            directories: Some(vec![OTHER, UNASSIGNED]),
+            ..PartitionChangeRecord::default()
+        })
+    }
+
+    /// Kafka 3 takes smaller segments than Kafka 4. One such topic must not stop all brokers.
+    #[test]
+    fn a_value_that_only_the_controllers_accept_has_no_effect() {
+        let small = Record::Config(ConfigRecord {
+            resource_type: 2,
+            resource_name: "t".to_owned(),
+            name: "segment.bytes".to_owned(),
+            value: Some("65536".to_owned()),
+        });
+        let image = testing::member_image(&IDS).apply(&[testing::topic(TOPIC, "t"), small]);
+        let image = image.unwrap();
+        let topic = image.topic("t").unwrap();
+        assert_eq!(topic.config, TopicConfig::defaults(image.settings()));
+        assert_eq!(topic.overrides["segment.bytes"], "65536");
+    }
+
+    #[test]
+    fn topics_on_first_use_get_their_replicas_although_brokers_are_missing() {
+        let mut image = testing::member_image(&IDS);
+        let given = [("num.partitions", "6"), ("default.replication.factor", "2")];
+        image.settings = Arc::new(BrokerConfig::parse(&given).unwrap().0);
+        let names = ["t", "__consumer_offsets", "__transaction_state"];
+        let topics = missing_topics(&image, names.into_iter());
+        let sizes = topics
+            .iter()
+            .map(|it| (it.num_partitions, it.replication_factor));
+        assert!(sizes.eq([(6, 2), (50, 3)]));
+    }
+
+    #[test]
+    fn the_last_registration_says_whether_a_replica_is_kafkas() {
+        let created = [testing::topic(TOPIC, "t"), on_broker_2(0)];
+        let mut image = testing::member_image(&IDS).apply(&created).unwrap();
+        let id = TopicPartition {
+            topic: TOPIC,
+            partition: PartitionIndex(0),
+        };
+        for (broker_id, incarnation_id, expected) in [
+            (3, OTHER, false),
+            (2, OTHER, true),
+            (2, own_incarnation(OTHER), false),
+        ] {
+            let registration = RegisterBrokerRecord {
+                broker_id,
+                incarnation_id,
+                fenced: true,
+                ..RegisterBrokerRecord::default()
+            };
+            image = image
+                .apply(&[Record::RegisterBroker(registration)])
+                .unwrap();
+            assert_eq!(image.has_kafka_replica(id), expected, "{broker_id}");
+        }
+    }
+
+    #[test]
+    fn a_replica_in_an_offline_directory_may_not_join_the_isr() {
+        let registration = Record::RegisterBroker(RegisterBrokerRecord {
+            broker_id: 2,
+            broker_epoch: 5,
+            fenced: false,
+            log_dirs: vec![OTHER],
+            ..RegisterBrokerRecord::default()
+        });
+        let created = [registration, testing::topic(TOPIC, "t"), on_broker_2(0)];
+        let image = testing::member_image(&IDS).apply(&created).unwrap();
+        for (directory, expected) in [
+            (OTHER, Some(5)),
+            (UNASSIGNED, Some(5)),
+            (INCOMPLETE, Some(5)),
+            (LOST, None),
+            (TopicId([0xb2; 16]), None),
+        ] {
+            let moved = Record::PartitionChange(PartitionChangeRecord {
+                topic_id: TOPIC,
+                partition_id: 0,
+                directories: Some(vec![directory]),
+                ..PartitionChangeRecord::default()
+            });
+            let image = image.apply(&[moved]).unwrap();
+            let info = image.partition(TOPIC, PartitionIndex(0)).unwrap();
+            let epoch = image.joining_epoch(info, NodeId(2));
+            assert_eq!(epoch, expected, "{directory:?}");
+        }
+    }
+
+    #[test]
+    fn a_replica_that_arrives_gets_a_directory_and_keeps_it() {
+        let created = [
+            testing::topic(TOPIC, "t"),
+            on_broker_2(0),
+            on_broker_2(1),
+            on_broker_2(2),
+        ];
+        let before = testing::member_image(&IDS).apply(&created).unwrap();
+        let arrivals = [
+            reassigned(0, Some(vec![2, 1])),
+            reassigned(1, Some(vec![2, 1])),
+        ];
+        let after = before.apply(&arrivals).unwrap();
+        let place = |image: &ClusterImage, index| {
+            let info = image.partition(TOPIC, PartitionIndex(index));
+            info.unwrap().directory
+        };
+        let places = [place(&after, 0), place(&after, 1)];
+        assert!(IDS.iter().all(|id| places.contains(id)), "{places:?}");
+
+        let unchanged = after.apply(&[reassigned(0, None)]).unwrap();
+        assert_eq!(place(&unchanged, 0), places[0]);
+
+        let new = |earlier| {
+            let by_directory = after.replicas_by_directory(after.topics(), earlier);
+            by_directory.values().map(Vec::len).sum::<usize>()
+        };
+        assert_eq!(
+            (new(Some(&before)), new(Some(&after)), new(None)),
+            (2, 0, 2)
+        );
+    }
+}

@@ -1,0 +1,43 @@
+//! Cluster metadata: the image that the records of the metadata log build, and the decisions that create new records.
+//!
+//! A change begins as a request to the [`controller`]. It answers as Kafka's controller would, and returns [`Record`](crate::kraft::Record)s.
+//! The control thread writes them to the metadata log, applies them to the [`ClusterImage`] and sends the new image to
+//! every shard. This module uses no clock, no files and no random numbers.
+
+mod apply;
+mod carried;
+pub mod config;
+pub mod controller;
+mod directories;
+mod image;
+mod membership;
+mod nodes;
+mod partition_record;
+mod reconcile;
+mod route;
+mod snapshot;
+mod spread;
+mod tokens;
+mod topic;
+pub mod topic_name;
+mod topics;
+mod update;
+pub mod upgrade;
+
+#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
+pub mod testing;
+#[cfg(test)]
+mod tests;
+
+pub use apply::ApplyError;
+pub use config::{ConsumerGroupSettings, StreamsGroupSettings};
+pub use directories::{INCOMPLETE, LOST, Places, is_named, relocate, relocated};
+pub use image::{ApiRanges, Broker, ClusterImage, Endpoint, FEATURES, Feature, PLAINTEXT};
+pub use membership::own_incarnation;
+pub use nodes::{Node, Place};
+pub use reconcile::{Change, Step, plan};
+pub use route::{Elsewhere, Route};
+pub use tokens::{Token, Tokens, split_principal};
+pub use topic::{PartitionInfo, Standing, Topic};
+pub use update::{Changes, ImageUpdate};

@@ -1,0 +1,97 @@
+//! A topic of the cluster image, and the place of each of its partitions.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::config::TopicConfig;
+use crate::base::{LeaderEpoch, NodeId, PartitionIndex, ShardId, TopicId};
+use crate::protocol::ErrorCode;
+
+/// The place and the leader of a partition.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct PartitionInfo {
+    pub leader: NodeId,
+    /// The number of elections so far.
+    pub leader_epoch: LeaderEpoch,
+    /// The number of changes so far.
+    pub partition_epoch: i32,
+    /// The nodes with a replica, the preferred leader first.
+    pub replicas: Vec<NodeId>,
+    /// The replicas that are in sync.
+    pub isr: Vec<NodeId>,
+    /// The id of the data directory that holds this node's replica.
+    pub directory: TopicId,
+    /// The shard with this node's replica.
+    pub shard: ShardId,
+    /// True if a request has chosen the shard.
+    pub is_pinned: bool,
+    /// `None` on a node of its own.
+    pub standing: Option<Arc<Standing>>,
+}
+
+/// The state of a partition's replicas, as the controllers of a cluster store it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Standing {
+    /// The replicas outside of the ISR that have all committed records (KIP-966).
+    pub eligible: Vec<i32>,
+    /// Those that had them before a crash.
+    pub last_known_eligible: Vec<i32>,
+    /// The data directory of each replica.
+    pub directories: Vec<TopicId>,
+}
+
+impl PartitionInfo {
+    /// The data directory of a replica, as the controllers of a cluster know it.
+    pub fn reported_directory(&self, node: NodeId) -> Option<TopicId> {
+        let place = self.replicas.iter().position(|it| *it == node)?;
+        self.standing.as_ref()?.directories.get(place).copied()
+    }
+
+    /// True if the partition has a leader, and it is not this node.
+    pub fn is_led_by_another(&self, node: NodeId) -> bool {
+        self.leader.get() >= 0 && self.leader != node
+    }
+
+    /// The error that clients get for the partition while it has no leader.
+    pub fn error(&self) -> ErrorCode {
+        match self.leader.get() < 0 {
+            true => ErrorCode::LeaderNotAvailable,
+            false => ErrorCode::None,
+        }
+    }
+}
+
+/// A topic: shared by the images in which it did not change.
+#[derive(Clone, Debug)]
+pub struct Topic {
+    /// The id. No other topic ever has the same one.
+    pub id: TopicId,
+    pub name: Arc<str>,
+    /// Its partitions, by index.
+    pub partitions: Vec<PartitionInfo>,
+    /// The topic's own settings, as text.
+    pub overrides: BTreeMap<String, String>,
+    /// The settings in effect.
+    pub config: TopicConfig,
+    /// True for an internal topic.
+    pub internal: bool,
+}
+
+impl Topic {
+    /// True if `min.insync.replicas` of the topic is more than its one replica. The broker's own default causes a
+    /// warning at start instead.
+    pub fn lacks_replicas(&self) -> bool {
+        self.overrides.contains_key("min.insync.replicas") && self.config.min_insync_replicas > 1
+    }
+
+    /// True if Kafka's brokers move its old segments to remote storage, which Ringlog cannot read.
+    pub fn is_tiered(&self) -> bool {
+        let enabled = self.overrides.get("remote.storage.enable");
+        enabled.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
+    }
+
+    /// The partition with this index.
+    pub fn partition(&self, index: PartitionIndex) -> Option<&PartitionInfo> {
+        self.partitions.get(usize::try_from(index.get()).ok()?)
+    }
+}

@@ -1,0 +1,131 @@
+//! Adds up the surveys of all shards, and chooses the series that fit on the page.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::{GroupFigures, GroupLag, Library, Survey, TopicFigures};
+use crate::base::TopicId;
+use crate::limits::{
+    METRICS_GROUPS_MAX, METRICS_LAGS_MAX, METRICS_LIBRARIES_MAX, METRICS_TOPICS_MAX,
+};
+use crate::metadata::ClusterImage;
+
+/// The figures of a broker's topics, groups and clients.
+#[derive(Debug, Default)]
+pub struct Summary {
+    pub topics: Vec<(Arc<str>, TopicFigures)>,
+    /// The sum of all topics, also of those that are omitted.
+    pub size_bytes: u64,
+    pub groups: Vec<GroupFigures>,
+    pub lags: Vec<GroupLag>,
+    pub libraries: Vec<(Library, u64)>,
+    /// The number of topics, groups, lags and libraries that do not fit.
+    pub omitted: [(&'static str, usize); 4],
+    pub out_of_space: u64,
+    pub disk_wait_us: u64,
+    /// The brokers of the cluster that are alive.
+    pub brokers: usize,
+    /// The topics of the cluster.
+    pub all_topics: usize,
+    /// The partitions of the cluster without a leader.
+    pub leaderless: usize,
+}
+
+impl Summary {
+    /// Takes the groups out of the surveys. The rest stays, and stands in for a shard that does not answer next time.
+    pub fn of(surveys: &mut [Survey], mut lags: Vec<GroupLag>) -> Summary {
+        let mut groups = Vec::new();
+        let mut libraries = BTreeMap::<Library, u64>::new();
+        for survey in surveys.iter_mut() {
+            groups.append(&mut survey.groups);
+            for (library, connections) in &survey.libraries {
+                *libraries.entry(library.clone()).or_default() += connections;
+            }
+        }
+        let mut libraries = Vec::from_iter(libraries);
+        let images = surveys.iter().filter_map(|it| it.image.as_deref());
+        let image = images.max_by_key(|image| image.version());
+        let mut topics = image.map_or_else(Vec::new, |image| topics(surveys, image));
+        let size_bytes = topics.iter().map(|it| it.1.size_bytes).sum();
+        let not_surveyed: usize = surveys.iter().map(|it| it.omitted_groups).sum();
+        let by_lag = |it: &GroupLag| it.lag.map(|lag| (lag.ms, lag.records));
+        let omitted = [
+            (
+                "topics",
+                keep(&mut topics, METRICS_TOPICS_MAX, |it| it.1.size_bytes),
+            ),
+            (
+                "groups",
+                keep(&mut groups, METRICS_GROUPS_MAX, |it| it.members) + not_surveyed,
+            ),
+            ("lags", keep(&mut lags, METRICS_LAGS_MAX, by_lag)),
+            (
+                "libraries",
+                keep(&mut libraries, METRICS_LIBRARIES_MAX, |it| it.1),
+            ),
+        ];
+        for group in &mut groups {
+            group.commits = Vec::new();
+        }
+        Summary {
+            topics,
+            size_bytes,
+            groups,
+            lags,
+            libraries,
+            omitted,
+            out_of_space: surveys.iter().map(|it| it.out_of_space).sum(),
+            disk_wait_us: surveys.iter().map(|it| it.disk_wait_us).max().unwrap_or(0),
+            brokers: image.map_or(0, |image| image.brokers().len()),
+            all_topics: image.map_or(0, |image| image.topics().len()),
+            leaderless: image.map_or(0, leaderless),
+        }
+    }
+}
+
+fn topics(surveys: &[Survey], image: &ClusterImage) -> Vec<(Arc<str>, TopicFigures)> {
+    let mut sums = BTreeMap::<TopicId, TopicFigures>::new();
+    for (id, figures) in surveys.iter().flat_map(|survey| &survey.topics) {
+        *sums.entry(*id).or_default() += *figures;
+    }
+    let named = |(id, figures)| Some((image.topic_by_id(id)?.name.clone(), figures));
+    sums.into_iter().filter_map(named).collect()
+}
+
+fn leaderless(image: &ClusterImage) -> usize {
+    let partitions = image.topics().flat_map(|topic| &topic.partitions);
+    partitions.filter(|info| info.leader.get() < 0).count()
+}
+
+/// Keeps the items with the largest keys, and returns the number of the others. Of equal ones, the first ones stay.
+fn keep<T, K: Ord>(items: &mut Vec<T>, max: usize, key: impl Fn(&T) -> K) -> usize {
+    let omitted = items.len().saturating_sub(max);
+    if omitted > 0 {
+        items.sort_by_key(|item| Reverse(key(item)));
+        items.truncate(max);
+        items.shrink_to_fit();
+    }
+    omitted
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::metrics::Lag;
+
+    #[test]
+    fn the_worst_lags_stay_on_a_full_page() {
+        let lag = |ms: u64| GroupLag {
+            group: ms.to_string().into(),
+            topic: "t".into(),
+            lag: ms.is_multiple_of(2).then_some(Lag { ms, records: 1 }),
+            unknown_partitions: 0,
+        };
+        let all = 4 * METRICS_LAGS_MAX as u64;
+        let summary = Summary::of(&mut [], (0..all).map(lag).collect());
+        assert_eq!(summary.omitted[2], ("lags", 3 * METRICS_LAGS_MAX));
+        let is_bad = |it: &GroupLag| it.lag.is_some_and(|lag| lag.ms >= all / 2);
+        assert!(summary.lags.iter().all(is_bad));
+    }
+}

@@ -1,0 +1,49 @@
+//! Joins the mechanism GSSAPI to the system's Kerberos library. All of this reads files, and may wait for a KDC.
+
+use std::io;
+
+use crate::io::{gssapi, random};
+use crate::metadata::config::BrokerConfig;
+use crate::sasl::client::{Account, Visit};
+use crate::sasl::kerberos::{Accepted, Identity, Service};
+
+/// Checks that the keytabs of the settings have the keys of their principals. Without GSSAPI, this loads no library.
+pub fn check(config: &BrokerConfig) -> Result<(), String> {
+    let of_listeners = config.listeners.iter().filter_map(|listener| {
+        let logins = config.security(&listener.name)?.logins.as_ref()?;
+        Some(&logins.kerberos.as_ref()?.identity)
+    });
+    let peers = [&config.peers().brokers, &config.peers().controllers].into_iter();
+    let of_peers = peers.filter_map(|it| Some(&it.account.as_ref()?.kerberos.as_ref()?.identity));
+    for Identity { principal, keytab } in of_listeners.chain(of_peers) {
+        gssapi::check_keytab(principal, keytab).map_err(|why| {
+            format!("GSSAPI cannot use the principal {principal} with the keytab {keytab}: {why}")
+        })?;
+    }
+    Ok(())
+}
+
+/// Verifies a client's first token, and finds its user.
+pub fn accept(service: &Service, token: &[u8]) -> Result<Accepted, String> {
+    let Identity { principal, keytab } = &service.identity;
+    let client = gssapi::accept(principal, keytab, token)?;
+    // Without a default realm, the rule DEFAULT fits nobody.
+    let default_realm = gssapi::default_realm().unwrap_or_default();
+    Ok(Accepted {
+        user: service.rules.user(&client.name, &default_realm)?,
+        context: Box::new(client.context),
+        reply: client.reply,
+    })
+}
+
+/// Begins a login at the node on this host, with any mechanism.
+pub fn begin_visit(account: &Account, host: &str) -> io::Result<Visit> {
+    let Some(caller) = &account.kerberos else {
+        return Ok(Visit::new(account, random::text()));
+    };
+    let Identity { principal, keytab } = &caller.identity;
+    let server = format!("{}@{}", caller.service_name, host.trim_matches(['[', ']']));
+    let context = gssapi::Initiator::new(principal, keytab, &server)
+        .map_err(|why| io::Error::other(format!("no ticket for {principal}: {why}")))?;
+    Ok(Visit::with_kerberos(account, Box::new(context)))
+}

@@ -1,0 +1,14 @@
+//! Connections that Ringlog opens, and their protection: a client for any broker, TLS, Kerberos, and identity providers.
+#![forbid(unsafe_code)]
+
+pub mod client;
+pub mod kerberos;
+pub mod provider;
+pub mod tls;
+pub mod users;
+
+use ringlog_auth::{access, certificates, sasl};
+use ringlog_io::io;
+use ringlog_metadata::limits;
+use ringlog_metadata::metadata;
+use ringlog_protocol as protocol;

@@ -1,0 +1,28 @@
+//! New users, as a running cluster and a stopped broker both take them.
+
+use std::num::NonZeroU32;
+
+use crate::access::Acl;
+use crate::io::random;
+use crate::limits::SCRAM_ITERATIONS_MIN;
+use crate::sasl::scram::Hash;
+use crate::sasl::{Secret, salt};
+
+/// A user who can log in with SCRAM.
+#[derive(Debug)]
+pub struct NewUser {
+    pub name: String,
+    pub password: Secret,
+    /// True if a user who exists gets this password, too.
+    pub replaces: bool,
+    /// Rules in addition to those that exist.
+    pub acls: Vec<Acl>,
+}
+
+/// A new salt, and the key from it and the password, after [`SCRAM_ITERATIONS_MIN`] iterations.
+pub fn salted(hash: Hash, password: &str) -> (Vec<u8>, Vec<u8>) {
+    let salt = salt::new(random::bytes());
+    let iterations = NonZeroU32::MIN.saturating_add(SCRAM_ITERATIONS_MIN.unsigned_abs() - 1);
+    let salted = hash.salted_password(password, &salt, iterations);
+    (salt, salted)
+}

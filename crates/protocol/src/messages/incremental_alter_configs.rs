@@ -1,0 +1,205 @@
+//! Generated from `schema/` by `BLESS=1 cargo test --test codec generated`.
+
+use crate::{DecodeError, EncodeError, Message, Reader, Writer};
+
+/// `IncrementalAlterConfigsRequest`, versions 0-1.
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct IncrementalAlterConfigsRequest<'a> {
+    pub resources: Vec<AlterConfigsResource<'a>>,
+    pub validate_only: bool,
+}
+
+impl<'a> Message<'a> for IncrementalAlterConfigsRequest<'a> {
+    const NAME: &'static str = "IncrementalAlterConfigsRequest";
+    const API_KEY: Option<i16> = Some(44);
+    const MIN_VERSION: i16 = 0;
+    const MAX_VERSION: i16 = 1;
+    const FIRST_FLEXIBLE: Option<i16> = Some(1);
+
+    fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let flexible = version >= 1;
+        let it = Self {
+            resources: r.array(flexible, 4, |r| AlterConfigsResource::read(r, version))?,
+            validate_only: r.bool()?,
+        };
+        if flexible {
+            r.skip_tagged_fields()?;
+        }
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = version >= 1;
+        w.array(flexible, &self.resources, |w, it| it.write(w, version))?;
+        w.bool(self.validate_only);
+        if flexible {
+            w.uvarint(0);
+        }
+        Ok(())
+    }
+}
+
+/// Part of [`IncrementalAlterConfigsRequest`].
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct AlterConfigsResource<'a> {
+    pub resource_type: i8,
+    pub resource_name: &'a str,
+    pub configs: Vec<AlterableConfig<'a>>,
+}
+
+impl<'a> AlterConfigsResource<'a> {
+    fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let flexible = version >= 1;
+        let it = Self {
+            resource_type: r.i8()?,
+            resource_name: r.string(flexible)?,
+            configs: r.array(flexible, 4, |r| AlterableConfig::read(r, version))?,
+        };
+        if flexible {
+            r.skip_tagged_fields()?;
+        }
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = version >= 1;
+        w.i8(self.resource_type);
+        w.string(flexible, self.resource_name)?;
+        w.array(flexible, &self.configs, |w, it| it.write(w, version))?;
+        if flexible {
+            w.uvarint(0);
+        }
+        Ok(())
+    }
+}
+
+/// Part of [`IncrementalAlterConfigsRequest`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AlterableConfig<'a> {
+    pub name: &'a str,
+    pub config_operation: i8,
+    pub value: Option<&'a str>,
+}
+
+impl Default for AlterableConfig<'_> {
+    fn default() -> Self {
+        Self {
+            name: "",
+            config_operation: 0,
+            value: Some(""),
+        }
+    }
+}
+
+impl<'a> AlterableConfig<'a> {
+    fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let flexible = version >= 1;
+        let it = Self {
+            name: r.string(flexible)?,
+            config_operation: r.i8()?,
+            value: r.nullable_string(flexible)?,
+        };
+        if flexible {
+            r.skip_tagged_fields()?;
+        }
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = version >= 1;
+        w.string(flexible, self.name)?;
+        w.i8(self.config_operation);
+        w.nullable_string(flexible, self.value)?;
+        if flexible {
+            w.uvarint(0);
+        }
+        Ok(())
+    }
+}
+
+/// `IncrementalAlterConfigsResponse`, versions 0-1.
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct IncrementalAlterConfigsResponse<'a> {
+    pub throttle_time_ms: i32,
+    pub responses: Vec<AlterConfigsResourceResponse<'a>>,
+}
+
+impl<'a> Message<'a> for IncrementalAlterConfigsResponse<'a> {
+    const NAME: &'static str = "IncrementalAlterConfigsResponse";
+    const API_KEY: Option<i16> = Some(44);
+    const MIN_VERSION: i16 = 0;
+    const MAX_VERSION: i16 = 1;
+    const FIRST_FLEXIBLE: Option<i16> = Some(1);
+
+    fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let flexible = version >= 1;
+        let it = Self {
+            throttle_time_ms: r.i32()?,
+            responses: r.array(flexible, 6, |r| {
+                AlterConfigsResourceResponse::read(r, version)
+            })?,
+        };
+        if flexible {
+            r.skip_tagged_fields()?;
+        }
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = version >= 1;
+        w.throttle_time_ms(self.throttle_time_ms);
+        w.array(flexible, &self.responses, |w, it| it.write(w, version))?;
+        if flexible {
+            w.uvarint(0);
+        }
+        Ok(())
+    }
+}
+
+/// Part of [`IncrementalAlterConfigsResponse`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AlterConfigsResourceResponse<'a> {
+    pub error_code: i16,
+    pub error_message: Option<&'a str>,
+    pub resource_type: i8,
+    pub resource_name: &'a str,
+}
+
+impl Default for AlterConfigsResourceResponse<'_> {
+    fn default() -> Self {
+        Self {
+            error_code: 0,
+            error_message: Some(""),
+            resource_type: 0,
+            resource_name: "",
+        }
+    }
+}
+
+impl<'a> AlterConfigsResourceResponse<'a> {
+    fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let flexible = version >= 1;
+        let it = Self {
+            error_code: r.i16()?,
+            error_message: r.nullable_string(flexible)?,
+            resource_type: r.i8()?,
+            resource_name: r.string(flexible)?,
+        };
+        if flexible {
+            r.skip_tagged_fields()?;
+        }
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        let flexible = version >= 1;
+        w.error_code(self.error_code);
+        w.message(flexible, self.error_message)?;
+        w.i8(self.resource_type);
+        w.string(flexible, self.resource_name)?;
+        if flexible {
+            w.uvarint(0);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,404 @@
+//! Generated from `schema/` by `BLESS=1 cargo test --test codec generated`.
+
+use crate::base::TopicId;
+use crate::{DecodeError, EncodeError, Message, Reader, Records, Writer};
+
+/// `ShareFetchRequest`, versions 1-2.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShareFetchRequest<'a> {
+    pub group_id: Option<&'a str>,
+    pub member_id: Option<&'a str>,
+    pub share_session_epoch: i32,
+    pub max_wait_ms: i32,
+    pub min_bytes: i32,
+    pub max_bytes: i32,
+    pub max_records: i32,
+    pub batch_size: i32,
+    /// Versions 2+.
+    pub share_acquire_mode: i8,
+    /// Versions 2+.
+    pub is_renew_ack: bool,
+    pub topics: Vec<FetchTopic>,
+    pub forgotten_topics_data: Vec<ForgottenTopic>,
+}
+
+impl Default for ShareFetchRequest<'_> {
+    fn default() -> Self {
+        Self {
+            group_id: None,
+            member_id: Some(""),
+            share_session_epoch: 0,
+            max_wait_ms: 0,
+            min_bytes: 0,
+            max_bytes: i32::MAX,
+            max_records: 0,
+            batch_size: 0,
+            share_acquire_mode: 0,
+            is_renew_ack: false,
+            topics: Vec::new(),
+            forgotten_topics_data: Vec::new(),
+        }
+    }
+}
+
+impl<'a> Message<'a> for ShareFetchRequest<'a> {
+    const NAME: &'static str = "ShareFetchRequest";
+    const API_KEY: Option<i16> = Some(78);
+    const MIN_VERSION: i16 = 1;
+    const MAX_VERSION: i16 = 2;
+    const FIRST_FLEXIBLE: Option<i16> = Some(0);
+
+    fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let it = Self {
+            group_id: r.nullable_string(true)?,
+            member_id: r.nullable_string(true)?,
+            share_session_epoch: r.i32()?,
+            max_wait_ms: r.i32()?,
+            min_bytes: r.i32()?,
+            max_bytes: r.i32()?,
+            max_records: r.i32()?,
+            batch_size: r.i32()?,
+            share_acquire_mode: if version >= 2 { r.i8()? } else { 0 },
+            is_renew_ack: if version >= 2 { r.bool()? } else { false },
+            topics: r.array(true, 18, |r| FetchTopic::read(r, version))?,
+            forgotten_topics_data: r.array(true, 18, |r| ForgottenTopic::read(r, version))?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        w.nullable_string(true, self.group_id)?;
+        w.nullable_string(true, self.member_id)?;
+        w.i32(self.share_session_epoch);
+        w.i32(self.max_wait_ms);
+        w.i32(self.min_bytes);
+        w.i32(self.max_bytes);
+        w.i32(self.max_records);
+        w.i32(self.batch_size);
+        if version >= 2 {
+            w.i8(self.share_acquire_mode);
+        }
+        if version >= 2 {
+            w.bool(self.is_renew_ack);
+        } else if self.is_renew_ack {
+            return Err(EncodeError::absent(
+                "ShareFetchRequest.is_renew_ack",
+                version,
+            ));
+        }
+        w.array(true, &self.topics, |w, it| it.write(w, version))?;
+        w.array(true, &self.forgotten_topics_data, |w, it| {
+            it.write(w, version)
+        })?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of [`ShareFetchRequest`].
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct FetchTopic {
+    pub topic_id: TopicId,
+    pub partitions: Vec<FetchPartition>,
+}
+
+impl FetchTopic {
+    fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partitions: r.array(true, 6, |r| FetchPartition::read(r, version))?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        w.uuid(self.topic_id);
+        w.array(true, &self.partitions, |w, it| it.write(w, version))?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of [`ShareFetchRequest`].
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct FetchPartition {
+    pub partition_index: i32,
+    pub acknowledgement_batches: Vec<AcknowledgementBatch>,
+}
+
+impl FetchPartition {
+    fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
+        let it = Self {
+            partition_index: r.i32()?,
+            acknowledgement_batches: r
+                .array(true, 18, |r| AcknowledgementBatch::read(r, version))?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        w.i32(self.partition_index);
+        w.array(true, &self.acknowledgement_batches, |w, it| {
+            it.write(w, version)
+        })?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of [`ShareFetchRequest`].
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct AcknowledgementBatch {
+    pub first_offset: i64,
+    pub last_offset: i64,
+    pub acknowledge_types: Vec<i8>,
+}
+
+impl AcknowledgementBatch {
+    fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
+        let it = Self {
+            first_offset: r.i64()?,
+            last_offset: r.i64()?,
+            acknowledge_types: r.array(true, 1, Reader::i8)?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.i64(self.first_offset);
+        w.i64(self.last_offset);
+        w.array(true, &self.acknowledge_types, |w, it| {
+            w.i8(*it);
+            Ok(())
+        })?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of [`ShareFetchRequest`].
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct ForgottenTopic {
+    pub topic_id: TopicId,
+    pub partitions: Vec<i32>,
+}
+
+impl ForgottenTopic {
+    fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partitions: r.array(true, 4, Reader::i32)?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.uuid(self.topic_id);
+        w.array(true, &self.partitions, |w, it| {
+            w.i32(*it);
+            Ok(())
+        })?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// `ShareFetchResponse`, versions 1-2.
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct ShareFetchResponse<'a> {
+    pub throttle_time_ms: i32,
+    pub error_code: i16,
+    pub error_message: Option<&'a str>,
+    pub acquisition_lock_timeout_ms: i32,
+    pub responses: Vec<ShareFetchableTopicResponse<'a>>,
+    pub node_endpoints: Vec<NodeEndpoint<'a>>,
+}
+
+impl<'a> Message<'a> for ShareFetchResponse<'a> {
+    const NAME: &'static str = "ShareFetchResponse";
+    const API_KEY: Option<i16> = Some(78);
+    const MIN_VERSION: i16 = 1;
+    const MAX_VERSION: i16 = 2;
+    const FIRST_FLEXIBLE: Option<i16> = Some(0);
+
+    fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let it = Self {
+            throttle_time_ms: r.i32()?,
+            error_code: r.i16()?,
+            error_message: r.nullable_string(true)?,
+            acquisition_lock_timeout_ms: r.i32()?,
+            responses: r.array(true, 18, |r| ShareFetchableTopicResponse::read(r, version))?,
+            node_endpoints: r.array(true, 11, |r| NodeEndpoint::read(r, version))?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        w.throttle_time_ms(self.throttle_time_ms);
+        w.error_code(self.error_code);
+        w.message(true, self.error_message)?;
+        w.i32(self.acquisition_lock_timeout_ms);
+        w.array(true, &self.responses, |w, it| it.write(w, version))?;
+        w.array(true, &self.node_endpoints, |w, it| it.write(w, version))?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of [`ShareFetchResponse`].
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct ShareFetchableTopicResponse<'a> {
+    pub topic_id: TopicId,
+    pub partitions: Vec<PartitionData<'a>>,
+}
+
+impl<'a> ShareFetchableTopicResponse<'a> {
+    fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partitions: r.array(true, 22, |r| PartitionData::read(r, version))?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        w.uuid(self.topic_id);
+        w.array(true, &self.partitions, |w, it| it.write(w, version))?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of [`ShareFetchResponse`].
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct PartitionData<'a> {
+    pub partition_index: i32,
+    pub error_code: i16,
+    pub error_message: Option<&'a str>,
+    pub acknowledge_error_code: i16,
+    pub acknowledge_error_message: Option<&'a str>,
+    pub current_leader: LeaderIdAndEpoch,
+    pub records: Option<Records<'a>>,
+    pub acquired_records: Vec<AcquiredRecords>,
+}
+
+impl<'a> PartitionData<'a> {
+    fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
+        let it = Self {
+            partition_index: r.i32()?,
+            error_code: r.i16()?,
+            error_message: r.nullable_string(true)?,
+            acknowledge_error_code: r.i16()?,
+            acknowledge_error_message: r.nullable_string(true)?,
+            current_leader: LeaderIdAndEpoch::read(r, version)?,
+            records: r.records(true)?,
+            acquired_records: r.array(true, 19, |r| AcquiredRecords::read(r, version))?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        w.i32(self.partition_index);
+        w.error_code(self.error_code);
+        w.message(true, self.error_message)?;
+        w.error_code(self.acknowledge_error_code);
+        w.message(true, self.acknowledge_error_message)?;
+        self.current_leader.write(w, version)?;
+        w.records(true, self.records)?;
+        w.array(true, &self.acquired_records, |w, it| it.write(w, version))?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of [`ShareFetchResponse`].
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct LeaderIdAndEpoch {
+    pub leader_id: i32,
+    pub leader_epoch: i32,
+}
+
+impl LeaderIdAndEpoch {
+    fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
+        let it = Self {
+            leader_id: r.i32()?,
+            leader_epoch: r.i32()?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.i32(self.leader_id);
+        w.i32(self.leader_epoch);
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of [`ShareFetchResponse`].
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct AcquiredRecords {
+    pub first_offset: i64,
+    pub last_offset: i64,
+    pub delivery_count: i16,
+}
+
+impl AcquiredRecords {
+    fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
+        let it = Self {
+            first_offset: r.i64()?,
+            last_offset: r.i64()?,
+            delivery_count: r.i16()?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.i64(self.first_offset);
+        w.i64(self.last_offset);
+        w.i16(self.delivery_count);
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of [`ShareFetchResponse`].
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct NodeEndpoint<'a> {
+    pub node_id: i32,
+    pub host: &'a str,
+    pub port: i32,
+    pub rack: Option<&'a str>,
+}
+
+impl<'a> NodeEndpoint<'a> {
+    fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
+        let it = Self {
+            node_id: r.i32()?,
+            host: r.string(true)?,
+            port: r.i32()?,
+            rack: r.nullable_string(true)?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.i32(self.node_id);
+        w.string(true, self.host)?;
+        w.i32(self.port);
+        w.nullable_string(true, self.rack)?;
+        w.uvarint(0);
+        Ok(())
+    }
+}

@@ -1,0 +1,188 @@
+//! The members of groups of all protocols, with their partitions.
+
+use std::collections::BTreeMap;
+
+use super::groups::Group;
+use super::nodes::{Cluster, Place};
+use crate::limits::{ASSIGNED_PARTITIONS_SHOWN_MAX, TOPIC_NAME_CHARS_MAX};
+use crate::net::client::{Answer, ClientError, check_with};
+use crate::protocol::messages::{
+    ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerProtocolAssignment,
+    DescribeGroupsRequest, DescribeGroupsResponse, ShareGroupDescribeRequest,
+    ShareGroupDescribeResponse, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse,
+};
+use crate::protocol::{ApiKey, Message, Reader};
+
+pub struct Member {
+    pub id: String,
+    pub client_id: String,
+    pub host: String,
+    pub partitions: Vec<Place>,
+}
+
+impl Member {
+    /// `room` is the number of partitions that the members of the group may still have.
+    fn new<'a>(
+        [id, client_id, host]: [&str; 3],
+        assigned: impl Iterator<Item = (&'a str, &'a Vec<i32>)>,
+        room: &mut usize,
+    ) -> Member {
+        let mut partitions = Vec::new();
+        // The leader of a classic group chooses these names, and each is copied for each partition.
+        for (topic, indexes) in assigned.filter(|(topic, _)| topic.len() <= TOPIC_NAME_CHARS_MAX) {
+            if partitions.len() == *room {
+                break;
+            }
+            let indexes = indexes.iter().take(*room - partitions.len());
+            partitions.extend(indexes.map(|index| (topic.to_owned(), *index)));
+        }
+        *room -= partitions.len();
+        Member {
+            id: id.to_owned(),
+            client_id: client_id.to_owned(),
+            host: host.trim_start_matches('/').to_owned(),
+            partitions,
+        }
+    }
+}
+
+/// The members of a group. Each protocol has an API of its own.
+pub fn members(cluster: &mut Cluster, group: &Group) -> Result<Vec<Member>, ClientError> {
+    let (client, group_ids) = (cluster.node(group.node)?, vec![group.name.as_str()]);
+    match group.kind.to_lowercase().as_str() {
+        "consumer" => {
+            let request = ConsumerGroupDescribeRequest {
+                group_ids,
+                ..Default::default()
+            };
+            of_consumer_group(&client.call(ApiKey::ConsumerGroupDescribe, &request)?)
+        }
+        "share" => {
+            let request = ShareGroupDescribeRequest {
+                group_ids,
+                ..Default::default()
+            };
+            of_share_group(&client.call(ApiKey::ShareGroupDescribe, &request)?)
+        }
+        "streams" => {
+            let request = StreamsGroupDescribeRequest {
+                group_ids,
+                ..Default::default()
+            };
+            of_streams_group(&client.call(ApiKey::StreamsGroupDescribe, &request)?)
+        }
+        _ => {
+            let request = DescribeGroupsRequest {
+                groups: group_ids,
+                ..Default::default()
+            };
+            of_classic_group(&client.call(ApiKey::DescribeGroups, &request)?)
+        }
+    }
+}
+
+fn check(code: i16, message: Option<&str>, group: &str) -> Result<(), ClientError> {
+    check_with(code, message, || format!("describing the group {group}"))
+}
+
+fn of_classic_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
+    let (mut members, mut room) = (Vec::new(), ASSIGNED_PARTITIONS_SHOWN_MAX);
+    for group in answer.read::<DescribeGroupsResponse<'_>>()?.groups {
+        check(group.error_code, group.error_message, group.group_id)?;
+        for it in &group.members {
+            let assignment = assignment(it.member_assignment);
+            let assignment = assignment.filter(|_| group.protocol_type == "consumer");
+            let topics = assignment.iter().flat_map(|it| &it.assigned_partitions);
+            let assigned = topics.map(|it| (it.topic, &it.partitions));
+            members.push(Member::new(
+                [it.member_id, it.client_id, it.client_host],
+                assigned,
+                &mut room,
+            ));
+        }
+    }
+    Ok(members)
+}
+
+fn assignment(bytes: &[u8]) -> Option<ConsumerProtocolAssignment<'_>> {
+    let mut reader = Reader::new(bytes);
+    let version = reader.i16().ok()?;
+    let version = version.min(ConsumerProtocolAssignment::MAX_VERSION);
+    ConsumerProtocolAssignment::decode(&mut reader, version).ok()
+}
+
+fn of_consumer_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
+    let (mut members, mut room) = (Vec::new(), ASSIGNED_PARTITIONS_SHOWN_MAX);
+    for group in answer.read::<ConsumerGroupDescribeResponse<'_>>()?.groups {
+        check(group.error_code, group.error_message, group.group_id)?;
+        for it in &group.members {
+            let topics = it.assignment.topic_partitions.iter();
+            let assigned = topics.map(|it| (it.topic_name, &it.partitions));
+            members.push(Member::new(
+                [it.member_id, it.client_id, it.client_host],
+                assigned,
+                &mut room,
+            ));
+        }
+    }
+    Ok(members)
+}
+
+fn of_share_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
+    let (mut members, mut room) = (Vec::new(), ASSIGNED_PARTITIONS_SHOWN_MAX);
+    for group in answer.read::<ShareGroupDescribeResponse<'_>>()?.groups {
+        check(group.error_code, group.error_message, group.group_id)?;
+        for it in &group.members {
+            let topics = it.assignment.topic_partitions.iter();
+            let assigned = topics.map(|it| (it.topic_name, &it.partitions));
+            members.push(Member::new(
+                [it.member_id, it.client_id, it.client_host],
+                assigned,
+                &mut room,
+            ));
+        }
+    }
+    Ok(members)
+}
+
+/// A task reads the partition with its number in each source topic of its subtopology.
+fn of_streams_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
+    let (mut members, mut room) = (Vec::new(), ASSIGNED_PARTITIONS_SHOWN_MAX);
+    for group in answer.read::<StreamsGroupDescribeResponse<'_>>()?.groups {
+        check(group.error_code, group.error_message, group.group_id)?;
+        let mut sources: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for part in group
+            .topology
+            .iter()
+            .flat_map(|it| it.subtopologies.iter().flatten())
+        {
+            let repartitioned = part.repartition_source_topics.iter().map(|it| it.name);
+            let topics = part.source_topics.iter().copied().chain(repartitioned);
+            sources.insert(part.subtopology_id, topics.collect());
+        }
+        for it in &group.members {
+            let assigned = it.assignment.active_tasks.iter().flat_map(|tasks| {
+                let topics = sources.get(tasks.subtopology_id).into_iter().flatten();
+                topics.map(|topic| (*topic, &tasks.partitions))
+            });
+            members.push(Member::new(
+                [it.member_id, it.client_id, it.client_host],
+                assigned,
+                &mut room,
+            ));
+        }
+    }
+    Ok(members)
+}
+
+#[test]
+fn the_members_of_a_group_share_the_room_for_partitions() {
+    let (indexes, mut room) = (vec![0, 1, 2], 10);
+    let counts = [(); 3].map(|()| {
+        let assigned = [("a", &indexes), ("b", &indexes)].into_iter();
+        Member::new(["", "", ""], assigned, &mut room)
+            .partitions
+            .len()
+    });
+    assert_eq!(counts, [6, 4, 0]);
+}

@@ -1,0 +1,182 @@
+//! Commands for daily work with any Kafka-compatible cluster.
+//!
+//! | to see | look at |
+//! | --- | --- |
+//! | requests to the right node | [`nodes`], [`groups`] |
+//! | sizes, times and settings as text | [`values`] |
+//! | tables and JSON | [`table`] |
+//! | the commands | one file each |
+
+pub mod acl;
+pub mod config;
+pub mod consume;
+mod context;
+mod dlq;
+mod expiry;
+pub mod group;
+mod group_kinds;
+pub mod groups;
+pub mod letters;
+pub mod login;
+pub mod members;
+pub mod nodes;
+mod originals;
+pub mod produce;
+pub mod redrive;
+mod redriven;
+pub mod status;
+pub(super) mod table;
+pub mod topic;
+pub mod users;
+pub mod values;
+
+use std::io;
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::{Args, Subcommand};
+use thiserror::Error;
+
+use crate::io::terminal;
+use crate::metadata::config::PeerSecurity;
+use crate::net::client::ClientError;
+use context::Context;
+use nodes::Cluster;
+use table::Table;
+
+/// The commands that work on a cluster.
+#[derive(Clone, Debug, Subcommand)]
+pub enum ClusterCommand {
+    /// Show, create, change and delete topics.
+    Topic(topic::TopicArgs),
+    /// Show groups, change their settings, and move or delete their offsets.
+    Group(group::GroupArgs),
+    /// Write lines as records.
+    Produce(produce::ProduceArgs),
+    /// Read records.
+    Consume(consume::ConsumeArgs),
+    /// Show the dead letters of groups, write their records again, or delete them.
+    Dlq(dlq::DlqArgs),
+    /// Show and change the settings of the brokers.
+    Config(config::ConfigArgs),
+    /// Show the health of the cluster in a few lines. Fails if partitions are offline.
+    Status(status::StatusArgs),
+    /// Show, add and remove the rules for what users may do.
+    Acl(Box<acl::AclArgs>),
+    /// Give clusters names, for --on NAME.
+    Context(context::ContextArgs),
+}
+
+/// The cluster, and the form of the output.
+#[derive(Clone, Debug, Args)]
+pub struct ServerArgs {
+    /// Addresses of brokers, separated by commas. One of them is enough [env: RINGLOG_SERVER] [default: 127.0.0.1:9092].
+    #[arg(
+        short,
+        long,
+        alias = "bootstrap-server",
+        value_name = "HOST:PORT",
+        global = true
+    )]
+    server: Option<String>,
+    /// The name of a cluster from `ringlog context`, instead of --server.
+    #[arg(long, value_name = "NAME", global = true)]
+    on: Option<String>,
+    /// A file with the settings for TLS and a login, as for Kafka's tools [env: RINGLOG_COMMAND_CONFIG].
+    #[arg(long, value_name = "FILE", global = true)]
+    command_config: Option<PathBuf>,
+    /// The time limit for each answer of a broker.
+    #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..), global = true)]
+    timeout: u64,
+    /// Print JSON.
+    #[arg(long, global = true)]
+    pub json: bool,
+}
+
+/// The reasons why a command fails.
+#[derive(Debug, Error)]
+pub enum CommandError {
+    #[error(transparent)]
+    Client(#[from] ClientError),
+    /// No broker accepts a connection.
+    #[error("{0}: start the broker, or name another one with --server HOST:PORT")]
+    NoServer(ClientError),
+    /// The broker closes a connection without TLS or a login.
+    #[error(
+        "{0}: if the listener needs TLS or a login, give the settings with --command-config FILE"
+    )]
+    NotLetIn(ClientError),
+    /// The arguments do not fit the cluster.
+    #[error("{0}")]
+    Usage(String),
+    /// A file has wrong settings. The message has one line for each.
+    #[error("{0}")]
+    Settings(String),
+    #[error("cannot read the input or print the result: {0}")]
+    Io(#[from] io::Error),
+}
+
+impl ServerArgs {
+    /// The addresses of brokers, separated by commas.
+    pub(super) fn address(&self) -> Result<String, CommandError> {
+        Ok(Context::of(self)?.server)
+    }
+
+    pub(super) fn security(&self) -> Result<PeerSecurity, CommandError> {
+        let file = Context::of(self)?.command_config;
+        let security = file.as_deref().map(login::read).transpose();
+        Ok(security.map_err(CommandError::Usage)?.unwrap_or_default())
+    }
+
+    pub(super) fn connect(&self) -> Result<Cluster, CommandError> {
+        let (address, security) = (self.address()?, self.security()?);
+        let is_plain = Context::of(self)?.command_config.is_none();
+        Cluster::connect(&address, self.timeout, security).map_err(|error| match error {
+            ClientError::Lost { .. } | ClientError::Protocol { .. } if is_plain => {
+                CommandError::NotLetIn(error)
+            }
+            ClientError::Connect { .. } => CommandError::NoServer(error),
+            _ => error.into(),
+        })
+    }
+
+    /// Prints a table, or the same as JSON.
+    fn show(&self, table: &Table) -> Result<ExitCode, CommandError> {
+        table.print(self.json)?;
+        Ok(ExitCode::SUCCESS)
+    }
+
+    /// Prints a plan. Without `--yes`, nothing more happens, and the command fails.
+    fn is_confirmed(&self, yes: bool, plan: &Table) -> Result<bool, CommandError> {
+        self.show(plan)?;
+        if !yes {
+            terminal::note("Nothing was changed. Add --yes to do this.");
+        }
+        Ok(yes)
+    }
+}
+
+/// The error for `ringlog topic orders delete other`, where it is unclear which name counts.
+fn name_before_command(name: &str) -> CommandError {
+    CommandError::Usage(format!(
+        "{name}: write the name after the command, not before it"
+    ))
+}
+
+/// The exit code of a command that only showed its plan.
+pub const NOT_CONFIRMED: u8 = 2;
+
+/// Runs a command.
+pub fn run(command: &ClusterCommand) -> Result<ExitCode, CommandError> {
+    match command {
+        ClusterCommand::Topic(args) => topic::run(args),
+        ClusterCommand::Group(args) => group::run(args),
+        ClusterCommand::Produce(args) => produce::run(args),
+        ClusterCommand::Consume(args) => consume::run(args, group::commit),
+        ClusterCommand::Dlq(args) => dlq::run(args),
+        ClusterCommand::Config(args) => config::run(args),
+        ClusterCommand::Status(args) => status::run(args),
+        ClusterCommand::Acl(args) => acl::run(args),
+        ClusterCommand::Context(args) => context::run(args),
+    }
+}

@@ -1,0 +1,413 @@
+//! The nodes of a cluster, its topics, and the offsets and sizes of their partitions.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use crate::metadata::config::PeerSecurity;
+use crate::net::client::{Answer, Client, ClientError, check, check_with};
+use crate::protocol::messages::describe_log_dirs::DescribableLogDirTopic;
+use crate::protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
+use crate::protocol::messages::metadata::MetadataRequestTopic;
+use crate::protocol::messages::{
+    DescribeLogDirsRequest, DescribeLogDirsResponse, ListOffsetsRequest, ListOffsetsResponse,
+    MetadataRequest, MetadataResponse,
+};
+use crate::protocol::{ApiKey, ErrorCode};
+
+const CLIENT_ID: &str = "ringlog-cli";
+
+/// The time between attempts.
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// Timestamps with a meaning of their own in ListOffsets.
+pub const LATEST: i64 = -1;
+pub const EARLIEST: i64 = -2;
+
+/// The name of a topic, and the number of a partition.
+pub type Place = (String, i32);
+
+#[derive(Clone, Debug)]
+pub struct Topic {
+    pub name: String,
+    pub is_internal: bool,
+    pub partitions: Vec<Partition>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Partition {
+    pub index: i32,
+    /// The leader's node id, or -1.
+    pub leader: i32,
+    pub replicas: Vec<i32>,
+    pub isr: Vec<i32>,
+}
+
+impl Topic {
+    pub fn partition(&self, index: i32) -> Option<&Partition> {
+        let at = self.partitions.binary_search_by_key(&index, |it| it.index);
+        Some(&self.partitions[at.ok()?])
+    }
+}
+
+/// The space of a node's data directories.
+#[derive(Clone, Debug)]
+pub struct Disk {
+    pub node: i32,
+    pub directory: String,
+    pub total_bytes: Option<u64>,
+    pub usable_bytes: Option<u64>,
+}
+
+/// A cluster, with a connection to each node that was asked something.
+#[derive(Debug)]
+pub struct Cluster {
+    timeout: Duration,
+    security: PeerSecurity,
+    client_id: &'static str,
+    /// No request begins after this time.
+    deadline: Option<Instant>,
+    first: Client,
+    /// The nodes that `first` stands for, if they are known: a broker and its cores.
+    first_nodes: Vec<i32>,
+    id: String,
+    nodes: BTreeMap<i32, String>,
+    connections: BTreeMap<i32, Client>,
+}
+
+impl Cluster {
+    /// Connects to the first server that answers.
+    pub fn connect(
+        servers: &str,
+        timeout_s: u64,
+        security: PeerSecurity,
+    ) -> Result<Cluster, ClientError> {
+        let timeout = Duration::from_secs(timeout_s);
+        let connect =
+            |server: &str| Client::connect_with(server.trim(), CLIENT_ID, timeout, &security);
+        let mut servers = servers.split(',');
+        let mut first = connect(servers.next().unwrap_or_default());
+        while let (Err(_), Some(next)) = (&first, servers.next()) {
+            first = connect(next);
+        }
+        Cluster::around(first?, Vec::new(), CLIENT_ID, timeout, security)
+    }
+
+    /// The cluster of a broker that is connected already. The other arguments are for further connections.
+    pub fn around(
+        first: Client,
+        first_nodes: Vec<i32>,
+        client_id: &'static str,
+        timeout: Duration,
+        security: PeerSecurity,
+    ) -> Result<Cluster, ClientError> {
+        let mut cluster = Cluster {
+            timeout,
+            security,
+            client_id,
+            deadline: None,
+            first,
+            first_nodes,
+            id: String::new(),
+            nodes: BTreeMap::new(),
+            connections: BTreeMap::new(),
+        };
+        cluster.ask_metadata(Some(&[]))?;
+        Ok(cluster)
+    }
+
+    /// Ends long work: after this time, [`Cluster::node`] fails.
+    pub fn end_at(&mut self, deadline: Instant) {
+        self.deadline = Some(deadline);
+    }
+
+    /// Repeats a request while the cluster chooses leaders and coordinators, as it does for new topics.
+    pub fn patiently<T>(
+        &mut self,
+        mut request: impl FnMut(&mut Cluster) -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
+        let deadline = Instant::now() + self.timeout;
+        let deadline = self.deadline.map_or(deadline, |end| end.min(deadline));
+        loop {
+            match request(self) {
+                Err(ClientError::NotYet { .. }) if Instant::now() < deadline => {
+                    thread::sleep(PAUSE);
+                }
+                result => return result,
+            }
+        }
+    }
+
+    pub fn timeout_ms(&self) -> i32 {
+        self.timeout.as_millis() as i32
+    }
+
+    pub fn id(&self) -> &str {
+        &self.id
+    }
+
+    /// The node ids. Of those that share the first connection, only one counts.
+    pub fn nodes(&self) -> Vec<i32> {
+        let same = self.first_nodes.get(1..).unwrap_or_default();
+        let ids = self.nodes.keys().copied();
+        ids.filter(|id| !same.contains(id)).collect()
+    }
+
+    /// The connection for requests that every node answers.
+    pub fn any(&mut self) -> &mut Client {
+        &mut self.first
+    }
+
+    pub fn node(&mut self, id: i32) -> Result<&mut Client, ClientError> {
+        if self.deadline.is_some_and(|end| Instant::now() > end) {
+            return Err(ClientError::Slow {
+                address: format!("node {id}"),
+                what: "all requests",
+                seconds: self.timeout.as_secs(),
+            });
+        }
+        if self.first_nodes.contains(&id) {
+            return Ok(&mut self.first);
+        }
+        if !self.connections.contains_key(&id) {
+            let address = self.nodes.get(&id).ok_or_else(|| ClientError::Unknown {
+                kind: "node",
+                name: id.to_string(),
+                hint: ", or it is offline",
+            })?;
+            let client =
+                Client::connect_with(address, self.client_id, self.timeout, &self.security)?;
+            self.connections.insert(id, client);
+        }
+        Ok(self.connections.get_mut(&id).expect("just connected"))
+    }
+
+    /// All topics, by name.
+    pub fn topics(&mut self) -> Result<Vec<Topic>, ClientError> {
+        self.ask_metadata(None)
+    }
+
+    pub fn topic(&mut self, name: &str) -> Result<Topic, ClientError> {
+        let mut found = self.ask_metadata(Some(&[name]))?;
+        found.pop().ok_or_else(|| unknown_topic(name))
+    }
+
+    /// Waits until a new or grown topic has this number of partitions. Kafka answers a change before its brokers know of it.
+    pub(super) fn await_partitions(&mut self, name: &str, count: i32) -> Result<(), ClientError> {
+        // Less than one is the broker's default.
+        let count = usize::try_from(count).unwrap_or(1);
+        self.patiently(|cluster| match cluster.topic(name) {
+            Ok(topic) if topic.partitions.len() >= count => Ok(()),
+            Ok(_) | Err(ClientError::Unknown { .. }) => Err(ClientError::NotYet {
+                what: format!("showing the topic {name}"),
+                why: "the change is made, but this broker does not know of it".to_owned(),
+            }),
+            Err(error) => Err(error),
+        })
+    }
+
+    fn ask_metadata(&mut self, names: Option<&[&str]>) -> Result<Vec<Topic>, ClientError> {
+        let topic = |name| MetadataRequestTopic {
+            name: Some(name),
+            ..MetadataRequestTopic::default()
+        };
+        let request = MetadataRequest {
+            topics: names.map(|names| names.iter().copied().map(topic).collect()),
+            allow_auto_topic_creation: false,
+            ..MetadataRequest::default()
+        };
+        let answer = self.first.call(ApiKey::Metadata, &request)?;
+        let response: MetadataResponse<'_> = answer.read()?;
+        self.id = response.cluster_id.unwrap_or_default().to_owned();
+        let nodes = response.brokers.iter();
+        self.nodes = nodes
+            .map(|node| (node.node_id, format!("{}:{}", node.host, node.port)))
+            .collect();
+        let mut topics = Vec::with_capacity(response.topics.len());
+        for topic in &response.topics {
+            let name = topic.name.unwrap_or_default();
+            if topic.error_code == ErrorCode::UnknownTopicOrPartition.code() {
+                return Err(unknown_topic(name));
+            }
+            check(topic.error_code, || format!("describing the topic {name}"))?;
+            let partitions = topic.partitions.iter().map(|partition| Partition {
+                index: partition.partition_index,
+                leader: partition.leader_id,
+                replicas: partition.replica_nodes.clone(),
+                isr: partition.isr_nodes.clone(),
+            });
+            let mut partitions: Vec<_> = partitions.collect();
+            partitions.sort_unstable_by_key(|partition| partition.index);
+            topics.push(Topic {
+                name: name.to_owned(),
+                is_internal: topic.is_internal,
+                partitions,
+            });
+        }
+        topics.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+        Ok(topics)
+    }
+
+    /// The first offsets with this timestamp or a later one. Partitions without a leader are missing, and the offset is
+    /// -1 if all records are older.
+    pub fn offsets<'t>(
+        &mut self,
+        topics: impl IntoIterator<Item = &'t Topic>,
+        timestamp: i64,
+    ) -> Result<BTreeMap<Place, i64>, ClientError> {
+        self.offsets_except(topics, timestamp, None)
+    }
+
+    /// The ends of the partitions, for an overview. Those that are offline lose their leader: a single node names itself even then.
+    pub fn ends(&mut self, topics: &mut [Topic]) -> Result<BTreeMap<Place, i64>, ClientError> {
+        let mut offline = BTreeSet::new();
+        let ends = self.offsets_except(&*topics, LATEST, Some(&mut offline))?;
+        for topic in topics.iter_mut().filter(|_| !offline.is_empty()) {
+            for partition in &mut topic.partitions {
+                if offline.contains(&(topic.name.clone(), partition.index)) {
+                    partition.leader = -1;
+                }
+            }
+        }
+        Ok(ends)
+    }
+
+    /// The same with their starts. Those are read first, so that none is after its end.
+    pub fn extents(
+        &mut self,
+        topics: &mut [Topic],
+    ) -> Result<[BTreeMap<Place, i64>; 2], ClientError> {
+        let starts = self.offsets_except(&*topics, EARLIEST, Some(&mut BTreeSet::new()))?;
+        Ok([starts, self.ends(topics)?])
+    }
+
+    /// With `offline`, partitions that are offline go there, and deleted ones are left out. Otherwise both are an error.
+    fn offsets_except<'t>(
+        &mut self,
+        topics: impl IntoIterator<Item = &'t Topic>,
+        timestamp: i64,
+        mut offline: Option<&mut BTreeSet<Place>>,
+    ) -> Result<BTreeMap<Place, i64>, ClientError> {
+        let mut by_leader: BTreeMap<i32, Vec<ListOffsetsTopic<'_>>> = BTreeMap::new();
+        for topic in topics {
+            for partition in topic.partitions.iter().filter(|it| it.leader >= 0) {
+                let asked = by_leader.entry(partition.leader).or_default();
+                if asked.last().is_none_or(|last| last.name != topic.name) {
+                    asked.push(ListOffsetsTopic {
+                        name: &topic.name,
+                        partitions: Vec::new(),
+                    });
+                }
+                let asked = asked.last_mut().expect("just added");
+                asked.partitions.push(ListOffsetsPartition {
+                    partition_index: partition.index,
+                    timestamp,
+                    ..ListOffsetsPartition::default()
+                });
+            }
+        }
+        let mut found = BTreeMap::new();
+        for (leader, topics) in by_leader {
+            let request = ListOffsetsRequest {
+                replica_id: -1,
+                topics,
+                ..ListOffsetsRequest::default()
+            };
+            let answered = self.patiently(|cluster| {
+                let client = cluster.node(leader)?;
+                offsets_of(
+                    &client.call(ApiKey::ListOffsets, &request)?,
+                    offline.as_deref_mut(),
+                )
+            });
+            found.extend(answered?);
+        }
+        Ok(found)
+    }
+
+    /// The sizes of the partitions, or none for a user who may not describe the cluster.
+    pub fn visible_sizes(&mut self) -> Result<BTreeMap<Place, u64>, ClientError> {
+        let denial = ErrorCode::ClusterAuthorizationFailed.name();
+        match self.sizes() {
+            Err(ClientError::Refused { why, .. }) if why == denial => Ok(BTreeMap::new()),
+            result => Ok(result?.0),
+        }
+    }
+
+    /// The size of each partition's largest replica, and the data directories.
+    pub fn sizes(&mut self) -> Result<(BTreeMap<Place, u64>, Vec<Disk>), ClientError> {
+        self.sizes_of(None)
+    }
+
+    /// The same for some topics, or for all.
+    pub fn sizes_of<'t>(
+        &mut self,
+        topics: Option<&'t [Topic]>,
+    ) -> Result<(BTreeMap<Place, u64>, Vec<Disk>), ClientError> {
+        let named = |topic: &'t Topic| DescribableLogDirTopic {
+            topic: &topic.name,
+            partitions: topic.partitions.iter().map(|it| it.index).collect(),
+        };
+        let request = DescribeLogDirsRequest {
+            topics: topics.map(|topics| topics.iter().map(named).collect()),
+        };
+        let (mut sizes, mut disks) = (BTreeMap::new(), Vec::new());
+        for node in self.nodes() {
+            let answer = self.node(node)?.call(ApiKey::DescribeLogDirs, &request)?;
+            let response: DescribeLogDirsResponse<'_> = answer.read()?;
+            check_with(response.error_code, None, || {
+                format!("reading the sizes on node {node}")
+            })?;
+            for directory in &response.results {
+                disks.push(Disk {
+                    node,
+                    directory: directory.log_dir.to_owned(),
+                    total_bytes: u64::try_from(directory.total_bytes).ok(),
+                    usable_bytes: u64::try_from(directory.usable_bytes).ok(),
+                });
+                for topic in &directory.topics {
+                    for partition in topic.partitions.iter().filter(|it| !it.is_future_key) {
+                        let place = (topic.name.to_owned(), partition.partition_index);
+                        let bytes = u64::try_from(partition.partition_size).unwrap_or(0);
+                        let largest: &mut u64 = sizes.entry(place).or_default();
+                        *largest = bytes.max(*largest);
+                    }
+                }
+            }
+        }
+        Ok((sizes, disks))
+    }
+}
+
+fn unknown_topic(name: &str) -> ClientError {
+    ClientError::Unknown {
+        kind: "topic",
+        name: name.to_owned(),
+        hint: ": `ringlog topic` lists all topics, and `ringlog topic create` adds one",
+    }
+}
+
+fn offsets_of(
+    answer: &Answer,
+    mut offline: Option<&mut BTreeSet<Place>>,
+) -> Result<Vec<(Place, i64)>, ClientError> {
+    let response: ListOffsetsResponse<'_> = answer.read()?;
+    let mut found = Vec::new();
+    for topic in &response.topics {
+        for partition in &topic.partitions {
+            let place = (topic.name.to_owned(), partition.partition_index);
+            if let Some(offline) = &mut offline {
+                if partition.error_code == ErrorCode::KafkaStorageError.code() {
+                    offline.insert(place);
+                    continue;
+                } else if partition.error_code == ErrorCode::UnknownTopicOrPartition.code() {
+                    continue;
+                }
+            }
+            let what = || format!("asking for the offsets of {}-{}", place.0, place.1);
+            check(partition.error_code, what)?;
+            found.push((place, partition.offset));
+        }
+    }
+    Ok(found)
+}

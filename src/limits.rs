@@ -1,0 +1,202 @@
+//! The bounds of the broker itself. Each has its reason, and relations between them are checked at compile time.
+
+mod batches;
+mod budgets;
+mod cleaning;
+mod cluster;
+mod console;
+mod groups;
+mod logins;
+mod metrics;
+mod node;
+mod shares;
+
+pub use batches::*;
+pub(crate) use budgets::*;
+pub use cleaning::*;
+pub use cluster::*;
+pub use console::*;
+pub use groups::*;
+pub use logins::*;
+pub use metrics::*;
+pub use node::*;
+pub use ringlog_coordinator::limits::*;
+pub use shares::*;
+
+/// The most bytes that one search by time reads and decompresses: a few large batches. One is enough unless a producer
+/// wrote a wrong maximum timestamp. A search may also decompress the largest batch that the broker accepts.
+pub const SEARCH_BYTES_MAX: usize = 32 << 20;
+
+/// A request below this part of a bound is far from it, and is not worth the work of watching.
+pub(crate) const REQUEST_WATCHED_DIVISOR: usize = 8;
+
+/// Bytes of the partitions that a request names, each with the name of its topic and an error message. 100,000 partitions
+/// of topics with the longest names fit. Beyond that, the connection is closed. A topic that does not exist may have a
+/// name of 32 KiB. Repeated for each partition, it would cause a response of several GiB.
+pub const NAMED_BYTES_MAX: usize = 32 << 20;
+
+const _: () = assert!(NAMED_BYTES_MAX >= 100_000 * (TOPIC_NAME_CHARS_MAX + 64));
+
+/// Settings of groups, brokers and client metrics in one response: those of 5,000 groups, or of every core of a large
+/// host. Each needs about 100 bytes.
+pub const DESCRIBED_SETTINGS_MAX: usize = 100_000;
+
+const _: () = assert!(SHARD_ARRIVING_BYTES_MAX >= REQUEST_BYTES_MAX_DEFAULT);
+
+/// A coordinator's active segment is closed at this size, so that compaction can remove old records. At a start, the
+/// coordinators of 50 partitions read this much of each, besides what is compacted: 200 MB, with two million commits.
+pub const COORDINATOR_ACTIVE_BYTES_MAX: u32 = 4 << 20;
+
+/// The bytes that a move between data directories copies in one step, before others may read from the disk.
+pub const MOVE_STEP_BYTES: u64 = 4 << 20;
+
+/// The longest pause of a move that exceeds its quota, before it looks at the quota again.
+pub const MOVE_REST_MS_MAX: u64 = 500;
+
+/// Requests of one connection in flight. Clients keep about five, and responses leave in order anyway.
+pub const CONNECTION_IN_FLIGHT_MAX: usize = 64;
+
+/// Bytes of one connection's requests in flight. A larger request is accepted alone.
+pub const CONNECTION_IN_FLIGHT_BYTES_MAX: usize = 8 << 20;
+
+/// Bytes of responses that wait for one connection's socket. Beyond that, the connection starts no further request.
+pub const CONNECTION_UNSENT_BYTES_MAX: u64 = 1 << 20;
+
+/// Steps of a connection before other tasks on its core get their turn.
+pub const CONNECTION_TURNS_PER_POLL: usize = 32;
+
+/// The time limit for these steps together. A connection with endless requests adds this much to the latency of others.
+pub const CONNECTION_TURN_US_MAX: u64 = 250;
+
+/// Bytes of one shard's requests in flight. Two of the largest requests fit.
+pub const SHARD_IN_FLIGHT_BYTES_MAX: usize = 256 << 20;
+
+/// The limit for record bytes of one shard that are not on disk yet. Beyond it, a partition refuses a batch while an
+/// earlier one is only in memory. Beyond twice the limit, all partitions refuse batches. Clients that wait for their
+/// responses do not reach it. Clients that reconnect again and again while a disk hangs can reach it.
+pub const SHARD_UNWRITTEN_BYTES_MAX: u64 = 512 << 20;
+
+const _: () = assert!(SHARD_UNWRITTEN_BYTES_MAX >= 2 * SHARD_IN_FLIGHT_BYTES_MAX as u64);
+
+/// The size of ordinary requests. Clients send batches of up to about 1 MiB.
+pub const ORDINARY_REQUEST_BYTES_MAX: usize = 2 << 20;
+
+/// Memory for one shard's partly received requests: this much for ordinary ones, and the same for larger ones. Beyond
+/// it, they are read one at a time. The largest request fits.
+pub const SHARD_ARRIVING_BYTES_MAX: usize = 128 << 20;
+
+/// The memory that every connection may use for a partly received request: the bytes of one receive.
+pub const ARRIVAL_FREE_BYTES: usize = 64 << 10;
+
+/// How long a large request may make no progress while others need its memory: many round trips of any network.
+pub const ARRIVAL_STALL_MS: i64 = 5_000;
+
+/// How long a large request may be read alone: enough for 100 MiB on a network of 100 Mbit/s.
+pub const ARRIVAL_TURN_MS_MAX: i64 = 10_000;
+
+/// The time between two clean-ups of what clients have used.
+pub const QUOTA_CLEANUP_INTERVAL_MS: i64 = 60_000;
+
+/// How long a connection beyond `connection_creation_rate` stays open without being read.
+pub const REFUSED_CONNECTION_MS_MAX: i32 = 1_000;
+
+/// How long a connection beyond `max.connection.creation.rate` takes at most to notice a changed limit.
+pub const DELAYED_CONNECTION_CHECK_MS: u64 = 500;
+
+/// Log lines per second of one shard about faulty connections.
+pub const FAULT_LOG_LINES_PER_SECOND: u32 = 5;
+
+/// Characters of a client's id, and of its library's name and version, that the log shows.
+pub const CLIENT_NAME_CHARS_MAX: usize = 64;
+
+/// Bytes of one write. One such write at a time reaches the disk's full bandwidth.
+pub const WRITE_BYTES_MAX: u64 = 4 << 20;
+
+/// Memory for the written tails of a shard's partitions, for readers. Bytes that are not written yet always stay in
+/// memory.
+pub const TAIL_POOL_BYTES_MAX: usize = 32 << 20;
+
+/// Operations of a shard's disk ring that the kernel processes at a time.
+pub const DISK_RING_ENTRIES: u32 = 256;
+
+/// Segment files that a shard keeps open; each takes two descriptors.
+pub const OPEN_FILES_PER_SHARD_MAX: usize = 1024;
+
+/// How long opening a segment waits if the limit of open files is reached and all are in use by slow readers.
+pub const OPEN_FILES_WAIT_MS_MAX: i64 = 1000;
+
+/// The pause between two rounds of writing recovery points. After a kill, the stored points are at most this old.
+pub const RECOVERY_POINT_PAUSE_MS: u64 = 100;
+
+/// Recovery points in one round. Each takes about 10 us of a blocking thread, so they use less than 1% of it.
+pub const RECOVERY_POINTS_PER_ROUND: usize = 64;
+
+/// How long a partition must be idle before its tail shrinks to one page.
+pub const QUIET_MS: i64 = 5000;
+
+/// How long a shutdown waits for requests in flight.
+pub const DRAIN_GRACE_MS: i64 = 2_000;
+
+/// How long a shutdown waits for a client to close its connection after the last answer. Most do it at once.
+pub const FAREWELL_MS_MAX: u64 = 250;
+
+/// How long a shutdown waits for requests and disks before it leaves the rest to recovery.
+pub const DRAIN_MS_MAX: i64 = 20_000;
+
+/// The smallest length of the metadata log for a snapshot. A start reads this much at once.
+pub const METADATA_LOG_BYTES_MAX: u64 = 4 << 20;
+
+/// Space after the end of the metadata log that is reserved for a full disk. The deletion of a topic needs a few
+/// hundred bytes.
+pub const METADATA_RESERVE_BYTES: u64 = 64 << 10;
+
+/// Topics that one log line names. One request or one changed default may affect thousands.
+pub const TOPICS_NAMED_MAX: usize = 10;
+
+/// The longest duration of an admin connection. Any scrape is faster.
+pub const ADMIN_CONNECTION_MS_MAX: u64 = 60_000;
+
+/// How long a shutdown waits for the shards, which have [`DRAIN_MS_MAX`] for their own work.
+pub const STOP_MS_MAX: u64 = 25_000;
+
+const _: () = assert!(STOP_MS_MAX > DRAIN_MS_MAX as u64);
+
+/// How long the first produce requests of a partition wait while its files cannot be created, mostly because a deleted
+/// topic still uses the directory. Then they are refused, well before clients time out (30 s), and the broker keeps
+/// trying.
+pub const DIRECTORY_WAIT_MS_MAX: i64 = 5_000;
+
+/// New partitions whose first files one blocking job creates. Many share its syncs, but the first ones must not wait
+/// for too long.
+pub const FOUNDED_TOGETHER_MAX: usize = 256;
+
+/// How long a metadata change waits until deleted partitions have left their directories. A working disk is always
+/// faster, and clients time out later (30 s).
+pub const RETIRE_WAIT_MS_MAX: i64 = 5_000;
+
+/// How long a fetch waits before it checks again, if its partition has too many watchers, or if memory is short for
+/// its many partitions while it waits.
+pub const CROWDED_WATCH_MS: u64 = 1000;
+
+/// Batches of messages from other cores that a shard handles before its own work gets a turn.
+pub const MESH_TURNS: u32 = 4;
+
+/// The requests that wait for one coordinator while its replicas commit nothing. Clients then give up, and add their retries.
+pub const COORDINATOR_WAITING_MAX: usize = 50_000;
+
+/// The bytes of events that are written together. A core may have to compress them.
+pub const AUDIT_BATCH_BYTES_MAX: usize = 64 << 10;
+
+/// How often the writers of the audit log look for events, and how often they try again after a failure.
+pub const AUDIT_INTERVAL_MS: u64 = 100;
+pub const AUDIT_RETRY_MS: u64 = 1000;
+
+/// How long a batch for the audit topic waits for replicas, and how long a shutdown waits for the last events.
+pub const AUDIT_PRODUCE_MS_MAX: u16 = 10_000;
+pub const AUDIT_STOP_MS_MAX: u64 = 2000;
+
+/// The renewers of one token. Tools name one or two. This bound and the next grow with `ringlog.request.decoded.max.bytes`.
+pub const TOKEN_RENEWERS_MAX: usize = 32;
+
+/// The bytes of all names in one token: owner, requester and renewers.
+pub const TOKEN_NAMES_BYTES_MAX: usize = 4096;

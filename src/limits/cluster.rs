@@ -1,0 +1,103 @@
+//! The bounds of replication, and of requests to other nodes.
+
+use super::FOLLOWER_WAIT_MS_MAX;
+
+/// The time between two writes of the checkpoint files that Kafka reads, as in Kafka. After a kill, Kafka reads the records of
+/// about this time again.
+pub const CHECKPOINT_INTERVAL_MS: i64 = 60_000;
+
+/// How long a request for the latest records waits until they are synced. A working disk is always faster, and clients
+/// time out later (30 s).
+pub const READABLE_WAIT_MS_MAX: i64 = 5_000;
+
+/// How long a connection to another broker may take. It is tried again.
+pub const PEER_CONNECT_MS_MAX: u64 = 5_000;
+
+/// How long another broker may take for a response: Kafka's default of `replica.socket.timeout.ms`.
+pub const PEER_RESPONSE_MS_MAX: u64 = 30_000;
+
+/// The single requests of a shard that are in flight to one other broker, each on a connection of its own. Further ones wait.
+pub const BUSY_LINKS_MAX: usize = 128;
+
+/// The connections to another broker that a shard keeps for its next single requests. More are opened when many
+/// transactions end at the same time, and closed afterwards.
+pub const IDLE_LINKS_MAX: usize = 32;
+
+/// How long a client in a cluster waits for a new topic or a producer id. Its later requests wait behind that one, and it asks
+/// again anyway.
+pub const CONTROLLER_WAIT_MS_MAX: u64 = 500;
+
+/// A response of another broker. A fetch may exceed [`FOLLOWER_FETCH_BYTES_MAX`] by one batch of any size.
+pub const PEER_RESPONSE_BYTES_MAX: usize = 1 << 30;
+
+/// The pause after a fetch that the leader has refused. After an election, the leader may need a moment.
+pub const FOLLOWER_RETRY_MS: u64 = 100;
+
+/// The time between two looks at replicas whose disk is full or damaged. It is longer than the fetches that their leader may
+/// still have of them.
+pub const ASIDE_CHECK_MS: u64 = 750;
+
+const _: () = assert!(ASIDE_CHECK_MS > FOLLOWER_WAIT_MS_MAX as u64);
+
+/// The pause between two checks of a log that failures have asked for. A failure that no damage explains may repeat with each
+/// request.
+pub(crate) const SUSPICION_PAUSE_MS: u64 = 2_000;
+
+/// A follower that gets the same records for longer cannot take them. It is longer than a fetch waits by default, because a fetch
+/// may read them again while it waits for more.
+pub(crate) const FOLLOWER_STUCK_MS: i64 = 1_000;
+
+/// The replicas of a shard that read from their leaders for a repair at once. Each has a connection of its own.
+pub(crate) const REPAIRS_MAX: usize = 4;
+
+/// The largest damaged part that is replaced in its file. It is in memory until it has proved to fit.
+pub(crate) const PATCH_BYTES_MAX: u32 = 16 << 20;
+
+/// How long a repair asks its leader for a damaged batch. The leader then checks its own copy.
+pub(crate) const REPAIR_STUCK_MS: i64 = 3 * FOLLOWER_STUCK_MS;
+
+/// The shortest pause after a failed repair, unless another broker leads.
+pub(crate) const REPAIR_PAUSE_MS_MIN: i64 = 5_000;
+
+/// The pause is also this many times as long as the attempt, which may have read a large log.
+pub(crate) const REPAIR_PAUSE_FACTOR: i64 = 4;
+
+/// The free part of a disk from which on its replicas return. With less, they would soon fill it again, and each return is a
+/// change of the cluster's metadata.
+pub const ROOM_TO_RETURN_SHARE: u64 = 20;
+
+/// The same in bytes, for large disks.
+pub const ROOM_TO_RETURN_BYTES: u64 = 1 << 30;
+
+/// How long a follower waits for its disk before it fetches other partitions. A working disk is always faster.
+pub const FOLLOWER_SAFE_MS_MAX: u64 = 100;
+
+/// How long a follower keeps a response while its empty log moves to the first batch. That takes several syncs.
+pub const FOLLOWER_RESTART_MS_MAX: u64 = 5_000;
+
+/// The pause before a change of the ISR is sent again.
+pub const ISR_RETRY_MS: u64 = 50;
+
+/// The pause before another attempt to reach the active controller.
+pub const CONTROLLER_RETRY_MS: u64 = 100;
+
+/// How long a controller may take to accept a connection, or to answer a fetch of the metadata log: Kafka's default of
+/// `controller.quorum.request.timeout.ms`. If it is frozen or cut off, the broker must find its successor before its own session
+/// of 9 s ends.
+pub const CONTROLLER_SILENCE_MS_MAX: u64 = 2_000;
+
+/// How long a controller may take for a heartbeat or a change of the ISR: half of a session, as in Kafka. The broker then sends
+/// it again on a new connection. After a cut, the old one may need much longer to recover.
+pub const CONTROLLER_DECISION_MS_MAX: u64 = 4_500;
+
+/// How often a thread that waits for a controller checks whether another one has taken over.
+pub const CONTROLLER_CHECK_MS: u64 = 200;
+
+/// How long a client's request may wait for the active controller. Clients give up after 30 s.
+pub const CONTROLLER_ANSWER_MS_MAX: u64 = 25_000;
+
+/// A snapshot of the cluster's metadata, which is in memory while it arrives. 100,000 partitions have 20 MB.
+pub const METADATA_SNAPSHOT_BYTES_MAX: usize = 1 << 30;
+
+/// How long a shutdown waits until other brokers lead the partitions of this one.
+pub const LEAVE_MS_MAX: u64 = 20_000;
