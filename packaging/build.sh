@@ -175,10 +175,11 @@ install_binary() {
 install_service() {
     install_binary "$1"
     install -D -m 644 -t "$1/etc/ringlog" packaging/server.properties packaging/systemd/environment
-    install -D -m 644 -t "$1/$2" packaging/systemd/*.service
+    install -D -m 644 -t "$1/$2" packaging/systemd/ringlog.service tuning/ringlog-tuning.service
     install -D -m 644 -t "$1/usr/share/man/man1" "$work"/man/*
     install -D -m 644 -t "$1/usr/share/doc/ringlog" README.md CHANGELOG.md SECURITY.md
     install -D -m 644 -t "$1/usr/share/doc/ringlog/docs" docs/*.md
+    install -D -m 644 -t "$1/usr/share/doc/ringlog/tuning" tuning/README.md tuning/limits.conf
     install -D -m 644 "$work/completion.bash" "$1/usr/share/bash-completion/completions/ringlog"
     install -D -m 644 "$work/completion.fish" "$1/usr/share/fish/vendor_completions.d/ringlog.fish"
     install -D -m 644 "$work/completion.zsh" "$1/usr/share/zsh/$3/_ringlog"

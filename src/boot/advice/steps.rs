@@ -1,4 +1,4 @@
-//! The steps of tuning. Each has one gain and one risk. docs/tuning.md gives the reasons.
+//! The steps of tuning. Each has one gain and one risk. tuning/README.md gives the reasons.
 
 use super::Cost::{self, High, Low, Medium};
 use super::Site;
@@ -275,7 +275,7 @@ fn huge_pages(site: &Site<'_>) -> Option<(Setting, Value)> {
 
 #[test]
 fn each_step_is_documented() {
-    let page = include_str!("../../../docs/tuning.md");
+    let page = include_str!("../../../tuning/README.md");
     let (safe, risky) = page.split_once("## Risky steps").unwrap();
     for step in STEPS {
         let part = if step.kind == Safe { safe } else { risky };
