@@ -7,6 +7,8 @@ mod common;
 mod guards;
 #[path = "check/tune.rs"]
 mod tune;
+#[path = "check/tuning.rs"]
+mod tuning;
 
 use std::fs;
 use std::net::TcpListener;
