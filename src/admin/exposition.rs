@@ -52,7 +52,9 @@ const GAUGES: &[Row] = &[
     ("ringlog_connections", "Open connections", |m| {
         &m.connections
     }),
-    ("ringlog_partitions", "Partitions owned", |m| &m.partitions),
+    ("ringlog_partitions", "Replicas on this broker", |m| {
+        &m.partitions
+    }),
     (
         "ringlog_leader_partitions",
         "Partitions that this broker leads",
@@ -70,7 +72,7 @@ const GAUGES: &[Row] = &[
     ),
     (
         "ringlog_partitions_offline",
-        "Partitions that are offline after a disk error",
+        "Partitions that are offline, because a disk failed or their files are damaged",
         |m| &m.poisoned_partitions,
     ),
     (
@@ -90,7 +92,7 @@ const GAUGES: &[Row] = &[
     ),
     (
         "ringlog_unreadable_coordinators",
-        "Partitions of __consumer_offsets that cannot be read; the broker retries",
+        "Partitions of group, transaction or share coordinators that cannot be read; the broker retries",
         |m| &m.unreadable_coordinators,
     ),
     (

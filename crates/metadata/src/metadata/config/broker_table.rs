@@ -291,9 +291,9 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     int "quota.window.size.seconds" = "1", at_least(1),
         in_effect("The length of a quota's window: a new client can use its quota for so long at once.");
     int "replica.fetch.max.bytes" = "1048576", at_least(0),
-        in_effect("The most bytes of one partition that a follower fetches at once.");
+        in_effect("The most bytes of one partition that a follower fetches at once, at most 64 MiB.");
     int "replica.fetch.response.max.bytes" = "10485760", at_least(0),
-        in_effect("The most bytes of all partitions that a follower fetches at once.");
+        in_effect("The most bytes of all partitions that a follower fetches at once, at most 64 MiB.");
     int "replica.fetch.wait.max.ms" = "500",
         in_effect("How long the fetch of a follower waits for new records, at most 500.");
     long "replica.high.watermark.checkpoint.interval.ms" = "5000",
