@@ -1,10 +1,12 @@
 //! What a release has offered keeps working: its names, and the data directories that it has written.
+//! The manual lists its settings and metrics.
 #![cfg(feature = "broker")]
 
 #[path = "../common/mod.rs"]
 mod common;
 mod directories;
 mod names;
+mod tables;
 
 use std::io::Write;
 use std::process::{Command, Stdio};

@@ -87,7 +87,7 @@ fn released_names_stay() {
     assert!(gone.is_empty(), "programs rely on these: {gone:#?}");
 }
 
-fn broker_with_topics() -> Broker {
+pub fn broker_with_topics() -> Broker {
     let options = Options::quick_groups()
         .set("offsets.topic.num.partitions", 1)
         .set("authorizer.class.name", AUTHORIZER)
