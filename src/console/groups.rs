@@ -127,7 +127,7 @@ fn unless_refused<T>(result: Result<T, ClientError>) -> Outcome<Option<T>> {
 
 pub async fn list(brokers: Brokers, Query(paging): Query<Paging>) -> Reply {
     let work = move |cluster: &mut Cluster| {
-        let mut groups = cluster.patiently(Cluster::groups)?;
+        let mut groups = cluster.groups()?;
         groups.retain(|group| paging.finds(&group.name));
         let (total, mut lags) = (groups.len(), None);
         match paging.column() {
@@ -169,7 +169,7 @@ pub async fn one(
 }
 
 fn describe(cluster: &mut Cluster, name: &str, paging: &Paging) -> Outcome {
-    let group = cluster.patiently(|cluster| cluster.group(name))?;
+    let group = cluster.group(name)?;
     let members = members(cluster, &group)?;
     let lags = Lags::read(cluster, std::slice::from_ref(&group))?;
     let mut answer = lags.row(cluster, &group)?;
@@ -239,7 +239,7 @@ impl Reset {
     fn run(&self, cluster: &mut Cluster, is_confirmed: bool) -> Outcome {
         let to = position(self.to.as_deref(), self.time)?;
         let to = to.ok_or_else(|| Failure::wrong("Give the new position as to or as time."))?;
-        let group = cluster.patiently(|cluster| cluster.group(&self.name))?;
+        let group = cluster.group(&self.name)?;
         let committed = cluster.committed(std::slice::from_ref(&group))?;
         let before = committed.into_values().next().unwrap_or_default();
         let topics = match &self.topic {
@@ -284,7 +284,7 @@ impl Reset {
 
 pub async fn delete(brokers: Brokers, Body(asked): Body<Named>) -> Reply {
     let work = move |cluster: &mut Cluster| {
-        let group = cluster.patiently(|cluster| cluster.group(&asked.name))?;
+        let group = cluster.group(&asked.name)?;
         cluster.delete_group(&group)?;
         Ok(json!({}))
     };
