@@ -138,7 +138,7 @@ prepare() {
     cp "$work/$name/sbom.cdx.json" "$out/$name.cdx.json"
 }
 
-# Writes the SBOM, and the licenses of the crates and of the console's libraries.
+# Writes the SBOM, and the licenses of the crates.
 # Cargo.lock also has those of tests and of other systems, so it is filtered.
 describe_crates() {
     mkdir -p "$work/lock"
@@ -156,7 +156,7 @@ describe_crates() {
             # Deeper files belong to the C libraries inside of crates.
             find "${manifest%/*}" -type f \( -name 'LICEN[CS]E*' -o -name 'COPYING*' -o -name 'NOTICE*' \) -print0 |
                 sort -z | xargs -0r cat
-        done | cat - <(tail --lines +1 src/console/page/vendor/*.LICENSE) | gzip -9n > "$work/$name/licenses.txt.gz"
+        done | gzip -9n > "$work/$name/licenses.txt.gz"
 }
 
 pack_tar() {

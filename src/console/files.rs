@@ -6,19 +6,21 @@ macro_rules! files {
     };
 }
 
-/// Each file with its path below `page/`, which is also its address. The licences in `vendor/` go with the binary, too.
+/// Each file with its path below `page/`, which is also its address.
 pub const FILES: &[(&str, &[u8])] = files![
     "icon.svg",
     "index.html",
     "lib/api.js",
     "lib/data.js",
     "lib/format.js",
+    "lib/hooks.js",
     "lib/json.js",
-    "lib/preact.js",
     "lib/rates.js",
     "lib/records.js",
     "lib/route.js",
+    "lib/template.js",
     "lib/treemap.js",
+    "lib/view.js",
     "main.js",
     "pages/bench.js",
     "pages/clients.js",
@@ -53,15 +55,6 @@ pub const FILES: &[(&str, &[u8])] = files![
     "styles/data.css",
     "styles/layout.css",
     "styles/records.css",
-    "vendor/hooks.umd.js",
-    "vendor/htm.LICENSE",
-    "vendor/htm.umd.js",
-    "vendor/inter-latin-wght-normal.woff2",
-    "vendor/inter.LICENSE",
-    "vendor/jetbrains-mono-latin-400-normal.woff2",
-    "vendor/jetbrains-mono.LICENSE",
-    "vendor/preact.LICENSE",
-    "vendor/preact.umd.js",
 ];
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 // The console: logs in, and shows the page that the address names.
 
 import { openSession, session } from "./lib/api.js";
-import { html, render, useErrorBoundary } from "./lib/preact.js";
 import { useRoute } from "./lib/route.js";
+import { html, render, useFailure } from "./lib/view.js";
 import { Bench } from "./pages/bench.js";
 import { Clients } from "./pages/clients.js";
 import { Group } from "./pages/group.js";
@@ -44,7 +44,7 @@ function Console() {
 
 /** A defect in one page leaves the navigation usable. */
 function Guard({ children }) {
-  const [error] = useErrorBoundary((error) => console.error(error));
+  const error = useFailure();
   return error
     ? html`<${Failure} error=${error} more="This is a defect of the console. Please report it." />`
     : children;

@@ -1,8 +1,8 @@
 // Hooks that keep a component's data fresh.
 
 import { get, writes } from "./api.js";
-import { useEffect, useState } from "./preact.js";
 import { queryText } from "./route.js";
+import { useEffect, useState } from "./view.js";
 
 export const RETRY_MS = 3000;
 

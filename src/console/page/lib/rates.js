@@ -1,4 +1,4 @@
-import { useMemo, useRef } from "./preact.js";
+import { useMemo, useRef } from "./view.js";
 
 /**
  * Turns counters into rates. `rows` have a `name` and counters, as they were at `time`. Returns `rate(row, counter)`,

@@ -3,8 +3,8 @@
 import { get } from "./api.js";
 import { poll, RETRY_MS } from "./data.js";
 import { shellWord } from "./format.js";
-import { useEffect, useRef, useState } from "./preact.js";
 import { queryText } from "./route.js";
+import { useEffect, useRef, useState } from "./view.js";
 
 const TAIL_MS = 1000;
 const PAGE_RECORDS = 50;

@@ -1,6 +1,6 @@
 // The state of the page is its address, as in #/topics/orders?tab=settings. Every view can be shared and reloaded.
 
-import { useLayoutEffect, useState } from "./preact.js";
+import { useEffect, useState } from "./view.js";
 
 /** The parts of the path, and the query as an object. */
 export function route() {
@@ -11,7 +11,7 @@ export function route() {
 /** Renders the component again whenever the address changes. */
 export function useRoute() {
   const [, setHash] = useState(location.hash);
-  useLayoutEffect(() => {
+  useEffect(() => {
     const follow = () => setHash(location.hash);
     addEventListener("hashchange", follow);
     return () => removeEventListener("hashchange", follow);

@@ -3,8 +3,8 @@
 import { send, session } from "../lib/api.js";
 import { useData, useForm } from "../lib/data.js";
 import { byteRate, bytes, clock, count, duration, plural, sentence } from "../lib/format.js";
-import { html, useEffect, useState } from "../lib/preact.js";
 import { link, setQuery } from "../lib/route.js";
+import { html, useEffect, useState } from "../lib/view.js";
 import { Badge, Card, dimmed, Heading } from "../parts/boxes.js";
 import { Chart } from "../parts/chart.js";
 import { Dialog, Field, Opens } from "../parts/dialog.js";

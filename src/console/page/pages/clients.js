@@ -2,7 +2,7 @@
 
 import { useData } from "../lib/data.js";
 import { ago, count, duration, sentence, visible } from "../lib/format.js";
-import { html } from "../lib/preact.js";
+import { html } from "../lib/view.js";
 import { Badge, Card, currentTab, Heading, Name, Tabs } from "../parts/boxes.js";
 import { Empty, Loaded, Notice } from "../parts/states.js";
 import { Filter, Pager, Table, useListQuery } from "../parts/table.js";

@@ -3,8 +3,8 @@
 import { send } from "../lib/api.js";
 import { useData, useForm, useSettled } from "../lib/data.js";
 import { count, dateTime, duration, plural, sentence, visible } from "../lib/format.js";
-import { html, useState } from "../lib/preact.js";
 import { go } from "../lib/route.js";
+import { html, useState } from "../lib/view.js";
 import { Card, Figures, Name } from "../parts/boxes.js";
 import { Dialog, Field } from "../parts/dialog.js";
 import { Loaded, Notice } from "../parts/states.js";

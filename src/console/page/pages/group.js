@@ -2,8 +2,8 @@
 
 import { useData } from "../lib/data.js";
 import { count } from "../lib/format.js";
-import { html } from "../lib/preact.js";
 import { link } from "../lib/route.js";
+import { html } from "../lib/view.js";
 import { Card, dimmed, Figures, Heading, Meter, Name } from "../parts/boxes.js";
 import { Opens } from "../parts/dialog.js";
 import { Empty, Loaded } from "../parts/states.js";

@@ -2,7 +2,7 @@
 
 import { useData } from "../lib/data.js";
 import { count, duration } from "../lib/format.js";
-import { html } from "../lib/preact.js";
+import { html } from "../lib/view.js";
 import { Badge, Card, dimmed, Heading, Name } from "../parts/boxes.js";
 import { Empty, Loaded } from "../parts/states.js";
 import { Filter, Pager, Table, useListQuery } from "../parts/table.js";

@@ -2,7 +2,7 @@
 
 import { useData } from "../lib/data.js";
 import { NONE, sentence } from "../lib/format.js";
-import { html } from "../lib/preact.js";
+import { html } from "../lib/view.js";
 import { Badge, Card, Facts, Heading } from "../parts/boxes.js";
 import { Copy } from "../parts/copy.js";
 import { Loaded, Notice } from "../parts/states.js";

@@ -3,7 +3,7 @@
 import { send } from "../lib/api.js";
 import { useData, useForm, useSettled } from "../lib/data.js";
 import { count, plural, visible } from "../lib/format.js";
-import { html, useEffect, useRef, useState } from "../lib/preact.js";
+import { html, useEffect, useRef, useState } from "../lib/view.js";
 import { Card, Facts, Figures } from "../parts/boxes.js";
 import { Dialog, Field } from "../parts/dialog.js";
 import { Loaded, Notice } from "../parts/states.js";

@@ -2,8 +2,8 @@
 
 import { useData, useSettled } from "../lib/data.js";
 import { count, moment, plural, visible } from "../lib/format.js";
-import { html } from "../lib/preact.js";
 import { link, setQuery } from "../lib/route.js";
+import { html } from "../lib/view.js";
 import { Card, dimmed, Heading, Name } from "../parts/boxes.js";
 import { Opens } from "../parts/dialog.js";
 import { Preview } from "../parts/payload.js";

@@ -1,7 +1,7 @@
 // Shown instead of the console while the broker refuses the session, or does not answer.
 
 import { useForm } from "../lib/data.js";
-import { html } from "../lib/preact.js";
+import { html } from "../lib/view.js";
 import { Card, Heading } from "../parts/boxes.js";
 import { Field } from "../parts/dialog.js";
 import { Failure, Notice } from "../parts/states.js";

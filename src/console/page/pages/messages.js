@@ -3,9 +3,9 @@
 import { session } from "../lib/api.js";
 import { useSettled } from "../lib/data.js";
 import { bytes, dateTime, moment, plural, sentence } from "../lib/format.js";
-import { html } from "../lib/preact.js";
 import { consumeCommand, useRecords } from "../lib/records.js";
 import { link, setQuery } from "../lib/route.js";
+import { html } from "../lib/view.js";
 import { Card } from "../parts/boxes.js";
 import { Copy } from "../parts/copy.js";
 import { Icon } from "../parts/icons.js";

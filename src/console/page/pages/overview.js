@@ -3,9 +3,9 @@
 import { session } from "../lib/api.js";
 import { useData } from "../lib/data.js";
 import { byteRate, bytes, clock, count, day, duration, visible } from "../lib/format.js";
-import { html } from "../lib/preact.js";
 import { useRates } from "../lib/rates.js";
 import { link } from "../lib/route.js";
+import { html } from "../lib/view.js";
 import { Badge, Card, Figures, Heading, Meter, Name } from "../parts/boxes.js";
 import { Chart } from "../parts/chart.js";
 import { Empty, Loaded, Notice } from "../parts/states.js";

@@ -3,9 +3,9 @@
 import { session } from "../lib/api.js";
 import { useData } from "../lib/data.js";
 import { timestamp, visible } from "../lib/format.js";
-import { html, useEffect, useRef } from "../lib/preact.js";
 import { consumeCommand } from "../lib/records.js";
 import { setQuery } from "../lib/route.js";
+import { html, useEffect, useRef } from "../lib/view.js";
 import { Facts, Name } from "../parts/boxes.js";
 import { Copy } from "../parts/copy.js";
 import { Icon } from "../parts/icons.js";

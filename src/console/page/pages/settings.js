@@ -3,7 +3,7 @@
 import { send, session } from "../lib/api.js";
 import { useData, useForm } from "../lib/data.js";
 import { bytes, duration, NONE, visible } from "../lib/format.js";
-import { html } from "../lib/preact.js";
+import { html } from "../lib/view.js";
 import { Badge, Card, Facts, Heading } from "../parts/boxes.js";
 import { Dialog, Field, Opens } from "../parts/dialog.js";
 import { Empty, Loaded } from "../parts/states.js";

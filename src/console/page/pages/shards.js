@@ -2,9 +2,9 @@
 
 import { useData } from "../lib/data.js";
 import { byteRate, bytes, count, percent } from "../lib/format.js";
-import { html } from "../lib/preact.js";
 import { link } from "../lib/route.js";
 import { treemap } from "../lib/treemap.js";
+import { html } from "../lib/view.js";
 import { Badge, Card, Figures, Heading, Meter, Name } from "../parts/boxes.js";
 import { Loaded } from "../parts/states.js";
 

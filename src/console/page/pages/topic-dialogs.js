@@ -3,8 +3,8 @@
 import { send } from "../lib/api.js";
 import { useForm } from "../lib/data.js";
 import { bytes, count, plural } from "../lib/format.js";
-import { html } from "../lib/preact.js";
 import { go } from "../lib/route.js";
+import { html } from "../lib/view.js";
 import { Facts, Name } from "../parts/boxes.js";
 import { Dialog, Field } from "../parts/dialog.js";
 import { Notice } from "../parts/states.js";

@@ -2,9 +2,9 @@
 
 import { useData } from "../lib/data.js";
 import { byteRate, bytes, count, plural, rough } from "../lib/format.js";
-import { html } from "../lib/preact.js";
 import { useRates } from "../lib/rates.js";
 import { link } from "../lib/route.js";
+import { html } from "../lib/view.js";
 import { Badge, Card, currentTab, dimmed, Figures, Heading, Meter, Name, Tabs } from "../parts/boxes.js";
 import { Opens } from "../parts/dialog.js";
 import { Empty, Loaded } from "../parts/states.js";

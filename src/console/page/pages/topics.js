@@ -2,8 +2,8 @@
 
 import { useData } from "../lib/data.js";
 import { byteRate, bytes, count, duration, NONE, rough } from "../lib/format.js";
-import { html } from "../lib/preact.js";
 import { useRates } from "../lib/rates.js";
+import { html } from "../lib/view.js";
 import { Badge, Card, dimmed, Heading, Name } from "../parts/boxes.js";
 import { Opens } from "../parts/dialog.js";
 import { Empty, Loaded } from "../parts/states.js";

@@ -1,8 +1,8 @@
 // The pieces of which pages are made.
 
 import { NONE, visible } from "../lib/format.js";
-import { html, useEffect } from "../lib/preact.js";
 import { link } from "../lib/route.js";
+import { html, useEffect } from "../lib/view.js";
 
 /** The title of a page and of the browser's tab. `parent` is `[label, path]`, and the children are actions. */
 export function Heading({ title, parent, about, children }) {

@@ -1,6 +1,6 @@
 // A figure over time.
 
-import { html, useState } from "../lib/preact.js";
+import { html, useState } from "../lib/view.js";
 
 /**
  * `points` are `[x, y]` in the order of x, and a y of null is a gap. The headline is `value`, or else the last point.

@@ -1,4 +1,4 @@
-import { html } from "../lib/preact.js";
+import { html } from "../lib/view.js";
 import { Icon } from "./icons.js";
 import { toast } from "./toast.js";
 

@@ -2,8 +2,8 @@
 
 import { session } from "../lib/api.js";
 import { sentence } from "../lib/format.js";
-import { html, useId, useLayoutEffect, useRef, useState } from "../lib/preact.js";
 import { setQuery } from "../lib/route.js";
+import { html, useEffect, useId, useRef, useState } from "../lib/view.js";
 import { Icon } from "./icons.js";
 import { Failure, Notice } from "./states.js";
 import { toast } from "./toast.js";
@@ -11,7 +11,7 @@ import { toast } from "./toast.js";
 /** The browser's modal dialog, which keeps the focus inside, closes on Escape, and gives the focus back. */
 export function Modal({ onClose, children, ...attributes }) {
   const element = useRef();
-  useLayoutEffect(() => {
+  useEffect(() => {
     const dialog = element.current;
     dialog.showModal();
     return () => dialog.close();

@@ -2,8 +2,8 @@
 
 import { session } from "../lib/api.js";
 import { sentence, visible } from "../lib/format.js";
-import { html, useEffect, useRef, useState } from "../lib/preact.js";
 import { link } from "../lib/route.js";
+import { html, useEffect, useRef, useState } from "../lib/view.js";
 import { Icon } from "./icons.js";
 import { Search } from "./search.js";
 import { Notice } from "./states.js";

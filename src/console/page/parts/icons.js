@@ -1,6 +1,6 @@
 // Line icons on a grid of 16 by 16. They only decorate: a text or a label always says the same.
 
-import { html } from "../lib/preact.js";
+import { html } from "../lib/view.js";
 
 const PATHS = {
   overview: "M1.5 8.5h3l2-5.5 3 10 2-4.5h3",

@@ -2,7 +2,7 @@
 
 import { bytes, count, visible } from "../lib/format.js";
 import { parseTree } from "../lib/json.js";
-import { html, useMemo, useState } from "../lib/preact.js";
+import { html, useMemo, useState } from "../lib/view.js";
 import { Badge } from "./boxes.js";
 import { Copy } from "./copy.js";
 

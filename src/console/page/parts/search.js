@@ -1,8 +1,8 @@
 // Finds a page, a topic or a group by a part of its name.
 
 import { useData, useSettled } from "../lib/data.js";
-import { html, useState } from "../lib/preact.js";
 import { go } from "../lib/route.js";
+import { html, useState } from "../lib/view.js";
 import { Name } from "./boxes.js";
 import { Modal } from "./dialog.js";
 import { Icon } from "./icons.js";

@@ -1,7 +1,7 @@
 // How a view looks while it has no data: loading, failed, or empty.
 
 import { sentence, visible } from "../lib/format.js";
-import { html } from "../lib/preact.js";
+import { html } from "../lib/view.js";
 import { Icon } from "./icons.js";
 
 /** Renders `children(data)` for a result of `useData`, or the reason why it has no data. */

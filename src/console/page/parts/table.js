@@ -2,8 +2,8 @@
 
 import { useSettled } from "../lib/data.js";
 import { count } from "../lib/format.js";
-import { html } from "../lib/preact.js";
 import { route, setQuery } from "../lib/route.js";
+import { html } from "../lib/view.js";
 import { Icon } from "./icons.js";
 
 export const PAGE_ROWS = 50;

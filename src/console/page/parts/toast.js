@@ -1,7 +1,7 @@
 // A short message that confirms an action. Screen readers announce it.
 
 import { visible } from "../lib/format.js";
-import { html, useEffect, useState } from "../lib/preact.js";
+import { html, useEffect, useState } from "../lib/view.js";
 import { Notice } from "./states.js";
 
 const SHOWN_MS = 6000;
