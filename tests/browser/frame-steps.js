@@ -2,6 +2,7 @@
 "use strict";
 
 const assert = require("node:assert/strict");
+const { order } = require("./seed");
 
 const focused = (page) => page.evaluate(() => document.activeElement.id || document.activeElement.textContent.trim());
 
@@ -51,6 +52,23 @@ exports.hiddenTab = async ({ page }) => {
     return [whileHidden, steps];
   });
   assert.deepEqual(steps, [1, 2]);
+};
+
+exports.refresh = async (browser, shop) => {
+  const { page } = browser;
+  await browser.visit("topics/orders");
+  await browser.see("order-48600");
+  const row = await page.getByRole("row").filter({ hasText: "order-48600" }).elementHandle();
+  const field = page.getByLabel("Jump to an offset or a time");
+  await field.pressSequentially("2h");
+  await page.keyboard.press("ArrowLeft");
+  await page.evaluate(() => scrollTo(0, 40));
+  await shop.send("orders", [order(601)]);
+  await browser.see("order-48601");
+  assert.equal(await page.evaluate(() => scrollY), 40);
+  assert.match(await row.evaluate((row) => row.previousSibling.textContent), /order-48601/);
+  await page.keyboard.press("4");
+  assert.equal(await field.inputValue(), "24h");
 };
 
 exports.silentBroker = async (browser) => {

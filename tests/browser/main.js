@@ -10,7 +10,12 @@ const assert = require("node:assert/strict");
 const { Browser } = require("./browser");
 const { seed } = require("./seed");
 
-const STEPS = { ...require("./cluster-steps"), ...require("./node-steps"), ...require("./frame-steps") };
+const STEPS = {
+  ...require("./view-steps"),
+  ...require("./cluster-steps"),
+  ...require("./node-steps"),
+  ...require("./frame-steps"),
+};
 
 async function main() {
   const browser = new Browser();
