@@ -19,11 +19,11 @@ proofs=(
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then
     # Without optimization, the seeds take longer than the build saves.
-    # With any one test, the dependencies have the features of `cargo test`, which then does not build them again.
+    # With any one benchmark, the dependencies have the features of `cargo test`, which then does not build them again.
     # The program gets a directory of its own, because running tests may use the usual one.
     target=${CARGO_TARGET_DIR:-$PWD/target}
     CARGO_BUILD_BUILD_DIR=$target CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_OPT_LEVEL=1 CARGO_PROFILE_DEV_DEBUG=0 \
-        cargo build --quiet --features sim --bins --test vs_kafka --target-dir "$target/sim"
+        cargo build --quiet --features sim --bins --bench floor --target-dir "$target/sim"
     RINGLOG_SIM=$target/sim/debug/ringlog
 fi
 sim() { "$RINGLOG_SIM" sim "$@"; }

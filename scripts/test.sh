@@ -2,7 +2,7 @@
 # Installs the dependencies of the tests, and runs all tests but the long trials.
 #
 #   ./scripts/test.sh                  everything
-#   ./scripts/test.sh --test hostile   any arguments of `cargo test`
+#   ./scripts/test.sh --test broker hostile::   any arguments of `cargo test`
 #
 # It uses the system's package manager as root, or with sudo if that needs no password. Everything else goes into
 # .test-deps. It reports dependencies that it cannot install, and skips their tests. With CI=true, that is a failure.

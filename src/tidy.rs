@@ -62,6 +62,11 @@ fn output_is_escaped() {
 }
 
 #[test]
+fn loggers_keep_their_names() {
+    check(logger);
+}
+
+#[test]
 fn files_are_short() {
     check(length);
 }
@@ -119,6 +124,21 @@ fn printing(file: &Source) -> Vec<Fault> {
     prints.map(|(at, _)| (at, advice.to_owned())).collect()
 }
 
+/// The default target is the path of the module, which begins with the name of its crate.
+fn logger(file: &Source) -> Vec<Fault> {
+    if file.library().is_none_or(|it| it == "ringlog") {
+        return Vec::new();
+    }
+    let calls = file.code.match_indices("tracing::").filter_map(|(at, _)| {
+        let (name, arguments) = file.code[at..].split_once("!(")?;
+        let is_unnamed =
+            name.len() <= "tracing::error".len() && !arguments.trim_start().starts_with("target:");
+        is_unnamed.then(|| file.code[..at].matches('\n').count() + 1)
+    });
+    let advice = "give it a target that begins with ringlog::";
+    calls.map(|line| (line, advice.to_owned())).collect()
+}
+
 fn left_behind(file: &Source) -> Vec<Fault> {
     let mut faults = Vec::new();
     for (at, line) in file.code.lines().enumerate() {
@@ -167,7 +187,19 @@ fn check(rule: Rule) {
 #[test]
 fn rules_find_what_they_forbid() {
     let clock = "\nfn f() { std::time::Instant::now(); }";
-    let cases: [(Rule, &str, &str, &[usize]); 11] = [
+    let cases: [(Rule, &str, &str, &[usize]); 13] = [
+        (
+            logger,
+            "crates/io/src/a.rs",
+            "\ntracing::warn!(\"a\");",
+            &[2],
+        ),
+        (
+            logger,
+            "crates/io/src/a.rs",
+            "tracing::warn!(\ntarget: A);",
+            &[],
+        ),
         (printing, "src/cli/a.rs", "f();\neprintln!();", &[2]),
         (printing, "crates/tools/src/a.rs", "println!();", &[1]),
         (pure, "crates/log/src/log/a.rs", clock, &[2]),

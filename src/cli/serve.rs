@@ -13,11 +13,13 @@ use crate::base::text::{escaped, escaped_json};
 use crate::boot::environment::Environment;
 use crate::boot::{self, BootConfig, BootError, config};
 use crate::io::loggers;
+use crate::io::memory;
 use crate::io::terminal::LogLines;
 use crate::io::topology::{self, CoreChoice};
 
 /// Runs the broker until it shuts down.
 pub fn serve(args: ServeArgs, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
+    memory::use_small_pages();
     let _flushed_at_the_end = start_logging(&args.log_level, args.log_format)?;
     end_at_panic();
     boot::run(settle(args)?, console)?;

@@ -10,7 +10,7 @@
 //! | exactly-once pipelines | [`transactions`] |
 //! | topics with keys, whose replicas are compared with a model | `tables` |
 //! | a cluster of several brokers | [`cluster`] |
-//! | the simulated system: clock, tasks, disk, network | the files of `src/io/sim` |
+//! | the simulated system: clock, tasks, disk, network | the files of `crates/io/src/io/sim` |
 
 #[cfg(feature = "sim")]
 pub mod broker;

@@ -1,4 +1,4 @@
-// Walks through the console of a real broker in Chromium. `tests/client_matrix.rs` starts it.
+// Walks through the console of a real broker in Chromium. `tests/clients/client_matrix.rs` starts it.
 //
 //   BOOTSTRAP, ADMIN     the addresses of an empty broker
 //   CHROMIUM             the path of the browser

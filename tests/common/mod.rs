@@ -6,7 +6,7 @@
 
 #![allow(
     dead_code,
-    reason = "each test binary uses its own part of the harness"
+    reason = "each of the three test binaries uses its own part of the harness"
 )]
 
 pub mod broker;
@@ -19,6 +19,7 @@ pub mod metrics;
 pub mod mount;
 pub mod node;
 pub mod proc;
+pub mod provider;
 pub mod quotas;
 pub mod refusal;
 pub mod topics;

@@ -16,6 +16,7 @@ pub const LOGIN_REQUEST_BYTES_MAX: usize = 16 << 10;
 
 /// The larger requests of a shard's strangers: 350 of Active Directory's largest tickets at once. Without this limit, a few
 /// hundred strangers could fill the memory for partly received requests, and so stop those of clients that have logged in.
+#[doc(hidden)]
 pub const LARGE_LOGINS_BYTES_MAX: usize = 16 << 20;
 
 /// The iterations of all key derivations of one keystore: for its digest, its certificates and its key. They take a few seconds.

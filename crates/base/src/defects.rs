@@ -94,12 +94,14 @@ thread_local! {
 
 /// Switches a defect on for this thread. A simulation has only one.
 #[cfg(any(test, debug_assertions, feature = "sim"))]
+#[doc(hidden)]
 pub fn switch_on(defect: Defect) {
     PRESENT.set(Some(defect));
 }
 
 /// True if a test fails with the defect.
 #[cfg(any(test, debug_assertions, feature = "sim"))]
+#[doc(hidden)]
 pub fn is_found(defect: Defect, test: impl FnOnce() + std::panic::UnwindSafe) -> bool {
     switch_on(defect);
     let has_failed = std::panic::catch_unwind(test).is_err();

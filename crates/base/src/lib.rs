@@ -2,6 +2,7 @@
 #![forbid(unsafe_code)]
 
 pub mod defects;
+#[doc(hidden)]
 pub mod gss;
 mod ids;
 pub mod limits;
@@ -10,6 +11,7 @@ mod read_at;
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]
 pub mod testing;
+#[doc(hidden)]
 pub mod text;
 mod time;
 

@@ -186,6 +186,7 @@ fn partition_bytes((topic, _): &PartitionKey) -> usize {
 /// not get another client's session.
 pub struct FetchSessions {
     sessions: HashMap<i32, Session>,
+    #[doc(hidden)]
     pub memory: Budget,
     /// One principal may have all slots, as in Kafka. Others then get a reserve.
     slots: Budget,
@@ -282,6 +283,7 @@ impl FetchSessions {
     }
 
     /// The same for a known principal, which pays for a new session.
+    #[doc(hidden)]
     pub fn finish_for(
         &mut self,
         payer: impl FnOnce() -> Payer,
@@ -325,6 +327,7 @@ impl FetchSessions {
     }
 
     /// The use of the slots, without their reserve in the limit.
+    #[doc(hidden)]
     pub fn slot_usage(&self) -> crate::quota::limit::Usage {
         let mut usage = self.slots.usage();
         usage.max = allowance(usage.max, 0);

@@ -74,6 +74,7 @@ pub const GROUP_APPEND_BYTES_MAX: usize = 8 << 20;
 pub(crate) const GROUP_COMPRESSION_RATIO_MAX: usize = 32;
 
 /// The uncompressed size of a coordinator's batch. A load must be able to hold it, and the core is busy while it is built.
+#[doc(hidden)]
 pub const COORDINATOR_BATCH_BYTES_MAX: usize = 64 << 20;
 
 /// Groups and offsets that one step of a clean-up visits. This takes about a millisecond, and heartbeats wait for it.
@@ -86,6 +87,7 @@ pub const GROUP_CLEANUP_INTERVAL_MS: i64 = 1_000;
 pub const STREAMS_TOPICS_MAX: usize = 100_000;
 
 /// A task with its epoch in the record of a member.
+#[doc(hidden)]
 pub const STREAMS_TASK_RECORD_BYTES: usize = 8;
 
 /// Timers of members and rebalances that a coordinator handles before requests get their turn.

@@ -40,6 +40,7 @@ pub(crate) const DATING_STEP_BYTES: usize = 4 << 20;
 
 /// The highest value of `ringlog.partition.producers.max`, at about 300 bytes for each producer. It also holds during a
 /// recovery, and between two checks.
+#[doc(hidden)]
 pub const PARTITION_PRODUCERS_MAX: usize = 20_000_000;
 
 /// While clients write, a compaction rests this many times as long as it works. Disks in clouds have a budget of bytes, and

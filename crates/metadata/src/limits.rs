@@ -10,6 +10,7 @@ pub const CORE_NODE_ID_STEP: i32 = 10_000;
 const _: () = assert!((SHARDS_MAX as i64) * (CORE_NODE_ID_STEP as i64) < i32::MAX as i64);
 
 /// The highest value of that setting. The response to such a request still fits into a frame.
+#[doc(hidden)]
 pub const REQUEST_DECODED_BYTES_SETTING_MAX: usize = 16 * REQUEST_DECODED_BYTES_MAX;
 
 /// Partitions that one request may create. A larger request is refused as a whole, before any partition is placed.
@@ -103,10 +104,12 @@ pub const AUDIT_REPEAT_MS: i64 = 60_000;
 pub const AUDIT_RECENT_MAX: usize = 10_000;
 
 /// The highest value of that setting. The commands read batches up to it.
+#[doc(hidden)]
 pub const STORED_INFLATED_BYTES_MAX: usize = 1 << 30;
 
 /// The largest decompressed size of a batch that a shard checks on its own core. A batch of Java's default size fits, and
 /// needs less time than the way to a blocking thread and back.
+#[doc(hidden)]
 pub const INFLATED_ON_CORE_BYTES_MAX: usize = 256 << 10;
 
 /// A budget keeps this part of its core's share, whatever the others use. Otherwise a start with too many transactional ids
@@ -114,19 +117,24 @@ pub const INFLATED_ON_CORE_BYTES_MAX: usize = 256 << 10;
 pub(crate) const BUDGET_FLOOR_DIVISOR: usize = 20;
 
 /// Transactional ids: about five million. They stay for a week, and Flink takes one for each subtask and checkpoint.
+#[doc(hidden)]
 pub const TRANSACTIONAL_IDS_BUDGET_BYTES: usize = 2 << 30;
 
 /// The members of groups: hundreds of thousands of ordinary size.
+#[doc(hidden)]
 pub const GROUP_MEMBERS_BUDGET_BYTES: usize = 1 << 30;
 
 /// Committed offsets: more than ten million.
+#[doc(hidden)]
 pub const GROUP_OFFSETS_BUDGET_BYTES: usize = 2 << 30;
 
 /// The share-partitions of share coordinators, without their batches: about four million.
+#[doc(hidden)]
 pub const SHARE_PARTITIONS_BUDGET_BYTES: usize = 1 << 30;
 
 /// One response about groups, offsets or transactions: the largest group with topic names of 60 characters, or five million
 /// transactional ids of 80. Without a limit, a tiny request could return the data of all coordinators.
+#[doc(hidden)]
 pub const RESPONSE_BYTES_DEFAULT: usize = 512 << 20;
 
 /// The highest value of that setting. The sizes are estimates, and a frame has at most 2 GiB.

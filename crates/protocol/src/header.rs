@@ -35,6 +35,7 @@ impl<'a> RequestHeader<'a> {
     }
 
     /// Encodes the header of a request that this broker passes on, without the length before it.
+    #[doc(hidden)]
     pub fn encode(&self) -> Result<Vec<u8>, EncodeError> {
         let mut w = Writer::new();
         w.i16(self.api_key);

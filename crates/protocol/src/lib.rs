@@ -11,12 +11,14 @@
 pub mod api;
 pub mod catalog;
 pub mod crc;
+#[doc(hidden)]
 pub mod dead_letter;
 mod error;
 mod error_code;
 pub mod frame;
 pub mod fuzz;
 pub mod header;
+#[doc(hidden)]
 pub mod limits;
 mod message;
 pub mod messages;

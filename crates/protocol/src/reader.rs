@@ -71,6 +71,7 @@ impl<'a> Reader<'a> {
     }
 
     /// The same reader with another memory budget.
+    #[doc(hidden)]
     pub fn within(self, budget_bytes: usize) -> Reader<'a> {
         Reader {
             budget_bytes,

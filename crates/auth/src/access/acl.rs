@@ -80,6 +80,7 @@ pub struct AclFilter {
 }
 
 impl AclFilter {
+    #[doc(hidden)]
     pub fn of_deletion(asked: &DeleteAclsFilter<'_>) -> AclFilter {
         AclFilter {
             resource_type: asked.resource_type_filter,

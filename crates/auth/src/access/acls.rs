@@ -114,6 +114,7 @@ impl Acls {
     }
 
     /// The number of ACLs that [`find`](Self::find) looks at.
+    #[doc(hidden)]
     pub fn searched_by(&self, filter: &AclFilter) -> usize {
         match (filter.resource_type, &filter.resource_name) {
             (ANY, _) => self.0.by_id.len(),

@@ -44,6 +44,7 @@ impl Principal {
         Principal::user(ANONYMOUS)
     }
 
+    #[doc(hidden)]
     pub fn is_anonymous(&self) -> bool {
         self.name == ANONYMOUS
     }

@@ -11,6 +11,7 @@ mod pkcs12;
 mod rules;
 mod subject;
 
+#[doc(hidden)]
 pub use authority::is_authority;
 pub use rules::Rules;
 pub(crate) use rules::expand;
@@ -65,6 +66,7 @@ pub fn read(bytes: &[u8], password: &str, key_password: Option<&str>) -> Result<
 
 /// Reads the certificates that a truststore vouches for, as Java does. A private key gives only its own certificate: its chain
 /// says who has signed the key, not whom its owner trusts. PEM has no entries, so all its certificates count, as in Kafka.
+#[doc(hidden)]
 pub fn read_trusted(bytes: &[u8], password: &str) -> Result<Vec<Vec<u8>>, String> {
     Ok(contents(bytes, password, None)?.trusted)
 }

@@ -22,6 +22,7 @@ use oauth::token::Identity;
 use scram::{Exchange, Hash};
 
 /// A stranger's text for the log: short, and without control characters.
+#[doc(hidden)]
 pub fn quoted(text: &str) -> String {
     format!("{:?}", text.chars().take(100).collect::<String>())
 }

@@ -100,6 +100,7 @@ enum Claim {
 
 impl Memory {
     /// The memory of the same shard, with these budgets for members and for offsets.
+    #[doc(hidden)]
     pub fn within(&self, members: &Budget, offsets: &Budget) -> Memory {
         Memory {
             account: Account::new(members, &Payer::UNKNOWN, &self.account.borrow().sizes),
@@ -208,17 +209,20 @@ impl Memory {
     }
 
     /// Notes a batch that the log has taken, or has refused for its size. A classic group or a commit needs a single one.
+    #[doc(hidden)]
     pub fn note_batch(&self, bytes: usize, is_taken: bool) {
         let shard = &mut *self.shard.borrow_mut();
         shard.record.note(bytes, is_taken, &Payer::UNKNOWN);
     }
 
     /// Lets old records drop out of [`record_usage`](Self::record_usage).
+    #[doc(hidden)]
     pub fn age_records(&self) {
         self.shard.borrow_mut().record.age();
     }
 
     /// The largest group, under a budget of this size.
+    #[doc(hidden)]
     pub fn group_usage(&self, budget: usize) -> Usage {
         let max = scaled(limits::GROUP_MEMBERS_BYTES_MAX, budget);
         let (mut usage, account) = (self.shard.borrow().group.usage(max), self.account.borrow());
@@ -229,6 +233,7 @@ impl Memory {
     }
 
     /// The largest recent record or batch.
+    #[doc(hidden)]
     pub fn record_usage(&self, image: &ClusterImage) -> Usage {
         self.shard.borrow().record.usage(record_bytes_max(image))
     }

@@ -182,11 +182,13 @@ impl SharePartition {
     }
 
     /// Sets the limit on unfinished records. True if it has grown, so that later records may be available.
+    #[doc(hidden)]
     pub fn limit_unfinished(&mut self, max: i64) -> bool {
         std::mem::replace(&mut self.unfinished_max, max) < max
     }
 
     /// The records that count for that limit.
+    #[doc(hidden)]
     pub fn unfinished(&self) -> i64 {
         let finished: i64 = self.runs.values().map(Run::finished).sum();
         self.end().get() - self.start.get() - finished

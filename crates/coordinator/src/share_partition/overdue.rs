@@ -74,6 +74,7 @@ pub fn overdue_records(log: &[u8], aborted: &[Offset], old: Span) -> (Vec<Undeli
 
 /// The offsets of a span that have no record for a consumer, because compaction has removed it or it is the marker of a
 /// transaction. Also returns the offset up to which `log` shows that. It has batches from the first offset on.
+#[doc(hidden)]
 pub fn gaps(log: &[u8], span: Span) -> (Vec<Span>, Offset) {
     let (records, end) = overdue_records(log, &[], span);
     let firsts = records.iter().map(|it| it.span.last.next());

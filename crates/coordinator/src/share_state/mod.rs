@@ -19,5 +19,6 @@ pub(crate) use batches::merge;
 pub(crate) use coordinator::stored_bytes;
 pub use coordinator::{Coordinator, Request, Response};
 pub use operation::{Operation, Outcome};
+#[doc(hidden)]
 pub use sizes::unfinished_max;
 pub use state::{NO_START_OFFSET, ShareKey, ShareState, StateBatch, StateError, general_message};

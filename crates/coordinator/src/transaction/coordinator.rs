@@ -212,6 +212,7 @@ impl Coordinator {
     }
 
     /// The same empty coordinator, with a budget that it shares with others.
+    #[doc(hidden)]
     pub fn within(self, budget: Budget) -> Coordinator {
         Coordinator { budget, ..self }
     }

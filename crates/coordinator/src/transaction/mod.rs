@@ -21,6 +21,7 @@ pub use coordinator::{Coordinator, TransactionConfig};
 pub use end::{Complete, EndTransaction, Ending, TakeEnding};
 pub use init::InitProducerId;
 pub use look_up::{DescribeTransaction, Described, ListTransactions, Listed};
+#[doc(hidden)]
 pub use look_up::{ListSome, ListedPart};
 pub use partitions::{AddPartitions, VerifyPartitions};
 pub use records::ReplayError;

@@ -237,6 +237,7 @@ where
 }
 
 /// Like [`run`], for a job that looks up host names. A name server may be silent for many seconds.
+#[doc(hidden)]
 pub async fn look_up<F, R>(job: F) -> io::Result<R>
 where
     F: FnOnce() -> io::Result<R> + Send + 'static,

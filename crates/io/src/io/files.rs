@@ -50,6 +50,7 @@ pub fn create_directory(path: &Path) -> io::Result<()> {
 }
 
 /// Takes all rights to a file or directory from users other than its owner and its group. A missing file is not an error.
+#[doc(hidden)]
 pub fn close_to_others(path: &Path) -> io::Result<()> {
     const OTHERS: u32 = 0o007;
     match path.metadata().map(|it| it.permissions().mode()) {

@@ -18,12 +18,23 @@ pub fn give_back() {
     unsafe { mi_collect(false) }
 }
 
+/// Keeps transparent huge pages away from the process. Each thread has a heap of its own, of which an idle one uses little,
+/// and a shard may wait for milliseconds while the kernel makes such a page.
+#[doc(hidden)]
+pub fn use_small_pages() {
+    let (disable, unused): (libc::c_ulong, libc::c_ulong) = (1, 0);
+    // SAFETY: this option of prctl takes numbers, and no pointers. If it fails, the process only uses more memory.
+    unsafe { libc::prctl(libc::PR_SET_THP_DISABLE, disable, unused, unused, unused) };
+}
+
 /// The memory that the process uses.
+#[doc(hidden)]
 pub fn resident_bytes() -> Option<u64> {
     bytes_in(Path::new("/proc/self/status"), "VmRSS:")
 }
 
 /// The memory that the process may use: that of the host, or the lowest limit of its control groups.
+#[doc(hidden)]
 pub fn allowed_bytes() -> Option<u64> {
     allowed_below(Path::new("/"))
 }

@@ -33,6 +33,7 @@
 pub mod alarm;
 #[cfg_attr(feature = "sim", path = "sim/blocking.rs")]
 pub mod blocking;
+#[doc(hidden)]
 pub mod checks;
 pub mod chunk;
 #[cfg_attr(feature = "sim", path = "sim/clock.rs")]
@@ -80,11 +81,14 @@ mod sendfile;
 pub mod socket;
 pub mod supervisor;
 pub mod tail_buffer;
+#[doc(hidden)]
 pub mod terminal;
+#[doc(hidden)]
 pub mod timer;
 #[cfg(not(feature = "sim"))]
 mod timer_fd;
 pub mod tls;
+#[doc(hidden)]
 pub mod topology;
 mod traffic;
 pub mod volume;

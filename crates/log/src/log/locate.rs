@@ -109,6 +109,7 @@ pub fn find_range(
 }
 
 /// The same for followers. A batch without records still has a producer's sequence number, or the epoch that fences it.
+#[doc(hidden)]
 pub fn find_range_to_copy(
     file: &impl ReadAt,
     from: u32,
@@ -332,6 +333,7 @@ impl<'f, R: ReadAt + ?Sized> Scan<'f, R> {
     }
 
     /// The facts about a batch by its records. `None` if its header is plausible, if it has no records, or if it is damaged.
+    #[doc(hidden)]
     pub fn open_implausible(&mut self, batch: &BatchAt) -> Option<BatchInfo> {
         if batch.header.is_plausible() || batch.header.record_count == 0 {
             return None;

@@ -41,7 +41,9 @@ pub mod write_plan;
 pub use append::{Append, AppendError, AppendPlan, Duplicate};
 pub use batch::BatchInfo;
 pub use config::{Durability, LogConfig};
+#[doc(hidden)]
 pub use crowding::Writer;
+#[doc(hidden)]
 pub use dating::Dating;
 pub use joining::{JoiningProducer, Ticket};
 pub use leader_epochs::{EpochEnd, EpochEntry, LeaderEpochs};

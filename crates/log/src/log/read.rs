@@ -191,6 +191,7 @@ impl Log {
     }
 
     /// The base offset of the segment after the one that contains `offset`.
+    #[doc(hidden)]
     pub fn next_segment(&self, offset: Offset) -> Option<Offset> {
         self.segment_at(offset).1
     }

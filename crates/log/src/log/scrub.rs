@@ -26,6 +26,7 @@ pub struct Damage {
 
 impl Damage {
     /// All records of a segment, because its file is missing.
+    #[doc(hidden)]
     pub fn of_whole(segment: &Segment, next_base: Offset) -> Damage {
         Damage {
             segment: segment.base_offset,
@@ -98,6 +99,7 @@ impl<R: ReadAt> Closed<'_, R> {
     }
 
     /// The place from which to check the batch with `offset`: the last intact batch before it that is in the index.
+    #[doc(hidden)]
     pub fn place_before(&self, offset: Offset, index: &[OffsetEntry]) -> Place {
         let base = self.segment.base_offset;
         let is_before = |entry: &&OffsetEntry| base.plus(entry.relative_offset.into()) < offset;

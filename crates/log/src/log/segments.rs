@@ -48,6 +48,7 @@ impl Segment {
     }
 
     /// The final entry of its time index.
+    #[doc(hidden)]
     pub fn max_time_entry(&self) -> TimeEntry {
         TimeEntry {
             timestamp: self.max_timestamp,
@@ -104,6 +105,7 @@ impl ActiveSegment {
     }
 
     /// Adds a batch at the segment's end and returns its position.
+    #[doc(hidden)]
     pub fn push(
         &mut self,
         config: &LogConfig,

@@ -85,6 +85,7 @@ impl SparseIndex {
     }
 
     /// Adds the segment's final time entry, so that the index of a closed segment contains its largest timestamp.
+    #[doc(hidden)]
     pub fn finish(&mut self, max: TimeEntry) {
         self.push_time(max);
     }

@@ -27,11 +27,13 @@ impl Partition {
     }
 
     /// Forgets idle producers if there are more than `max`.
+    #[doc(hidden)]
     pub fn limit_producers(&mut self, max: usize) {
         self.log.limit_producers(max);
     }
 
     /// Notes whose producer this is, for that limit.
+    #[doc(hidden)]
     pub fn count_producer_for(&mut self, id: crate::base::ProducerId, writer: crate::log::Writer) {
         self.log.count_producer_for(id, writer);
     }

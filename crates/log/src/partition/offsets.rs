@@ -94,6 +94,7 @@ impl Partition {
     }
 
     /// Takes the result of [`Effect::Date`](super::Effect::Date).
+    #[doc(hidden)]
     pub fn on_dated(&mut self, result: Dating) {
         self.log.dated(result);
     }

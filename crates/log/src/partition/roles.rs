@@ -254,6 +254,7 @@ impl Partition {
     }
 
     /// Takes over the log start offset of a leader that has not compared the logs.
+    #[doc(hidden)]
     pub fn take_over_start(&mut self, log_start: Offset, out: &mut Effects) {
         // The leader's high watermark is not below its start. A higher one could expose records that have diverged.
         self.hear_of(log_start, log_start, out);
@@ -280,6 +281,7 @@ impl Partition {
 
     /// True if the leader accepts this log only because it cannot compare it: the log ends just where the leader's begins,
     /// with records of an earlier leader. See [`shares_nothing`](Self::shares_nothing).
+    #[doc(hidden)]
     pub fn is_accepted_unseen(&self, leader_start: Offset) -> bool {
         self.awaits_comparison() && self.shares_nothing(self.log.log_end_offset(), leader_start)
     }
@@ -290,6 +292,7 @@ impl Partition {
     /// A leader that has copied compacted records knows each epoch only from its first batch that is left. So it takes the
     /// epoch before for longer than it was. Only a follower that lacks committed records can end in such a gap. It is not
     /// elected, so it may give up what is above its own high watermark.
+    #[doc(hidden)]
     pub fn unconfirmed_from(
         &self,
         next: Option<&BatchHeader>,

@@ -44,6 +44,7 @@ impl Partition {
 
     /// Removes all records, with their producers, transactions and epochs. The log continues at `start`, as that of a new
     /// replica. Only followers do that.
+    #[doc(hidden)]
     pub fn begin_anew(&mut self, start: Offset, out: &mut Effects) {
         self.remove(start, true, out);
     }
@@ -51,6 +52,7 @@ impl Partition {
     /// True if a follower has to begin anew at `leader_start`, because the leader shares its log at most up to `end`. The
     /// leader has forgotten its epochs below its start, so nothing shows that this log had the same records there. If it had
     /// others, their transactions would stay open for ever.
+    #[doc(hidden)]
     pub fn shares_nothing(&self, end: Offset, leader_start: Offset) -> bool {
         let open = self.transactions.first_unstable;
         let has_own = self.log.log_start_offset() < leader_start

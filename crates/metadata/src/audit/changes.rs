@@ -89,6 +89,7 @@ impl Changes {
     }
 
     /// The same with the memory that the handler had for decoding the request. With less, a change could have no event.
+    #[doc(hidden)]
     pub fn within(
         budget_bytes: usize,
         api: ApiKey,
@@ -148,6 +149,7 @@ impl Changes {
     }
 
     /// Adds the event of a topic's creation.
+    #[doc(hidden)]
     pub fn add_topic(&mut self, topic: &CreatableTopic<'_>, code: Option<i16>) {
         self.add(("Topic", topic.name), code, || {
             let configs = topic.configs.iter();

@@ -91,6 +91,7 @@ impl ClusterImage {
     }
 
     /// True if the replica of this node has reported that it must not be elected.
+    #[doc(hidden)]
     pub fn is_aside(&self, id: TopicPartition) -> bool {
         let info = self.partition(id.topic, id.partition);
         info.is_some_and(|info| info.is_aside(self.settings().node_id))
@@ -119,11 +120,13 @@ impl ClusterImage {
 
 impl PartitionInfo {
     /// True if a replica has reported that it must not be elected.
+    #[doc(hidden)]
     pub fn is_aside(&self, node: NodeId) -> bool {
         matches!(self.reported_directory(node), Some(LOST | INCOMPLETE))
     }
 
     /// True if a replica on another node has all committed records, and has not stepped aside. That node may be down.
+    #[doc(hidden)]
     pub fn may_another_lead(&self, me: NodeId) -> bool {
         let eligible = self.standing.iter().flat_map(|it| &it.eligible);
         let mut all = eligible.map(|node| NodeId(*node)).chain(self.isr.clone());

@@ -40,6 +40,7 @@ impl ClusterImage {
 
     /// The epoch with which a broker's replica may be in the ISR. `None` also if its data directory is offline: the controller
     /// would accept it there, but never elect it. An incomplete replica may join, because that is how it becomes complete.
+    #[doc(hidden)]
     pub fn joining_epoch(&self, info: &PartitionInfo, node: NodeId) -> Option<i64> {
         let is_offline = |directory| directory != INCOMPLETE && self.has_failed(node, directory);
         let is_offline = info.reported_directory(node).is_some_and(is_offline);

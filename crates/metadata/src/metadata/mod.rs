@@ -19,9 +19,11 @@ mod snapshot;
 mod spread;
 mod tokens;
 mod topic;
+#[doc(hidden)]
 pub mod topic_name;
 mod topics;
 mod update;
+#[doc(hidden)]
 pub mod upgrade;
 
 #[cfg(any(test, feature = "testing"))]

@@ -85,6 +85,7 @@ impl Topic {
     }
 
     /// True if Kafka's brokers move its old segments to remote storage, which Ringlog cannot read.
+    #[doc(hidden)]
     pub fn is_tiered(&self) -> bool {
         let enabled = self.overrides.get("remote.storage.enable");
         enabled.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))

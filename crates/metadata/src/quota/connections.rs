@@ -131,6 +131,7 @@ impl ConnectionCounts {
     }
 
     /// The use of `max.connections`.
+    #[doc(hidden)]
     pub fn usage(&self, max: usize) -> Usage {
         let counts = self.lock();
         Usage {
@@ -143,12 +144,14 @@ impl ConnectionCounts {
 
     /// Counts a share session until the result is dropped. One principal may have `max` of them, as in Kafka. Others then get
     /// a reserve.
+    #[doc(hidden)]
     pub fn admit_share_session(&self, payer: &Payer, max: usize) -> Option<Charge> {
         let budget = &self.lock().share_sessions;
         budget.set_max(with_reserve(max));
         budget.admits(payer, 1).then(|| budget.charge(payer, 1))
     }
 
+    #[doc(hidden)]
     pub fn share_sessions(&self) -> Usage {
         self.lock().share_sessions.usage()
     }

@@ -5,10 +5,13 @@
 
 mod bucket;
 mod buckets;
+#[doc(hidden)]
 pub mod budget;
 mod connections;
 mod entity;
+#[doc(hidden)]
 pub mod limit;
+#[doc(hidden)]
 pub mod peak;
 mod strangers;
 

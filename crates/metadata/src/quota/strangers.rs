@@ -30,6 +30,7 @@ impl Strangers {
     }
 
     /// Adds a connection, or raises its weight to this one.
+    #[doc(hidden)]
     pub fn weigh(&mut self, id: u64, address: IpAddr, weight: usize) {
         let (source, known) = self.connections.entry(id).or_insert((source(address), 0));
         let (source, more) = (*source, weight.saturating_sub(*known));
@@ -42,6 +43,7 @@ impl Strangers {
     }
 
     /// Removes and returns a connection to close, if all together weigh more than `max`.
+    #[doc(hidden)]
     pub fn take_excess(&mut self, max: usize) -> Option<(u64, IpAddr)> {
         let (_, age, source) = *self.ranks.last().filter(|_| self.weight > max)?;
         let oldest = u64::MAX - age;
@@ -61,6 +63,7 @@ impl Strangers {
     }
 
     /// The weight of all, and the source with the most.
+    #[doc(hidden)]
     pub fn weight(&self) -> (usize, Option<IpAddr>) {
         (self.weight, self.ranks.last().map(|(_, _, source)| *source))
     }

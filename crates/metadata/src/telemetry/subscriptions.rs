@@ -145,6 +145,7 @@ impl Subscriptions {
         }
     }
 
+    #[doc(hidden)]
     pub fn count(&self) -> usize {
         self.all.len()
     }

@@ -237,6 +237,7 @@ impl BatchHeader {
 
     /// False if the header is unlikely to describe the records. For example, sarama before 1.45.1 sends -1 as the
     /// maximum timestamp. A record needs about a byte even when compressed, because no two have the same offset.
+    #[doc(hidden)]
     pub fn is_plausible(&self) -> bool {
         let (first, max) = (self.first_timestamp(), self.max_timestamp);
         let is_only = self.record_count == 1 && first != NO_TIMESTAMP;
@@ -245,6 +246,7 @@ impl BatchHeader {
     }
 
     /// The largest timestamp that the header shows. It is the first record's if the producer has left out the maximum.
+    #[doc(hidden)]
     pub fn latest_timestamp(&self) -> TimestampMs {
         self.max_timestamp.max(self.first_timestamp())
     }

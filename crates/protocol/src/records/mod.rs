@@ -17,6 +17,7 @@ mod varint;
 mod view;
 
 pub use build::{BatchBuilder, emptied, recompress};
+#[doc(hidden)]
 pub use compression::inflate_as_java;
 pub use compression::{Codec, deflate, inflate};
 pub use control::EndTxnMarker;
@@ -26,8 +27,11 @@ pub use header::{
     TimestampType, decrement_sequence, increment_sequence,
 };
 pub use record::{Header, Headers, Record, RecordIter};
+#[doc(hidden)]
 pub use stored::allow_stored_bytes;
+#[doc(hidden)]
 pub use stored::stored_bytes_max;
+#[doc(hidden)]
 pub use validate::validate_inflated;
 pub use validate::{
     BatchError, Origin, RecordError, Restamp, TopicCompression, ValidBatch, ValidateOptions,

@@ -66,6 +66,7 @@ impl<'a> BatchView<'a> {
     }
 
     /// The same for a batch from a log, within the bound for those. One that does not grow needs no more memory than it has.
+    #[doc(hidden)]
     pub fn inflate_stored(&self) -> Result<Cow<'a, [u8]>, InflateError> {
         self.inflate(super::stored_bytes_max().max(self.payload().len()))
     }
@@ -76,6 +77,7 @@ impl<'a> BatchView<'a> {
     }
 
     /// The largest timestamp by the header and by those records that can be read. Also returns their decompressed size.
+    #[doc(hidden)]
     pub fn latest_timestamp(&self) -> (TimestampMs, usize) {
         let inflated = self.inflate_stored().unwrap_or_default();
         let records = self.records(&inflated).flatten();

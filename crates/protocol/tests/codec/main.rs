@@ -4,6 +4,7 @@ mod generate;
 mod generated;
 mod group_records;
 mod hostile;
+#[expect(dead_code, reason = "the tests of the broker use the rest")]
 mod random;
 mod round_trip;
 mod rust;

@@ -61,7 +61,6 @@ pub struct Known<'a> {
 }
 
 /// A random message that often names things that exist.
-#[cfg(feature = "broker")]
 pub fn message_about(known: Known<'_>, message: &Message, version: i16, seed: u64) -> Vec<u8> {
     let mut out = Vec::new();
     let mut sampler = Sampler::new(message, version, seed);

@@ -55,6 +55,7 @@ pub struct Refusal {
 }
 
 impl Refusal {
+    #[doc(hidden)]
     pub fn new(error: ErrorCode, message: impl Into<String>) -> Refusal {
         Refusal {
             error,

@@ -84,6 +84,7 @@ impl Topology {
     }
 
     /// The same with another limit on the number of subtopologies and of the topics that they name.
+    #[doc(hidden)]
     pub fn check_within(&self, allows: impl FnOnce(usize) -> bool) -> Result<(), String> {
         let all = || self.subtopologies.values();
         let named = all().map(|it| 1 + it.inputs().count() + it.sinks.len() + it.changelogs.len());
@@ -112,6 +113,7 @@ impl Topology {
     }
 
     /// All topics of the application.
+    #[doc(hidden)]
     pub fn topics(&self) -> BTreeSet<&Arc<str>> {
         let subtopologies = self.subtopologies.values();
         subtopologies

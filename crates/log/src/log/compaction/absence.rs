@@ -13,6 +13,7 @@ impl Log {
     ///
     /// The times of the records count, so the answer is the same after a restart. It is never true for a replica that may be
     /// elected, because such a replica has all committed records.
+    #[doc(hidden)]
     pub fn may_miss_deletions(
         &self,
         records: &[u8],

@@ -27,6 +27,7 @@ impl BrokerConfig {
     }
 
     /// The time between two writes of high watermarks that have moved. A node of its own commits all its records at a start.
+    #[doc(hidden)]
     pub fn high_watermark_interval_ms(&self) -> Option<i64> {
         let name = "replica.high.watermark.checkpoint.interval.ms";
         (!self.is_controller()).then(|| self.within(name, i32::MAX).into())

@@ -83,6 +83,7 @@ impl BrokerConfig {
     }
 
     /// The name of the setting that compresses the batches of an internal topic.
+    #[doc(hidden)]
     pub fn codec_setting(topic: &str) -> Option<&'static str> {
         match topic {
             CONSUMER_OFFSETS => Some("offsets.topic.compression.codec"),
@@ -92,6 +93,7 @@ impl BrokerConfig {
     }
 
     /// The codec with which coordinators write to an internal topic.
+    #[doc(hidden)]
     pub fn coordinator_codec(&self, topic: &str) -> Codec {
         let id = BrokerConfig::codec_setting(topic).and_then(|name| self.number(name));
         let codec = id.and_then(|id| Codec::from_id(id.try_into().ok()?));

@@ -26,6 +26,7 @@ mod listener;
 mod not_yet_table;
 mod oauth;
 mod peers;
+#[doc(hidden)]
 pub mod properties;
 pub mod provider;
 mod secrets;

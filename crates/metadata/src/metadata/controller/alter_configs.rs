@@ -56,6 +56,7 @@ pub struct AlterConfig {
 
 impl AlterResource {
     /// Checks that a client may make this change. This comes before the checks of values, whose messages show settings.
+    #[doc(hidden)]
     pub fn check_access(&self, access: &Access) -> Result<(), ApiError> {
         let check = |resource: ResourceType| {
             let allowed =
@@ -75,11 +76,13 @@ impl AlterResource {
     }
 
     /// True if a cluster's controller checks the values. They depend on no settings of a broker.
+    #[doc(hidden)]
     pub fn is_checked_by_controller(&self) -> bool {
         matches!(self.kind, resource::TOPIC | resource::CLIENT_METRICS)
     }
 
     /// The first check of the resources of a request, by type and name. It refuses all entries of one that appears twice.
+    #[doc(hidden)]
     pub fn check_once<'a>(
         keys: impl Iterator<Item = (i8, &'a str)> + Clone,
     ) -> Vec<Result<(), ApiError>> {

@@ -38,6 +38,7 @@ pub struct CreateTopic {
 
 impl CreateTopic {
     /// The topic for a request of the broker, which leaves the replicas to the controller.
+    #[doc(hidden)]
     pub fn creatable(&self) -> CreatableTopic<'_> {
         debug_assert!(self.assignments.is_empty());
         let configs = self.configs.iter();

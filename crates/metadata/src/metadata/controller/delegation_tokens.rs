@@ -111,6 +111,7 @@ fn create(image: &ClusterImage, new: NewToken, now: TimestampMs) -> Decided<Toke
 
 impl ClusterImage {
     /// True unless the owner or the requester has its part of all tokens. A requester may be allowed to name any owner.
+    #[doc(hidden)]
     pub fn has_room_for_token(&self, owner: &str, requester: &str) -> bool {
         let max = self.settings().limit(Limit::DelegationTokens);
         let all = self.tokens().iter().len();

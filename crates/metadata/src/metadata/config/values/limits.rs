@@ -41,10 +41,12 @@ pub(super) const LIMITS: &[ConfigDef] = defs! {
 
 impl BrokerConfig {
     /// The value of a limit's setting, or 0 if it has none.
+    #[doc(hidden)]
     pub fn limit(&self, limit: Limit) -> usize {
         self.limit_or(limit, 0)
     }
 
+    #[doc(hidden)]
     pub fn limit_or(&self, limit: Limit, default: usize) -> usize {
         let value = limit.setting().and_then(|name| self.number(name));
         value.map_or(default, |it| usize::try_from(it).unwrap_or(0))

@@ -1,0 +1,235 @@
+//! Topics are deleted and created again with the same name, while clients and disks are busy.
+
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use kafka_protocol::messages::ProduceRequest;
+
+use crate::common::broker::Kind;
+use crate::common::metrics::Page;
+use crate::common::mount;
+use crate::common::wire::{
+    Connection, EARLIEST, Heard, LATEST, batch, decode_answer, produce_request,
+};
+use crate::common::{Broker, Options, announce, topics, wait_for};
+
+const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
+const DISK_MIB: u32 = 64;
+const LIMIT: Duration = Duration::from_secs(30);
+
+#[test]
+fn a_deleted_topic_leaves_nothing_and_its_successor_is_empty() {
+    let mut broker = Broker::start(Options::default().set("log.segment.delete.delay.ms", 100));
+    let mut connection = Connection::open(broker.address());
+    for round in 0..3 {
+        connection.create_topic("again", 2, &[]);
+        for partition in 0..2 {
+            assert_eq!(connection.list_offset("again", partition, EARLIEST), 0);
+            assert_eq!(connection.list_offset("again", partition, LATEST), 0);
+            let value = format!("{round}/{partition}");
+            let answer = connection.produce("again", partition, batch(&[value.as_bytes()]));
+            assert_eq!(answer, (0, 0), "round {round}");
+            let (error, records) = connection.fetch("again", partition, 0);
+            assert_eq!((error, records.len()), (0, 1), "round {round}");
+            assert_eq!(records[0].value.as_deref(), Some(value.as_bytes()));
+        }
+        assert_eq!(directories(&broker, "again").len(), 2);
+        assert_eq!(topics::delete(&mut connection, "again"), 0);
+        wait_for("the directories to go", LIMIT, || {
+            directories(&broker, "again").is_empty().then_some(())
+        });
+    }
+    connection.create_topic("again", 2, &[]);
+    broker.kill();
+    broker.restart();
+    let mut connection = Connection::open(broker.address());
+    assert_eq!(connection.list_offset("again", 1, LATEST), 0);
+    assert_eq!(topics::delete(&mut connection, "again"), 0);
+    broker.kill();
+    broker.restart();
+    let left = directories(&broker, "again");
+    assert!(left.is_empty(), "after a restart: {left:?}");
+    let unknown = Connection::open(broker.address()).metadata("again");
+    assert_eq!(unknown.topics[0].error_code, UNKNOWN_TOPIC_OR_PARTITION);
+}
+
+/// A partition has its own disk, which hangs while the partition is deleted.
+#[test]
+fn a_deletion_does_not_wait_for_a_disk_that_hangs() {
+    let test = "a_deletion_does_not_wait_for_a_disk_that_hangs";
+    if !ringlog() {
+        return;
+    }
+    let place = tempfile::tempdir().expect("a temporary directory");
+    let Some(mount) = mount::Mount::new(test, mount::Kind::Ext4(DISK_MIB), place.path()) else {
+        return;
+    };
+    let broker = Broker::start(Options::default());
+    let own = broker.data_dir().join("hung-0");
+    std::os::unix::fs::symlink(place.path(), &own).expect("a directory of ours");
+    let mut connection = Connection::open(broker.address());
+    connection.create_topic("hung", 1, &[]);
+    connection.create_topic("well", 2, &[]);
+    assert_eq!(connection.produce("hung", 0, batch(&[b"before"])), (0, 0));
+    let writes = || {
+        let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
+        page.total("ringlog_disk_writes_total")
+    };
+    let before = writes();
+    let frozen = mount.freeze();
+    let mut stuck = Connection::open(broker.address());
+    let request = produce_request("hung", 0, -1, batch(&[b"stuck"]));
+    stuck.send_raw(&stuck.frame(7, &request));
+    wait_for("the write to begin", LIMIT, || {
+        (writes() > before).then_some(())
+    });
+
+    let asked = Instant::now();
+    assert_eq!(topics::delete(&mut connection, "hung"), 0);
+    announce(&format!("deleted after {:.1?}", asked.elapsed()));
+    assert_eq!(topics::create(&mut connection, "other", 2), 0);
+    for (topic, partition) in [("well", 0), ("well", 1), ("other", 0), ("other", 1)] {
+        let answer = connection.produce(topic, partition, batch(&[b"meanwhile"]));
+        assert_eq!(answer, (0, 0), "{topic}-{partition}");
+    }
+    assert!(own.exists(), "the disk has let go");
+    drop(frozen);
+    wait_for("the directory to go", LIMIT, || {
+        own.symlink_metadata().is_err().then_some(())
+    });
+}
+
+/// The deletion of an old topic is slow. A new topic already has the directory with the same name.
+#[test]
+fn a_late_deletion_leaves_the_successor_alone() {
+    let test = "a_late_deletion_leaves_the_successor_alone";
+    if !ringlog() {
+        return;
+    }
+    let place = tempfile::tempdir().expect("a temporary directory");
+    let Some(mount) = mount::Mount::new(test, mount::Kind::Ext4(DISK_MIB), place.path()) else {
+        return;
+    };
+    let mut broker = Broker::start(Options::default().per_core());
+    let mut connection = Connection::open(broker.address());
+    let [busy, free] = [1, 10_001]; // The node ids of the two cores.
+    for partition in 0..2 {
+        let slow = place.path().join(partition.to_string());
+        std::fs::create_dir(&slow).expect("a directory of ours");
+        let own = broker.data_dir().join(format!("slow-{partition}"));
+        std::os::unix::fs::symlink(slow, own).expect("a directory of ours");
+    }
+    assert_eq!(topics::create_on(&mut connection, "slow", &[busy; 2]), 0);
+    for partition in 0..2 {
+        let answer = connection.produce("slow", partition, batch(&[b"before"]));
+        assert_eq!(answer, (0, 0));
+    }
+    // Both partitions request more space, which blocks both file threads of the core.
+    let frozen = mount.freeze();
+    let mut stuck = [0, 1].map(|partition| {
+        let mut stuck = Connection::open(broker.address());
+        let request = produce_request("slow", partition, 1, batch(&[&[7; 100_000]]));
+        stuck.send_raw(&stuck.frame(7, &request));
+        stuck
+    });
+    assert_eq!(topics::create_on(&mut connection, "again", &[busy]), 0);
+    assert_eq!(topics::delete(&mut connection, "again"), 0);
+    assert_eq!(topics::create_on(&mut connection, "again", &[free]), 0);
+    assert_eq!(connection.produce("again", 0, batch(&[b"kept"])), (0, 0));
+    drop(frozen);
+    for stuck in &mut stuck {
+        assert!(matches!(stuck.hear(LIMIT), Heard::Frame(_)));
+    }
+    assert_eq!(topics::create_on(&mut connection, "after", &[busy]), 0);
+    assert_eq!(connection.produce("after", 0, batch(&[b"next"])), (0, 0));
+    assert_eq!(directories(&broker, "again"), ["again-0"]);
+    broker.kill();
+    broker.restart();
+    let mut connection = Connection::open(broker.address());
+    assert_eq!(connection.fetch("again", 0, 0).1.len(), 1);
+}
+
+/// Clients use a topic while it is deleted and created again, and other topics get their first records.
+#[test]
+fn a_deletion_in_use_takes_no_partition_out_of_service() {
+    const ROUNDS: usize = 15;
+    let broker = Broker::start(Options::default().set("log.segment.delete.delay.ms", 0));
+    let done = &AtomicBool::new(false);
+    let until_done = |mut work: Box<dyn FnMut(&mut Connection) + Send>| {
+        let mut connection = Connection::open(broker.address());
+        move || {
+            while !done.load(Relaxed) {
+                work(&mut connection);
+            }
+        }
+    };
+    std::thread::scope(|scope| {
+        scope.spawn(until_done(Box::new(|connection| {
+            topics::create(connection, "again", 4);
+        })));
+        for partition in 0..4 {
+            scope.spawn(until_done(Box::new(move |connection| {
+                let request = produce_request("again", partition, -1, batch(&[b"in use"]));
+                connection.call(7, &request);
+            })));
+        }
+        scope.spawn(until_done(Box::new(|connection| {
+            topics::delete(connection, "again");
+        })));
+        let _done = Done(done); // Also stop if this thread panics.
+        let mut connection = Connection::open(broker.address());
+        for round in 0..ROUNDS {
+            let other = format!("other-{round}");
+            assert_eq!(topics::create(&mut connection, &other, 8), 0);
+            for partition in 0..8 {
+                let request = produce_request(&other, partition, -1, batch(&[b"first"]));
+                connection.send_raw(&connection.frame(7, &request));
+            }
+            for partition in 0..8 {
+                let Heard::Frame(frame) = connection.hear(LIMIT) else {
+                    panic!("no answer for {other}-{partition}");
+                };
+                let answer = decode_answer::<ProduceRequest>(7, &frame);
+                let error = answer.responses[0].partition_responses[0].error_code;
+                assert_eq!(error, 0, "{other}-{partition}");
+            }
+        }
+    });
+    let mut connection = Connection::open(broker.address());
+    topics::create(&mut connection, "again", 4);
+    for partition in 0..4 {
+        let (error, _) = connection.produce("again", partition, batch(&[b"last"]));
+        assert_eq!(error, 0, "partition {partition}");
+    }
+    if ringlog() {
+        assert_none_poisoned(&broker);
+    }
+}
+
+/// Tells the other threads to stop when it is dropped.
+struct Done<'a>(&'a AtomicBool);
+
+impl Drop for Done<'_> {
+    fn drop(&mut self) {
+        self.0.store(true, Relaxed);
+    }
+}
+
+/// The directories of a topic's partitions, including deleted ones.
+fn directories(broker: &Broker, topic: &str) -> Vec<String> {
+    let names = std::fs::read_dir(broker.data_dir()).expect("a directory");
+    names
+        .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
+        .filter(|name| name.starts_with(&format!("{topic}-")))
+        .collect()
+}
+
+/// True if Ringlog is the broker under test. Kafka's data directory exists before its start.
+fn ringlog() -> bool {
+    Kind::under_test() == Kind::Ringlog
+}
+
+fn assert_none_poisoned(broker: &Broker) {
+    let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
+    assert_eq!(page.total("ringlog_partitions_offline"), 0);
+}

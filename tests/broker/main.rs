@@ -1,0 +1,28 @@
+//! Tests of the binary over raw connections and with its own commands. The few that compare with Kafka are skipped without it.
+#![cfg(feature = "broker")]
+
+#[path = "../common/mod.rs"]
+mod common;
+
+mod answers;
+mod bench;
+mod check;
+mod command_line;
+mod compaction;
+mod deletion;
+mod disk;
+mod durability;
+mod host_limits;
+mod hostile;
+mod lifecycle;
+mod log_dirs;
+mod neighbours;
+mod per_core;
+mod power_cut;
+mod quotas;
+mod released;
+mod retention;
+mod security;
+mod spread;
+mod telemetry;
+mod zero_copy;

@@ -1,0 +1,311 @@
+//! The archives beside this file are data directories of each released format, after a clean shutdown and after a kill.
+//!
+//! A release with a new format adds its own: `KEEP_FORMAT=3 cargo test --test broker released::this_build`. `RINGLOG_TEST_BIN` names
+//! the binary of an earlier release. No check may depend on the age of the archives.
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use bytes::{Bytes, BytesMut};
+use kafka_protocol::messages::offset_commit_request::{
+    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+use kafka_protocol::messages::{
+    AlterShareGroupOffsetsRequest, EndTxnRequest, FindCoordinatorRequest, GroupId,
+    InitProducerIdRequest, InitProducerIdResponse, OffsetCommitRequest, TopicName, TransactionalId,
+    alter_share_group_offsets_request as share,
+};
+use kafka_protocol::records::{Compression, RecordBatchEncoder, RecordEncodeOptions};
+use serde_json::{Value, json};
+
+use crate::common::broker::Kind;
+use crate::common::wire::{
+    Connection, EARLIEST, LATEST, batch, compressed_batch, decode_records, fetch_request,
+    produce_request, text,
+};
+use crate::common::{Broker, Options, deps, topics, wait_for};
+use crate::released::{AUTHORIZER, LIMIT, ringlog};
+
+/// The format that this build writes.
+const FORMAT: u32 = 2;
+const ENDS: [&str; 2] = ["stopped", "killed"];
+const KEPT: (&str, &str) = ("retention.ms", "-1");
+const CODECS: [Compression; 5] = [
+    Compression::None,
+    Compression::Gzip,
+    Compression::Snappy,
+    Compression::Lz4,
+    Compression::Zstd,
+];
+/// The batches of each partition of `orders`. Those without compression fill more than one segment.
+const BATCHES: i64 = 15;
+
+#[test]
+fn the_directories_of_all_releases_open_whole() {
+    for format in 1..=FORMAT {
+        for end in ENDS {
+            let mut broker = Broker::start_kind(Kind::Ringlog, options(format));
+            broker.kill();
+            std::fs::remove_dir_all(broker.data_dir()).expect("the new directory");
+            tar(&broker, "--extract", format, end);
+            // The second start reads what the first one has made of the directory.
+            for _ in 0..2 {
+                broker.restart();
+                check(&broker, format);
+                broker.kill();
+            }
+            broker.restart();
+            let mut connection = Connection::open(broker.address());
+            assert_eq!(
+                connection.produce("orders", 0, batch(&[b"new"])),
+                (0, BATCHES)
+            );
+        }
+    }
+}
+
+#[test]
+fn the_directory_of_this_build_opens_whole() {
+    let kept = std::env::var("KEEP_FORMAT").ok();
+    let format = kept
+        .as_ref()
+        .map_or(FORMAT, |it| it.parse().expect("a number"));
+    for end in ENDS {
+        let mut broker = Broker::start_kind(Kind::Ringlog, options(format));
+        fill(&broker, format);
+        match end {
+            "stopped" => assert!(broker.terminate("TERM").success()),
+            _ => broker.kill(),
+        }
+        if kept.is_some() {
+            tar(&broker, "--create", format, end);
+        } else {
+            broker.restart();
+            check(&broker, format);
+        }
+    }
+}
+
+fn options(format: u32) -> Options {
+    let options = Options::quick_groups()
+        .set("offsets.topic.num.partitions", 2)
+        .set("offsets.retention.minutes", i32::MAX);
+    if format == 1 {
+        return options;
+    }
+    options
+        .set("transaction.state.log.num.partitions", 1)
+        .set("share.coordinator.state.topic.num.partitions", 1)
+        .set("authorizer.class.name", AUTHORIZER)
+        .set("super.users", "User:ANONYMOUS")
+}
+
+fn tar(broker: &Broker, action: &str, format: u32, end: &str) {
+    let archive: PathBuf =
+        deps::root().join(format!("tests/released/format-{format}-{end}.tar.gz"));
+    let status = Command::new("tar")
+        .args([action, "--gzip", "--no-same-owner", "--file"])
+        .args([archive.as_os_str(), "data".as_ref()])
+        .current_dir(broker.data_dir().with_file_name(""))
+        .status();
+    assert!(status.is_ok_and(|it| it.success()), "{archive:?}");
+}
+
+fn value(partition: i32, offset: i64) -> Vec<u8> {
+    format!("{partition}/{offset:02} ")
+        .repeat(80_000)
+        .into_bytes()
+}
+
+fn fill(broker: &Broker, format: u32) {
+    let connection = &mut Connection::open(broker.address());
+    // The first topic of this name must not return.
+    connection.create_topic("orders", 1, &[]);
+    assert_eq!(connection.produce("orders", 0, batch(&[b"deleted"])).0, 0);
+    assert_eq!(topics::delete(connection, "orders"), 0);
+    connection.create_topic("orders", 2, &[KEPT, ("segment.bytes", "1048576")]);
+    for partition in 0..2 {
+        for (offset, codec) in (0..BATCHES).zip(CODECS.iter().cycle()) {
+            let batch = compressed_batch(&[&value(partition, offset)], *codec);
+            assert_eq!(connection.produce("orders", partition, batch), (0, offset));
+        }
+    }
+    assert_eq!(new_producer(connection, None).producer_id.0, 0);
+    commit(connection);
+    if format == 1 {
+        return;
+    }
+    connection.create_topic("payments", 1, &[KEPT]);
+    assert_eq!(connection.produce("payments", 0, batch(&[b"trimmed"])).0, 0);
+    assert_eq!(topics::delete_records(connection, "payments", 1), (0, 1));
+    transact(connection, false);
+    transact(connection, true);
+    reset_share_group(connection);
+    connection.configure(32, "workers", "share.delivery.count.limit", Some("7"));
+    connection.configure(4, "", "message.max.bytes", Some("2000000"));
+    let added = ringlog(broker, "user add shop --can-read orders --json", "");
+    assert!(added.contains("shop"), "{added}");
+}
+
+fn check(broker: &Broker, format: u32) {
+    let connection = &mut Connection::open(broker.address());
+    for partition in 0..2 {
+        assert_eq!(connection.list_offset("orders", partition, LATEST), BATCHES);
+        for offset in 0..BATCHES {
+            let (error, records) = connection.fetch("orders", partition, offset);
+            assert_eq!((error, records[0].offset), (0, offset));
+            assert!(records[0].value.as_deref() == Some(&*value(partition, offset)));
+        }
+    }
+    assert!(
+        new_producer(connection, None).producer_id.0 > 0,
+        "an id is given twice"
+    );
+    shows(
+        broker,
+        "topic",
+        json!({"topic": "orders", "partitions": 2, "kept_for": "forever"}),
+    );
+    shows(
+        broker,
+        "group shop",
+        json!({"topic": "orders", "partition": 1, "offset": 7}),
+    );
+    if format == 1 {
+        return;
+    }
+    assert_eq!(connection.list_offset("payments", 0, EARLIEST), 1);
+    let request = fetch_request("payments", 0, 1, 1 << 20).with_isolation_level(1);
+    let answer = connection.call(11, &request);
+    let partition = &answer.responses[0].partitions[0];
+    let aborted = partition.aborted_transactions.iter().flatten();
+    assert_eq!(aborted.map(|it| it.first_offset).collect::<Vec<_>>(), [1]);
+    assert_eq!(
+        (partition.last_stable_offset, partition.high_watermark),
+        (5, 5)
+    );
+    shows(
+        broker,
+        "group workers",
+        json!({"topic": "orders", "offset": 9}),
+    );
+    shows(
+        broker,
+        "group set workers share.delivery.count.limit=7",
+        json!({"before": "7"}),
+    );
+    shows(
+        broker,
+        "config show",
+        json!({"setting": "message.max.bytes", "value": "2000000 (2.0 MB)"}),
+    );
+    shows(broker, "user list", json!({"user": "shop"}));
+    shows(broker, "acl list", json!({"principal": "User:shop"}));
+}
+
+/// Waits until the JSON of a command has an object with these fields. Coordinators load after the start.
+fn shows(broker: &Broker, line: &str, fields: Value) {
+    fn has(value: &Value, fields: &Value) -> bool {
+        let mut wanted = fields.as_object().into_iter().flatten();
+        match value {
+            Value::Array(items) => items.iter().any(|it| has(it, fields)),
+            Value::Object(own) => {
+                wanted.all(|(name, it)| own.get(name) == Some(it))
+                    || own.values().any(|it| has(it, fields))
+            }
+            _ => false,
+        }
+    }
+    wait_for(&format!("{fields} in `{line}`"), LIMIT, || {
+        let said = ringlog(broker, &format!("{line} --json"), "");
+        let value = serde_json::from_str(&said).ok()?;
+        has(&value, &fields).then_some(())
+    });
+}
+
+fn find_coordinator(connection: &mut Connection, key_type: i8) {
+    let request = FindCoordinatorRequest::default()
+        .with_key(text("shop"))
+        .with_key_type(key_type);
+    wait_for("a coordinator", LIMIT, || {
+        (connection.call(3, &request).error_code == 0).then_some(())
+    });
+}
+
+fn new_producer(
+    connection: &mut Connection,
+    id: Option<TransactionalId>,
+) -> InitProducerIdResponse {
+    let request = InitProducerIdRequest::default()
+        .with_transactional_id(id)
+        .with_transaction_timeout_ms(600_000);
+    wait_for("a producer id", LIMIT, || {
+        Some(connection.call(4, &request)).filter(|it| it.error_code == 0)
+    })
+}
+
+fn commit(connection: &mut Connection) {
+    find_coordinator(connection, 0);
+    let partition = OffsetCommitRequestPartition::default()
+        .with_partition_index(1)
+        .with_committed_offset(7);
+    let topic = OffsetCommitRequestTopic::default()
+        .with_name(TopicName(text("orders")))
+        .with_partitions(vec![partition]);
+    let request = OffsetCommitRequest::default()
+        .with_group_id(GroupId(text("shop")))
+        .with_topics(vec![topic]);
+    wait_for("a commit", LIMIT, || {
+        (connection.call(7, &request).topics[0].partitions[0].error_code == 0).then_some(())
+    });
+}
+
+/// Writes one record to `payments` in a transaction, and waits for its marker.
+fn transact(connection: &mut Connection, is_committed: bool) {
+    find_coordinator(connection, 1);
+    let id = TransactionalId(text("shop"));
+    let producer = new_producer(connection, Some(id.clone()));
+    let end = connection.list_offset("payments", 0, LATEST);
+    let request = produce_request("payments", 0, -1, transactional(&producer))
+        .with_transactional_id(Some(id.clone()));
+    wait_for("the record of a transaction", LIMIT, || {
+        let answer = connection.call(12, &request);
+        (answer.responses[0].partition_responses[0].error_code == 0).then_some(())
+    });
+    let request = EndTxnRequest::default()
+        .with_transactional_id(id)
+        .with_producer_id(producer.producer_id)
+        .with_producer_epoch(producer.producer_epoch)
+        .with_committed(is_committed);
+    assert_eq!(connection.call(5, &request).error_code, 0);
+    wait_for("the marker", LIMIT, || {
+        (connection.list_offset("payments", 0, LATEST) == end + 2).then_some(())
+    });
+}
+
+fn transactional(producer: &InitProducerIdResponse) -> Bytes {
+    let mut record = decode_records(batch(&[b"paid"])).remove(0);
+    (record.transactional, record.sequence) = (true, 0);
+    (record.producer_id, record.producer_epoch) = (producer.producer_id.0, producer.producer_epoch);
+    let options = RecordEncodeOptions {
+        version: 2,
+        compression: Compression::None,
+    };
+    let mut bytes = BytesMut::new();
+    RecordBatchEncoder::encode(&mut bytes, [&record], &options).expect("a batch");
+    bytes.freeze()
+}
+
+fn reset_share_group(connection: &mut Connection) {
+    let partition = share::AlterShareGroupOffsetsRequestPartition::default().with_start_offset(9);
+    let topic = share::AlterShareGroupOffsetsRequestTopic::default()
+        .with_topic_name(TopicName(text("orders")))
+        .with_partitions(vec![partition]);
+    let request = AlterShareGroupOffsetsRequest::default()
+        .with_group_id(GroupId(text("workers")))
+        .with_topics(vec![topic]);
+    wait_for("a share group", LIMIT, || {
+        let answer = connection.call(0, &request);
+        (answer.responses.first()?.partitions[0].error_code == 0).then_some(())
+    });
+}

@@ -1,0 +1,122 @@
+//! docs/metrics.md, from the page of a running broker.
+//!
+//! Every broker describes every family, in a cluster or not. Only samples show the labels, so the test causes one of each.
+
+use bytes::Bytes;
+use kafka_protocol::messages::{
+    ApiVersionsRequest, GetTelemetrySubscriptionsRequest, PushTelemetryRequest,
+};
+
+use super::{check, code, code_list, prose, table};
+use crate::common::wire::{Connection, batch, produce_request, text};
+use crate::common::{metrics, quotas, wait_for};
+use crate::released::names::broker_with_topics;
+use crate::released::{LIMIT, ringlog};
+
+struct Family {
+    name: String,
+    kind: String,
+    help: String,
+    /// `None` if the family has no sample.
+    labels: Option<Vec<String>>,
+}
+
+#[test]
+fn the_page_of_metrics_is_up_to_date() {
+    let broker = broker_with_topics();
+    let commit = "group reset shop --topic orders --to earliest --yes";
+    ringlog(&broker, commit, "");
+    let mut client = Connection::open(broker.address()).with_client_id("till");
+    push_metrics(&mut client);
+    let mut other = Connection::open(broker.address()).with_client_id("slow");
+    fail_and_exceed_a_quota(&mut other);
+    let admin = broker.admin().expect("an admin address");
+    let families = wait_for("a sample of each metric, for its labels", LIMIT, || {
+        let families = families(&metrics::get(admin, "/metrics"));
+        let lacking = families.iter().find(|it| it.labels.is_none());
+        if let Some(family) = lacking {
+            eprintln!("{} has no sample", family.name);
+            return None;
+        }
+        Some(families)
+    });
+
+    // An older name stands directly before the current one, with the same help text.
+    let by_help = || families.chunk_by(|a, b| a.help == b.help);
+    let current = by_help().filter_map(<[Family]>::last);
+    let (of_shards, of_broker): (Vec<&Family>, Vec<&Family>) =
+        current.partition(|it| it.labels.iter().flatten().any(|label| label == "shard"));
+    let renamed = by_help().filter_map(|names| match names {
+        [_] => None,
+        [older, current] => Some([code(&current.name), code(&older.name)]),
+        _ => panic!("{} shares its help text with others", names[0].name),
+    });
+    let parts = [
+        ("broker", family_table(&of_broker)),
+        ("shards", family_table(&of_shards)),
+        ("older names", table(["name", "older name"], renamed)),
+    ];
+    check("docs/metrics.md", &parts);
+}
+
+/// Names a library, and pushes metrics without a value.
+fn push_metrics(client: &mut Connection) {
+    const CLIENT_METRICS: i8 = 16;
+    // OpenTelemetry's MetricsData with one empty resource.
+    const PAYLOAD: &[u8] = &[0x0a, 0];
+    let hello = ApiVersionsRequest::default().with_client_software_name(text("abacus"));
+    client.call(3, &hello.with_client_software_version(text("1.2")));
+    client.configure(CLIENT_METRICS, "all", "metrics", Some("*"));
+    let wanted = wait_for("the subscription", LIMIT, || {
+        let wanted = client.call(0, &GetTelemetrySubscriptionsRequest::default());
+        (!wanted.requested_metrics.is_empty()).then_some(wanted)
+    });
+    let push = PushTelemetryRequest::default()
+        .with_client_instance_id(wanted.client_instance_id)
+        .with_subscription_id(wanted.subscription_id)
+        .with_metrics(Bytes::from_static(PAYLOAD));
+    assert_eq!(client.call(0, &push).error_code, 0);
+}
+
+fn fail_and_exceed_a_quota(client: &mut Connection) {
+    let to_partition = |index| produce_request("orders", index, 1, batch(&[b"a"]));
+    let refused = client.call(9, &to_partition(7));
+    assert_ne!(refused.responses[0].partition_responses[0].error_code, 0);
+    let entity = [("client-id", Some("slow"))];
+    quotas::set(client, &entity, "producer_byte_rate", Some(1.0));
+    wait_for("the quota", LIMIT, || {
+        (client.call(9, &to_partition(0)).throttle_time_ms > 0).then_some(())
+    });
+}
+
+/// The families of a page in Prometheus's text format, in its order, because some help texts refer to the one before.
+fn families(page: &str) -> Vec<Family> {
+    let parts = page.split("# HELP ").skip(1);
+    let family = |part: &str| {
+        let mut lines = part.lines();
+        let (name, help) = lines.next()?.split_once(' ')?;
+        let (_, kind) = lines.next()?.rsplit_once(' ')?;
+        Some(Family {
+            name: name.to_owned(),
+            kind: kind.to_owned(),
+            help: help.to_owned(),
+            labels: lines.next().map(labels),
+        })
+    };
+    parts.map(|part| family(part).expect(part)).collect()
+}
+
+/// The labels of a sample such as `name{shard="0",api="Fetch"} 12`.
+fn labels(sample: &str) -> Vec<String> {
+    let pairs = sample.split(['{', ',']);
+    let names = pairs.filter_map(|pair| Some(pair.split_once("=\"")?.0));
+    names.filter(|it| *it != "le").map(str::to_owned).collect()
+}
+
+fn family_table(families: &[&Family]) -> String {
+    let rows = families.iter().map(|it| {
+        let labels = code_list(it.labels.iter().flatten());
+        [code(&it.name), it.kind.clone(), labels, prose(&it.help)]
+    });
+    table(["metric", "type", "labels", "meaning"], rows)
+}

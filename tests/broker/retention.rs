@@ -1,0 +1,413 @@
+//! Old segments are deleted by size and by age. Offsets do not change, and searches by time still find their records.
+
+use std::fs;
+use std::time::Duration;
+
+use bytes::Bytes;
+use ringlog::base::TimestampMs;
+use ringlog::protocol::records::{BatchBuilder, BatchHeader, Batches, Codec, HEADER_BYTES};
+
+use crate::common::broker::Kind;
+use crate::common::history::now_ms;
+use crate::common::topics::delete_records;
+use crate::common::wire::{Connection, EARLIEST, LATEST};
+use crate::common::{Broker, Options, wait_for};
+
+const OFFSET_OUT_OF_RANGE: i16 = 1;
+const TOPIC_RESOURCE: i8 = 2;
+const LIMIT: Duration = Duration::from_secs(30);
+const HOUR_MS: i64 = 3_600_000;
+
+#[test]
+fn by_size_the_oldest_segments_go() {
+    let mut broker = Broker::start(eager());
+    let mut connection = Connection::open(broker.address());
+    let config = [("segment.bytes", "1048576"), ("retention.bytes", "2097152")];
+    connection.create_topic("small", 1, &config);
+    for at in 0..100 {
+        let answer = connection.produce("small", 0, batch(&[now_ms()], 64 << 10));
+        assert_eq!(answer, (0, at));
+    }
+    // The log may exceed the limit by less than one segment.
+    let start = wait_for("the oldest segments to go", LIMIT, || {
+        let start = connection.list_offset("small", 0, EARLIEST);
+        (start >= 100 - 48).then_some(start)
+    });
+    assert!(start <= 100 - 32, "{start}: two MiB of 64 KiB batches stay");
+    assert_eq!(connection.list_offset("small", 0, LATEST), 100);
+    assert_eq!(
+        connection.fetch("small", 0, start - 1).0,
+        OFFSET_OUT_OF_RANGE
+    );
+    let (error, records) = connection.fetch("small", 0, start);
+    assert_eq!((error, records[0].offset), (0, start));
+    // A segment whose file is still there at the kill is part of the log again.
+    let first = broker.data_dir().join(format!("small-0/{start:020}.log"));
+    wait_for("their files to go", LIMIT, || {
+        let oldest = files(&broker, "small-0", "log").into_iter().min();
+        let are_gone = oldest.as_ref() == Some(&first);
+        (are_gone && log_bytes(&broker, "small-0") <= 4 << 20).then_some(())
+    });
+    for _ in 0..2 {
+        broker.kill();
+        broker.restart();
+        let mut connection = Connection::open(broker.address());
+        assert_eq!(connection.list_offset("small", 0, EARLIEST), start);
+        assert_eq!(connection.list_offset("small", 0, LATEST), 100);
+    }
+}
+
+/// DeleteRecords moves the log start offset permanently, even within a segment, and the segments before it are deleted.
+#[test]
+fn deleted_records_stay_deleted() {
+    for durability in ["fsync", "write"] {
+        let mut broker = Broker::start(eager());
+        let mut connection = Connection::open(broker.address());
+        let mut config = vec![("segment.bytes", "1048576")];
+        if broker.kind() == Kind::Ringlog {
+            config.push(("ringlog.durability", durability));
+        }
+        connection.create_topic("cut", 1, &config);
+        for at in 0..60 {
+            let answer = connection.produce("cut", 0, batch(&[now_ms()], 64 << 10));
+            assert_eq!(answer, (0, at));
+        }
+        assert_eq!(
+            delete_records(&mut connection, "cut", 61),
+            (OFFSET_OUT_OF_RANGE, -1)
+        );
+        assert_eq!(delete_records(&mut connection, "cut", 40), (0, 40));
+        broker.kill();
+        broker.restart();
+        let mut connection = Connection::open(broker.address());
+        assert_eq!(connection.list_offset("cut", 0, EARLIEST), 40);
+        assert_eq!(connection.fetch("cut", 0, 39).0, OFFSET_OUT_OF_RANGE);
+        assert_eq!(connection.fetch("cut", 0, 40).1[0].offset, 40);
+        wait_for("the segments before the start to go", LIMIT, || {
+            (log_bytes(&broker, "cut-0") <= 3 << 20).then_some(())
+        });
+        assert_eq!(delete_records(&mut connection, "cut", -1), (0, 60));
+        terminate(&mut broker);
+        broker.restart();
+        let mut connection = Connection::open(broker.address());
+        assert_eq!(connection.list_offset("cut", 0, EARLIEST), 60);
+        let answer = connection.produce("cut", 0, batch(&[now_ms()], 100));
+        assert_eq!(answer, (0, 60));
+        broker.kill();
+        broker.restart();
+        let mut connection = Connection::open(broker.address());
+        assert_eq!(connection.fetch("cut", 0, 60).1.len(), 1);
+    }
+}
+
+/// If all records are too old, the log is empty. It continues at the same offset, even after a kill.
+#[test]
+fn by_age_everything_goes_but_the_offsets_go_on() {
+    for stop in [Broker::kill, terminate] {
+        let mut broker = Broker::start(eager());
+        let mut connection = Connection::open(broker.address());
+        let config = [("segment.bytes", "1048576"), ("retention.ms", "60000")];
+        connection.create_topic("old", 1, &config);
+        let times = [now_ms() - HOUR_MS];
+        for at in 0..40 {
+            let answer = connection.produce("old", 0, batch(&times, 64 << 10));
+            assert_eq!(answer, (0, at));
+        }
+        wait_for("all segments to go", LIMIT, || {
+            (connection.list_offset("old", 0, EARLIEST) == 40).then_some(())
+        });
+        wait_for("their files to go", LIMIT, || {
+            (log_bytes(&broker, "old-0") < 500 << 10).then_some(())
+        });
+        stop(&mut broker);
+        broker.restart();
+        let mut connection = Connection::open(broker.address());
+        assert_eq!(connection.list_offset("old", 0, LATEST), 40);
+        // A kill may come between the decision and the deletion of the file. Then the broker deletes it after the
+        // restart.
+        wait_for("all segments to go again", LIMIT, || {
+            (connection.list_offset("old", 0, EARLIEST) == 40).then_some(())
+        });
+        let answer = connection.produce("old", 0, batch(&[now_ms()], 100));
+        assert_eq!(answer, (0, 40));
+    }
+}
+
+/// Kafka waits for its next regular check.
+#[test]
+fn new_limits_take_effect_at_once() {
+    let broker = Broker::start(Options::default().set("log.initial.task.delay.ms", 600_000));
+    if broker.kind() == Kind::Kafka {
+        return;
+    }
+    let mut connection = Connection::open(broker.address());
+    for (topic, name, limit) in [
+        ("many", "retention.bytes", "1"),
+        ("old", "retention.ms", "1"),
+    ] {
+        connection.create_topic(topic, 1, &[("segment.bytes", "1048576")]);
+        for at in 0..40 {
+            let answer = connection.produce(topic, 0, batch(&[now_ms()], 64 << 10));
+            assert_eq!(answer, (0, at));
+        }
+        connection.configure(TOPIC_RESOURCE, topic, name, Some(limit));
+        wait_for("the oldest segments to go", LIMIT, || {
+            (connection.list_offset(topic, 0, EARLIEST) > 0).then_some(())
+        });
+    }
+}
+
+/// Young records stay, even if older segments are deleted.
+#[test]
+fn by_age_only_the_old_go() {
+    let broker = Broker::start(eager());
+    let mut connection = Connection::open(broker.address());
+    let config = [("segment.bytes", "1048576"), ("retention.ms", "600000")];
+    connection.create_topic("mixed", 1, &config);
+    for at in 0..60 {
+        let age_ms = if at < 30 { HOUR_MS } else { 0 };
+        let answer = connection.produce("mixed", 0, batch(&[now_ms() - age_ms], 64 << 10));
+        assert_eq!(answer, (0, at));
+    }
+    // A check may have come between two old batches, and begun a new segment there. A segment has at most 15 batches, so
+    // one that begins after offset 15 has a young one.
+    let start = wait_for("the old segments to go", LIMIT, || {
+        let start = connection.list_offset("mixed", 0, EARLIEST);
+        (start > 15).then_some(start)
+    });
+    std::thread::sleep(Duration::from_secs(2));
+    assert_eq!(connection.list_offset("mixed", 0, EARLIEST), start);
+    assert!(start <= 30, "{start}");
+}
+
+/// sarama before 1.45.1 sends -1 as the maximum timestamp.
+#[test]
+fn times_come_from_the_records_and_not_from_the_header() {
+    let broker = Broker::start(eager());
+    let mut connection = Connection::open(broker.address());
+    let mut topics = vec![("default", None)];
+    if broker.kind() == Kind::Ringlog {
+        topics.push(("unchecked", Some(("ringlog.validate.compressed", "false"))));
+    }
+    let now = now_ms();
+    for (topic, setting) in &topics {
+        connection.create_topic(topic, 1, setting.as_slice());
+        let old = connection.produce(topic, 0, batch(&[now - HOUR_MS], 100));
+        assert_eq!(old, (0, 0));
+        for (at, codec) in (0..).zip(Codec::ALL) {
+            let times = [now + 2 * at, now + 2 * at + 1];
+            let answer = connection.produce(topic, 0, claiming(-1, &times, codec));
+            assert_eq!(answer, (0, 1 + 2 * at), "{codec:?}");
+            assert_eq!(connection.list_offset(topic, 0, times[1]), 2 + 2 * at);
+        }
+        connection.configure(TOPIC_RESOURCE, topic, "retention.ms", Some("600000"));
+    }
+    connection.create_topic("old", 1, &[("retention.ms", "600000")]);
+    let answer = connection.produce("old", 0, claiming(now, &[now - HOUR_MS; 2], Codec::Gzip));
+    assert_eq!(answer, (0, 0));
+    wait_for("the old records to go", LIMIT, || {
+        (connection.list_offset("old", 0, EARLIEST) == 2).then_some(())
+    });
+    for (topic, _) in topics {
+        assert_eq!(connection.list_offset(topic, 0, EARLIEST), 0, "{topic}");
+    }
+}
+
+/// The indexes of these segments say that all their records are old.
+#[test]
+fn stored_batches_that_were_not_checked_expire_by_their_records() {
+    if Kind::under_test() == Kind::Kafka {
+        return;
+    }
+    let mut broker = Broker::start(eager().set("ringlog.validate.compressed", false));
+    let mut connection = Connection::open(broker.address());
+    connection.create_topic("stored", 1, &[("segment.bytes", "1048576")]);
+    let (now, old) = (now_ms(), now_ms() - HOUR_MS);
+    // Two segments of old records. The third has a young one among them.
+    for at in 0..4 {
+        let answer = connection.produce("stored", 0, batch(&[old], 600 << 10));
+        assert_eq!(answer.0, 0);
+        if at == 2 {
+            let young = claiming(old, &[old, now], Codec::Gzip);
+            assert_eq!(connection.produce("stored", 0, young), (0, 3));
+        }
+    }
+    terminate(&mut broker);
+    broker.restart();
+    let mut connection = Connection::open(broker.address());
+    connection.configure(TOPIC_RESOURCE, "stored", "retention.ms", Some("600000"));
+    wait_for("the old segments to go", LIMIT, || {
+        (connection.list_offset("stored", 0, EARLIEST) >= 2).then_some(())
+    });
+    std::thread::sleep(Duration::from_secs(2));
+    assert_eq!(connection.list_offset("stored", 0, EARLIEST), 2);
+}
+
+/// Earlier releases stored sarama's batches as they were, and made the time index from their headers.
+#[test]
+fn stored_batches_without_a_maximum_are_found_by_time_and_compacted_late() {
+    if Kind::under_test() == Kind::Kafka {
+        return;
+    }
+    let options = eager().set("log.cleaner.backoff.ms", 100);
+    let mut broker = Broker::start(options.set("ringlog.validate.compressed", false));
+    let mut connection = Connection::open(broker.address());
+    connection.create_topic("stored", 1, &[("segment.bytes", "1048576")]);
+    let (now, old) = (now_ms(), now_ms() - HOUR_MS);
+    let large = |key| keyed(&[(old, key)], 600 << 10, Codec::None);
+    let late = |time, key| keyed(&[(old, key), (time, "late")], 1, Codec::Gzip);
+    // Three segments. The second and the active one end with a batch that hides a young record.
+    for batch in [
+        keyed(&[(old, "a"), (old, "b")], 1, Codec::None),
+        large("a"),
+        large("c"),
+        with_maximum(old, late(now, "b")),
+        large("d"),
+        with_maximum(old, late(now + 1, "e")),
+    ] {
+        assert_eq!(connection.produce("stored", 0, batch).0, 0);
+    }
+    terminate(&mut broker);
+    for path in files(&broker, "stored-0", "log") {
+        let stored = fs::read(&path).expect("a segment");
+        let batches = Batches::new(&stored).flatten().map(|batch| {
+            let bytes = Bytes::copy_from_slice(batch.bytes());
+            match batch.header().attributes.codec() {
+                Some(Codec::None) => bytes,
+                _ => with_maximum(-1, bytes),
+            }
+        });
+        fs::write(&path, batches.collect::<Vec<_>>().concat()).expect("a segment");
+    }
+    broker.restart();
+    let mut connection = Connection::open(broker.address());
+    let by_time = |connection: &mut Connection| {
+        [now, now + 1, now + 2].map(|time| connection.list_offset("stored", 0, time))
+    };
+    assert_eq!(by_time(&mut connection), [5, 8, -1]);
+    // The first record that stays is "b" while its successor is young, and then the second "a".
+    for (name, value, first) in [
+        ("min.cleanable.dirty.ratio", "0", 0),
+        ("min.compaction.lag.ms", "1800000", 0),
+        ("cleanup.policy", "compact", 1),
+        ("min.compaction.lag.ms", "0", 2),
+    ] {
+        connection.configure(TOPIC_RESOURCE, "stored", name, Some(value));
+        let found = wait_for("a compaction", LIMIT, || {
+            let found = connection.fetch("stored", 0, 0).1.first()?.offset;
+            (found >= first).then_some(found)
+        });
+        assert_eq!(found, first, "{name}={value}");
+    }
+    assert_eq!(by_time(&mut connection), [5, 8, -1]);
+}
+
+#[test]
+fn times_find_their_records_in_every_segment_and_after_every_end() {
+    let mut broker = Broker::start(Options::default());
+    let mut connection = Connection::open(broker.address());
+    let config = [("segment.bytes", "1048576"), ("retention.ms", "-1")];
+    connection.create_topic("timed", 1, &config);
+    let base = now_ms() - 100 * HOUR_MS;
+    // Each batch has two records with one second in between. The batches are ten seconds apart.
+    for at in 0..60 {
+        let times = [base + at * 10_000, base + at * 10_000 + 1_000];
+        let answer = connection.produce("timed", 0, batch(&times, 32 << 10));
+        assert_eq!(answer, (0, at * 2));
+    }
+    assert_times(&mut connection, base);
+    for stop in [Broker::kill, terminate] {
+        stop(&mut broker);
+        broker.restart();
+        assert_times(&mut Connection::open(broker.address()), base);
+    }
+    for index in files(&broker, "timed-0", "timeindex") {
+        fs::remove_file(index).expect("a file of the broker's");
+    }
+    broker.kill();
+    broker.restart();
+    assert_times(&mut Connection::open(broker.address()), base);
+}
+
+fn assert_times(connection: &mut Connection, base: i64) {
+    for at in 0..60 {
+        let first = base + at * 10_000;
+        for (time, offset) in [
+            (first - 1, at * 2),
+            (first, at * 2),
+            (first + 1, at * 2 + 1),
+            (first + 1_000, at * 2 + 1),
+        ] {
+            let found = connection.list_offset("timed", 0, time);
+            assert_eq!(found, offset, "the first record at {time} or later");
+        }
+    }
+    assert_eq!(connection.list_offset("timed", 0, 0), 0);
+    assert_eq!(connection.list_offset("timed", 0, now_ms()), -1);
+}
+
+/// Checks for old segments all the time, and deletes their files at once.
+fn eager() -> Options {
+    Options::default()
+        .set("log.initial.task.delay.ms", 100)
+        .set("log.retention.check.interval.ms", 200)
+        .set("log.segment.delete.delay.ms", 0)
+}
+
+fn terminate(broker: &mut Broker) {
+    broker.terminate("TERM");
+}
+
+/// A batch of about this size, with a record for each of these times.
+fn batch(times: &[i64], bytes: usize) -> Bytes {
+    let value = vec![b'v'; bytes / times.len()];
+    let mut builder = BatchBuilder::new();
+    for time in times {
+        builder.push(TimestampMs(*time), None, Some(&value), &[]);
+    }
+    builder.build().expect("a batch").into()
+}
+
+/// A batch with a record for each of these times, whose header claims another maximum.
+fn claiming(max: i64, times: &[i64], codec: Codec) -> Bytes {
+    let mut builder = BatchBuilder::new().codec(codec, None);
+    for time in times {
+        builder.push(TimestampMs(*time), None, Some(b"value"), &[]);
+    }
+    with_maximum(max, builder.build().expect("a batch").into())
+}
+
+/// A batch with these times and keys, and with values of this size.
+fn keyed(records: &[(i64, &str)], bytes: usize, codec: Codec) -> Bytes {
+    let value = vec![b'v'; bytes];
+    let mut builder = BatchBuilder::new().codec(codec, None);
+    for (time, key) in records {
+        builder.push(TimestampMs(*time), Some(key.as_bytes()), Some(&value), &[]);
+    }
+    builder.build().expect("a batch").into()
+}
+
+/// The batch with another maximum timestamp in its header.
+fn with_maximum(max: i64, batch: Bytes) -> Bytes {
+    let mut batch = Vec::from(batch);
+    let mut header = BatchHeader::parse(&batch).expect("a header");
+    header.max_timestamp = TimestampMs(max);
+    header.crc = header.checksum(&batch[HEADER_BYTES..]);
+    batch[..HEADER_BYTES].copy_from_slice(&header.encode());
+    batch.into()
+}
+
+/// The size of a partition's segments on disk.
+fn log_bytes(broker: &Broker, partition: &str) -> u64 {
+    let logs = files(broker, partition, "log").into_iter();
+    logs.filter_map(|path| Some(fs::metadata(path).ok()?.len()))
+        .sum()
+}
+
+fn files(broker: &Broker, partition: &str, end: &str) -> Vec<std::path::PathBuf> {
+    let entries = fs::read_dir(broker.data_dir().join(partition)).expect("a directory");
+    entries
+        .filter_map(|entry| Some(entry.ok()?.path()))
+        .filter(|path| path.extension().is_some_and(|found| found == end))
+        .collect()
+}

@@ -1,0 +1,143 @@
+//! What a broker and its commands leave on terminals, in logs and in files.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use kafka_protocol::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
+
+use crate::common::wire::{Connection, batch, text};
+use crate::common::{Options, topics, wait_for};
+use crate::security::{LIMIT, protected, run, start};
+
+const NAME: &str = "a\u{1b}[2J\u{7f}\u{9b}\u{202e}\u{2028}\nforged";
+
+#[track_caller]
+fn assert_is_text(shown: &str) {
+    let acting = ['\u{1b}', '\u{7f}', '\u{9b}', '\u{202e}', '\u{2028}'];
+    assert!(shown.contains("forged"), "{shown:?}");
+    assert!(
+        !shown.contains(acting) && !shown.contains("\nforged"),
+        "{shown:?}"
+    );
+}
+
+#[test]
+fn a_principal_stays_text_in_the_logs() {
+    for format in ["RINGLOG_LOG_FORMAT=text", "RINGLOG_LOG_FORMAT=json"] {
+        let file = tempfile::NamedTempFile::new().expect("a temporary file");
+        // The file of the settings and the JAAS entry each take one backslash.
+        let name = NAME.replace('\u{2028}', "\\u2028").replace('\n', "\\\\n");
+        let users = format!("a.PlainLoginModule required \"user_{name}\"=\"secret\";");
+        let options = protected("SASL_PLAINTEXT")
+            .set("listener.name.plaintext.plain.sasl.jaas.config", users)
+            .set("ringlog.audit.file", file.path().display())
+            .started_by(&["env", format]);
+        let broker = start(options);
+        let mut client = Connection::open(broker.address());
+        client.call(
+            1,
+            &SaslHandshakeRequest::default().with_mechanism(text("PLAIN")),
+        );
+        let message = format!("\0{NAME}\0secret").into();
+        let login = SaslAuthenticateRequest::default().with_auth_bytes(message);
+        assert_eq!(client.call(1, &login).error_code, 0);
+        assert_eq!(topics::create(&mut client, "orders", 1), 29);
+        let audit = || fs::read_to_string(file.path()).expect("readable");
+        wait_for("the denial", LIMIT, || {
+            (broker.log().contains("denied") && audit().contains("denial")).then_some(())
+        });
+        assert_is_text(&broker.log());
+        assert_is_text(&audit());
+    }
+}
+
+#[test]
+fn names_stay_text_in_commands() {
+    let broker = start(Options::quick_groups().set("offsets.topic.num.partitions", 1));
+    let run = |words: &[&str]| run(&broker, words);
+    let mut client = Connection::open(broker.address());
+    client.create_topic("jobs", 1, &[]);
+    client.produce("jobs", 0, batch(&[NAME.as_bytes()]));
+    run(&[
+        "group", "reset", NAME, "--topic", "jobs", "--to", "earliest", "--yes",
+    ]);
+    let letters = format!("dlq.{NAME}");
+    client.configure(
+        32,
+        NAME,
+        "errors.deadletterqueue.topic.name",
+        Some(&letters),
+    );
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let (bundle, admin) = (home.path().join("bundle"), broker.admin().expect("a port"));
+    let (path, admin) = (bundle.display().to_string(), admin.to_string());
+    for words in [
+        &["group"][..],
+        &["group", "--json"],
+        &["group", NAME],
+        &["dlq"],
+        &["topic", NAME],
+        &["top", "--admin", &admin],
+        &["consume", "jobs", "--json"],
+    ] {
+        assert_is_text(&run(words));
+    }
+    run(&[
+        "debug",
+        "bundle",
+        "--admin",
+        &admin,
+        "--log",
+        "/dev/null",
+        "-o",
+        &path,
+    ]);
+    assert_is_text(&fs::read_to_string(bundle).expect("the bundle"));
+    assert_eq!(run(&["consume", "jobs"]), format!("{NAME}\n"));
+}
+
+#[test]
+fn other_users_cannot_read_credentials() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let audit = home.path().join("audit");
+    let options = Options::default()
+        .set("ringlog.audit.file", audit.display())
+        .started_by(&["sh", "-c", "umask 0 && exec \"$@\"", "sh"]);
+    let mut broker = start(options);
+    let log = broker.data_dir().join("__cluster_metadata-0");
+    let formatted = broker.data_dir().join("bootstrap.checkpoint");
+    let paths = || -> Vec<PathBuf> {
+        let files = fs::read_dir(&log).expect("the metadata log");
+        let files = files.map(|it| it.expect("an entry").path());
+        let is_log = |it: &PathBuf| {
+            it.extension()
+                .is_some_and(|it| it == "log" || it == "checkpoint")
+        };
+        files
+            .filter(is_log)
+            .chain([log.clone(), audit.clone()])
+            .collect()
+    };
+    let mode = |path: &Path| fs::metadata(path).expect("it exists").permissions().mode();
+    let check = |paths: &[PathBuf]| {
+        for path in paths {
+            assert_eq!(mode(path) & 0o047, 0o040, "{}", path.display());
+        }
+    };
+    check(&paths());
+
+    // Kafka and earlier releases leave their files to everyone.
+    assert!(broker.terminate("TERM").success());
+    let mut left = paths();
+    let snapshot = left
+        .iter()
+        .find(|it| it.extension() == Some("checkpoint".as_ref()));
+    fs::copy(snapshot.expect("the first snapshot"), &formatted).expect("a copy");
+    left.push(formatted);
+    for path in &left {
+        fs::set_permissions(path, Permissions::from_mode(mode(path) | 0o007)).expect("the owner");
+    }
+    broker.restart();
+    check(&left);
+}

@@ -1,0 +1,115 @@
+//! `ringlog user`, and the commands with TLS and a login.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use crate::common::broker::ringlog_binary;
+use crate::security::{certificate, protected, start};
+
+/// Runs a command as a user, and returns all that it prints.
+pub fn run(home: &Path, server: &str, (user, password): (&str, &str), line: &str) -> String {
+    let mechanism = if user == "admin" {
+        "PLAIN"
+    } else {
+        "SCRAM-SHA-512"
+    };
+    let settings = format!(
+        "security.protocol=SASL_SSL\nssl.truststore.location={}\nsasl.mechanism={mechanism}\n\
+         sasl.jaas.config=a.Module required username=\"{user}\" password=\"{password}\";",
+        certificate("authority.pem")
+    );
+    fs::write(home.join("client"), settings).expect("a writable directory");
+    let mut command = Command::new(ringlog_binary());
+    command
+        .args(line.split(' '))
+        .args(["--server", server, "--timeout", "60"]);
+    let command = command.env("RINGLOG_COMMAND_CONFIG", home.join("client"));
+    let done = command.current_dir(home).output().expect("it starts");
+    String::from_utf8([done.stdout, done.stderr].concat()).expect("text")
+}
+
+fn password(said: &str) -> String {
+    let (_, password) = said.split_once("password: ").expect(said);
+    password.lines().next().expect(said).to_owned()
+}
+
+#[test]
+fn rules_are_added_found_and_removed() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let broker = start(protected("SASL_SSL"));
+    let run = |line: &str| run(home.path(), &broker.bootstrap(), ("admin", "secret"), line);
+    let rules = |line| {
+        Vec::from_iter(
+            run(line)
+                .lines()
+                .skip(1)
+                .map(|it| Vec::from_iter(it.split_whitespace()).join(" ")),
+        )
+    };
+    run("acl add --user ann --allow read --topic orders* --group shop");
+    run("acl add --user * --deny alter-configs --topic orders-eu --host 10.0.0.1");
+    let denial = "User:* Deny AlterConfigs Topic orders-eu Literal 10.0.0.1";
+    let [topic, group] = ["Topic orders Prefixed", "Group shop Literal"]
+        .map(|it| format!("User:ann Allow Read {it} *"));
+    assert_eq!(rules("acl"), [denial, &topic, &group]);
+    assert_eq!(
+        rules("acl list --user ann --topic orders-eu"),
+        [denial, &topic]
+    );
+    for (line, said) in [
+        (
+            "acl add --user ann --allow write --topic a --group b",
+            "a Group has no operation Write",
+        ),
+        ("acl add --user ann --allow write", "a rule needs"),
+        ("acl remove --yes", "name existing rules"),
+        ("acl remove --topic orders --yes", "name existing rules"),
+        ("acl remove --user ann", "Nothing was changed"),
+    ] {
+        assert!(run(line).contains(said), "{line}");
+    }
+    assert_eq!(rules("acl remove --topic orders-eu --yes"), [denial]);
+    assert_eq!(rules("acl"), [topic, group]);
+}
+
+#[test]
+fn a_user_comes_with_rules_and_goes_with_them() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let home = home.path();
+    let admin = ("admin", "secret");
+    let first = run(
+        home,
+        "unused:1",
+        admin,
+        "user add ops --can-manage * --data-dir data",
+    );
+    let first = password(&first);
+    let broker = start(protected("SASL_SSL").set("log.dirs", home.join("data").display()));
+    let run = |user, line| run(home, &broker.bootstrap(), user, line);
+    let has = |said: String, part: &str| assert!(said.contains(part), "{part}: {said}");
+    for line in ["topic create orders-eu", "topic create other"] {
+        has(run(("ops", &first), line), "LEADER");
+    }
+
+    let shop = password(&run(admin, "user add shop --can-read orders*"));
+    let shop = ("shop", &*shop);
+    assert_eq!(run(shop, "consume orders-eu"), "");
+    has(run(shop, "consume other"), "TOPIC_AUTHORIZATION_FAILED");
+    has(
+        run(shop, "user add mallory"),
+        "CLUSTER_AUTHORIZATION_FAILED",
+    );
+    has(
+        run(admin, "user add shop --can-read other"),
+        "keeps the password",
+    );
+    assert_eq!(run(shop, "consume other"), "");
+    let rules = "Read Group shop, Read Group shop-*, Read Group shop.*, Read Topic orders*, Read Topic other\n";
+    has(run(admin, "user list"), rules);
+
+    has(run(admin, "user remove shop"), "Nothing was changed");
+    run(admin, "user remove shop --yes");
+    assert!(!run(admin, "user list").contains("shop"));
+    has(run(shop, "consume other"), "invalid credentials");
+}

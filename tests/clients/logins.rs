@@ -1,0 +1,359 @@
+//! Clients log in with SASL, and strangers are refused.
+
+mod admin_port;
+mod console;
+mod kerberos;
+mod oauth;
+mod tokens;
+
+use std::fs;
+use std::process::Command;
+use std::time::Duration;
+
+use bytes::Bytes;
+use kafka_protocol::messages::{
+    ApiVersionsRequest, MetadataRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
+};
+use kafka_protocol::protocol::StrBytes;
+
+use crate::common::broker::{Kind, ringlog_binary};
+use crate::common::wire::{Connection, Heard};
+use crate::common::{Broker, Options, client, deps, kafka};
+
+/// The time limit of a client program.
+const LIMIT: Duration = Duration::from_secs(120);
+
+/// The time limit for the end of a connection.
+const END_LIMIT: Duration = Duration::from_secs(5);
+
+const ILLEGAL_SASL_STATE: i16 = 34;
+const UNSUPPORTED_SASL_MECHANISM: i16 = 33;
+const SASL_AUTHENTICATION_FAILED: i16 = 58;
+
+/// A listener with logins. It is named PLAINTEXT, because that is the only one of a tested broker.
+fn with_logins() -> Options {
+    let module = "org.apache.kafka.common.security";
+    let users = "username=\"admin\" password=\"admin-secret\" user_admin=\"admin-secret\"";
+    let mut options = Options::quick_groups()
+        .set(
+            "listener.security.protocol.map",
+            "CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT",
+        )
+        .set(
+            "sasl.enabled.mechanisms",
+            "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+        )
+        .set("sasl.mechanism.inter.broker.protocol", "PLAIN")
+        .set(
+            "listener.name.plaintext.plain.sasl.jaas.config",
+            format!("{module}.plain.PlainLoginModule required {users};"),
+        );
+    for mechanism in ["scram-sha-256", "scram-sha-512"] {
+        options = options.set(
+            &format!("listener.name.plaintext.{mechanism}.sasl.jaas.config"),
+            format!("{module}.scram.ScramLoginModule required;"),
+        );
+    }
+    options
+}
+
+#[test]
+fn python_clients_log_in() {
+    for module in ["confluent_kafka", "kafka"] {
+        if deps::python(module).is_none() {
+            return deps::skip("logins::python_clients_log_in", module);
+        }
+    }
+    let mut command = deps::python("kafka").expect("it was there");
+    command.arg(deps::root().join("tests/clients/python/logins.py"));
+    client::run(&mut Broker::start(with_logins()), command, LIMIT);
+}
+
+#[test]
+fn python_clients_log_in_with_tls() {
+    for module in ["confluent_kafka", "kafka"] {
+        if deps::python(module).is_none() {
+            return deps::skip("logins::python_clients_log_in_with_tls", module);
+        }
+    }
+    let certificates = deps::root().join("tests/certificates");
+    let options = with_logins()
+        .set(
+            "listener.security.protocol.map",
+            "CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_SSL",
+        )
+        .set("ssl.keystore.type", "PEM")
+        .set(
+            "ssl.keystore.location",
+            certificates.join("broker.pem").display(),
+        );
+    let mut command = deps::python("kafka").expect("it was there");
+    command
+        .arg(deps::root().join("tests/clients/python/logins.py"))
+        .env("PROTOCOL", "SASL_SSL")
+        .env("AUTHORITY", certificates.join("authority.pem"));
+    client::run(&mut Broker::start(options), command, LIMIT);
+}
+
+#[test]
+fn users_do_what_their_acls_allow() {
+    let Some(mut command) = deps::python("confluent_kafka") else {
+        return deps::skip("logins::users_do_what_their_acls_allow", "confluent_kafka");
+    };
+    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let options = with_logins()
+        .set("authorizer.class.name", authorizer)
+        .set("super.users", "User:admin");
+    command.arg(deps::root().join("tests/clients/python/access.py"));
+    client::run(&mut Broker::start(options), command, LIMIT);
+}
+
+/// The settings of Kafka's tools for a user.
+fn command_config(folder: &std::path::Path, mechanism: &str, user: &str, password: &str) -> String {
+    let module = match mechanism {
+        "PLAIN" => "plain.PlainLoginModule",
+        _ => "scram.ScramLoginModule",
+    };
+    let text = format!(
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\n\
+         sasl.jaas.config=org.apache.kafka.common.security.{module} required username=\"{user}\" password=\"{password}\";\n"
+    );
+    let file = folder.join(format!("{user}-{password}.properties"));
+    fs::write(&file, text).expect("a writable directory");
+    file.display().to_string()
+}
+
+/// Runs one of Kafka's tools with the settings of a client, and returns what it prints.
+fn tool(broker: &Broker, class: &str, config: &str, arguments: &[&str]) -> String {
+    let mut command: Command = kafka::java();
+    command
+        .arg(format!("org.apache.kafka.tools.{class}"))
+        .args(["--bootstrap-server", &broker.bootstrap()])
+        .args(["--command-config", config])
+        .args(arguments);
+    let output = command.output().expect("java starts");
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+#[test]
+fn kafkas_tools_create_users_and_log_in() {
+    if deps::kafka_class_path().is_none() {
+        return deps::skip("logins::kafkas_tools", "Java and Kafka's jars");
+    }
+    let broker = Broker::start(with_logins());
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let admin = command_config(home.path(), "PLAIN", "admin", "admin-secret");
+    let user = ["--entity-type", "users", "--entity-name", "carol"];
+    let password = "SCRAM-SHA-512=[iterations=8192,password=singer]";
+    let add = [&["--alter", "--add-config", password], &user[..]].concat();
+    let said = tool(&broker, "ConfigCommand", &admin, &add);
+    assert!(
+        said.contains("Completed updating config for user carol."),
+        "{said}"
+    );
+    let describe = [&["--describe"], &user[..]].concat();
+    let said = tool(&broker, "ConfigCommand", &admin, &describe);
+    assert!(said.contains("SCRAM-SHA-512=iterations=8192"), "{said}");
+
+    let create = ["--create", "--topic", "songs"];
+    let carol = command_config(home.path(), "SCRAM-SHA-512", "carol", "singer");
+    let said = tool(&broker, "TopicCommand", &carol, &create);
+    assert!(said.contains("Created topic songs."), "{said}");
+    for (user, password) in [("carol", "dancer"), ("dave", "singer")] {
+        let config = command_config(home.path(), "SCRAM-SHA-512", user, password);
+        let said = tool(&broker, "TopicCommand", &config, &create);
+        let refusal = "due to invalid credentials with SASL mechanism SCRAM-SHA-512";
+        assert!(said.contains(refusal), "{user}: {said}");
+    }
+}
+
+#[test]
+fn the_first_user_comes_from_kafkas_tool() {
+    if deps::kafka_class_path().is_none() {
+        return deps::skip("logins::the_first_user", "Java and Kafka's jars");
+    }
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let data = home.path().join("data").display().to_string();
+    let config = home.path().join("format.properties");
+    let settings = format!(
+        "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@localhost:9093\n\
+         listeners=PLAINTEXT://:9092,CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER\nlog.dirs={data}\n"
+    );
+    fs::write(&config, settings).expect("a writable directory");
+    let mut format = kafka::java();
+    format
+        .args([
+            "kafka.tools.StorageTool",
+            "format",
+            "-t",
+            "MkU3OEVBNTcwNTJENDM2Qg",
+            "-c",
+        ])
+        .arg(&config)
+        .args(["--add-scram", "SCRAM-SHA-256=[name=root,password=first]"]);
+    client::tool(format, "");
+    let mut broker = Broker::start(with_logins().set("log.dirs", &data));
+    let root = command_config(home.path(), "SCRAM-SHA-256", "root", "first");
+    for _ in 0..2 {
+        let said = tool(
+            &broker,
+            "TopicCommand",
+            &root,
+            &["--create", "--if-not-exists", "--topic", "a"],
+        );
+        assert!(!said.contains("Error"), "{said}");
+        broker.kill();
+        broker.restart();
+    }
+}
+
+#[test]
+fn a_user_is_added_while_the_broker_is_stopped() {
+    if deps::kafka_class_path().is_none() || Kind::under_test() != Kind::Ringlog {
+        return deps::skip("logins::a_user_is_added", "Java and Kafka's jars");
+    }
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let data = home.path().join("data").display().to_string();
+    let password = home.path().join("password");
+    let add = |name: &str, text: &str| {
+        fs::write(&password, text).expect("a writable directory");
+        let mut command = Command::new(ringlog_binary());
+        command
+            .args(["user", "add", name, "--data-dir", &data, "--password-file"])
+            .arg(&password);
+        command.output().expect("it starts")
+    };
+    assert!(add("root", "first\n").status.success());
+    let mut broker = Broker::start(with_logins().set("log.dirs", &data));
+    let list = |broker: &Broker, password: &str| {
+        let config = command_config(home.path(), "SCRAM-SHA-512", "root", password);
+        tool(broker, "TopicCommand", &config, &["--list"])
+    };
+    assert_eq!(list(&broker, "first").trim(), "");
+    let refused = add("root", "second");
+    assert!(!refused.status.success(), "the broker runs: {refused:?}");
+    broker.terminate("TERM");
+    assert!(add("root", "second").status.success());
+    broker.restart();
+    assert_eq!(list(&broker, "second").trim(), "");
+    assert!(list(&broker, "first").contains("invalid credentials"));
+}
+
+fn choose(mechanism: &'static str) -> SaslHandshakeRequest {
+    SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str(mechanism))
+}
+
+fn plain(user: &str, password: &str) -> SaslAuthenticateRequest {
+    let message = format!("\0{user}\0{password}");
+    SaslAuthenticateRequest::default().with_auth_bytes(Bytes::from(message))
+}
+
+#[test]
+fn nothing_is_served_before_a_login() {
+    let broker = Broker::start(with_logins());
+    let open = || Connection::open(broker.address());
+    let mut stranger = open();
+    stranger.call(
+        3,
+        &ApiVersionsRequest::default()
+            .with_client_software_name("a".into())
+            .with_client_software_version("1".into()),
+    );
+    let metadata = stranger.frame(9, &MetadataRequest::default());
+    stranger.send_raw(&metadata);
+    assert_eq!(stranger.hear(END_LIMIT), Heard::Closed);
+
+    let mut large = open();
+    large.send_raw(&600_000_i32.to_be_bytes());
+    assert_eq!(large.hear(END_LIMIT), Heard::Closed);
+
+    let mut other = open();
+    let answer = other.call(1, &choose("GSSAPI"));
+    assert_eq!(answer.error_code, UNSUPPORTED_SASL_MECHANISM);
+    assert_eq!(answer.mechanisms.len(), 3);
+    assert_eq!(other.hear(END_LIMIT), Heard::Closed);
+
+    let mut wrong = open();
+    assert_eq!(wrong.call(1, &choose("PLAIN")).error_code, 0);
+    let answer = wrong.call(2, &plain("admin", "guess"));
+    assert_eq!(answer.error_code, SASL_AUTHENTICATION_FAILED);
+    assert_eq!(wrong.hear(END_LIMIT), Heard::Closed);
+
+    let mut right = open();
+    assert_eq!(right.call(1, &choose("PLAIN")).error_code, 0);
+    assert_eq!(right.call(2, &plain("admin", "admin-secret")).error_code, 0);
+    assert_eq!(right.call(9, &MetadataRequest::default()).brokers.len(), 1);
+    // Its login does not expire, so there is nothing to renew.
+    assert_eq!(
+        right.call(1, &choose("PLAIN")).error_code,
+        ILLEGAL_SASL_STATE
+    );
+    assert_eq!(
+        right.call(2, &plain("admin", "admin-secret")).error_code,
+        ILLEGAL_SASL_STATE
+    );
+    assert_eq!(right.call(9, &MetadataRequest::default()).brokers.len(), 1);
+    assert!(!broker.log().contains("admin-secret"));
+}
+
+#[test]
+fn old_clients_send_bare_messages() {
+    let broker = Broker::start(with_logins());
+    for (password, expected) in [
+        ("admin-secret", Heard::Frame(Vec::new())),
+        ("guess", Heard::Closed),
+    ] {
+        let mut old = Connection::open(broker.address());
+        assert_eq!(old.call(0, &choose("PLAIN")).error_code, 0);
+        let message = format!("\0admin\0{password}");
+        old.send_raw(&(message.len() as i32).to_be_bytes());
+        old.send_raw(message.as_bytes());
+        let is_in = expected != Heard::Closed;
+        assert_eq!(old.hear(END_LIMIT), expected);
+        if is_in {
+            assert_eq!(old.call(9, &MetadataRequest::default()).brokers.len(), 1);
+        }
+    }
+}
+
+#[test]
+fn a_second_login_is_as_small_as_the_first() {
+    let broker = Broker::start(with_logins().set("connections.max.reauth.ms", 3_600_000));
+    let mut connection = Connection::open(broker.address());
+    assert_eq!(connection.call(1, &choose("PLAIN")).error_code, 0);
+    let first = connection.call(2, &plain("admin", "admin-secret"));
+    assert_eq!(first.error_code, 0);
+    // A client may log in once a second.
+    std::thread::sleep(Duration::from_millis(1100));
+    assert_eq!(connection.call(1, &choose("PLAIN")).error_code, 0);
+    connection.send_raw(&1_000_000_i32.to_be_bytes());
+    assert_eq!(connection.hear(END_LIMIT), Heard::Closed);
+}
+
+#[test]
+fn a_login_expires_unless_it_is_renewed() {
+    let lifetime = Duration::from_secs(4);
+    let options = with_logins().set("connections.max.reauth.ms", lifetime.as_millis());
+    let broker = Broker::start(options);
+    let log_in = |connection: &mut Connection, user: &str, password: &str| {
+        assert_eq!(connection.call(1, &choose("PLAIN")).error_code, 0);
+        connection.call(2, &plain(user, password))
+    };
+    let [mut renewed, mut forgotten] = [0, 1].map(|_| Connection::open(broker.address()));
+    for connection in [&mut renewed, &mut forgotten] {
+        let answer = log_in(connection, "admin", "admin-secret");
+        assert_eq!(answer.session_lifetime_ms, lifetime.as_millis() as i64);
+    }
+    // A late renewal leaves most of its lifetime for the next request.
+    let rest = Duration::from_millis(500);
+    std::thread::sleep(lifetime - rest);
+    assert_eq!(log_in(&mut renewed, "admin", "admin-secret").error_code, 0);
+    std::thread::sleep(rest + Duration::from_millis(100));
+    assert_eq!(
+        renewed.call(9, &MetadataRequest::default()).brokers.len(),
+        1
+    );
+    let metadata = forgotten.frame(9, &MetadataRequest::default());
+    forgotten.send_raw(&metadata);
+    assert_eq!(forgotten.hear(END_LIMIT), Heard::Closed);
+}

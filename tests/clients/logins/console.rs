@@ -1,0 +1,76 @@
+//! The console's JSON interface acts with the rights of its visitor, and with no others.
+
+use serde_json::json;
+
+use crate::common::broker::Kind;
+use crate::common::provider::Provider;
+use crate::common::{Broker, Options, client, deps};
+use crate::logins::oauth::with_groups;
+use crate::logins::{LIMIT, with_logins};
+
+/// Runs a function of `tests/clients/python/console_api.py`.
+fn run(options: Options, scenario: &str, token: &str) {
+    let Some(mut command) = deps::python("confluent_kafka") else {
+        return deps::skip("logins::console", "confluent_kafka");
+    };
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let audit = home.path().join("audit");
+    let options = options.set("ringlog.audit.file", audit.display());
+    let mut broker = Broker::start_kind(Kind::Ringlog, options);
+    let admin = broker.admin().expect("Ringlog has an admin port");
+    command
+        .arg(deps::root().join("tests/clients/python/console_api.py"))
+        .arg(scenario)
+        .env("ADMIN", admin.to_string())
+        .env("AUDIT", audit)
+        .env("TOKEN", token)
+        .env("CERTIFICATES", deps::root().join("tests/certificates"));
+    client::run(&mut broker, command, LIMIT);
+    assert!(broker.log().contains("the console is at http"));
+}
+
+fn with_tls(options: Options, protocol: &str) -> Options {
+    let keystore = deps::root().join("tests/certificates/broker.pem");
+    let map = format!("CONTROLLER:PLAINTEXT,PLAINTEXT:{protocol}");
+    options
+        .set("listener.security.protocol.map", map)
+        .set("ssl.keystore.location", keystore.display())
+        .set("ringlog.admin.listener.name", "PLAINTEXT")
+}
+
+#[test]
+fn daily_work() {
+    run(Options::quick_groups(), "daily_work", "");
+}
+
+#[test]
+fn daily_work_with_cores_as_nodes() {
+    run(Options::quick_groups().per_core(), "daily_work", "");
+}
+
+#[test]
+fn strangers_and_other_sites_change_nothing() {
+    run(Options::quick_groups(), "strangers", "");
+}
+
+#[test]
+fn brokers_authorize_and_audit_the_visitor() {
+    let provider = Provider::start();
+    let token = provider.token("ann", json!({"groups": ["ops"]}));
+    let options = with_groups(&provider).set("super.users", "User:admin");
+    run(with_tls(options, "SASL_SSL"), "logins", &token);
+}
+
+#[test]
+fn the_console_never_borrows_the_brokers_certificate() {
+    let authority = deps::root().join("tests/certificates/authority.pem");
+    let options = with_tls(Options::quick_groups(), "SSL")
+        .set("ssl.client.auth", "required")
+        .set("ssl.truststore.location", authority.display());
+    run(options, "without_cluster", "");
+}
+
+#[test]
+fn an_open_port_does_not_open_a_protected_listener() {
+    run(with_logins(), "without_listener", "");
+}

@@ -1,0 +1,325 @@
+//! Logins with the tokens of an identity provider.
+
+use std::fs;
+use std::process::Command;
+use std::time::Instant;
+
+use bytes::Bytes;
+use kafka_protocol::messages::create_acls_request::AclCreation;
+use kafka_protocol::messages::incremental_alter_configs_request::{
+    AlterConfigsResource, AlterableConfig,
+};
+use kafka_protocol::messages::{
+    CreateAclsRequest, CreateDelegationTokenRequest, IncrementalAlterConfigsRequest,
+    MetadataRequest, SaslAuthenticateRequest, SaslAuthenticateResponse, ShareGroupHeartbeatRequest,
+};
+use serde_json::json;
+
+use crate::common::provider::Provider;
+use crate::common::refusal::refused;
+use crate::common::wire::{Connection, Heard, text};
+use crate::common::{Broker, Options, client, deps, kafka, wait_for};
+use crate::logins::{LIMIT, SASL_AUTHENTICATION_FAILED, choose, with_logins};
+
+const KEYS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
+const MODULE: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
+const INVALID_TOKEN: &str = r#"{"status":"invalid_token"}"#;
+const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
+const CLUSTER_AUTHORIZATION_FAILED: i16 = 31;
+const DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: i16 = 64;
+
+/// A listener that offers all mechanisms, and gets the keys with TLS.
+pub fn with_tokens(provider: &Provider) -> Options {
+    let authority = deps::root().join("tests/certificates/authority.pem");
+    with_logins()
+        .set("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512,OAUTHBEARER")
+        .set(KEYS_URL, provider.url("https", "keys"))
+        .set("sasl.oauthbearer.expected.audience", "kafka")
+        .set("sasl.oauthbearer.expected.issuer", "id")
+        .set(
+            "listener.name.plaintext.oauthbearer.sasl.jaas.config",
+            format!("{MODULE} ssl.truststore.location={authority:?};"),
+        )
+}
+
+/// The same with ACLs, groups and roles.
+pub fn with_groups(provider: &Provider) -> Options {
+    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    with_tokens(provider)
+        .set("authorizer.class.name", authorizer)
+        .set("super.users", "Role:root")
+        .set("ringlog.oauthbearer.groups.claim.name", "groups")
+        .set("ringlog.oauthbearer.roles.claim.name", "realm.roles")
+}
+
+fn send(connection: &mut Connection, message: String) -> SaslAuthenticateResponse {
+    let request = SaslAuthenticateRequest::default().with_auth_bytes(Bytes::from(message));
+    connection.call(2, &request)
+}
+
+fn show(connection: &mut Connection, token: &str) -> SaslAuthenticateResponse {
+    assert_eq!(connection.call(1, &choose("OAUTHBEARER")).error_code, 0);
+    send(connection, format!("n,,\x01auth=Bearer {token}\x01\x01"))
+}
+
+/// A connection with a login, unless the token is refused.
+fn logged_in(broker: &Broker, token: &str) -> Option<Connection> {
+    let mut connection = Connection::open(broker.address());
+    let answer = show(&mut connection, token);
+    assert_eq!(answer.error_code, 0);
+    if answer.auth_bytes.is_empty() {
+        return Some(connection);
+    }
+    assert_eq!(answer.auth_bytes, INVALID_TOKEN);
+    let answer = send(&mut connection, "\x01".to_owned());
+    assert_eq!(answer.error_code, SASL_AUTHENTICATION_FAILED);
+    assert_eq!(answer.error_message.as_deref(), Some(INVALID_TOKEN));
+    None
+}
+
+/// Runs a program that must get in with the token `VALID`, and must be refused with `INVALID`.
+fn run_client(mut command: Command) {
+    let provider = Provider::start();
+    command
+        .env("TOKEN_URL", provider.url("http", "token"))
+        .env("VALID", provider.token("ann", json!({})))
+        .env("INVALID", provider.token("ann", json!({"aud": "mail"})));
+    client::run(&mut Broker::start(with_tokens(&provider)), command, LIMIT);
+}
+
+#[test]
+fn python_clients_show_tokens() {
+    let found = deps::python("confluent_kafka, kafka");
+    let Some(mut command) = found else {
+        return deps::skip("logins::python_clients_show_tokens", "Python's clients");
+    };
+    command.arg(deps::root().join("tests/clients/python/oauth.py"));
+    run_client(command);
+}
+
+#[test]
+fn franz_go_shows_tokens() {
+    let program = deps::dir().join("bin/franz-go");
+    if !program.exists() {
+        return deps::skip("logins::franz_go_shows_tokens", "the Go toolchain");
+    }
+    let mut command = Command::new(program);
+    command.arg("oauth");
+    run_client(command);
+}
+
+#[test]
+fn kafkajs_shows_tokens() {
+    let modules = deps::dir().join("node/node_modules");
+    if !(deps::on_path("node") && modules.join("kafkajs").exists()) {
+        return deps::skip("logins::kafkajs_shows_tokens", "Node and kafkajs");
+    }
+    let mut command = Command::new("node");
+    command
+        .arg(deps::root().join("tests/clients/node/oauth.js"))
+        .env("NODE_PATH", modules);
+    run_client(command);
+}
+
+#[test]
+fn kafkas_tools_get_tokens() {
+    if deps::kafka_class_path().is_none() {
+        return deps::skip("logins::kafkas_tools_get_tokens", "Java and Kafka's jars");
+    }
+    let provider = Provider::start();
+    let broker = Broker::start(with_tokens(&provider));
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let (config, url) = (home.path().join("client"), provider.url("http", "token"));
+    for (client, expected) in [("ann", "Created topic a."), ("stranger", INVALID_TOKEN)] {
+        let settings = format!(
+            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url={url}\n\
+             sasl.login.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler\n\
+             sasl.jaas.config={MODULE} clientId={client} clientSecret=hush extension_zone=a;\n"
+        );
+        fs::write(&config, settings).expect("a writable directory");
+        let mut command = kafka::java();
+        command
+            .arg(format!(
+                "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={url}"
+            ))
+            .arg("org.apache.kafka.tools.TopicCommand")
+            .args(["--bootstrap-server", &broker.bootstrap()])
+            .args(["--create", "--topic", "a", "--command-config"])
+            .arg(&config);
+        let output = command.output().expect("java starts");
+        let said = String::from_utf8_lossy(&output.stdout);
+        assert!(said.contains(expected), "{client}: {output:?}");
+    }
+}
+
+#[test]
+fn keys_rotate_and_outlast_their_provider() {
+    let provider = Provider::start();
+    let begun = Instant::now();
+    let broker = Broker::start(with_tokens(&provider));
+    let old = provider.token("ann", json!({}));
+    assert!(logged_in(&broker, &old).is_some());
+    provider.rotate();
+    let new = provider.token("ann", json!({}));
+    assert!(logged_in(&broker, &new).is_some(), "at the first attempt");
+    // The old key is unknown now, so each of these logins asks for the keys.
+    std::thread::scope(|scope| {
+        for _ in 0..20 {
+            scope.spawn(|| assert!(logged_in(&broker, &old).is_none()));
+        }
+    });
+    let fetches = provider.state().fetches as u64;
+    assert!(fetches <= 1 + begun.elapsed().as_secs() / 3, "{fetches}");
+    provider.state().is_down = true;
+    assert!(logged_in(&broker, &old).is_none());
+    assert!(logged_in(&broker, &new).is_some());
+    wait_for("the reasons in the log", LIMIT, || {
+        let log = broker.log();
+        (log.contains("has no key") && log.contains("it answers 503")).then_some(())
+    });
+    assert!(!broker.log().contains(&old));
+}
+
+#[test]
+fn a_login_ends_with_its_token() {
+    let provider = Provider::start();
+    let broker = Broker::start(with_tokens(&provider));
+    let lasting = provider.token("ann", json!({}));
+    // The clock skew lets in a token that has just expired.
+    provider.state().lifetime_seconds = 1;
+    let brief = provider.token("ann", json!({}));
+    let [mut renewed, mut forgotten] = [0, 1].map(|_| Connection::open(broker.address()));
+    for connection in [&mut renewed, &mut forgotten] {
+        let lifetime_ms = show(connection, &brief).session_lifetime_ms;
+        assert!((1..=1000).contains(&lifetime_ms), "{lifetime_ms}");
+    }
+    std::thread::sleep(std::time::Duration::from_millis(1100));
+    assert!(show(&mut renewed, &lasting).session_lifetime_ms > 3_000_000);
+    let metadata = MetadataRequest::default();
+    assert_eq!(renewed.call(9, &metadata).brokers.len(), 1);
+    forgotten.send_raw(&forgotten.frame(9, &metadata));
+    assert_eq!(forgotten.hear(LIMIT), Heard::Closed);
+}
+
+#[test]
+fn each_login_is_audited_once() {
+    let provider = Provider::start();
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let audit = home.path().join("audit");
+    let broker = Broker::start(with_tokens(&provider).set("ringlog.audit.file", audit.display()));
+    let expired = provider.token("ann", json!({"exp": 1}));
+    // This client leaves without an answer to the error.
+    show(&mut Connection::open(broker.address()), &expired);
+    assert!(logged_in(&broker, &expired).is_none());
+    assert!(logged_in(&broker, &provider.token("ann", json!({}))).is_some());
+    let written = wait_for("the last login", LIMIT, || {
+        let written = fs::read_to_string(&audit).expect("the start creates it");
+        written.contains("User:ann").then_some(written)
+    });
+    let failures = written.matches("AUTHENTICATION_FAILED").count();
+    assert_eq!(failures, 2, "{written}");
+    assert!(!written.contains(&expired));
+}
+
+#[test]
+fn acls_name_groups_and_roles() {
+    let provider = Provider::start();
+    let broker = Broker::start(with_groups(&provider).set("delegation.token.secret.key", "key"));
+    let open = |claims| logged_in(&broker, &provider.token("ann", claims)).expect("a login");
+    let mut root = open(json!({"realm": {"roles": ["root"]}}));
+    root.create_topic("a", 1, &[]);
+    let describe = |principal: &str, permission| {
+        AclCreation::default()
+            .with_resource_type(2)
+            .with_resource_name(text("a"))
+            .with_resource_pattern_type(3)
+            .with_principal(text(principal))
+            .with_host(text("*"))
+            .with_operation(8)
+            .with_permission_type(permission)
+    };
+    let acls = vec![describe("Group:ops", 3), describe("Group:guests", 2)];
+    let created = root.call(3, &CreateAclsRequest::default().with_creations(acls));
+    assert!(created.results.iter().all(|it| it.error_code == 0));
+    for (groups, expected) in [
+        (json!(["ops"]), 0),
+        (json!(["root"]), TOPIC_AUTHORIZATION_FAILED),
+        (json!(["ops", "guests"]), TOPIC_AUTHORIZATION_FAILED),
+    ] {
+        let found = open(json!({"groups": groups})).metadata("a");
+        assert_eq!(found.topics[0].error_code, expected, "{groups}");
+    }
+    // A login with a delegation token has no groups, and would escape the Deny rule.
+    for (group, expected) in [("ops", 0), ("guests", DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)] {
+        let asked = CreateDelegationTokenRequest::default();
+        let created = open(json!({"groups": group})).call(3, &asked);
+        assert_eq!(created.error_code, expected, "{group}");
+    }
+}
+
+#[test]
+fn dead_letters_show_no_topic_that_a_client_may_not_read() {
+    const AFTER_MS: &str = "ringlog.deadletterqueue.after.ms";
+    let provider = Provider::start();
+    let broker = Broker::start(with_groups(&provider));
+    let open = |claims| logged_in(&broker, &provider.token("ann", claims)).expect("a login");
+    let mut root = open(json!({"realm": {"roles": ["root"]}}));
+    // Ann may write to the topic, and do everything with the group.
+    let acls = [(2, 4), (3, 2)].map(|(resource, operation)| {
+        AclCreation::default()
+            .with_resource_type(resource)
+            .with_resource_name(text("a"))
+            .with_resource_pattern_type(3)
+            .with_principal(text("User:ann"))
+            .with_host(text("*"))
+            .with_operation(operation)
+            .with_permission_type(3)
+    });
+    root.call(3, &CreateAclsRequest::default().with_creations(acls.into()));
+    let mut ann = open(json!({}));
+    ann.configure(32, "a", "share.auto.offset.reset", Some("earliest"));
+    for (name, value) in [
+        (AFTER_MS, "1000"),
+        ("ringlog.deadletterqueue.skip.enable", "true"),
+    ] {
+        let config = AlterableConfig::default()
+            .with_name(text(name))
+            .with_value(Some(text(value)));
+        let group = AlterConfigsResource::default()
+            .with_resource_type(32)
+            .with_resource_name(text("a"))
+            .with_configs(vec![config]);
+        let asked = IncrementalAlterConfigsRequest::default().with_resources(vec![group]);
+        let refusal = ann.call(1, &asked).responses[0].error_code;
+        assert_eq!(refusal, CLUSTER_AUTHORIZATION_FAILED);
+    }
+    let join = ShareGroupHeartbeatRequest::default()
+        .with_group_id(text("a").into())
+        .with_member_id(text("m"))
+        .with_subscribed_topic_names(Some(vec![text("a").into()]));
+    assert_ne!(ann.call(1, &join).error_code, TOPIC_AUTHORIZATION_FAILED);
+    root.configure(32, "a", AFTER_MS, Some("1000"));
+    assert_eq!(ann.call(1, &join).error_code, TOPIC_AUTHORIZATION_FAILED);
+}
+
+#[test]
+fn the_broker_does_not_start_without_keys() {
+    let provider = Provider::start();
+    let home = tempfile::tempdir().expect("a temporary directory");
+    fs::write(home.path().join("empty"), r#"{"keys": []}"#).expect("a writable directory");
+    for (url, expected) in [
+        (provider.url("http", "other"), "it answers 404"),
+        (provider.url("https", "keys"), "UnknownIssuer"),
+        ("file:missing".to_owned(), "No such file"),
+        ("file:empty".to_owned(), "has no key"),
+    ] {
+        let settings = format!(
+            "listeners=SASL_PLAINTEXT://127.0.0.1:0\nsasl.enabled.mechanisms=OAUTHBEARER\n{KEYS_URL}={url}\n\
+             sasl.oauthbearer.expected.audience=kafka\nsasl.oauthbearer.expected.issuer=id\n\
+             sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms=200\n"
+        );
+        fs::write(home.path().join("settings"), settings).expect("a writable directory");
+        let said = refused(home.path(), &["--config", "settings"]);
+        assert!(said.contains(expected), "{url}: {said}");
+    }
+}

@@ -1,0 +1,15 @@
+//! Tests with other people's clients and tools. The folders named after a language or a client have their programs.
+#![cfg(feature = "broker")]
+
+#[path = "../common/mod.rs"]
+mod common;
+
+mod admin_clients;
+mod client_matrix;
+mod groups;
+mod logins;
+mod quickstart;
+mod real_input;
+mod tls;
+mod transactions;
+mod vs_kafka;

@@ -1,0 +1,128 @@
+//! Connections with TLS, and clients that prove with a certificate who they are.
+
+mod truststores;
+
+use std::fs;
+use std::io::Read;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use crate::common::wire::{Connection, Heard};
+use crate::common::{Broker, Options, client, deps, kafka, wait_for};
+
+/// The time limit of a client program.
+const LIMIT: Duration = Duration::from_secs(120);
+
+fn certificates() -> PathBuf {
+    deps::root().join("tests/certificates")
+}
+
+fn certificate(file: &str) -> String {
+    certificates().join(file).display().to_string()
+}
+
+/// The listener is named PLAINTEXT, because that is the only one of a tested broker.
+fn with_tls(protocol: &str) -> Options {
+    let map = format!("CONTROLLER:PLAINTEXT,PLAINTEXT:{protocol}");
+    Options::quick_groups().set("listener.security.protocol.map", map)
+}
+
+#[test]
+fn python_clients_connect_with_certificates() {
+    for module in ["confluent_kafka", "kafka"] {
+        if deps::python(module).is_none() {
+            return deps::skip("tls::python_clients", module);
+        }
+    }
+    let options = with_tls("SSL")
+        .set("ssl.keystore.type", "PEM")
+        .set("ssl.keystore.location", certificate("broker.pem"))
+        .set("ssl.truststore.type", "PEM")
+        .set("ssl.truststore.location", certificate("authority.pem"))
+        .set("ssl.client.auth", "required")
+        // So a response of some 100 KB does not fit.
+        .set("socket.send.buffer.bytes", 16 * 1024)
+        .set("ssl.principal.mapping.rules", "RULE:^CN=(alice),.*$/$1/");
+    let mut command = deps::python("kafka").expect("it was there");
+    command
+        .arg(deps::root().join("tests/clients/python/tls.py"))
+        .env("CERTIFICATES", certificates());
+    client::run(&mut Broker::start(options), command, LIMIT);
+}
+
+#[test]
+fn java_clients_connect() {
+    if deps::kafka_class_path().is_none() {
+        return deps::skip("tls::java_clients", "Java and Kafka's jars");
+    }
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let config = home.path().join("client.properties");
+    let trust = certificate("authority.p12");
+    let text = format!(
+        "security.protocol=SSL\nssl.truststore.location={trust}\nssl.truststore.password=secret\n"
+    );
+    fs::write(&config, text).expect("a writable directory");
+    for keystore in ["broker.p12", "broker.jks"] {
+        let options = with_tls("SSL")
+            .set("ssl.keystore.location", certificate(keystore))
+            .set("ssl.keystore.password", "secret");
+        let broker = Broker::start(options);
+        let mut command = kafka::java();
+        command
+            .arg("org.apache.kafka.tools.TopicCommand")
+            .args([
+                "--bootstrap-server",
+                &broker.bootstrap(),
+                "--command-config",
+            ])
+            .arg(&config)
+            .args(["--create", "--topic", "sealed"]);
+        let said = client::tool(command, "");
+        assert!(said.contains("Created topic sealed."), "{keystore}: {said}");
+    }
+}
+
+#[test]
+fn clients_without_tls_are_refused() {
+    let options = with_tls("SSL").set("ssl.keystore.type", "PEM");
+    let broker = Broker::start(options.set("ssl.keystore.location", certificate("broker.pem")));
+    let mut plain = Connection::open(broker.address());
+    plain.send_raw(&[0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 9, 0, 0]);
+    // The broker may send an alert first.
+    let mut rest = Vec::new();
+    let _ = plain.stream().read_to_end(&mut rest);
+    assert!(rest.len() < 20, "{rest:?}");
+    assert_eq!(plain.hear(LIMIT), Heard::Closed);
+}
+
+#[test]
+fn a_renewed_certificate_needs_no_restart() {
+    if !deps::on_path("openssl")
+        || crate::common::broker::Kind::under_test() != crate::common::broker::Kind::Ringlog
+    {
+        return deps::skip("tls::a_renewed_certificate", "openssl");
+    }
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let keystore = home.path().join("keystore.pem");
+    fs::copy(certificates().join("broker.pem"), &keystore).expect("a writable directory");
+    let options = with_tls("SSL").set("ssl.keystore.location", keystore.display());
+    let broker = Broker::start(options);
+    let shown = || {
+        let mut command = std::process::Command::new("openssl");
+        command.args(["s_client", "-connect", &broker.bootstrap()]);
+        client::tool(command, "")
+    };
+    assert!(shown().contains("CN = broker"), "{}", shown());
+    fs::write(&keystore, "half of a").expect("a writable directory");
+    wait_for("a warning", LIMIT, || {
+        broker
+            .log()
+            .contains("clients still get the old one")
+            .then_some(())
+    });
+    assert!(shown().contains("CN = broker"));
+    fs::copy(certificates().join("client.pem"), &keystore).expect("a writable directory");
+    wait_for("the other certificate", LIMIT, || {
+        shown().contains("CN = alice").then_some(())
+    });
+}

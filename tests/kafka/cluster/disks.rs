@@ -1,0 +1,131 @@
+//! Disks that fail, fill up, or lose records.
+
+use std::os::unix::fs::FileExt;
+
+use crate::cluster::{Cluster, LIMIT};
+use crate::common::mount::{self, Mount};
+use crate::common::{deps, wait_for};
+
+#[test]
+fn others_take_over_from_a_broker_whose_disk_fails() {
+    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
+        let test = "others_take_over_from_a_broker_whose_disk_fails";
+        return deps::skip(test, "Java with Kafka's jars, and kcat");
+    }
+    let cluster = Cluster::start();
+    cluster.create_topic();
+    cluster.write(0..1000);
+    let (leader, _) = cluster.partition(1);
+    let home = cluster.home.path().join(format!("broker-{leader}"));
+    // The next segment cannot be created.
+    std::fs::rename(home.join("data/t-0"), home.join("lost")).expect("the partition's directory");
+    let written = 400_000;
+    cluster.write(1000..written);
+    cluster.wait_for_successor(leader);
+    assert_eq!(cluster.read(), (0..written).collect::<Vec<_>>());
+    let log = || std::fs::read_to_string(home.join("log")).expect("a log");
+    wait_for("the end of the broker", LIMIT, || {
+        log()
+            .contains("all data directories have failed")
+            .then_some(())
+    });
+}
+
+/// The old leader then copies what it has missed.
+#[test]
+fn others_take_over_from_a_broker_whose_disk_is_full() {
+    let test = "others_take_over_from_a_broker_whose_disk_is_full";
+    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
+        return deps::skip(test, "Java with Kafka's jars, and kcat");
+    }
+    let cluster = Cluster::stopped("");
+    let mut disks = Vec::new();
+    for broker in 1..=3 {
+        let data_dir = cluster.data_dir(broker);
+        std::fs::create_dir_all(&data_dir).expect("writable");
+        let Some(disk) = Mount::new(test, mount::Kind::Ext4(64), &data_dir) else {
+            return;
+        };
+        disks.push(disk);
+    }
+    cluster.script(&["up", "3"]);
+    cluster.create_topic();
+    cluster.write(0..1000);
+    let (leader, _) = cluster.partition(1);
+    let ballast = mount::fill(&cluster.data_dir(leader));
+    let written = 200_000;
+    cluster.write(1000..written);
+    cluster.wait_for_successor(leader);
+    std::fs::remove_file(ballast).expect("a file of ours");
+    cluster.wait_for_isr(3);
+    assert_eq!(cluster.read(), (0..written).collect::<Vec<_>>());
+    cluster.script(&["down"]);
+}
+
+/// The disks of the leader and of a follower change a byte of an old segment.
+#[test]
+fn damaged_records_are_copied_from_another_broker() {
+    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
+        let test = "damaged_records_are_copied_from_another_broker";
+        return deps::skip(test, "Java with Kafka's jars, and kcat");
+    }
+    let often = "ringlog.scrub.interval.ms=1\nringlog.scrub.max.bytes.per.second=100000000\n";
+    let cluster = Cluster::with_settings(&format!("{often}min.insync.replicas=3\n"));
+    cluster.create_topic();
+    cluster.write(0..400_000);
+    let (leader, _) = cluster.partition(1);
+    let follower = if leader == 1 { 2 } else { 1 };
+    for broker in [follower, leader] {
+        let path = cluster.data_dir(broker);
+        let path = path.join("t-0/00000000000000000000.log");
+        let read = || std::fs::read(&path).ok()?.get(500_000).copied();
+        let intact = read().expect("a segment");
+        let file = std::fs::File::options().write(true).open(&path);
+        let file = file.expect("the first segment");
+        let changed = file.write_all_at(&[!intact], 500_000);
+        changed.expect("writable");
+        wait_for("the intact record", LIMIT, || {
+            (read() == Some(intact)).then_some(())
+        });
+        cluster.wait_for_isr(3);
+    }
+    assert_eq!(cluster.read(), (0..400_000).collect::<Vec<_>>());
+}
+
+/// Both replicas stop cleanly, so the controller trusts them. The one that has lost records comes back first.
+#[test]
+fn a_replica_that_has_lost_records_never_leads() {
+    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
+        let test = "a_replica_that_has_lost_records_never_leads";
+        return deps::skip(test, "Java with Kafka's jars, and kcat");
+    }
+    let cluster = Cluster::with_settings("min.insync.replicas=2\n");
+    cluster.create_topic();
+    cluster.reassign(&[1, 2]);
+    cluster.wait_for_isr(2);
+    cluster.write(0..1000);
+    let disk = cluster.data_dir(1);
+    for loss in ["records", "partition", "disk"] {
+        cluster.script(&["stop", "1"]);
+        cluster.script(&["stop", "2"]);
+        let lost = match loss {
+            "records" => std::fs::write(disk.join("t-0/00000000000000000000.log"), []),
+            "partition" => std::fs::remove_dir_all(disk.join("t-0")),
+            _ => std::fs::remove_dir_all(&disk),
+        };
+        lost.expect("our files");
+        cluster.script(&["start", "1"]);
+        assert_eq!(cluster.partition(1).0, -1, "{loss}");
+        cluster.script(&["start", "2"]);
+        if loss == "records" {
+            cluster.script(&["stop", "1"]);
+            cluster.script(&["start", "1"]);
+        }
+        wait_for("the copy", LIMIT, || {
+            let response = cluster.connect(1).metadata("t");
+            let partition = &response.topics[0].partitions[0];
+            (partition.isr_nodes.len() == 2 && partition.offline_replicas.is_empty()).then_some(())
+        });
+        assert_eq!(cluster.read(), (0..1000).collect::<Vec<_>>(), "{loss}");
+    }
+}
