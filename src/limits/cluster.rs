@@ -90,9 +90,6 @@ pub const CONTROLLER_SILENCE_MS_MAX: u64 = 2_000;
 /// it again on a new connection. After a cut, the old one may need much longer to recover.
 pub const CONTROLLER_DECISION_MS_MAX: u64 = 4_500;
 
-/// How often a thread that waits for a controller checks whether another one has taken over.
-pub const CONTROLLER_CHECK_MS: u64 = 200;
-
 /// How long a client's request may wait for the active controller. Clients give up after 30 s.
 pub const CONTROLLER_ANSWER_MS_MAX: u64 = 25_000;
 

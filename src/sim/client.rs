@@ -1,13 +1,10 @@
 //! A client's connection to the simulated broker. It speaks the real protocol.
 
 use std::cell::Cell;
-use std::collections::VecDeque;
 use std::future::{Future, poll_fn};
 use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
-
-use bytes::Bytes;
 
 use crate::base::{ProducerEpoch, ProducerId, TopicId};
 use crate::io::alarm::sleep;
@@ -17,7 +14,9 @@ use crate::io::random;
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Piece, SendQueue};
 use crate::io::socket::Socket;
-use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES};
+use crate::metadata::config::PeerSecurity;
+use crate::net::client::session::{self, Session};
+use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES, frame_len};
 use crate::protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
 };
@@ -32,10 +31,7 @@ use crate::protocol::messages::metadata::{
 use crate::protocol::messages::produce::{
     PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData,
 };
-use crate::protocol::{
-    ApiKey, ErrorCode, Message, Reader, Records, decode_response_header, encode_request,
-};
-use crate::shard::clients::connection::frame_len;
+use crate::protocol::{ErrorCode, Message, Records};
 use crate::sim::broker::PORT;
 use crate::sim::history::Place;
 
@@ -56,21 +52,16 @@ pub struct Lost;
 pub struct Client {
     socket: Socket,
     received: RecvBuffer,
-    last_id: i32,
-    /// The requests without an answer, in order.
-    open: VecDeque<(i32, ApiKey, i16)>,
+    session: Session,
 }
 
-/// The body of a response, with its version.
-pub struct Answer {
-    body: Bytes,
-    version: i16,
-}
+/// The body of a response.
+pub struct Answer(session::Answer);
 
 impl Answer {
     /// The response in it.
     pub fn read<'a, R: Message<'a>>(&'a self) -> R {
-        R::from_bytes(&self.body, self.version).expect("the broker's answer can be read")
+        self.0.read().expect("the broker's answer can be read")
     }
 }
 
@@ -137,8 +128,7 @@ impl Client {
         Client {
             socket: Socket::adopt(connection),
             received: RecvBuffer::new(),
-            last_id: 0,
-            open: VecDeque::new(),
+            session: Session::new("sim", "broker", &PeerSecurity::default()),
         }
     }
 
@@ -149,15 +139,12 @@ impl Client {
         request: &Q,
         is_answered: bool,
     ) -> Result<(), Lost> {
-        self.last_id += 1;
-        let api = Q::API_KEY.and_then(ApiKey::from_code);
-        let api = api.expect("a request has an API");
-        let encoded = encode_request(self.last_id, Some("sim"), version, request);
+        let frame = match is_answered {
+            true => self.session.request(version, request),
+            false => self.session.unanswered(version, request),
+        };
         let mut queue = SendQueue::new();
-        queue.push(Piece::Vec(encoded.expect("the request is valid").buf));
-        if is_answered {
-            self.open.push_back((self.last_id, api, version));
-        }
+        queue.push(Piece::Vec(frame.expect("the request is valid")));
         let sent = within(ANSWER_WITHIN, self.socket.send(&mut queue)).await;
         let sent = sent.expect("the broker reads requests");
         sent.map_err(|_| Lost)
@@ -165,20 +152,18 @@ impl Client {
 
     /// Waits for the answer to the oldest request.
     pub async fn receive(&mut self) -> Result<Answer, Lost> {
-        let (id, api, version) = self.open.pop_front().expect("a request is open");
         let splitter = FrameSplitter::new(FRAME_BYTES_MAX);
         loop {
             let frame = self.received.next_frame(|bytes| frame_len(splitter, bytes));
             if let Some(frame) = frame.expect("the broker sends frames") {
-                let frame = frame.slice(LENGTH_BYTES..);
-                let mut reader = Reader::new(&frame);
-                let answered = decode_response_header(&mut reader, api, version);
-                assert_eq!(answered.ok(), Some(id), "answers come in order");
-                let body = frame.slice(reader.position()..);
-                return Ok(Answer { body, version });
+                let answer = self.session.answer(frame.slice(LENGTH_BYTES..));
+                return Ok(Answer(answer.expect("answers come in order")));
             }
             match within(ANSWER_WITHIN, self.socket.recv(&mut self.received)).await {
-                None => panic!("no answer to {api:?} within {ANSWER_WITHIN:?}"),
+                None => panic!(
+                    "no answer to {} within {ANSWER_WITHIN:?}",
+                    self.session.last_api()
+                ),
                 Some(Ok(0) | Err(_)) => return Err(Lost),
                 Some(Ok(_)) => {}
             }

@@ -56,3 +56,6 @@ pub const NOTIFY_MS_MAX: u64 = 5_000;
 
 /// The time that a starting broker asks systemd for, again and again. A process that is frozen for longer fails to start.
 pub const START_EXTENSION_MS: u64 = 60_000;
+
+/// How often a thread that waits for another node checks its patience, such as whether another controller has taken over.
+pub const CONTROLLER_CHECK_MS: u64 = 200;

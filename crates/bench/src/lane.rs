@@ -17,7 +17,7 @@ use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Piece, SendQueue};
 use crate::io::tls::Channel;
 use crate::net::client::{ANSWER_BYTES_MAX, Client, ClientError};
-use crate::protocol::frame::{FrameError, FrameSplitter, LENGTH_BYTES, Split};
+use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES, frame_len};
 use crate::protocol::{ApiKey, Reader, decode_response_header};
 use crate::timers::Timers;
 
@@ -134,7 +134,7 @@ impl<W: Work> Lane<W> {
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Result<bool, BenchError> {
         if let Some(frame) = self
             .received
-            .next_frame(frame_len)
+            .next_frame(|bytes| frame_len(FrameSplitter::new(ANSWER_BYTES_MAX), bytes))
             .map_err(|why| self.wrong(why))?
         {
             self.take_answer(&frame)?;
@@ -277,15 +277,4 @@ impl<W: Work> Lane<W> {
         }
         .into()
     }
-}
-
-/// The size of the first frame, including its length prefix. `None` while the prefix is incomplete.
-fn frame_len(buffered: &[u8]) -> Result<Option<usize>, FrameError> {
-    Ok(
-        match FrameSplitter::new(ANSWER_BYTES_MAX).split(buffered)? {
-            Split::Frame(len) => Some(LENGTH_BYTES + len),
-            Split::NeedMore(_) if buffered.len() < LENGTH_BYTES => None,
-            Split::NeedMore(missing) => Some(buffered.len() + missing),
-        },
-    )
 }

@@ -1,10 +1,11 @@
-//! A blocking connection to any Kafka-compatible broker, for tools. Every call has a time limit.
+//! A client for any Kafka-compatible node. [`session`] decides, and [`blocking`] drives it. [`Client`] is that for tools, with
+//! errors for their users.
 
-mod security;
+pub mod blocking;
+pub mod session;
 
-use std::collections::BTreeMap;
 use std::io;
-use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
+use std::net::{TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
 use thiserror::Error;
@@ -13,12 +14,9 @@ use crate::io::listener::RawConnection;
 use crate::io::socket::Socket;
 use crate::io::tls::Channel;
 use crate::metadata::config::PeerSecurity;
-use crate::protocol::frame::LENGTH_BYTES;
-use crate::protocol::messages::{ApiVersionsRequest, ApiVersionsResponse};
-use crate::protocol::{
-    ApiKey, EncodeError, ErrorCode, Message, Reader, decode_response_header, encode_request,
-};
-pub use security::Stream;
+use crate::protocol::{ApiKey, ErrorCode, Message};
+use blocking::{Connection, Patience, Stream, host_of};
+use session::{Fault, Session};
 
 /// The largest accepted response. A fetch response may exceed its limit by one batch.
 pub const ANSWER_BYTES_MAX: usize = 1 << 30;
@@ -92,53 +90,25 @@ const NOT_YET: [ErrorCode; 5] = [
     ErrorCode::NotCoordinator,
 ];
 
-/// The newest version of each API that both the broker and this client support.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Versions(BTreeMap<ApiKey, i16>);
-
-impl Versions {
-    /// The versions that both sides support, from the broker's response.
-    fn common(told: &ApiVersionsResponse<'_>) -> Versions {
-        let common = told.api_keys.iter().filter_map(|theirs| {
-            let api = ApiKey::from_code(theirs.api_key)?;
-            let ours = api.spec();
-            let newest = theirs.max_version.min(ours.max_version);
-            (newest >= theirs.min_version.max(ours.min_version)).then_some((api, newest))
-        });
-        Versions(common.collect())
-    }
-
-    /// The version to use, if any.
-    pub fn of(&self, api: ApiKey) -> Option<i16> {
-        self.0.get(&api).copied()
-    }
-}
-
 /// An open connection. Its requests are answered one at a time.
 #[derive(Debug)]
 pub struct Client {
-    stream: Stream,
+    connection: Connection,
     address: String,
-    id: &'static str,
-    versions: Versions,
-    correlation_id: i32,
     timeout: Duration,
 }
 
 /// A response, as bytes.
 #[derive(Debug)]
 pub struct Answer {
-    frame: Vec<u8>,
-    body: usize,
-    version: i16,
+    answer: session::Answer,
     api: ApiKey,
     address: String,
 }
 
 impl Answer {
     pub fn read<'a, R: Message<'a>>(&'a self) -> Result<R, ClientError> {
-        let body = self.frame.get(self.body..).unwrap_or_default();
-        R::from_bytes(body, self.version).map_err(|why| ClientError::Protocol {
+        self.answer.decode().map_err(|why| ClientError::Protocol {
             address: self.address.clone(),
             what: self.api.spec().name,
             why: why.to_string(),
@@ -154,27 +124,20 @@ impl Client {
         timeout: Duration,
         security: &PeerSecurity,
     ) -> Result<Client, ClientError> {
-        let stream = Stream::new(open(address, timeout)?, address, security.tls.as_ref());
+        let (socket, patience) = (open(address, timeout)?, Patience::of(timeout));
+        let stream = Stream::new(socket, address, security.tls.as_ref(), patience);
         let stream = stream.map_err(|why| ClientError::Tls {
             address: address.to_owned(),
             why,
         })?;
+        let session = Session::new(id, host_of(address), security).asking_versions();
         let mut client = Client {
-            stream,
+            connection: Connection { stream, session },
             address: address.to_owned(),
-            id,
-            versions: Versions::default(),
-            correlation_id: 0,
             timeout,
         };
-        // Every broker supports version 0.
-        let answer = client.exchange(ApiKey::ApiVersions, 0, &ApiVersionsRequest::default())?;
-        let told: ApiVersionsResponse<'_> = answer.read()?;
-        check(told.error_code, || "ApiVersions".to_owned())?;
-        client.versions = Versions::common(&told);
-        if let Some(account) = &security.account {
-            client.log_in(account)?;
-        }
+        let prepared = client.connection.prepare(patience);
+        prepared.map_err(|fault| client.failed(fault))?;
         Ok(client)
     }
 
@@ -185,11 +148,9 @@ impl Client {
 
     /// The version to use of an API.
     pub fn version_of(&self, api: ApiKey) -> Result<i16, ClientError> {
-        let unsupported = || ClientError::Unsupported {
-            address: self.address.clone(),
-            api: api.spec().name,
-        };
-        self.versions.of(api).ok_or_else(unsupported)
+        let (ours, session) = (api.spec(), &self.connection.session);
+        let newest = session.newest(api.code(), ours.min_version, ours.max_version);
+        newest.ok_or_else(|| self.failed(Fault::Unsupported(ours.name)))
     }
 
     /// Sends a request in the newest version that both have, and waits for its answer.
@@ -218,66 +179,39 @@ impl Client {
         request: &Q,
     ) -> Result<Answer, ClientError> {
         debug_assert_eq!(Q::API_KEY, Some(api.code()));
-        let what = api.spec().name;
-        self.correlation_id += 1;
-        let wrong = |why: String| ClientError::Protocol {
-            address: self.address.clone(),
-            what,
-            why,
-        };
-        let encoded = encode_request(self.correlation_id, Some(self.id), version, request)
-            .map_err(|why: EncodeError| wrong(why.to_string()))?;
-        let broken = |why: io::Error| match why.kind() {
-            io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => ClientError::Slow {
-                address: self.address.clone(),
-                what,
-                seconds: self.timeout.as_secs(),
-            },
-            io::ErrorKind::UnexpectedEof => ClientError::Lost {
-                address: self.address.clone(),
-                what,
-                why: io::Error::other("the broker closed it"),
-            },
-            _ => ClientError::Lost {
-                address: self.address.clone(),
-                what,
-                why,
-            },
-        };
-        self.stream.send(&encoded.buf).map_err(broken)?;
-        let mut length = [0; LENGTH_BYTES];
-        self.stream.read_exact(&mut length).map_err(broken)?;
-        let claimed = i32::from_be_bytes(length);
-        let len = usize::try_from(claimed)
-            .ok()
-            .filter(|len| *len <= ANSWER_BYTES_MAX);
-        let len =
-            len.ok_or_else(|| wrong(format!("a frame of {claimed} bytes: is it a Kafka broker?")))?;
-        let mut frame = vec![0; len];
-        self.stream.read_exact(&mut frame).map_err(broken)?;
-        let mut reader = Reader::new(&frame);
-        let id = decode_response_header(&mut reader, api, version);
-        match id.map_err(|why| wrong(why.to_string()))? {
-            id if id == self.correlation_id => {}
-            id => {
-                return Err(wrong(format!(
-                    "correlation id {id}, not {}",
-                    self.correlation_id
-                )));
-            }
-        }
+        let answer = (self.connection).call(version, request, Patience::of(self.timeout));
         Ok(Answer {
-            body: reader.position(),
-            frame,
-            version,
+            answer: answer.map_err(|fault| self.failed(fault))?,
             api,
             address: self.address.clone(),
         })
     }
 
+    fn failed(&self, fault: Fault) -> ClientError {
+        let (address, what) = (self.address.clone(), self.connection.session.last_api());
+        match fault {
+            Fault::Io(why) => match why.kind() {
+                io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => ClientError::Slow {
+                    address,
+                    what,
+                    seconds: self.timeout.as_secs(),
+                },
+                io::ErrorKind::UnexpectedEof => ClientError::Lost {
+                    address,
+                    what,
+                    why: io::Error::other("the broker closed it"),
+                },
+                _ => ClientError::Lost { address, what, why },
+            },
+            Fault::Protocol(why) => ClientError::Protocol { address, what, why },
+            Fault::Unsupported(api) => ClientError::Unsupported { address, api },
+            Fault::Refused { what, why } => ClientError::Refused { what, why },
+        }
+    }
+
     /// Returns the connection, for use on the current executor.
     pub fn into_channel(self) -> io::Result<Channel> {
-        let (socket, session) = match self.stream {
+        let (socket, session) = match self.connection.stream {
             Stream::Plain(socket) => (socket, None),
             Stream::Tls(tls) => (tls.sock, Some(tls.conn)),
         };
@@ -304,7 +238,7 @@ pub fn open(address: &str, timeout: Duration) -> Result<TcpStream, ClientError> 
     };
     let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
     for found in address.to_socket_addrs().map_err(unresolved)? {
-        match connect(&found, timeout) {
+        match TcpStream::connect_timeout(&found, timeout) {
             Ok(stream) => return Ok(stream),
             Err(why) => last = why,
         }
@@ -313,14 +247,6 @@ pub fn open(address: &str, timeout: Duration) -> Result<TcpStream, ClientError> 
         address: address.to_owned(),
         why: last,
     })
-}
-
-fn connect(address: &SocketAddr, timeout: Duration) -> io::Result<TcpStream> {
-    let stream = TcpStream::connect_timeout(address, timeout)?;
-    stream.set_nodelay(true)?;
-    stream.set_read_timeout(Some(timeout))?;
-    stream.set_write_timeout(Some(timeout))?;
-    Ok(stream)
 }
 
 /// Returns an error if the code of a response is an error.
@@ -337,16 +263,21 @@ pub fn check_with(
     if code == ErrorCode::None.code() {
         return Ok(());
     }
-    let name = error_name(code);
+    let what = what();
     if NOT_YET.iter().any(|not_yet| not_yet.code() == code) {
-        let what = what();
-        return Err(ClientError::NotYet { what, why: name });
+        let why = error_name(code);
+        return Err(ClientError::NotYet { what, why });
     }
-    let said = said.filter(|said| !said.is_empty());
-    Err(ClientError::Refused {
-        what: what(),
-        why: said.map_or(name.clone(), |said| format!("{name}: {said}")),
-    })
+    let why = explained(code, said);
+    Err(ClientError::Refused { what, why })
+}
+
+/// The name of an error code, with the broker's message if it has sent one.
+fn explained(code: i16, said: Option<&str>) -> String {
+    match said.filter(|said| !said.is_empty()) {
+        Some(said) => format!("{}: {said}", error_name(code)),
+        None => error_name(code),
+    }
 }
 
 /// The name of an error code.

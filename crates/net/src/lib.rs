@@ -8,6 +8,7 @@ pub mod tls;
 pub mod users;
 
 use ringlog_auth::{access, certificates, sasl};
+use ringlog_base as base;
 use ringlog_io::io;
 use ringlog_metadata::limits;
 use ringlog_metadata::metadata;

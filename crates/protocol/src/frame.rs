@@ -75,6 +75,17 @@ impl FrameSplitter {
     }
 }
 
+/// The size of the first frame, including its length prefix. `None` while the prefix is incomplete.
+#[doc(hidden)]
+#[inline]
+pub fn frame_len(splitter: FrameSplitter, buffered: &[u8]) -> Result<Option<usize>, FrameError> {
+    Ok(match splitter.split(buffered)? {
+        Split::Frame(len) => Some(LENGTH_BYTES + len),
+        Split::NeedMore(_) if buffered.len() < LENGTH_BYTES => None,
+        Split::NeedMore(missing) => Some(buffered.len() + missing),
+    })
+}
+
 /// Detects clients of another protocol by their first four bytes, which were read as a length. The log can then name
 /// the mistake.
 #[cold]

@@ -8,7 +8,8 @@ use base64::prelude::BASE64_STANDARD;
 use clap::Args;
 
 use crate::metadata::config::{PeerSecurity, PeerTls};
-use crate::net::client::{self, ClientError, Stream};
+use crate::net::client::blocking::{Patience, Stream};
+use crate::net::client::{self, ClientError};
 use crate::sasl::client::Account;
 
 /// A broker with a core that hangs answers within six seconds.
@@ -122,10 +123,10 @@ impl Admin {
             login.unwrap_or_default()
         );
         let exchange = || -> io::Result<String> {
-            socket.set_read_timeout(Some(limit))?;
-            let mut stream = Stream::new(socket, &self.address, tls)?;
+            let mut stream = Stream::new(socket, &self.address, tls, Patience::of(limit))?;
             stream.send(request.as_bytes())?;
-            stream.read_rest(PAGE_BYTES_MAX)
+            let page = stream.read_up_to(PAGE_BYTES_MAX, Patience::of(limit))?;
+            String::from_utf8(page).map_err(io::Error::other)
         };
         let answer = exchange().map_err(|why| match why.kind() {
             io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => self.failed(format!(

@@ -82,7 +82,7 @@ fn follow(cluster: &Cluster, observer: &mut Observer, address: &str) -> (Ended, 
         match step(cluster, observer, &mut connection) {
             Ok(()) if !has_read => {
                 has_read = true;
-                *cluster.versions() = connection.versions.clone().into();
+                *cluster.versions() = connection.versions().clone().into();
                 cluster.set_active(Some(address.to_owned()));
             }
             Ok(()) => {}

@@ -14,6 +14,7 @@ use crate::base::{NodeId, Offset, TopicId};
 use crate::limits::{CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, PEER_RESPONSE_MS_MAX};
 use crate::metadata::ApiRanges;
 use crate::metadata::config::{BrokerConfig, PeerSecurity};
+use crate::net::client::blocking::Patience;
 use crate::protocol::Message;
 use crate::protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 
@@ -149,8 +150,17 @@ impl Link {
             }
         };
         // Without a successor, the controller may still answer.
-        let is_replaced = || cluster.active().is_some_and(|active| active != *address);
-        let answered = connection.call_while(request, silence_ms_max, &|| !is_replaced());
+        let is_wanted = || match cluster.active() {
+            Some(active) if active != *address => {
+                Err(io::Error::other("another controller may have taken over"))
+            }
+            _ => Ok(()),
+        };
+        let patience = Patience {
+            silence: Duration::from_millis(silence_ms_max),
+            is_wanted: &is_wanted,
+        };
+        let answered = connection.call_while(request, patience);
         if answered.is_err() {
             self.open = None;
         }

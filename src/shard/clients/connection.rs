@@ -34,7 +34,9 @@ use crate::limits::{
     FAREWELL_MS_MAX, LOGIN_MS_MAX,
 };
 use crate::metrics::Cause;
-use crate::protocol::frame::{FrameError, FrameSplitter, LENGTH_BYTES, Split};
+#[doc(inline)]
+pub use crate::protocol::frame::frame_len;
+use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES};
 use crate::quota::Counted;
 use crate::shard::Shard;
 use crate::shard::api::dispatch::{self, Waits};
@@ -568,15 +570,6 @@ impl Connection {
 /// OffsetCommit after an OffsetCommit.
 fn may_start(before: Option<Waits>, next: Option<Waits>) -> bool {
     before == next && next.is_some()
-}
-
-/// The size of the first frame, including its length prefix. `None` while the prefix is incomplete.
-pub fn frame_len(splitter: FrameSplitter, buffered: &[u8]) -> Result<Option<usize>, FrameError> {
-    Ok(match splitter.split(buffered)? {
-        Split::Frame(len) => Some(LENGTH_BYTES + len),
-        Split::NeedMore(_) if buffered.len() < LENGTH_BYTES => None,
-        Split::NeedMore(missing) => Some(buffered.len() + missing),
-    })
 }
 
 #[cfg(test)]

@@ -1,54 +1,32 @@
-//! A connection to another broker. It has one request at a time.
+//! A connection to another broker: the driver of a [`Session`] on a shard. It has one request at a time.
 
 use std::future::{Future, poll_fn};
-use std::io;
 use std::time::Duration;
+use std::{io, mem};
 
 use bytes::Bytes;
 
-use crate::base::{MonoMs, NodeId};
-use crate::io::blocking;
-use crate::io::clock;
+use crate::base::NodeId;
 use crate::io::connect::connect;
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Piece, SendQueue};
 use crate::io::socket::Socket;
 use crate::io::timer::in_time;
 use crate::io::tls::Channel;
+use crate::io::{blocking, clock};
 use crate::limits::{PEER_CONNECT_MS_MAX, PEER_RESPONSE_BYTES_MAX, PEER_RESPONSE_MS_MAX};
-use crate::metadata::config::{PeerSecurity, PeerTls};
+use crate::metadata::config::PeerTls;
 use crate::metadata::{ClusterImage, Endpoint};
-use crate::net::kerberos::begin_visit;
-use crate::net::provider;
+pub use crate::net::client::session::Answer;
+use crate::net::client::session::Session;
 use crate::net::tls::client_session;
-use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES};
-use crate::protocol::messages::{
-    SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
-};
-use crate::protocol::{Message, Reader, decode_header_for, encode_request};
-use crate::sasl::client::renewal_ms;
-use crate::shard::clients::connection::frame_len;
+use crate::protocol::Message;
+use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES, frame_len};
 
 pub struct Link {
     channel: Channel,
     received: RecvBuffer,
-    /// The client id for the other broker's logs.
-    name: String,
-    last_id: i32,
-    /// The time of the next login, its settings, and the other host.
-    renewal: Option<(MonoMs, PeerSecurity, String)>,
-}
-
-/// The body of a response.
-pub struct Answer {
-    body: Bytes,
-    version: i16,
-}
-
-impl Answer {
-    pub fn read<'a, R: Message<'a>>(&'a self) -> io::Result<R> {
-        R::from_bytes(&self.body, self.version).map_err(io::Error::other)
-    }
+    session: Session,
 }
 
 impl Link {
@@ -65,79 +43,44 @@ impl Link {
         })?;
         let name = format!("broker-{}-{role}", image.settings().node_id);
         let security = &image.settings().peers().brokers;
-        let mut link = Link::open(endpoint, name, security.tls.clone()).await?;
-        link.log_in(security, &endpoint.host).await?;
+        let mut link = Link {
+            channel: Link::open(endpoint, security.tls.clone()).await?,
+            received: RecvBuffer::new(),
+            session: Session::new(&name, &endpoint.host, security),
+        };
+        link.prepare().await?;
         Ok(link)
     }
 
-    async fn open(endpoint: &Endpoint, name: String, tls: Option<PeerTls>) -> io::Result<Link> {
+    async fn open(endpoint: &Endpoint, tls: Option<PeerTls>) -> io::Result<Channel> {
         let timeout = Duration::from_millis(PEER_CONNECT_MS_MAX);
         let connection = connect(&endpoint.host, endpoint.port, timeout).await?;
         let socket = Socket::adopt(connection);
-        let channel = match tls {
-            None => Channel::Plain(socket),
-            Some(tls) => {
-                let host = endpoint.host.clone();
-                let session = blocking::visit(move || client_session(&tls, &host)).await?;
-                within(PEER_CONNECT_MS_MAX, Channel::to_server(socket, session)).await?
-            }
+        let Some(tls) = tls else {
+            return Ok(Channel::Plain(socket));
         };
-        Ok(Link {
-            channel,
-            received: RecvBuffer::new(),
-            name,
-            last_id: 0,
-            renewal: None,
-        })
+        let host = endpoint.host.clone();
+        let session = blocking::visit(move || client_session(&tls, &host)).await?;
+        within(PEER_CONNECT_MS_MAX, Channel::to_server(socket, session)).await
     }
 
-    /// Logs in with SASL, if the other broker wants that.
-    async fn log_in(&mut self, security: &PeerSecurity, host: &str) -> io::Result<()> {
-        let Some(account) = &provider::account(security)? else {
+    /// Logs in, if that is due.
+    async fn prepare(&mut self) -> io::Result<()> {
+        if self.session.is_ready(clock::now().mono) {
             return Ok(());
-        };
-        let mechanism = account.mechanism.name();
-        let answer = self
-            .exchange(1, &SaslHandshakeRequest { mechanism })
-            .await?;
-        let response: SaslHandshakeResponse<'_> = answer.read()?;
-        if response.error_code != 0 {
-            let why = format!("the broker does not offer the SASL mechanism {mechanism}");
-            return Err(io::Error::other(why));
         }
-        let (account, visited) = (account.clone(), host.to_owned());
-        let mut visit = blocking::visit(move || begin_visit(&account, &visited)).await?;
-        let mut heard = Vec::new();
+        let mut answer = None;
         loop {
             // To derive a key from the password, or to get a ticket, takes too long for the core.
-            let step = blocking::visit(move || {
-                let message = visit.step(&heard).map_err(io::Error::other)?;
-                Ok((visit, message))
-            });
-            let message;
-            (visit, message) = step.await?;
-            let Some(message) = message else {
+            let (mut session, now) = (mem::take(&mut self.session), clock::now().mono);
+            let step =
+                blocking::visit(move || Ok((session.prepare(answer.as_ref(), now)?, session)));
+            let frame;
+            (frame, self.session) = step.await?;
+            let Some(frame) = frame else {
                 return Ok(());
             };
-            let request = SaslAuthenticateRequest {
-                auth_bytes: &message,
-            };
-            let answer = self.exchange(1, &request).await?;
-            let response: SaslAuthenticateResponse<'_> = answer.read()?;
-            if response.error_code != 0 {
-                let why = response
-                    .error_message
-                    .unwrap_or("the broker refuses the login");
-                return Err(io::Error::other(why.to_owned()));
-            }
-            heard = response.auth_bytes.to_vec();
-            self.renewal = renewal_ms(response.session_lifetime_ms).map(|ms| {
-                (
-                    clock::now().mono.plus_ms(ms),
-                    security.clone(),
-                    host.to_owned(),
-                )
-            });
+            answer = Some(self.exchange(frame).await?);
         }
     }
 
@@ -147,33 +90,20 @@ impl Link {
         version: i16,
         request: &Q,
     ) -> io::Result<Answer> {
-        if let Some((_, security, host)) = self.renewal.take_if(|it| it.0 < clock::now().mono) {
-            self.log_in(&security, &host).await?;
-        }
-        self.exchange(version, request).await
+        self.prepare().await?;
+        let frame = self.session.request(version, request)?;
+        self.exchange(frame).await
     }
 
-    async fn exchange<'m, Q: Message<'m>>(
-        &mut self,
-        version: i16,
-        request: &Q,
-    ) -> io::Result<Answer> {
-        self.last_id = self.last_id.wrapping_add(1);
-        let encoded = encode_request(self.last_id, Some(&self.name), version, request);
+    async fn exchange(&mut self, frame: Vec<u8>) -> io::Result<Answer> {
         let mut queue = SendQueue::new();
-        queue.push(Piece::Vec(encoded.map_err(io::Error::other)?.buf));
+        queue.push(Piece::Vec(frame));
         let answered = async {
             poll_fn(|cx| self.channel.poll_send(cx, &mut queue)).await?;
             self.receive().await
         };
         let frame = within(PEER_RESPONSE_MS_MAX, answered).await?;
-        let mut reader = Reader::new(&frame);
-        let id = decode_header_for::<Q>(&mut reader, version).map_err(io::Error::other)?;
-        if id != self.last_id {
-            return Err(io::Error::other("the response belongs to another request"));
-        }
-        let body = frame.slice(reader.position()..);
-        Ok(Answer { body, version })
+        Ok(self.session.answer(frame)?)
     }
 
     /// True if the other broker has closed the connection.
