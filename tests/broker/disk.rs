@@ -146,14 +146,7 @@ fn a_broker_on_a_full_disk_stops_in_order() {
     connection.create_topic("filler", 1, &[]);
     let [stored] = fill_until_refused(&mut connection, "filler");
     let ballast = mount::fill(&broker.data_dir());
-    let asked = Instant::now();
-    let status = broker.terminate("TERM");
-    announce(&format!("stopped {status} after {:.1?}", asked.elapsed()));
-    assert!(
-        asked.elapsed() < Duration::from_secs(15),
-        "{:?}",
-        asked.elapsed()
-    );
+    assert_stops_in_order(&mut broker);
     std::fs::remove_file(ballast).expect("a file of ours");
     broker.restart();
     let mut connection = Connection::open(broker.address());
@@ -179,10 +172,13 @@ fn a_batch_without_space_holds_up_neither_readers_nor_a_stop() {
     assert_eq!(connection.list_offset("kept", 0, LATEST), 1);
     let (error, records) = connection.fetch("kept", 0, 0);
     assert_eq!((error, records.len()), (0, 1));
-    let asked = Instant::now();
+    assert_stops_in_order(&mut broker);
+}
+
+/// The checkpoints may fail on a full disk, but the broker must not give up on its shards.
+fn assert_stops_in_order(broker: &mut Broker) {
     broker.terminate("TERM");
-    let took = asked.elapsed();
-    assert!(took < Duration::from_secs(15), "{took:?}");
+    assert!(!broker.log().contains("did not stop"), "{}", broker.log());
 }
 
 #[test]

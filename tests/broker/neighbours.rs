@@ -82,7 +82,7 @@ fn a_slow_reader_gets_its_whole_answer() {
 
 /// If a topic has its own codec, a small compressed batch may become a large one.
 #[test]
-fn recompressed_batches_keep_their_order_and_nobody_waiting() {
+fn recompressed_batches_keep_their_order_and_the_core_free() {
     const VALUE: usize = 100 << 20;
     let broker = Broker::start(one_shard());
     let mut connection = Connection::open(broker.address());
@@ -90,27 +90,25 @@ fn recompressed_batches_keep_their_order_and_nobody_waiting() {
     let large = compressed_batch(&[&vec![0; VALUE]], Compression::Gzip);
     let batches = [large, batch(&[b"2"]), batch(&[b"3"]), batch(&[b"4"])];
     let together = batches.map(|batch| connection.frame(7, &produce_request("own", 0, -1, batch)));
-    let begun = Instant::now();
+    let cpu_ms = || {
+        [
+            proc::thread_cpu_ms(broker.pid(), "shard-0-1"),
+            proc::cpu_ms(broker.pid()),
+        ]
+    };
+    let before = cpu_ms();
     connection.send_raw(&together.concat());
-    let answers = std::thread::spawn(move || {
-        [0; 4].map(|_| match connection.hear(LIMIT) {
-            Heard::Frame(frame) => decode_answer::<ProduceRequest>(7, &frame),
-            other => panic!("{other:?} for an answer"),
-        })
+    let answers = [0; 4].map(|_| match connection.hear(LIMIT) {
+        Heard::Frame(frame) => decode_answer::<ProduceRequest>(7, &frame),
+        other => panic!("{other:?} for an answer"),
     });
-    let mut other = Connection::open(broker.address());
-    let mut longest = Duration::ZERO;
-    while !answers.is_finished() {
-        let asked = Instant::now();
-        other.metadata("own");
-        longest = longest.max(asked.elapsed());
-    }
-    let all = begun.elapsed();
-    announce(&format!(
-        "recompressing took {all:?}, others waited {longest:?}"
-    ));
-    assert!(2 * longest < all, "{longest:?} of {all:?}");
-    for (offset, answer) in (0..).zip(answers.join().expect("no panic")) {
+    let after = cpu_ms();
+    let (of_core, all) = (after[0] - before[0], after[1] - before[1]);
+    assert!(
+        2 * of_core < all,
+        "the core has worked {of_core} of {all} ms"
+    );
+    for (offset, answer) in (0..).zip(answers) {
         let partition = &answer.responses[0].partition_responses[0];
         assert_eq!((partition.error_code, partition.base_offset), (0, offset));
     }

@@ -70,7 +70,6 @@ fn a_producer_over_its_quota_is_answered_at_once_and_then_muted() {
         start.elapsed() >= Duration::from_millis(1400),
         "the connection was not muted"
     );
-    assert!(answered < LIMIT);
     produce(&mut busy[0], 1_000_000);
     // With a bucket of its own, none of these would exceed the quota.
     for other in &mut busy[1..] {

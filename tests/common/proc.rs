@@ -14,7 +14,19 @@ pub fn peak_rss_kib(pid: u32) -> u64 {
 
 /// The CPU time of all threads so far, user and system, in milliseconds.
 pub fn cpu_ms(pid: u32) -> u64 {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).expect("the process is alive");
+    cpu_ms_in(&fs::read_to_string(format!("/proc/{pid}/stat")).expect("the process is alive"))
+}
+
+/// The same for the threads with this name.
+pub fn thread_cpu_ms(pid: u32, name: &str) -> u64 {
+    let threads = fs::read_dir(format!("/proc/{pid}/task")).expect("the process is alive");
+    let stats = threads.filter_map(|it| fs::read_to_string(it.ok()?.path().join("stat")).ok());
+    let named = stats.filter(|it| it.contains(&format!("({name})")));
+    let times = named.map(|it| cpu_ms_in(&it)).reduce(|a, b| a + b);
+    times.expect("a thread with that name")
+}
+
+fn cpu_ms_in(stat: &str) -> u64 {
     // Fields are counted after the command's closing parenthesis: utime and stime are the 12th and 13th.
     let fields: Vec<&str> = stat[stat.rfind(')').expect("a stat line") + 2..]
         .split(' ')

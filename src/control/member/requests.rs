@@ -512,8 +512,13 @@ mod tests {
             link: Link::default(),
             arrived: Instant::now().checked_sub(waited).unwrap(),
         };
-        let begun = Instant::now();
+        let controller = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        controller.set_nonblocking(true).unwrap();
+        cluster.set_active(Some(controller.local_addr().unwrap().to_string()));
         assert!(asker.producer_ids().is_err());
-        assert!(begun.elapsed() < waited / 2);
+        assert_eq!(
+            controller.accept().unwrap_err().kind(),
+            io::ErrorKind::WouldBlock
+        );
     }
 }

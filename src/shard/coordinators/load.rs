@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::base::{Offset, ProducerId};
 use crate::coordinator::latest::Latest;
 use crate::coordinator::{Machine, TopicIds};
+use crate::io::backoff::Backoff;
 use crate::io::executor::yield_to_io;
 use crate::io::timer::sleep;
 use crate::limits::COORDINATOR_BATCH_BYTES_MAX;
@@ -25,10 +26,9 @@ const STEP_INFLATED_BYTES: usize = 8 * STEP_BYTES;
 const STEP_KEYS: usize = 1_000;
 /// The interval at which the load checks if a truncation has ended.
 const TRUNCATION_POLL: Duration = Duration::from_millis(5);
-/// The pause after the first failed read. Each further failure doubles it.
-const PAUSE_MIN: Duration = Duration::from_millis(500);
-/// The longest pause between two attempts to read.
-const PAUSE_MAX: Duration = Duration::from_secs(30);
+/// The pauses after a step that has failed.
+const RETRIES: Backoff = Backoff::from_ms(500, PAUSE_MS_MAX.unsigned_abs());
+const PAUSE_MS_MAX: i64 = 30_000;
 
 /// The state of a load.
 struct Progress {
@@ -61,7 +61,7 @@ impl<M: Machine> Host<M> {
         let start = self.partition.state.borrow().log().log_start_offset();
         let mut progress = Progress::new(start);
         progress.latest.take_if(|_| !M::IS_COMPACTED);
-        let mut pause = PAUSE_MIN;
+        let mut backoff = RETRIES;
         loop {
             let step = self.load_step(&shard, &mut progress).await;
             if self.stage.get() == Stage::Closed {
@@ -71,12 +71,11 @@ impl<M: Machine> Host<M> {
                 Ok(true) => return self.open(&shard),
                 Ok(false) => yield_to_io().await,
                 Err(error) => {
-                    self.note_unreadable(&shard, progress.next, &error, pause);
+                    self.note_unreadable(&shard, progress.next, &error, backoff.next_pause());
                     shard
                         .partitions
                         .suspect(&self.partition, progress.next, STEP_BYTES as u64);
-                    sleep(pause).await;
-                    pause = (pause * 2).min(PAUSE_MAX);
+                    backoff.pause().await;
                 }
             }
         }
@@ -110,8 +109,7 @@ impl<M: Machine> Host<M> {
         } else if high_watermark < end {
             let seen = (self.partition.id, high_watermark);
             let watch = Watch::register(&shard.partitions, std::iter::once(seen));
-            let pause_ms = i64::try_from(PAUSE_MAX.as_millis()).unwrap_or(i64::MAX);
-            watch.fired(shard.now().mono.plus_ms(pause_ms)).await;
+            watch.fired(shard.now().mono.plus_ms(PAUSE_MS_MAX)).await;
             return Ok(false);
         } else {
             progress.next = progress.next.max(end);

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
 
 use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicPartition};
+use crate::io::backoff::Backoff;
 use crate::io::executor::yield_to_io;
-use crate::io::timer::{in_time, sleep};
+use crate::io::timer::in_time;
 use crate::limits::{SHARE_STATE_CALL_MS_MAX, SHARE_STATE_OPERATIONS_PER_STEP};
 use crate::metadata::topic_name::SHARE_GROUP_STATE;
 use crate::metadata::{Elsewhere, Route};
@@ -22,8 +22,7 @@ use crate::shard::coordinators::share_peers::ask_peer;
 use crate::share_state::{Operation, Outcome, Request, Response, ShareKey, ShareState, StateError};
 
 /// The pause before the first retry. Each further one doubles it.
-const PAUSE_MS_MIN: u64 = 10;
-const PAUSE_MS_MAX: u64 = 500;
+const RETRIES: Backoff = Backoff::from_ms(10, 500);
 
 /// Reads the state of a share-partition for its leader. Earlier leaders can no longer write.
 pub async fn read(shard: &Rc<Shard>, key: &ShareKey, leader_epoch: LeaderEpoch) -> Outcome {
@@ -58,7 +57,7 @@ pub async fn operate(
     let deadline = shard.now().mono.plus_ms(SHARE_STATE_CALL_MS_MAX);
     let mut outcomes = vec![Err(ErrorCode::CoordinatorNotAvailable.into()); operations.len()];
     let mut open: Vec<usize> = (0..operations.len()).collect();
-    let mut pause_ms = PAUSE_MS_MIN;
+    let mut backoff = RETRIES;
     while !open.is_empty() {
         if shard.image().topic(SHARE_GROUP_STATE).is_none() {
             let creator = Creator::broker(shard, "share-state");
@@ -83,8 +82,7 @@ pub async fn operate(
         if open.is_empty() || shard.now().mono >= deadline {
             break;
         }
-        sleep(Duration::from_millis(pause_ms)).await;
-        pause_ms = (pause_ms * 2).min(PAUSE_MS_MAX);
+        backoff.pause().await;
     }
     outcomes
 }

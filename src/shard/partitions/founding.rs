@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::Offset;
+use crate::io::backoff::Backoff;
 use crate::io::blocking;
 use crate::io::files::is_shortage;
 use crate::io::segment_file::SegmentFile;
@@ -21,10 +22,9 @@ use crate::shard::partitions::Partitions;
 use crate::shard::partitions::files::{Founded, Site, found};
 use crate::shard::partitions::hosted::Hosted;
 
-/// The first pause before the files of a new partition are tried again.
-const DIRECTORY_RETRY: Duration = Duration::from_millis(2);
-/// The longest such pause.
-const DIRECTORY_RETRY_MAX: Duration = Duration::from_millis(50);
+/// The pauses before the files of a new partition are tried again.
+const RETRIES: Backoff = Backoff::from_ms(2, PAUSE_MS_MAX);
+const PAUSE_MS_MAX: u64 = 50;
 
 /// The partitions of a shard that wait for their first files in a data directory.
 pub struct Founding {
@@ -47,11 +47,11 @@ impl Partitions {
             if hosted.is_closed() {
                 return Err(io::Error::other("the partition was removed"));
             }
-            sleep(DIRECTORY_RETRY_MAX).await;
+            sleep(Duration::from_millis(PAUSE_MS_MAX)).await;
         }
         let _opening = self.files.room().await;
         let until = self.now().mono.plus_ms(DIRECTORY_WAIT_MS_MAX);
-        let mut pause = DIRECTORY_RETRY;
+        let mut backoff = RETRIES;
         loop {
             hosted.epochs_stale.set(false); // The round writes the present epochs.
             let error = match self.next_round(hosted, segment).await {
@@ -74,8 +74,7 @@ impl Partitions {
             if hosted.is_closed() || is_shortage(&error) || self.now().mono >= until {
                 return Err(error);
             }
-            sleep(pause).await;
-            pause = (pause * 2).min(DIRECTORY_RETRY_MAX);
+            backoff.pause().await;
         }
     }
 

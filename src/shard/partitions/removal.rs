@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::{PartitionIndex, TopicId, TopicPartition};
+use crate::io::backoff::Backoff;
 use crate::io::files::is_shortage;
 use crate::io::timer::sleep;
 use crate::io::{blocking, files, random};
@@ -70,10 +71,9 @@ impl Partitions {
     /// Renames a partition's directory once its I/O has ended, and removes it later.
     async fn remove_files(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         self.forget_move(hosted).await;
-        let mut pause = Duration::from_millis(1);
+        let mut backoff = Backoff::from_ms(1, 1000);
         while !hosted.leave_directory() {
-            sleep(pause).await;
-            pause = (pause * 2).min(SPACE_RETRY);
+            backoff.pause().await;
         }
         self.files.forget_partition(hosted.id);
         hosted.count_unwritten(self);

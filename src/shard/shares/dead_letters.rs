@@ -6,11 +6,10 @@
 use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
 
 use crate::base::Offset;
+use crate::io::backoff::Backoff;
 use crate::io::blocking;
-use crate::io::timer::sleep;
 use crate::limits::{DEAD_LETTER_READ_BYTES_MAX, DEAD_LETTER_RETRY_MS_MAX, SHARE_RETRY_MS};
 use crate::metadata::Topic;
 use crate::metadata::controller::CreateTopic;
@@ -64,10 +63,12 @@ impl From<io::Error> for Failure {
     }
 }
 
+const RETRIES: Backoff = Backoff::from_ms(SHARE_RETRY_MS, DEAD_LETTER_RETRY_MS_MAX);
+
 /// Runs until no record waits for the dead-letter topic.
 pub async fn write_all(shard: Rc<Shard>, served: Rc<Served>, mut outbox: Outbox) {
     let (group, partition) = (&*served.key.group, served.hosted.name());
-    let mut pause_ms = SHARE_RETRY_MS;
+    let mut backoff = RETRIES;
     loop {
         let waiting = served.with(|state| state.undeliverable().collect());
         let waiting: Vec<Undeliverable> = waiting.unwrap_or_default();
@@ -84,18 +85,17 @@ pub async fn write_all(shard: Rc<Shard>, served: Rc<Served>, mut outbox: Outbox)
                 (up_to(&waiting, last), &shard.metrics.dropped_dead_letters)
             }
             Err(Failure::Passing(why) | Failure::Lasting(_, why)) => {
-                if pause_ms == DEAD_LETTER_RETRY_MS_MAX {
+                if backoff.is_at_limit() {
                     tracing::warn!(group, %partition, "dead letters wait for their topic: {why}");
                 }
-                sleep(Duration::from_millis(pause_ms)).await;
-                pause_ms = (2 * pause_ms).min(DEAD_LETTER_RETRY_MS_MAX);
+                backoff.pause().await;
                 continue;
             }
         };
         let count = served.with(|state| done.iter().map(|span| state.archive(*span)).sum::<i64>());
         if let Some(count @ 1..) = count {
             counter.add(count.unsigned_abs());
-            pause_ms = SHARE_RETRY_MS;
+            backoff = RETRIES;
         }
         store(&served).await;
     }

@@ -5,7 +5,7 @@
 //! | start a shard's thread, run tasks on it | [`executor`] |
 //! | check the host, choose cores | [`checks`], [`topology`] |
 //! | hand work to the kernel, and sleep | [`ring`], `readiness` |
-//! | read the clock, wait for a time | [`clock`], [`timer`], [`alarm`] |
+//! | read the clock, wait for a time | [`clock`], [`timer`], [`backoff`], [`alarm`] |
 //! | draw random numbers | [`random`] |
 //! | read how much processor time a process has used | [`cpu_clock`] |
 //! | wait for another thread | [`event`] |
@@ -31,6 +31,8 @@
 
 #[cfg_attr(feature = "sim", path = "sim/alarm.rs")]
 pub mod alarm;
+#[doc(hidden)]
+pub mod backoff;
 #[cfg_attr(feature = "sim", path = "sim/blocking.rs")]
 pub mod blocking;
 #[doc(hidden)]
