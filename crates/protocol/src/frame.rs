@@ -50,6 +50,7 @@ impl FrameSplitter {
     }
 
     /// Checks the received bytes. The length alone is enough to refuse a frame.
+    #[inline]
     pub fn split(&self, buffered: &[u8]) -> Result<Split, FrameError> {
         let Some((length, behind)) = buffered.split_first_chunk::<LENGTH_BYTES>() else {
             return Ok(Split::NeedMore(LENGTH_BYTES - buffered.len()));

@@ -89,17 +89,20 @@ impl ClusterImage {
     }
 
     /// The node that clients should contact for a partition.
+    #[inline]
     pub fn leader_node(&self, partition: &PartitionInfo) -> NodeId {
         self.told(partition, partition.leader)
     }
 
     /// The node ids of a partition's replicas, as clients see them. This node's replica has the id of its core.
+    #[inline]
     pub fn replica_nodes(&self, partition: &PartitionInfo, replicas: &[NodeId]) -> Vec<i32> {
         let told = replicas.iter().map(|id| self.told(partition, *id).get());
         told.collect()
     }
 
     /// The replicas on brokers that do not run, or in data directories that have failed.
+    #[inline]
     pub fn offline_replicas(&self, partition: &PartitionInfo) -> Vec<i32> {
         if self.is_alone() {
             return Vec::new(); // Then only this node has replicas.

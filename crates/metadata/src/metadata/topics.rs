@@ -165,6 +165,7 @@ pub(super) struct Iter<'a> {
 impl<'a> Iterator for Iter<'a> {
     type Item = &'a Arc<Topic>;
 
+    #[inline]
     fn next(&mut self) -> Option<&'a Arc<Topic>> {
         loop {
             if let Some(topic) = self.part.next() {
