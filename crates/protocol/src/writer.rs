@@ -64,6 +64,15 @@ impl Writer {
         Writer::default()
     }
 
+    /// An empty writer with room for so many bytes.
+    #[doc(hidden)]
+    pub fn with_capacity(bytes: usize) -> Writer {
+        Writer {
+            buf: Vec::with_capacity(bytes),
+            ..Writer::default()
+        }
+    }
+
     /// The size of the message so far, including the gaps.
     pub fn len(&self) -> usize {
         self.buf.len() + self.gap_bytes

@@ -13,7 +13,6 @@ mod config;
 mod consumer;
 mod context;
 mod coordinator;
-mod cursor;
 mod delete_groups;
 mod describe_groups;
 mod groups;

@@ -7,11 +7,16 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use thiserror::Error;
 
-pub use super::cursor::ReplayError;
-use super::cursor::{Cursor, put_bytes, put_compact_str, put_nullable_str, put_str, put_uvarint};
 use crate::base::{GenerationId, LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId};
 use crate::coordinator::CoordinatorRecord;
+use crate::limits::{REQUEST_DECODED_BYTES_SETTING_MAX, STRING_BYTES_MAX};
+use crate::protocol::messages::ConsumerProtocolSubscription;
+use crate::protocol::messages::group_records::{
+    GroupMetadataKey, GroupMetadataValue, MemberMetadata, OffsetCommitKey, OffsetCommitValue,
+};
+use crate::protocol::{DecodeError, DecodeFault, EncodeError, Message, Reader, Writer};
 
 const KEY_OFFSET_COMMIT_LEGACY: i16 = 0;
 const KEY_OFFSET_COMMIT: i16 = 1;
@@ -21,9 +26,79 @@ const KEY_GROUP_METADATA: i16 = 2;
 const OFFSET_VALUE_VERSION_EXPIRING: i16 = 1;
 const OFFSET_VALUE_VERSION: i16 = 4;
 const GROUP_VALUE_VERSION: i16 = 3;
-/// The first flexible version of both values.
-const VALUE_VERSION_FLEXIBLE: i16 = 4;
-const TAG_TOPIC_ID: u32 = 0;
+
+/// The reasons why a record of `__consumer_offsets` is damaged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
+pub enum ReplayError {
+    /// The bytes end within a field.
+    #[error("a group record ends within a field")]
+    Truncated,
+    /// A length is negative or too large.
+    #[error("a group record has an impossible length")]
+    BadLength,
+    /// A string is not UTF-8.
+    #[error("a group record has a string that is not UTF-8")]
+    NotUtf8,
+    /// A required field is null.
+    #[error("a group record lacks a mandatory field")]
+    Null,
+    /// The value has an unknown version.
+    #[error("a group record's value has the unknown version {0}")]
+    UnknownVersion(i16),
+    /// The record of a consumer group is damaged.
+    #[error("a damaged record of a consumer group: {0}")]
+    Damaged(#[from] DecodeError),
+    /// The record describes an inconsistent group.
+    #[error("a group record describes an impossible group: {0}")]
+    Impossible(&'static str),
+}
+
+impl ReplayError {
+    /// The fault of a classic group's record, or of an offset's.
+    fn of(error: DecodeError) -> ReplayError {
+        match error.fault {
+            DecodeFault::Truncated { .. } | DecodeFault::ArrayLength { .. } => {
+                ReplayError::Truncated
+            }
+            DecodeFault::Length(_) | DecodeFault::Varint => ReplayError::BadLength,
+            DecodeFault::Utf8 => ReplayError::NotUtf8,
+            DecodeFault::Null => ReplayError::Null,
+            DecodeFault::Version(version) => ReplayError::UnknownVersion(version),
+            DecodeFault::TaggedField { .. } | DecodeFault::Budget => ReplayError::Damaged(error),
+        }
+    }
+}
+
+/// Reads a value of any kind of group: its version, and its fields.
+pub(super) fn read<'a, M: Message<'a>>(value: &'a [u8]) -> Result<M, DecodeError> {
+    // What the largest request has brought must load again.
+    let mut reader = Reader::with_budget(value, 2 * REQUEST_DECODED_BYTES_SETTING_MAX);
+    let version = reader.i16()?;
+    M::decode(&mut reader, version)
+}
+
+/// Writes a number, and a message in this version. The number is the type of a key, or the version of a value.
+pub(super) fn write_as<'a>(
+    number: i16,
+    version: i16,
+    message: &impl Message<'a>,
+) -> Result<Bytes, EncodeError> {
+    // Most are keys and values of offsets, which then need one allocation.
+    let mut writer = Writer::with_capacity(96);
+    writer.i16(number);
+    message.encode(&mut writer, version)?;
+    Ok(writer.into_bytes().into())
+}
+
+fn written<'a>(number: i16, version: i16, message: &impl Message<'a>) -> Bytes {
+    write_as(number, version, message).expect("its strings fit")
+}
+
+/// All strings from the wire fit into a record. A longer one would be a bug, and is cut so that the broker goes on.
+fn fit(text: &str) -> &str {
+    debug_assert!(text.len() <= STRING_BYTES_MAX);
+    &text[..text.floor_char_boundary(STRING_BYTES_MAX)]
+}
 
 /// The key of a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,35 +163,42 @@ pub struct MemberValue {
 impl<'a> RecordKey<'a> {
     /// Reads a record's key.
     pub fn decode(key: &'a [u8]) -> Result<RecordKey<'a>, ReplayError> {
-        let mut cursor = Cursor::new(key);
-        match cursor.i16()? {
-            KEY_OFFSET_COMMIT_LEGACY | KEY_OFFSET_COMMIT => Ok(RecordKey::OffsetCommit {
-                group: cursor.str(false)?,
-                topic: cursor.str(false)?,
-                partition: PartitionIndex(cursor.i32()?),
-            }),
-            KEY_GROUP_METADATA => Ok(RecordKey::GroupMetadata {
-                group: cursor.str(false)?,
-            }),
-            other => Ok(RecordKey::Other(other)),
-        }
+        RecordKey::read(&mut Reader::new(key)).map_err(ReplayError::of)
+    }
+
+    fn read(reader: &mut Reader<'a>) -> Result<RecordKey<'a>, DecodeError> {
+        Ok(match reader.i16()? {
+            KEY_OFFSET_COMMIT_LEGACY | KEY_OFFSET_COMMIT => {
+                let key = OffsetCommitKey::decode(reader, 0)?;
+                RecordKey::OffsetCommit {
+                    group: key.group,
+                    topic: key.topic,
+                    partition: PartitionIndex(key.partition),
+                }
+            }
+            KEY_GROUP_METADATA => RecordKey::GroupMetadata {
+                group: GroupMetadataKey::decode(reader, 0)?.group,
+            },
+            other => RecordKey::Other(other),
+        })
     }
 }
 
 fn offset_key(group: &str, topic: &str, partition: PartitionIndex) -> Bytes {
-    let mut out = Vec::with_capacity(10 + group.len() + topic.len());
-    out.extend_from_slice(&KEY_OFFSET_COMMIT.to_be_bytes());
-    put_str(&mut out, group);
-    put_str(&mut out, topic);
-    out.extend_from_slice(&partition.get().to_be_bytes());
-    out.into()
+    let key = OffsetCommitKey {
+        group: fit(group),
+        topic: fit(topic),
+        partition: partition.get(),
+    };
+    written(KEY_OFFSET_COMMIT, 0, &key)
 }
 
 fn group_key(group: &str) -> Bytes {
-    let mut out = Vec::with_capacity(4 + group.len());
-    out.extend_from_slice(&KEY_GROUP_METADATA.to_be_bytes());
-    put_str(&mut out, group);
-    out.into()
+    written(
+        KEY_GROUP_METADATA,
+        0,
+        &GroupMetadataKey { group: fit(group) },
+    )
 }
 
 /// The record of a committed offset.
@@ -172,154 +254,89 @@ impl CommittedOffset {
 
     /// Reads any version of `OffsetCommitValue`.
     pub fn decode(value: &[u8]) -> Result<CommittedOffset, ReplayError> {
-        let mut cursor = Cursor::new(value);
-        let version = known_version(cursor.i16()?)?;
-        let flexible = version >= VALUE_VERSION_FLEXIBLE;
-        let offset = Offset(cursor.i64()?);
-        let leader_epoch = LeaderEpoch(if version >= 3 { cursor.i32()? } else { -1 });
-        let metadata = Arc::from(cursor.str(flexible)?);
-        let commit_timestamp = TimestampMs(cursor.i64()?);
-        let expire_timestamp = match version {
-            1 => timestamp(cursor.i64()?),
-            _ => None,
-        };
-        let mut topic_id = TopicId::ZERO;
-        cursor.tagged(flexible, |tag, field| {
-            if tag == TAG_TOPIC_ID {
-                topic_id = TopicId(field.uuid()?);
-            }
-            Ok(())
-        })?;
+        let value: OffsetCommitValue<'_> = read(value).map_err(ReplayError::of)?;
         Ok(CommittedOffset {
-            offset,
-            leader_epoch,
-            metadata,
-            commit_timestamp,
-            expire_timestamp,
-            topic_id,
+            offset: Offset(value.offset),
+            leader_epoch: LeaderEpoch(value.leader_epoch),
+            metadata: Arc::from(value.metadata),
+            commit_timestamp: TimestampMs(value.commit_timestamp),
+            expire_timestamp: timestamp(value.expire_timestamp),
+            topic_id: value.topic_id,
         })
     }
 
     fn encode(&self) -> Bytes {
-        let mut out = Vec::with_capacity(48 + self.metadata.len());
-        if let Some(expire) = self.expire_timestamp {
-            out.extend_from_slice(&OFFSET_VALUE_VERSION_EXPIRING.to_be_bytes());
-            out.extend_from_slice(&self.offset.get().to_be_bytes());
-            put_str(&mut out, &self.metadata);
-            out.extend_from_slice(&self.commit_timestamp.0.to_be_bytes());
-            out.extend_from_slice(&expire.0.to_be_bytes());
-            return out.into();
-        }
-        out.extend_from_slice(&OFFSET_VALUE_VERSION.to_be_bytes());
-        out.extend_from_slice(&self.offset.get().to_be_bytes());
-        out.extend_from_slice(&self.leader_epoch.get().to_be_bytes());
-        put_compact_str(&mut out, &self.metadata);
-        out.extend_from_slice(&self.commit_timestamp.0.to_be_bytes());
-        if self.topic_id.is_zero() {
-            put_uvarint(&mut out, 0);
-        } else {
-            for varint in [1, TAG_TOPIC_ID, 16] {
-                put_uvarint(&mut out, varint);
-            }
-            out.extend_from_slice(&self.topic_id.0);
-        }
-        out.into()
+        let value = OffsetCommitValue {
+            offset: self.offset.get(),
+            leader_epoch: self.leader_epoch.get(),
+            metadata: fit(&self.metadata),
+            commit_timestamp: self.commit_timestamp.0,
+            expire_timestamp: self.expire_timestamp.map_or(-1, |at| at.0),
+            topic_id: self.topic_id,
+        };
+        let version = match self.expire_timestamp {
+            Some(_) => OFFSET_VALUE_VERSION_EXPIRING,
+            None => OFFSET_VALUE_VERSION,
+        };
+        written(version, version, &value)
     }
 }
 
 impl GroupValue {
     /// Reads any version of `GroupMetadataValue`.
     pub fn decode(value: &[u8]) -> Result<GroupValue, ReplayError> {
-        let mut cursor = Cursor::new(value);
-        let version = known_version(cursor.i16()?)?;
-        let flexible = version >= VALUE_VERSION_FLEXIBLE;
-        let protocol_type = Arc::from(cursor.str(flexible)?);
-        let generation_id = GenerationId(cursor.i32()?);
-        let protocol_name = cursor.nullable_str(flexible)?.map(Arc::from);
-        let leader = cursor.nullable_str(flexible)?.map(Arc::from);
-        let state_timestamp = match version {
-            0 | 1 => None,
-            _ => timestamp(cursor.i64()?),
-        };
-        // Do not reserve memory for the count: it may be wrong. Each member needs bytes that must exist.
-        let mut members = Vec::new();
-        for _ in 0..cursor.len(flexible)?.ok_or(ReplayError::Null)? {
-            members.push(MemberValue::decode(&mut cursor, version)?);
-        }
-        cursor.tagged(flexible, |_, _| Ok(()))?;
+        let value: GroupMetadataValue<'_> = read(value).map_err(ReplayError::of)?;
         Ok(GroupValue {
-            protocol_type,
-            generation_id,
-            protocol_name,
-            leader,
-            state_timestamp,
-            members,
+            protocol_type: Arc::from(value.protocol_type),
+            generation_id: GenerationId(value.generation),
+            protocol_name: value.protocol.map(Arc::from),
+            leader: value.leader.map(Arc::from),
+            state_timestamp: timestamp(value.current_state_timestamp),
+            members: value.members.iter().map(MemberValue::of).collect(),
         })
     }
 
     fn encode(&self) -> Bytes {
-        let mut out = Vec::with_capacity(64 + 256 * self.members.len());
-        out.extend_from_slice(&GROUP_VALUE_VERSION.to_be_bytes());
-        put_str(&mut out, &self.protocol_type);
-        out.extend_from_slice(&self.generation_id.get().to_be_bytes());
-        put_nullable_str(&mut out, self.protocol_name.as_deref());
-        put_nullable_str(&mut out, self.leader.as_deref());
-        let state_timestamp = self.state_timestamp.map_or(-1, |at| at.0);
-        out.extend_from_slice(&state_timestamp.to_be_bytes());
-        out.extend_from_slice(&(self.members.len() as i32).to_be_bytes());
-        for member in &self.members {
-            member.encode(&mut out);
-        }
-        out.into()
+        let value = GroupMetadataValue {
+            protocol_type: fit(&self.protocol_type),
+            generation: self.generation_id.get(),
+            protocol: self.protocol_name.as_deref().map(fit),
+            leader: self.leader.as_deref().map(fit),
+            current_state_timestamp: self.state_timestamp.map_or(-1, |at| at.0),
+            members: self.members.iter().map(MemberValue::stored).collect(),
+        };
+        written(GROUP_VALUE_VERSION, GROUP_VALUE_VERSION, &value)
     }
 }
 
 impl MemberValue {
-    fn decode(cursor: &mut Cursor<'_>, version: i16) -> Result<MemberValue, ReplayError> {
-        let flexible = version >= VALUE_VERSION_FLEXIBLE;
-        let member_id = Arc::from(cursor.str(flexible)?);
-        let group_instance_id = match version {
-            0..=2 => None,
-            _ => cursor.nullable_str(flexible)?.map(Arc::from),
-        };
-        let client_id = Arc::from(cursor.str(flexible)?);
-        let client_host = Arc::from(cursor.str(flexible)?);
-        let rebalance_timeout_ms = if version >= 1 { cursor.i32()? } else { -1 };
-        let session_timeout_ms = cursor.i32()?;
-        let subscription = Bytes::copy_from_slice(cursor.bytes(flexible)?);
-        let assignment = Bytes::copy_from_slice(cursor.bytes(flexible)?);
-        cursor.tagged(flexible, |_, _| Ok(()))?;
-        Ok(MemberValue {
-            member_id,
-            group_instance_id,
-            client_id,
-            client_host,
-            rebalance_timeout_ms: match rebalance_timeout_ms {
-                -1 => session_timeout_ms,
+    fn of(stored: &MemberMetadata<'_>) -> MemberValue {
+        MemberValue {
+            member_id: Arc::from(stored.member_id),
+            group_instance_id: stored.group_instance_id.map(Arc::from),
+            client_id: Arc::from(stored.client_id),
+            client_host: Arc::from(stored.client_host),
+            rebalance_timeout_ms: match stored.rebalance_timeout {
+                -1 => stored.session_timeout,
                 known => known,
             },
-            session_timeout_ms,
-            subscription,
-            assignment,
-        })
+            session_timeout_ms: stored.session_timeout,
+            subscription: Bytes::copy_from_slice(stored.subscription),
+            assignment: Bytes::copy_from_slice(stored.assignment),
+        }
     }
 
-    fn encode(&self, out: &mut Vec<u8>) {
-        put_str(out, &self.member_id);
-        put_nullable_str(out, self.group_instance_id.as_deref());
-        put_str(out, &self.client_id);
-        put_str(out, &self.client_host);
-        out.extend_from_slice(&self.rebalance_timeout_ms.to_be_bytes());
-        out.extend_from_slice(&self.session_timeout_ms.to_be_bytes());
-        put_bytes(out, &self.subscription);
-        put_bytes(out, &self.assignment);
-    }
-}
-
-fn known_version(version: i16) -> Result<i16, ReplayError> {
-    match version {
-        0..=4 => Ok(version),
-        _ => Err(ReplayError::UnknownVersion(version)),
+    fn stored(&self) -> MemberMetadata<'_> {
+        MemberMetadata {
+            member_id: fit(&self.member_id),
+            group_instance_id: self.group_instance_id.as_deref().map(fit),
+            client_id: fit(&self.client_id),
+            client_host: fit(&self.client_host),
+            rebalance_timeout: self.rebalance_timeout_ms,
+            session_timeout: self.session_timeout_ms,
+            subscription: &self.subscription,
+            assignment: &self.assignment,
+        }
     }
 }
 
@@ -330,16 +347,12 @@ fn timestamp(value: i64) -> Option<TimestampMs> {
 /// The topics in the metadata of a member of a `consumer` group (`ConsumerProtocolSubscription`). This reads version 0,
 /// because every later version begins with the same fields. `None` if the bytes are invalid.
 pub(super) fn subscribed_topics(metadata: &[u8]) -> Option<Vec<&str>> {
-    let mut cursor = Cursor::new(metadata);
-    cursor.i16().ok()?;
-    let mut topics = Vec::new();
-    for _ in 0..cursor.len(false).ok()?? {
-        topics.push(cursor.str(false).ok()?);
-    }
-    if let Some(user_data) = cursor.len(false).ok()? {
-        cursor.take(user_data).ok()?;
-    }
-    Some(topics)
+    let fields = metadata.get(size_of::<i16>()..)?;
+    Some(
+        ConsumerProtocolSubscription::from_bytes(fields, 0)
+            .ok()?
+            .topics,
+    )
 }
 
 /// Feeds arbitrary bytes to the decoders: the first byte is the length of the key, and the rest is the value. A decoded

@@ -14,9 +14,9 @@ use crate::coordinator::CoordinatorRecord;
 use crate::group::Protocol;
 use crate::group::memory::Memory;
 use crate::group::records::ReplayError;
+use crate::group::records::{read, write_as};
 use crate::group::sizes::record_bytes_max;
 use crate::group::subscriptions::Subscriptions;
-use crate::limits::REQUEST_DECODED_BYTES_SETTING_MAX;
 use crate::metadata::ClusterImage;
 use crate::protocol::messages::consumer_group_records::{
     ClassicMemberMetadata, ClassicProtocol, ConsumerGroupCurrentMemberAssignmentValue,
@@ -277,18 +277,8 @@ impl Current {
     }
 }
 
-pub(crate) fn read<'a, M: Message<'a>>(value: &'a [u8]) -> Result<M, DecodeError> {
-    // What the largest request has brought must load again.
-    let mut r = Reader::with_budget(value, 2 * REQUEST_DECODED_BYTES_SETTING_MAX);
-    let version = r.i16()?;
-    M::decode(&mut r, version)
-}
-
 pub(crate) fn write<'a>(value: &impl Message<'a>) -> Result<Bytes, EncodeError> {
-    let mut w = Writer::new();
-    w.i16(VERSION);
-    value.encode(&mut w, VERSION)?;
-    Ok(w.into_bytes().into())
+    write_as(VERSION, VERSION, value)
 }
 
 fn indexes(partitions: &[i32]) -> impl Iterator<Item = PartitionIndex> {

@@ -162,7 +162,8 @@ fn what_is_not_a_record_is_refused() {
     check("0005", ReplayError::UnknownVersion(5));
     check("ffff", ReplayError::UnknownVersion(-1));
     check("0003000000000000002a00000003ffff", ReplayError::Null);
-    check("0003000000000000002a00000003fffe", ReplayError::BadLength);
+    // As in Kafka, every negative length is null.
+    check("0003000000000000002a00000003fffe", ReplayError::Null);
     check("0003000000000000002a000000037fff", ReplayError::Truncated);
     check("0003000000000000002a000000030001ff", ReplayError::NotUtf8);
     check(

@@ -11,8 +11,9 @@ use crate::base::{PartitionIndex, TimestampMs, TopicId};
 use crate::coordinator::CoordinatorRecord;
 use crate::group::consumer::key::Key;
 use crate::group::consumer::member::{Assignment, Current, Details, Member, MemberState};
-use crate::group::consumer::records::{in_order, read, read_target, target_value, write};
+use crate::group::consumer::records::{in_order, read_target, target_value, write};
 use crate::group::records::ReplayError;
+use crate::group::records::read;
 use crate::protocol::messages::consumer_group_records::{
     ConsumerGroupKey, ConsumerGroupMemberKey, ConsumerGroupTargetAssignmentMetadataValue,
 };
