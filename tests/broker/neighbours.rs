@@ -29,7 +29,7 @@ use crate::common::wire::{
     Connection, Heard, LATEST, batch, compressed_batch, decode_answer, fetch_request,
     produce_request, text,
 };
-use crate::common::{Broker, Options, announce, topics, wait_for};
+use crate::common::{Broker, Options, announce, proc, topics, wait_for};
 
 /// The time limit for requests that need no wait.
 const LIMIT: Duration = Duration::from_secs(20);

@@ -70,6 +70,22 @@ pub fn grouped(number: &str) -> String {
     text + fraction
 }
 
+/// A duration in its largest unit, such as `3 min`. A round one, as settings have, is exact: `36 h`, not `1 d`.
+pub fn duration(ms: i64) -> String {
+    let units = [
+        (86_400_000, "d"),
+        (3_600_000, "h"),
+        (60_000, "min"),
+        (1000, "s"),
+    ];
+    let is_round = ms % 1_800_000 == 0;
+    let fits = |unit: i64| ms >= unit && (!is_round || ms % unit == 0);
+    match units.iter().find(|(unit, _)| fits(*unit)) {
+        Some((unit, name)) => format!("{} {name}", ms / unit),
+        None => format!("{ms} ms"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::Value;

@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal, Write};
 use std::time::{Duration, Instant};
 
-use super::cluster::values;
+use crate::base::text::duration;
 
 /// The time before the first drawing, and between two drawings. Quick commands show no bar.
 const PAUSE: Duration = Duration::from_millis(250);
@@ -65,10 +65,7 @@ fn line(done: u64, total: u64, elapsed: Duration) -> String {
     let left_s = (elapsed.as_secs_f64() * (1.0 - share) / share).ceil() as i64;
     match done {
         0 => line,
-        _ => format!(
-            "{line}, {} left",
-            values::duration(left_s.saturating_mul(1000))
-        ),
+        _ => format!("{line}, {} left", duration(left_s.saturating_mul(1000))),
     }
 }
 

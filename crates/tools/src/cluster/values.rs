@@ -2,6 +2,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+pub use crate::base::text::duration;
 use crate::cluster::CommandError;
 
 /// Units of sizes, with the number of bytes. As on disks, 1 GB is 1,000,000,000 bytes; 1 GiB is 1,073,741,824.
@@ -175,22 +176,6 @@ pub fn size(bytes: u64) -> String {
     }
     let decimals = usize::from(unit > 0 && value < 9.95);
     format!("{value:.decimals$} {}", units[unit])
-}
-
-/// A duration in its largest unit, such as `3 min`. A round one, as settings have, is exact: `36 h`, not `1 d`.
-pub fn duration(ms: i64) -> String {
-    let units = [
-        (86_400_000, "d"),
-        (3_600_000, "h"),
-        (60_000, "min"),
-        (1000, "s"),
-    ];
-    let is_round = ms % 1_800_000 == 0;
-    let fits = |unit: i64| ms >= unit && (!is_round || ms % unit == 0);
-    match units.iter().find(|(unit, _)| fits(*unit)) {
-        Some((unit, name)) => format!("{} {name}", ms / unit),
-        None => format!("{ms} ms"),
-    }
 }
 
 #[cfg(test)]
