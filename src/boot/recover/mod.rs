@@ -23,6 +23,7 @@
 mod aside;
 mod compaction;
 mod directory;
+mod epochs;
 pub mod groups;
 mod lost;
 mod old_format;

@@ -8,7 +8,7 @@ use thiserror::Error;
 
 use super::directory::Directory;
 use super::segment::{Opened, write_indexes};
-use super::{Job, aside, lost};
+use super::{Job, aside, epochs, lost};
 use crate::base::defects::{Defect, has};
 use crate::base::{Now, Offset};
 use crate::io::files::is_full;
@@ -443,12 +443,17 @@ impl<'a> Work<'a> {
         active.created = now.wall;
         let page = tail_page(&opened.file, size);
         let page = page.map_err(|why| Refusal::io(opened.file.path(), why))?;
+        let (segments, start) = (
+            self.closed.iter().chain([&active.segment]),
+            self.job.log_start,
+        );
+        let epochs = epochs::completed(self.history.epochs, self.directory, segments, start);
         let found = RecoveredLog {
             closed: self.closed,
             active,
             log_start_offset: self.job.log_start,
             log_end_offset: end,
-            epochs: self.history.epochs,
+            epochs,
             producers: match has(Defect::RecoveryForgetsProducers) {
                 true => Producers::default(),
                 false => self.history.producers,

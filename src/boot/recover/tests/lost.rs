@@ -130,3 +130,20 @@ fn a_segment_that_was_deleted_on_purpose_is_no_loss() {
     }
     assert_eq!(found(&among_others(&bench)), (0, vec![]));
 }
+
+/// The file of epochs is written before the log start.
+#[test]
+fn records_that_are_back_after_a_crash_have_their_epochs() {
+    let bench = Bench::new();
+    for (base, end) in [(0, 150), (150, 300)] {
+        bench.write(base, FileKind::Log, &batches(base, end));
+    }
+    bench.seal(0, 150);
+    fs::write(bench.root.path().join(LEADER_EPOCHS), "0\n1\n2 250\n").unwrap();
+    let log = bench.check_end(None, 300);
+    let entries = log.epochs().entries().iter();
+    let entries: Vec<_> = entries
+        .map(|it| (it.epoch.get(), it.start_offset.get()))
+        .collect();
+    assert_eq!(entries, [(0, 0), (1, 100), (2, 200)]);
+}
