@@ -8,27 +8,19 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::{NodeId, PartitionIndex};
+use crate::base::PartitionIndex;
 use crate::io::timer::sleep;
 use crate::limits::{
     AUDIT_BATCH_BYTES_MAX, AUDIT_INTERVAL_MS, AUDIT_PRODUCE_MS_MAX, AUDIT_RETRY_MS,
 };
-use crate::metadata::{ClusterImage, Route, Topic};
+use crate::metadata::{ClusterImage, Topic};
 use crate::node::audit::{Audit, Outlet};
 use crate::node::calls::control::MissingTopics;
-use crate::node::calls::shard::{ProduceItem, ProduceJob};
 use crate::protocol::ErrorCode;
-use crate::protocol::Records;
-use crate::protocol::messages::produce::{
-    PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData,
-};
 use crate::protocol::records::BatchBuilder;
 use crate::shard::Shard;
 use crate::shard::api::creation::Creator;
-use crate::shard::replicas::link::Link;
-
-/// Every Kafka since 2.8 has this version of Produce.
-const VERSION: i16 = 9;
+use crate::shard::produce::{Naming, Produce};
 
 /// Starts the tasks of the audit log, on the first shard.
 pub fn start(shard: &Rc<Shard>) {
@@ -66,7 +58,6 @@ async fn run_topic(shard: Rc<Shard>, audit: Arc<Audit>) {
         shard: &shard,
         name,
         outlet,
-        link: None,
         failures: 0,
     };
     let mut in_a_row = 0;
@@ -99,15 +90,13 @@ struct Producer<'a> {
     shard: &'a Rc<Shard>,
     name: &'a str,
     outlet: &'a Outlet,
-    /// The connection to the last leader. Each new one is a login there, and so an event.
-    link: Option<(NodeId, Link)>,
     /// After each failure, the next partition is tried.
     failures: usize,
 }
 
 impl Producer<'_> {
     /// Writes one batch. Returns false if no event was waiting.
-    async fn write(&mut self) -> io::Result<bool> {
+    async fn write(&self) -> io::Result<bool> {
         let image = self.shard.image();
         let topic = image.topic(self.name);
         // Half of the topic's limit leaves room for the headers of the records.
@@ -126,11 +115,14 @@ impl Producer<'_> {
         }
         let batch = batch.build().map_err(io::Error::other)?;
         let chosen = self.choose(&image, topic);
-        let (index, leader) = chosen.ok_or_else(|| failure(ErrorCode::LeaderNotAvailable))?;
-        let error = match image.route(topic, index) {
-            Ok(route) => self.append(route, batch).await,
-            Err(_) => self.send(&image, leader, index, &batch).await?,
+        let produce = Produce {
+            topic,
+            partition: chosen.ok_or_else(|| failure(ErrorCode::LeaderNotAvailable))?,
+            batch,
+            timeout_ms: AUDIT_PRODUCE_MS_MAX.into(),
+            naming: Naming::ByName,
         };
+        let error = produce.send(self.shard).await?.error;
         if !error.is_none() {
             return Err(failure(error));
         }
@@ -152,71 +144,13 @@ impl Producer<'_> {
         }
     }
 
-    /// A partition that has a leader, and that leader.
-    fn choose(&self, image: &ClusterImage, topic: &Topic) -> Option<(PartitionIndex, NodeId)> {
+    /// A partition that has a leader.
+    fn choose(&self, image: &ClusterImage, topic: &Topic) -> Option<PartitionIndex> {
         let indexes = (0..topic.partitions.len() as i32).map(PartitionIndex);
         let led = indexes.filter_map(|index| Some((index, topic.partition(index)?.leader)));
         let mut led: Vec<_> = led.filter(|(_, leader)| leader.get() >= 0).collect();
         led.sort_by_key(|(_, leader)| *leader != image.settings().node_id);
-        led.get(self.failures.checked_rem(led.len())?).copied()
-    }
-
-    async fn append(&self, route: Route, batch: Vec<u8>) -> ErrorCode {
-        let job = ProduceJob {
-            version: VERSION,
-            acks: -1,
-            timeout_ms: AUDIT_PRODUCE_MS_MAX.into(),
-            internal_allowed: false,
-            items: vec![ProduceItem {
-                partition: route.partition,
-                records: batch.into(),
-                checked: None,
-            }],
-        };
-        let results = self.shard.ask(route.owner, job).await.unwrap_or_default();
-        let result = results.first();
-        result.map_or(ErrorCode::NotLeaderOrFollower, |it| it.error)
-    }
-
-    async fn send(
-        &mut self,
-        image: &ClusterImage,
-        leader: NodeId,
-        index: PartitionIndex,
-        batch: &[u8],
-    ) -> io::Result<ErrorCode> {
-        let mut kept = self.link.take().filter(|(node, _)| *node == leader);
-        if let Some((_, link)) = &mut kept
-            && link.has_ended().await
-        {
-            kept = None;
-        }
-        let mut link = match kept {
-            Some((_, link)) => link,
-            None => Link::to_broker(image, leader, "audit").await?,
-        };
-        let request = ProduceRequest {
-            acks: -1,
-            timeout_ms: AUDIT_PRODUCE_MS_MAX.into(),
-            topic_data: vec![TopicProduceData {
-                name: self.name,
-                partition_data: vec![PartitionProduceData {
-                    index: index.get(),
-                    records: Some(Records::Inline(batch)),
-                }],
-                ..Default::default()
-            }],
-            ..Default::default()
-        };
-        let answer = link.call(VERSION, &request).await?;
-        self.link = Some((leader, link));
-        let response: ProduceResponse<'_> = answer.read()?;
-        let topics = response.responses.iter();
-        let mut partitions = topics.flat_map(|topic| &topic.partition_responses);
-        let code = partitions.next().map(|it| it.error_code);
-        Ok(code
-            .and_then(ErrorCode::from_code)
-            .unwrap_or(ErrorCode::UnknownServerError))
+        Some(led.get(self.failures.checked_rem(led.len())?)?.0)
     }
 }
 

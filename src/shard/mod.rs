@@ -1,5 +1,5 @@
 //! A shard is one executor on one core. It owns its partitions, their group coordinators and its connections. Cores
-//! share no state: a shard sends a message to the core that owns the data it needs.
+//! share none of these: a shard sends a message to the core that owns the data it needs.
 //!
 //! | to see | look at |
 //! | --- | --- |
@@ -10,6 +10,7 @@
 //! | group coordinators | [`coordinators`] |
 //! | the records that share groups have in flight | [`shares`] |
 //! | what crosses to other cores | [`calls`] |
+//! | how the broker itself writes to a topic | [`produce`] |
 //! | how cluster state arrives | [`images`] |
 //! | start and stop | [`run`], [`drain`] |
 
@@ -24,6 +25,7 @@ pub(crate) mod images;
 pub(crate) mod limits;
 pub(crate) mod metrics;
 pub(crate) mod partitions;
+mod produce;
 pub(crate) mod replicas;
 pub(crate) mod run;
 pub(crate) mod shares;

@@ -1,4 +1,4 @@
-//! Requests to the leader of a dead-letter partition: on this shard, on another one, or on a broker of either make.
+//! Requests to the leader of a dead-letter partition: on this shard, on another one, or on another broker, Kafka or Ringlog.
 
 use std::io;
 use std::rc::Rc;
@@ -10,9 +10,7 @@ use crate::base::{
 use crate::io::blocking;
 use crate::limits::{DEAD_LETTER_READ_BYTES_MAX, DEAD_LETTER_WRITE_MS_MAX};
 use crate::metadata::Topic;
-use crate::node::calls::shard::{
-    FetchItem, FetchJob, OffsetQuery, ProduceItem, ProduceJob, ProducersQuery,
-};
+use crate::node::calls::shard::{FetchItem, FetchJob, OffsetQuery, ProducersQuery};
 use crate::partition::Isolation;
 use crate::protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, ProducerState, TopicRequest,
@@ -21,15 +19,12 @@ use crate::protocol::messages::fetch::{FetchPartition, FetchRequest, FetchRespon
 use crate::protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
-use crate::protocol::messages::produce::{
-    PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData,
-};
 use crate::protocol::{ErrorCode, Records};
 use crate::shard::Shard;
+use crate::shard::produce::{Naming, Produce, Produced, error_of};
 use crate::shard::shares::pieces;
 
 /// The versions of requests to other brokers. All brokers with dead-letter queues have them.
-const PRODUCE_VERSION: i16 = 13;
 const LIST_OFFSETS_VERSION: i16 = 6;
 const FETCH_VERSION: i16 = 13;
 
@@ -76,54 +71,15 @@ impl Destination {
         of_messages.min(config.segment_bytes as usize)
     }
 
-    /// Appends a batch with `acks=all`. Returns the error and the log append time of the response.
-    pub async fn produce(&self, shard: &Rc<Shard>, batch: Vec<u8>) -> io::Result<(ErrorCode, i64)> {
-        let owner = match self.leader {
-            Leader::Here(owner) => owner,
-            Leader::Peer(node) => return self.produce_at_peer(shard, node, &batch).await,
-        };
-        let job = ProduceJob {
-            version: PRODUCE_VERSION,
-            acks: -1,
+    pub async fn produce(&self, shard: &Rc<Shard>, batch: Vec<u8>) -> io::Result<Produced> {
+        let produce = Produce {
+            topic: &self.topic,
+            partition: self.partition,
+            batch,
             timeout_ms: DEAD_LETTER_WRITE_MS_MAX,
-            internal_allowed: false,
-            items: vec![ProduceItem {
-                partition: self.id(),
-                records: batch.into(),
-                checked: None,
-            }],
+            naming: Naming::ById,
         };
-        let results = shard.ask(owner, job).await.unwrap_or_default();
-        let result = results.first().map(|it| (it.error, it.log_append_time_ms));
-        Ok(result.unwrap_or((ErrorCode::NotLeaderOrFollower, -1)))
-    }
-
-    async fn produce_at_peer(
-        &self,
-        shard: &Shard,
-        node: NodeId,
-        batch: &[u8],
-    ) -> io::Result<(ErrorCode, i64)> {
-        let request = ProduceRequest {
-            transactional_id: None,
-            acks: -1,
-            timeout_ms: DEAD_LETTER_WRITE_MS_MAX as i32,
-            topic_data: vec![TopicProduceData {
-                name: "",
-                topic_id: self.topic.id,
-                partition_data: vec![PartitionProduceData {
-                    index: self.partition.get(),
-                    records: Some(Records::Inline(batch)),
-                }],
-            }],
-        };
-        let (links, image) = (&shard.links, shard.image());
-        let answer = links.call(&image, node, PRODUCE_VERSION, &request).await?;
-        let response: ProduceResponse<'_> = answer.read()?;
-        let topics = response.responses.iter();
-        let result = topics.flat_map(|it| &it.partition_responses).next();
-        let time = result.map_or(-1, |it| it.log_append_time_ms);
-        Ok((error_of(result.map(|it| it.error_code)), time))
+        produce.send(shard).await
     }
 
     /// The state of a producer, if the partition remembers it.
@@ -281,9 +237,4 @@ impl Destination {
         let answer = answers.into_iter().next();
         answer.ok_or_else(|| self.failed(ErrorCode::NotLeaderOrFollower))
     }
-}
-
-pub fn error_of(code: Option<i16>) -> ErrorCode {
-    code.and_then(ErrorCode::from_code)
-        .unwrap_or(ErrorCode::UnknownServerError)
 }

@@ -80,12 +80,13 @@ impl Outbox {
         let batch = batch.producer(sender.id, sender.epoch, sender.sequence_after(1));
         sender.last_sequence = sender.sequence_after(batch.record_count());
         let bytes = blocking::open(move || batch.build().map_err(io::Error::other)).await?;
-        Ok(match to.produce(shard, bytes).await? {
+        let produced = to.produce(shard, bytes).await?;
+        Ok(match (produced.error, produced.log_append_time_ms) {
             (ErrorCode::None, -1) => {
                 (self.known, self.is_in_doubt) = (Some((to.id(), sender)), false);
                 Sent::Written
             }
-            // Both makes return a time for a duplicate. With `LogAppendTime` they do so for every batch.
+            // Kafka and Ringlog return a time for a duplicate. With `LogAppendTime` they do so for every batch.
             (ErrorCode::None, _) => Sent::InDoubt,
             (error, _) => Sent::Failed(error),
         })
