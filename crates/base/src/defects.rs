@@ -76,31 +76,31 @@ impl Defect {
 }
 
 /// True if this simulation has the defect.
-#[cfg(not(any(test, debug_assertions, feature = "sim")))]
+#[cfg(not(any(debug_assertions, feature = "sim")))]
 pub const fn has(_defect: Defect) -> bool {
     false
 }
 
 /// True if this simulation has the defect.
-#[cfg(any(test, debug_assertions, feature = "sim"))]
+#[cfg(any(debug_assertions, feature = "sim"))]
 pub fn has(defect: Defect) -> bool {
     PRESENT.get() == Some(defect)
 }
 
-#[cfg(any(test, debug_assertions, feature = "sim"))]
+#[cfg(any(debug_assertions, feature = "sim", feature = "testing"))]
 thread_local! {
     static PRESENT: std::cell::Cell<Option<Defect>> = const { std::cell::Cell::new(None) };
 }
 
 /// Switches a defect on for this thread. A simulation has only one.
-#[cfg(any(test, debug_assertions, feature = "sim"))]
+#[cfg(any(debug_assertions, feature = "sim", feature = "testing"))]
 #[doc(hidden)]
 pub fn switch_on(defect: Defect) {
     PRESENT.set(Some(defect));
 }
 
 /// True if a test fails with the defect.
-#[cfg(any(test, debug_assertions, feature = "sim"))]
+#[cfg(any(debug_assertions, feature = "sim", feature = "testing"))]
 #[doc(hidden)]
 pub fn is_found(defect: Defect, test: impl FnOnce() + std::panic::UnwindSafe) -> bool {
     switch_on(defect);

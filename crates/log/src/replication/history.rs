@@ -1,6 +1,6 @@
 //! Compares the leader epochs of two logs, to find where they diverge.
 
-use super::{Rule, holds};
+use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, Offset};
 use crate::log::{EpochEnd, LeaderEpochs};
 
@@ -25,7 +25,7 @@ pub fn divergence(
 pub fn common_end(epochs: &LeaderEpochs, log_end: Offset, leader: EpochEnd) -> Offset {
     let end = leader.end_offset.min(log_end);
     match epochs.end_offset_for(leader.epoch, log_end) {
-        Some(own) if holds(Rule::CompareBoth) => own.end_offset.min(end),
+        Some(own) if !has(Defect::CutByLeaderOnly) => own.end_offset.min(end),
         _ => end,
     }
 }

@@ -1,6 +1,5 @@
 //! The leader's view of a partition's followers.
 
-use super::{Rule, holds};
 use crate::base::defects::{Defect, has};
 use crate::base::{MonoMs, NodeId, Offset};
 
@@ -176,14 +175,14 @@ impl Leader {
         let Some(follower) = followers.find(|f| f.replica.node == fetch.node) else {
             return false;
         };
-        let broker_epoch = match holds(Rule::CheckBrokerEpoch) {
-            true => fetch.broker_epoch,
-            false => -1,
+        let broker_epoch = match has(Defect::OldBrokersCount) {
+            true => -1,
+            false => fetch.broker_epoch,
         };
         if follower.is_outdated(broker_epoch) {
             return false;
         }
-        let synced = fetch.synced_end.filter(|_| holds(Rule::CountSynced));
+        let synced = fetch.synced_end.filter(|_| !has(Defect::FetchBeforeSync));
         follower.broker_epoch = broker_epoch;
         follower.log_start = fetch.log_start;
         follower.log_end = fetch.log_end;
@@ -219,7 +218,7 @@ impl Leader {
             return Some(own_end);
         }
         // At its start, a replica is not in the ISR yet.
-        if !self.is_in_sync || (!self.accepts_all() && holds(Rule::StandStill)) {
+        if !self.is_in_sync || (!self.accepts_all() && !has(Defect::WatermarkMovesAlone)) {
             return None;
         }
         let counted = self.followers.iter().filter(|f| f.counts() || f.is_joining);
@@ -311,8 +310,8 @@ impl Follower {
         let is_leaving = self.replica.in_sync && !self.is_proposed;
         let is_entering = !self.replica.in_sync && self.is_proposed;
         match (is_leaving, is_entering) {
-            (true, _) => holds(Rule::CountLeaving),
-            (_, true) => holds(Rule::CountProposed),
+            (true, _) => !has(Defect::LeavingDoNotCount),
+            (_, true) => !has(Defect::ProposedDoNotCount),
             _ => self.replica.in_sync,
         }
     }
@@ -344,7 +343,7 @@ impl Follower {
     fn may_join(&self, epoch_start: Offset, high_watermark: Offset) -> bool {
         self.is_eligible()
             && self.has_fetched
-            && (self.safe_end >= epoch_start || !holds(Rule::JoinAfterEpochStart))
-            && (self.safe_end >= high_watermark || !holds(Rule::JoinAtHighWatermark))
+            && (self.safe_end >= epoch_start || has(Defect::JoinBeforeEpochStart))
+            && (self.safe_end >= high_watermark || has(Defect::JoinBeforeWatermark))
     }
 }

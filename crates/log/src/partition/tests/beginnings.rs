@@ -125,6 +125,7 @@ fn a_gap_in_the_leaders_log_confirms_no_uncommitted_record() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "an optimised build has no defects")]
 fn these_tests_find_the_defects_of_beginnings() {
     let stale = transactions_do_not_outlive_their_log;
     assert!(is_found(Defect::StaleAbortsCount, stale));

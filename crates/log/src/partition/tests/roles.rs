@@ -460,6 +460,7 @@ fn a_copied_marker_without_its_record_fences_its_producer() {
 
 /// The tests of `replication` find the other defects of clusters.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "an optimised build has no defects")]
 fn these_tests_find_the_defects_of_roles() {
     for defect in Defect::OF_CLUSTERS {
         let test: fn() = match defect {

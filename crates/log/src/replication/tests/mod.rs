@@ -1,18 +1,9 @@
-use std::cell::Cell;
-
 use super::*;
+use crate::base::defects::{Defect, is_found};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset};
 use crate::log::{EpochEnd, EpochEntry, LeaderEpochs};
 
 mod cluster;
-
-thread_local! {
-    static LEFT_OUT: Cell<Option<Rule>> = const { Cell::new(None) };
-}
-
-pub(super) fn holds(rule: Rule) -> bool {
-    LEFT_OUT.get() != Some(rule)
-}
 
 /// The time after which a follower that lags behind leaves the ISR.
 const LAG_MS: i64 = 100;
@@ -252,23 +243,21 @@ fn nothing_committed_is_lost() {
 }
 
 #[test]
-fn without_any_one_rule_something_is_lost() {
-    // For each rule, a seed that detects its absence. After a change of the simulated cluster, search for another seed.
-    for (rule, first) in [
-        (Rule::CountProposed, 260),
-        (Rule::CountLeaving, 1),
-        (Rule::CountSynced, 271),
-        (Rule::JoinAfterEpochStart, 1384),
-        (Rule::JoinAtHighWatermark, 204),
-        (Rule::StandStill, 747),
-        (Rule::CheckBrokerEpoch, 4424),
-        (Rule::CompareBoth, 48),
+#[cfg_attr(not(debug_assertions), ignore = "an optimised build has no defects")]
+fn with_any_one_defect_something_is_lost() {
+    // For each defect, a seed that finds it. After a change of the simulated cluster, search for another seed.
+    for (defect, first) in [
+        (Defect::ProposedDoNotCount, 260),
+        (Defect::LeavingDoNotCount, 1),
+        (Defect::FetchBeforeSync, 271),
+        (Defect::JoinBeforeEpochStart, 1384),
+        (Defect::JoinBeforeWatermark, 204),
+        (Defect::WatermarkMovesAlone, 747),
+        (Defect::OldBrokersCount, 4424),
+        (Defect::CutByLeaderOnly, 48),
     ] {
-        LEFT_OUT.set(Some(rule));
-        let fails = |seed: &u64| std::panic::catch_unwind(|| cluster::run(*seed)).is_err();
-        let found = (first..first + 20_000).find(fails);
-        LEFT_OUT.set(None);
-        println!("{rule:?}: seed {found:?}");
-        cluster::run(found.expect("the rule is needed"));
+        let found = (first..first + 20_000).find(|seed| is_found(defect, || cluster::run(*seed)));
+        println!("{defect:?}: seed {found:?}");
+        cluster::run(found.expect("the defect is found"));
     }
 }
