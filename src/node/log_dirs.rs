@@ -348,6 +348,7 @@ mod tests {
     #[test]
     fn a_directory_that_has_vanished_fails_at_its_next_checkpoint() {
         let root = tempfile::tempdir().unwrap();
+        std::fs::write(root.path().join(META_PROPERTIES), "").unwrap();
         let log_dirs = LogDirs::one(root.path(), true);
         let log_dir = log_dirs.get(TopicId::ZERO);
         let outcome = || {

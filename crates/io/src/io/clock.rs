@@ -1,4 +1,4 @@
-//! The clocks. No other module reads the time.
+//! The clocks of all code that the simulation runs. Other code, such as the console and the tools, may read the system's.
 
 use std::sync::LazyLock;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};

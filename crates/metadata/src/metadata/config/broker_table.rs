@@ -281,7 +281,7 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     int "offsets.topic.segment.bytes" = "104857600", at_least(1),
         in_effect("The segment size of __consumer_offsets.");
     list "process.roles" = "broker,controller", check(Check::Distinct { of: &["broker", "controller"], empty: false }),
-        in_effect("With 'broker' alone, this node joins a cluster whose controllers are other nodes. Otherwise it is a cluster of its own.");
+        in_effect("With 'broker' alone, this node joins a cluster whose controllers are other nodes. Otherwise it is a single node.");
     int "producer.id.expiration.check.interval.ms" = "600000", at_least(1), internal,
         in_effect("The time between two checks for idle producers.");
     int "producer.id.expiration.ms" = "86400000", at_least(1), dynamic,

@@ -13,9 +13,9 @@ pub(super) const LIMITS: &[ConfigDef] = defs! {
         between(INFLATED_ON_CORE_BYTES_MAX as i64, STORED_INFLATED_BYTES_MAX as i64), dynamic,
         in_effect("The largest decompressed size of a batch that the broker checks.");
     int "ringlog.client.metrics.subscriptions.max" = "1000", at_least(0), dynamic,
-        in_effect("The most subscriptions to the metrics of clients on a node of its own.");
+        in_effect("The most subscriptions to the metrics of clients on a single node.");
     int "ringlog.delegation.tokens.max" = "100000", at_least(0), dynamic,
-        in_effect("The most delegation tokens on a node of its own.");
+        in_effect("The most delegation tokens on a single node.");
     long "ringlog.fetch.sessions.max.bytes" = "67108864", at_least(0), dynamic,
         in_effect("The memory of each core for fetch sessions.");
     long "ringlog.group.members.max.bytes" = "1073741824", at_least(0), dynamic,
