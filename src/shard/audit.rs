@@ -21,6 +21,7 @@ use crate::protocol::records::BatchBuilder;
 use crate::shard::Shard;
 use crate::shard::api::creation::Creator;
 use crate::shard::produce::{Naming, Produce};
+use crate::shard::replicas::links::Links;
 
 /// Starts the tasks of the audit log, on the first shard.
 pub fn start(shard: &Rc<Shard>) {
@@ -58,6 +59,7 @@ async fn run_topic(shard: Rc<Shard>, audit: Arc<Audit>) {
         shard: &shard,
         name,
         outlet,
+        links: Links::new("audit"),
         failures: 0,
     };
     let mut in_a_row = 0;
@@ -90,6 +92,7 @@ struct Producer<'a> {
     shard: &'a Rc<Shard>,
     name: &'a str,
     outlet: &'a Outlet,
+    links: Links,
     /// After each failure, the next partition is tried.
     failures: usize,
 }
@@ -121,6 +124,7 @@ impl Producer<'_> {
             batch,
             timeout_ms: AUDIT_PRODUCE_MS_MAX.into(),
             naming: Naming::ByName,
+            links: &self.links,
         };
         let error = produce.send(self.shard).await?.error;
         if !error.is_none() {

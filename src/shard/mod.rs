@@ -93,7 +93,7 @@ impl Shard {
             coordinators: Coordinators::default(),
             shares: Shares::default(),
             calls: Calls::default(),
-            links: Links::default(),
+            links: Links::new("txn"),
             refusals: Default::default(),
             applying: RefCell::default(),
             mesh,

@@ -11,6 +11,7 @@ use crate::protocol::messages::produce::{
 };
 use crate::protocol::{ErrorCode, Records};
 use crate::shard::Shard;
+use crate::shard::replicas::links::Links;
 
 /// How a request to another broker names the topic.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -28,6 +29,8 @@ pub struct Produce<'a> {
     pub batch: Vec<u8>,
     pub timeout_ms: u64,
     pub naming: Naming,
+    /// The connections to use if another broker leads.
+    pub links: &'a Links,
 }
 
 pub struct Produced {
@@ -83,7 +86,7 @@ impl Produce<'_> {
                 }],
             }],
         };
-        let (links, image) = (&shard.links, shard.image());
+        let (links, image) = (self.links, shard.image());
         let answer = links.call(&image, leader, self.version(), &request).await?;
         let response: ProduceResponse<'_> = answer.read()?;
         let topics = response.responses.iter();

@@ -126,7 +126,7 @@ impl Admin {
             let mut stream = Stream::new(socket, &self.address, tls, Patience::of(limit))?;
             stream.send(request.as_bytes())?;
             let page = stream.read_up_to(PAGE_BYTES_MAX, Patience::of(limit))?;
-            String::from_utf8(page).map_err(io::Error::other)
+            io::read_to_string(page.as_slice())
         };
         let answer = exchange().map_err(|why| match why.kind() {
             io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => self.failed(format!(

@@ -443,10 +443,10 @@ impl<'a> Work<'a> {
         active.created = now.wall;
         let page = tail_page(&opened.file, size);
         let page = page.map_err(|why| Refusal::io(opened.file.path(), why))?;
-        let (segments, start) = (
-            self.closed.iter().chain([&active.segment]),
-            self.job.log_start,
-        );
+        // A stored start beyond the end does not count.
+        let start = Some(self.job.log_start).filter(|it| *it <= end);
+        let start = start.unwrap_or(Offset::ZERO);
+        let segments = self.closed.iter().chain([&active.segment]);
         let epochs = epochs::completed(self.history.epochs, self.directory, segments, start);
         let found = RecoveredLog {
             closed: self.closed,

@@ -74,10 +74,10 @@ impl Link {
             // To derive a key from the password, or to get a ticket, takes too long for the core.
             let (mut session, now) = (mem::take(&mut self.session), clock::now().mono);
             let step =
-                blocking::visit(move || Ok((session.prepare(answer.as_ref(), now)?, session)));
+                blocking::visit(move || Ok((session.prepare(answer.as_ref(), now), session)));
             let frame;
             (frame, self.session) = step.await?;
-            let Some(frame) = frame else {
+            let Some(frame) = frame? else {
                 return Ok(());
             };
             answer = Some(self.exchange(frame).await?);

@@ -14,14 +14,23 @@ use crate::protocol::Message;
 use crate::shard::replicas::link::{Answer, Link, within};
 
 /// The connections of a shard that wait for their next request.
-#[derive(Default)]
 pub struct Links {
+    /// The end of their client id.
+    role: &'static str,
     idle: RefCell<BTreeMap<NodeId, Vec<Link>>>,
     /// Thousands of transactions may end at once. They must not use up the descriptors of both brokers.
     places: RefCell<BTreeMap<NodeId, Rc<Semaphore>>>,
 }
 
 impl Links {
+    pub fn new(role: &'static str) -> Links {
+        Links {
+            role,
+            idle: RefCell::default(),
+            places: RefCell::default(),
+        }
+    }
+
     /// Sends a request to another broker, and waits for its response.
     pub async fn call<'m, Q: Message<'m>>(
         &self,
@@ -35,7 +44,7 @@ impl Links {
         let _place = within(PEER_CONNECT_MS_MAX, place).await?;
         let mut link = match self.take(node).await {
             Some(link) => link,
-            None => Link::to_broker(image, node, "txn").await?,
+            None => Link::to_broker(image, node, self.role).await?,
         };
         let answer = link.call(version, request).await?;
         let mut idle = self.idle.borrow_mut();

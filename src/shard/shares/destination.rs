@@ -78,6 +78,7 @@ impl Destination {
             batch,
             timeout_ms: DEAD_LETTER_WRITE_MS_MAX,
             naming: Naming::ById,
+            links: &shard.links,
         };
         produce.send(shard).await
     }

@@ -101,8 +101,9 @@ fn options(format: u32) -> Options {
 }
 
 fn tar(broker: &Broker, action: &str, format: u32, end: &str) {
-    let archive: PathBuf =
-        deps::root().join(format!("tests/released/format-{format}-{end}.tar.gz"));
+    let archive: PathBuf = deps::root().join(format!(
+        "tests/broker/released/format-{format}-{end}.tar.gz"
+    ));
     let status = Command::new("tar")
         .args([action, "--gzip", "--no-same-owner", "--file"])
         .args([archive.as_os_str(), "data".as_ref()])
