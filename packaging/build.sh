@@ -142,7 +142,7 @@ prepare() {
 # Cargo.lock also has those of tests and of other systems, so it is filtered.
 describe_crates() {
     mkdir -p "$work/lock"
-    cargo tree --locked --target "$1" --edges normal --prefix none | awk '{ print $1, substr($2, 2) }' | sort -u > "$work/crates"
+    cargo tree --locked --package ringlog --target "$1" --edges normal --prefix none | awk '{ print $1, substr($2, 2) }' | sort -u > "$work/crates"
     awk -F '"' 'NR == FNR { used[$0]; next } ($2 " " $4) in used' "$work/crates" RS= ORS='\n\n' Cargo.lock > "$work/lock/Cargo.lock"
     SYFT_CHECK_FOR_APP_UPDATE=false SYFT_FILE_METADATA_SELECTION=none syft scan --quiet "dir:$work/lock" \
         --source-name ringlog --source-version "$version" --output "cyclonedx-json=$work/$name/sbom.cdx.json"
