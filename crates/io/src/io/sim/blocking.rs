@@ -50,5 +50,6 @@ pub use run as open;
 pub use run as background;
 pub use run as login;
 pub use run as visit;
-pub(crate) use run as look_up;
+#[doc(hidden)]
+pub use run as look_up;
 pub use run as handshake;
