@@ -29,7 +29,7 @@ pub mod cli;
 pub mod console;
 #[cfg(feature = "broker")]
 pub mod control;
-#[cfg_attr(not(feature = "broker"), expect(dead_code))]
+#[cfg_attr(not(feature = "broker"), expect(dead_code, unused_imports))]
 mod limits;
 #[cfg(feature = "broker")]
 mod node;

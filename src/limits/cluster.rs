@@ -27,7 +27,7 @@ pub const IDLE_LINKS_MAX: usize = 32;
 /// again anyway.
 pub const CONTROLLER_WAIT_MS_MAX: u64 = 500;
 
-/// A response of another broker. A fetch may exceed [`FOLLOWER_FETCH_BYTES_MAX`] by one batch of any size.
+/// A response of another broker. A fetch may exceed [`FOLLOWER_FETCH_BYTES_MAX`](super::FOLLOWER_FETCH_BYTES_MAX) by one batch of any size.
 pub const PEER_RESPONSE_BYTES_MAX: usize = 1 << 30;
 
 /// The pause after a fetch that the leader has refused. After an election, the leader may need a moment.

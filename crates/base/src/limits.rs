@@ -1,4 +1,4 @@
-//! The bounds that several crates share, and those of the crates that do I/O. Each has its reason, and relations between them are checked at compile time.
+//! The bounds that several crates share, and those of the crates that do I/O. Each has its reason.
 
 /// The unit of direct I/O: every write begins and ends on a multiple of it. 4 KiB suits all current disks.
 pub const PAGE_BYTES: u64 = 4096;

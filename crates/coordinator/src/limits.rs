@@ -141,7 +141,7 @@ pub const SHARE_STATE_BATCHES_MAX: usize = 40_000;
 pub const SHARE_STATE_STEP_BYTES: usize = 64 << 10;
 
 /// The number of transactional ids in one partition of `__transaction_state` that earlier releases allowed, and their length.
-/// [`TRANSACTIONAL_IDS_BUDGET_BYTES`](super::TRANSACTIONAL_IDS_BUDGET_BYTES) has replaced both.
+/// [`TRANSACTIONAL_IDS_BUDGET_BYTES`] has replaced both.
 pub const TRANSACTIONAL_IDS_MAX: usize = 100_000;
 pub const TRANSACTIONAL_IDS_BYTES_MAX: usize = 16 << 20;
 
