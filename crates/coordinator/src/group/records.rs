@@ -77,21 +77,22 @@ pub(super) fn read<'a, M: Message<'a>>(value: &'a [u8]) -> Result<M, DecodeError
     M::decode(&mut reader, version)
 }
 
-/// Writes a number, and a message in this version. The number is the type of a key, or the version of a value.
+/// Writes a number, and a message in this version. The number is the type of a key, or the version of a value. `room` is a guess
+/// of their size.
 pub(super) fn write_as<'a>(
     number: i16,
     version: i16,
     message: &impl Message<'a>,
+    room: usize,
 ) -> Result<Bytes, EncodeError> {
-    // Most are keys and values of offsets, which then need one allocation.
-    let mut writer = Writer::with_capacity(96);
+    let mut writer = Writer::with_capacity(room);
     writer.i16(number);
     message.encode(&mut writer, version)?;
     Ok(writer.into_bytes().into())
 }
 
-fn written<'a>(number: i16, version: i16, message: &impl Message<'a>) -> Bytes {
-    write_as(number, version, message).expect("its strings fit")
+fn written<'a>(number: i16, version: i16, message: &impl Message<'a>, room: usize) -> Bytes {
+    write_as(number, version, message, room).expect("its strings fit")
 }
 
 /// All strings from the wire fit into a record. A longer one would be a bug, and is cut so that the broker goes on.
@@ -190,15 +191,12 @@ fn offset_key(group: &str, topic: &str, partition: PartitionIndex) -> Bytes {
         topic: fit(topic),
         partition: partition.get(),
     };
-    written(KEY_OFFSET_COMMIT, 0, &key)
+    written(KEY_OFFSET_COMMIT, 0, &key, 10 + group.len() + topic.len())
 }
 
 fn group_key(group: &str) -> Bytes {
-    written(
-        KEY_GROUP_METADATA,
-        0,
-        &GroupMetadataKey { group: fit(group) },
-    )
+    let key = GroupMetadataKey { group: fit(group) };
+    written(KEY_GROUP_METADATA, 0, &key, 4 + group.len())
 }
 
 /// The record of a committed offset.
@@ -278,7 +276,7 @@ impl CommittedOffset {
             Some(_) => OFFSET_VALUE_VERSION_EXPIRING,
             None => OFFSET_VALUE_VERSION,
         };
-        written(version, version, &value)
+        written(version, version, &value, 48 + self.metadata.len())
     }
 }
 
@@ -305,7 +303,8 @@ impl GroupValue {
             current_state_timestamp: self.state_timestamp.map_or(-1, |at| at.0),
             members: self.members.iter().map(MemberValue::stored).collect(),
         };
-        written(GROUP_VALUE_VERSION, GROUP_VALUE_VERSION, &value)
+        let room = 64 + 256 * self.members.len();
+        written(GROUP_VALUE_VERSION, GROUP_VALUE_VERSION, &value, room)
     }
 }
 

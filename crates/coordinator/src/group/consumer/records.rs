@@ -278,7 +278,7 @@ impl Current {
 }
 
 pub(crate) fn write<'a>(value: &impl Message<'a>) -> Result<Bytes, EncodeError> {
-    write_as(VERSION, VERSION, value)
+    write_as(VERSION, VERSION, value, 0)
 }
 
 fn indexes(partitions: &[i32]) -> impl Iterator<Item = PartitionIndex> {
