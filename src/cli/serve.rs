@@ -19,7 +19,7 @@ use crate::io::topology::{self, CoreChoice};
 
 /// Runs the broker until it shuts down.
 pub fn serve(args: ServeArgs, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
-    memory::use_small_pages();
+    memory::spare_huge_pages();
     let _flushed_at_the_end = start_logging(&args.log_level, args.log_format)?;
     end_at_panic();
     boot::run(settle(args)?, console)?;

@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use crossbeam_queue::ArrayQueue;
 
+use super::memory::use_huge_pages;
 use crate::limits::PAGE_BYTES;
 
 pub(crate) const PAGE: usize = PAGE_BYTES as usize;
@@ -24,6 +25,9 @@ const CLASSES: [(usize, usize); 4] = [
     (128 * 1024, 16),
     (1024 * 1024, 8),
 ];
+
+/// A shard whose chunks hold more than this has load.
+const HELD_UNDER_LOAD_BYTES: usize = 2 << 20;
 
 /// Rounds up to a whole number of pages.
 pub(crate) const fn page_up(bytes: usize) -> usize {
@@ -115,9 +119,12 @@ impl ChunkPool {
     }
 
     pub(crate) fn take(self: &Arc<Self>, class: ChunkClass) -> ChunkWriter {
-        let memory = self.idle[class.0 as usize]
-            .pop()
-            .unwrap_or_else(|| Memory::new(class));
+        let memory = self.idle[class.0 as usize].pop().unwrap_or_else(|| {
+            if self.held_bytes() + class.bytes() > HELD_UNDER_LOAD_BYTES {
+                use_huge_pages();
+            }
+            Memory::new(class)
+        });
         self.held_bytes.fetch_add(class.bytes(), Ordering::Relaxed);
         let chunk = Chunk {
             memory: Some(memory),

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 // Links mimalloc, even into programs that use another allocator.
 use mimalloc as _;
@@ -18,13 +19,32 @@ pub fn give_back() {
     unsafe { mi_collect(false) }
 }
 
-/// Keeps transparent huge pages away from the process. Each thread has a heap of its own, of which an idle one uses little,
-/// and a shard may wait for milliseconds while the kernel makes such a page.
+/// True from [`spare_huge_pages`] until [`use_huge_pages`].
+static SPARES_HUGE_PAGES: AtomicBool = AtomicBool::new(false);
+
+/// Does without transparent huge pages until the process has load. Each thread has a heap of its own, of which an idle one uses
+/// little, so they would double the memory of an idle broker.
 #[doc(hidden)]
-pub fn use_small_pages() {
-    let (disable, unused): (libc::c_ulong, libc::c_ulong) = (1, 0);
-    // SAFETY: this option of prctl takes numbers, and no pointers. If it fails, the process only uses more memory.
-    unsafe { libc::prctl(libc::PR_SET_THP_DISABLE, disable, unused, unused, unused) };
+pub fn spare_huge_pages() {
+    // If whoever started the process has forbidden them, that stays.
+    let is_ours =
+        prctl(libc::PR_GET_THP_DISABLE, 0) == 0 && prctl(libc::PR_SET_THP_DISABLE, 1) == 0;
+    SPARES_HUGE_PAGES.store(is_ours, Ordering::Relaxed);
+}
+
+/// Allows them again. Direct writes from small pages reach less throughput.
+pub(crate) fn use_huge_pages() {
+    if SPARES_HUGE_PAGES.load(Ordering::Relaxed) && SPARES_HUGE_PAGES.swap(false, Ordering::Relaxed)
+    {
+        prctl(libc::PR_SET_THP_DISABLE, 0);
+    }
+}
+
+/// Only for options that take one number.
+fn prctl(option: libc::c_int, value: libc::c_ulong) -> libc::c_int {
+    let unused: libc::c_ulong = 0;
+    // SAFETY: the options of this file take no pointers.
+    unsafe { libc::prctl(option, value, unused, unused, unused) }
 }
 
 /// The memory that the process uses.
@@ -67,9 +87,7 @@ fn bytes_in(file: &Path, name: &str) -> Option<u64> {
 
 /// Forbids core dumps, also to a program. Other processes of the same user can no longer read this one's memory.
 pub fn hide() -> std::io::Result<()> {
-    let not_dumpable: libc::c_ulong = 0;
-    // SAFETY: this option of prctl takes one number, and no pointers.
-    match unsafe { libc::prctl(libc::PR_SET_DUMPABLE, not_dumpable) } {
+    match prctl(libc::PR_SET_DUMPABLE, 0) {
         0 => Ok(()),
         _ => Err(std::io::Error::last_os_error()),
     }
