@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::base::{
     GenerationId, LeaderEpoch, MonoMs, NodeId, Offset, PartitionIndex, ProducerEpoch, ProducerId,
-    ShardId, TopicId, TopicPartition,
+    ShardId, TimestampMs, TopicId, TopicPartition,
 };
 use crate::coordinator::ReplyToken;
 use crate::group::{
@@ -42,6 +42,7 @@ const PARTITION: TopicPartition = TopicPartition {
 const CONSUMED: TopicId = TopicId([2; 16]);
 const ME: NodeId = NodeId(1);
 const OTHER: NodeId = NodeId(2);
+const THIRD: NodeId = NodeId(3);
 
 fn start(data_dir: &Path) -> ShardStart {
     let mut mesh = connect(1, MeshBounds::for_shards(1)).expect("a mesh");
@@ -334,6 +335,31 @@ fn a_follower_copies_no_damaged_batch() {
             if let Ok(safe) = copied {
                 assert_eq!(safe.await, Some(Ok(())));
             }
+        }
+    });
+}
+
+#[test]
+fn a_whole_copy_of_a_compacted_log_has_one_leader() {
+    on_shard(|shard| async move {
+        elect(&shard, OTHER, 1);
+        let hosted = shard.partitions.get(PARTITION).expect("it is hosted");
+        for (epoch, leader, offset, end) in [(2, OTHER, 0, 1), (3, OTHER, 3, 4), (4, THIRD, 6, 4)] {
+            elect(&shard, leader, epoch);
+            let mut config = hosted.state.borrow().log().config().clone();
+            config.cleanup_compact = true;
+            (hosted.state.borrow_mut()).set_config(config, &mut Effects::new());
+            let batch = BatchBuilder::new().leader_epoch(LeaderEpoch(1));
+            let mut batch = batch.base_offset(Offset(offset));
+            batch.push(TimestampMs(1), Some(b"key"), Some(b"old"), &[]);
+            let fetched = FetchedRecords {
+                records: &batch.build().expect("a batch"),
+                high_watermark: Offset(9),
+                log_start: Offset::ZERO,
+            };
+            let safe = hosted.copy_from_leader(&shard.partitions, &fetched);
+            assert_eq!(safe.expect("a copy").await, Some(Ok(())));
+            assert_eq!(hosted.end().1, Offset(end), "epoch {epoch}");
         }
     });
 }

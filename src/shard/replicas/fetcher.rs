@@ -77,6 +77,7 @@ impl Partitions {
         if leader.get() < 0 {
             return;
         }
+        hosted.repair.follow(leader);
         let mut leaders = self.leaders.all.borrow_mut();
         let leader = leaders.entry(leader).or_insert_with(|| {
             let leader = Rc::new(Leader {

@@ -31,6 +31,8 @@ pub struct Repair {
     outdated_in: Cell<Option<LeaderEpoch>>,
     /// The time of the last progress or wait for a quota, while a compacted log is copied from its start.
     pub(super) copying_whole: Cell<Option<MonoMs>>,
+    /// The last broker that it has followed.
+    leader: Cell<Option<NodeId>>,
     stage: Cell<Stage>,
 }
 
@@ -74,6 +76,14 @@ impl Repair {
     /// True while it reads from the leader. It may then write into a segment, so no compaction must replace that.
     pub(crate) fn is_reading(&self) -> bool {
         matches!(self.stage.get(), Stage::Reading)
+    }
+
+    /// Notes whom the replica follows. Replicas compact at different times, so the front of one log and the rest of another
+    /// are no whole copy: a record may lack its tombstone, or a transaction its marker.
+    pub(super) fn follow(&self, leader: NodeId) {
+        if self.leader.replace(Some(leader)) != Some(leader) {
+            self.copying_whole.set(None);
+        }
     }
 
     /// Forgets the attempts so far, because the replica is well again.
