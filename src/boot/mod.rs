@@ -46,7 +46,7 @@ use crate::node::log_dirs::LogDirs;
 use crate::node::metrics::ShardMetrics;
 use crate::quota::{Buckets, ConnectionCounts};
 use crate::shard;
-use crate::shard::clients::certificates;
+use crate::shard::certificates;
 use crate::shard::start::{Descriptors, RecoveredPartition, ShardListener, ShardStart};
 use crate::telemetry::Telemetry;
 use address::{AddressError, Addresses, ListenerSockets};

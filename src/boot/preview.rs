@@ -18,7 +18,7 @@ use crate::metadata::{Broker, ClusterImage, Places};
 use crate::net::kerberos;
 use crate::net::provider;
 use crate::node::ids::fresh_id;
-use crate::shard::clients::certificates;
+use crate::shard::certificates;
 
 /// The time limit for a broker to answer on its admin address.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);

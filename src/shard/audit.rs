@@ -19,9 +19,9 @@ use crate::node::calls::control::MissingTopics;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::BatchBuilder;
 use crate::shard::Shard;
-use crate::shard::api::creation::Creator;
-use crate::shard::produce::{Naming, Produce};
-use crate::shard::replicas::links::Links;
+use crate::shard::calls::links::Links;
+use crate::shard::hub::creation::Creator;
+use crate::shard::hub::produce::{Naming, Produce};
 
 /// Starts the tasks of the audit log, on the first shard.
 pub fn start(shard: &Rc<Shard>) {

@@ -16,9 +16,9 @@ use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::join_all;
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::files::leave_segment;
-use crate::shard::partitions::hosted::Hosted;
+use crate::shard::storage::files::leave_segment;
 
 /// The number of partitions that are closed at the same time.
 const CLOSED_AT_ONCE: usize = 64;

@@ -8,7 +8,7 @@ use crate::mesh::Address;
 use crate::metadata::{Change, ImageUpdate, Step, plan};
 use crate::node::calls::Message;
 use crate::shard::Shard;
-use crate::shard::partitions::hosted::Hosted;
+use crate::shard::hosted::Hosted;
 
 /// Images that are being applied, oldest first. A later image may be ready while an earlier one still waits for I/O on
 /// deleted partitions. It counts as applied only after the earlier one.

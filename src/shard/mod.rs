@@ -18,18 +18,24 @@ pub mod api;
 pub(crate) mod audit;
 pub mod calls;
 mod census;
+#[doc(hidden)]
+pub mod certificates;
 pub mod clients;
 pub(crate) mod coordinators;
 pub(crate) mod drain;
+pub(crate) mod hosted;
+pub(crate) mod hub;
 pub(crate) mod images;
 pub(crate) mod limits;
+pub(crate) mod maintenance;
 pub(crate) mod metrics;
 pub(crate) mod partitions;
-mod produce;
+pub(crate) mod peers;
 pub(crate) mod replicas;
 pub(crate) mod run;
 pub(crate) mod shares;
 pub(crate) mod start;
+pub(crate) mod storage;
 mod survey;
 pub(crate) mod upkeep;
 
@@ -50,13 +56,15 @@ use crate::metadata::config::BrokerConfig;
 use crate::node::calls::control::{ControlCall, ControlReply, ControlRequest};
 use crate::node::calls::shard::{Call, Reply};
 use crate::node::calls::{Message, Question};
-use calls::pending::{Calls, Pending};
+use calls::links::Links;
 use clients::Clients;
 use coordinators::Coordinators;
+use coordinators::markers;
+use hub::pending::{Calls, Pending};
 use images::Applying;
+use maintenance::moves;
 use metrics::Metrics;
-use partitions::{Partitions, append, delete_records, lookups, markers, moves, read};
-use replicas::links::Links;
+use partitions::{Partitions, append, delete_records, lookups, read};
 use shares::Shares;
 
 /// The part of the broker that runs on one core.

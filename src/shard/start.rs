@@ -14,7 +14,7 @@ use crate::node::log_dirs::LogDirs;
 use crate::node::metrics::ShardMetrics;
 use crate::partition::Partition;
 use crate::quota::{Buckets, ConnectionCounts};
-use crate::shard::clients::certificates::Certificates;
+use crate::shard::certificates::Certificates;
 use crate::telemetry::Telemetry;
 
 /// Everything that a shard needs at its start.

@@ -16,8 +16,8 @@ use crate::log::compaction::Inflow;
 use crate::node::calls::control::ExpiredTokens;
 use crate::partition::Effects;
 use crate::shard::Shard;
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::hosted::Hosted;
 use crate::shard::shares::expiry;
 
 /// Checks connections and partitions periodically.

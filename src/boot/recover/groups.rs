@@ -22,7 +22,7 @@ use crate::metadata::Topic;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::node::log_dirs::LogDirs;
 use crate::protocol::records::{BatchBuilder, Batches};
-use crate::shard::partitions::files::{Site, found};
+use crate::shard::storage::files::{Site, found};
 
 /// The size of a batch of moved records, unless one record is larger.
 const BATCH_BYTES: usize = 256 << 10;

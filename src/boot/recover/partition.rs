@@ -22,7 +22,7 @@ use crate::log::{
     ActiveSegment, DisorderedSegments, LeaderEpochs, Log, Producers, RecoveredLog, Segment,
 };
 use crate::protocol::records::BatchHeader;
-use crate::shard::partitions::files::tail_page;
+use crate::shard::storage::files::tail_page;
 
 /// The result of recovering a directory.
 pub enum Found {

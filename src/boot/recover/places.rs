@@ -13,7 +13,7 @@ use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
 use crate::log::files::{MOVED, parse_partition_directory, partition_directory};
 use crate::metadata::{ClusterImage, INCOMPLETE, PartitionInfo, Places, Topic, is_named};
 use crate::node::log_dirs::LogDirs;
-use crate::shard::partitions::files::owner;
+use crate::shard::storage::files::owner;
 
 /// The reasons why a partition has no clear place.
 #[derive(Debug, Error)]

@@ -21,7 +21,7 @@ use crate::protocol::messages::alter_replica_log_dirs::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::calls::scatter::Scatter;
+use crate::shard::hub::scatter::Scatter;
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<AlterReplicaLogDirsRequest<'_>>() {

@@ -22,7 +22,7 @@ use crate::shard::Shard;
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
 use crate::shard::api::to_control::FORWARDED;
-use crate::shard::clients::peer::{Introduced, Port};
+use crate::shard::peers::peer::{Introduced, Port};
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<ApiVersionsRequest<'_>>() {

@@ -22,7 +22,7 @@ use crate::protocol::messages::delete_records::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::calls::scatter::Scatter;
+use crate::shard::hub::scatter::Scatter;
 
 /// The offset that means the high watermark.
 const HIGH_WATERMARK: i64 = -1;

@@ -27,8 +27,8 @@ use crate::protocol::messages::describe_log_dirs::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::calls::scatter::Scatter;
-use crate::shard::clients::peer::Port;
+use crate::shard::hub::scatter::Scatter;
+use crate::shard::peers::peer::Port;
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<DescribeLogDirsRequest<'_>>() {

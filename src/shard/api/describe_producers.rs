@@ -18,7 +18,7 @@ use crate::protocol::messages::describe_producers::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::calls::scatter::Scatter;
+use crate::shard::hub::scatter::Scatter;
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let mut asked = match request.decode::<DescribeProducersRequest<'_>>() {

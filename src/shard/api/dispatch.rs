@@ -11,8 +11,8 @@ use crate::shard::Shard;
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
 use crate::shard::api::{Answer, api_versions, audited, sasl_authenticate};
-use crate::shard::clients::peer::Peer;
-use crate::shard::clients::pressure::Held;
+use crate::shard::peers::peer::Peer;
+use crate::shard::peers::pressure::Held;
 
 /// Decodes a frame and starts its request. The first poll of the answer calls the handler.
 pub fn start(shard: &Rc<Shard>, peer: &Rc<Peer>, frame: Bytes, held: Held) -> Answer {

@@ -31,9 +31,9 @@ use crate::shard::api::fetch_part::partition_data;
 use crate::shard::api::readable::Readable;
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
-use crate::shard::calls::pending::Pending;
-use crate::shard::clients::peer::Peer;
-use crate::shard::clients::pressure::Held;
+use crate::shard::hub::pending::Pending;
+use crate::shard::peers::peer::Peer;
+use crate::shard::peers::pressure::Held;
 
 /// A waiting fetch with at most this number of partitions does not count against the shard's memory.
 const UNCOUNTED_PARTITIONS_MAX: usize = 1000;

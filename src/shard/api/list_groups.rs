@@ -18,8 +18,8 @@ use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::calls::oneshot::join_all;
-use crate::shard::clients::peer::Port;
 use crate::shard::coordinators::route::ask_at;
+use crate::shard::peers::peer::Port;
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let filter = match request.decode::<ListGroupsRequest<'_>>() {

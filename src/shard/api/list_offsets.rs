@@ -26,7 +26,7 @@ use crate::protocol::messages::list_offsets::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::calls::scatter::Scatter;
+use crate::shard::hub::scatter::Scatter;
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let list = match request.decode::<ListOffsetsRequest<'_>>() {

@@ -32,11 +32,11 @@ use crate::protocol::messages::produce::{
 };
 use crate::protocol::records::BatchHeader;
 use crate::shard::Shard;
+use crate::shard::api::opening::{has_to_be_opened, open_ahead};
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
 use crate::shard::coordinators::joining::{Arrival, ClientTransaction, join};
 use crate::shard::coordinators::route::owned;
-use crate::shard::partitions::opening::{has_to_be_opened, open_ahead};
 
 /// The client id with which Kafka lets a client write to internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";

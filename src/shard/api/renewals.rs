@@ -10,7 +10,7 @@ use crate::metadata::config::store_def;
 use crate::metadata::controller::{AlterResource, ApiError, altered_settings};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
-use crate::shard::clients::certificates::check_renewal;
+use crate::shard::certificates::check_renewal;
 
 /// Refuses a change of this broker's stores that would not work.
 pub async fn check(

@@ -7,9 +7,9 @@ use bytes::Bytes;
 use crate::access::Access;
 use crate::audit::Actor;
 use crate::protocol::{ApiKey, LossyStrings};
-use crate::shard::api::creation::Creator;
-use crate::shard::clients::peer::{Introduced, Peer};
-use crate::shard::clients::pressure::Held;
+use crate::shard::hub::creation::Creator;
+use crate::shard::peers::peer::{Introduced, Peer};
+use crate::shard::peers::pressure::Held;
 use crate::telemetry::{Client, InstanceId};
 
 pub struct Request {

@@ -21,8 +21,8 @@ use crate::protocol::messages::sasl_authenticate::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::{Frame, Response};
-use crate::shard::clients::peer::Peer;
-use crate::shard::clients::session::{Progress, Refused};
+use crate::shard::peers::peer::Peer;
+use crate::shard::peers::session::{Progress, Refused};
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<SaslAuthenticateRequest<'_>>() {

@@ -14,7 +14,7 @@ use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::api::sasl_authenticate::after_delay;
-use crate::shard::clients::session::Form;
+use crate::shard::peers::session::Form;
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<SaslHandshakeRequest<'_>>() {

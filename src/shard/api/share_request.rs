@@ -10,8 +10,8 @@ use crate::metadata::{ClusterImage, Node, Topic};
 use crate::node::calls::share::{Acknowledge, Member};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
-use crate::shard::calls::scatter::Scatter;
-use crate::shard::clients::share_sessions::SessionKey;
+use crate::shard::hub::scatter::Scatter;
+use crate::shard::peers::share_sessions::SessionKey;
 use crate::share_partition::{Acknowledgement, check_acknowledgements};
 use crate::share_state::StateError;
 

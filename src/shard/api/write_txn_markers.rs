@@ -19,7 +19,7 @@ use crate::protocol::records::EndTxnMarker;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::calls::scatter::Scatter;
+use crate::shard::hub::scatter::Scatter;
 use crate::transaction::EPOCH_PER_TRANSACTION;
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {

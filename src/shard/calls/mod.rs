@@ -1,5 +1,5 @@
 //! Calls to other shards: the tasks that wait for responses, and requests that several shards answer.
 
+pub(crate) mod link;
+pub(crate) mod links;
 pub(crate) mod oneshot;
-pub(crate) mod pending;
-pub(crate) mod scatter;

@@ -41,14 +41,14 @@ use crate::quota::Counted;
 use crate::shard::Shard;
 use crate::shard::api::dispatch::{self, Waits};
 use crate::shard::api::response::{Frame, Response};
-use crate::shard::clients::allowance::Allowance;
-use crate::shard::clients::arrivals::Arrival;
-use crate::shard::clients::peer::{Peer, Port, identify};
-use crate::shard::clients::pressure::{Held, RoomWait};
 use crate::shard::clients::refusals::tls_fault;
-use crate::shard::clients::registry::{Entry, Registered};
-use crate::shard::clients::session::Session;
 use crate::shard::clients::timings::{Timing, Timings};
+use crate::shard::peers::allowance::Allowance;
+use crate::shard::peers::arrivals::Arrival;
+use crate::shard::peers::peer::{Peer, Port, identify};
+use crate::shard::peers::pressure::{Held, RoomWait};
+use crate::shard::peers::registry::{Entry, Registered};
+use crate::shard::peers::session::Session;
 
 /// Serves a connection until it ends.
 pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, port: Port) {

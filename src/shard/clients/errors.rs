@@ -2,7 +2,7 @@
 
 use crate::protocol::{ApiKey, ErrorCode, ErrorCodes};
 use crate::shard::Shard;
-use crate::shard::clients::peer::Peer;
+use crate::shard::peers::peer::Peer;
 
 impl Shard {
     /// A client gets a response with these errors, which are usually none.

@@ -1,18 +1,8 @@
 //! The connections of clients, and the limits on their memory and number.
 
-pub mod admission;
-pub mod allowance;
-pub mod arrivals;
-pub mod certificates;
 pub mod connection;
 mod errors;
-pub mod peer;
-pub mod pressure;
-pub mod quotas;
 mod refusals;
-pub mod registry;
-pub mod session;
-pub mod share_sessions;
 mod timings;
 
 use std::cell::RefCell;
@@ -25,7 +15,11 @@ use crate::io::timer::TaskBell;
 use crate::limits::{REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS};
 use crate::node::audit::Audit;
 use crate::quota::ConnectionCounts;
+pub use crate::shard::peers::{
+    admission, allowance, arrivals, peer, pressure, registry, session, share_sessions,
+};
 use crate::shard::start::ShardStart;
+pub use crate::shard::{api::quotas, certificates};
 use crate::telemetry::Telemetry;
 
 /// The clients of a shard.

@@ -8,7 +8,7 @@ use crate::metrics::{Cause, Identity, Refusal, is_refusal};
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::shard::Shard;
 use crate::shard::clients::errors::advice;
-use crate::shard::clients::peer::Peer;
+use crate::shard::peers::peer::Peer;
 
 impl Shard {
     /// The broker has closed a connection because of its client.

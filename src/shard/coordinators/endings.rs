@@ -18,9 +18,9 @@ use crate::protocol::messages::write_txn_markers::{
 use crate::protocol::records::EndTxnMarker;
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::join_all;
-use crate::shard::calls::scatter::Scatter;
 use crate::shard::coordinators::host::Host;
 use crate::shard::coordinators::joining::in_order;
+use crate::shard::hub::scatter::Scatter;
 use crate::transaction::{
     Complete, Coordinator, EPOCH_PER_TRANSACTION, Ending, Named, Request, Response, TakeEnding,
 };

@@ -14,7 +14,7 @@ use crate::protocol::messages::list_offsets::{
 };
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::join_all;
-use crate::shard::calls::scatter::Scatter;
+use crate::shard::hub::scatter::Scatter;
 
 /// A version of ListOffsets that all brokers with share groups know.
 const VERSION: i16 = 7;

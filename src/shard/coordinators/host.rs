@@ -14,7 +14,7 @@ use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchBuilder, NO_SEQUENCE};
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
-use crate::shard::partitions::hosted::Hosted;
+use crate::shard::hosted::Hosted;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Stage {

@@ -22,8 +22,8 @@ use crate::protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnTransaction,
 };
 use crate::shard::Shard;
-use crate::shard::calls::scatter::Scatter;
 use crate::shard::coordinators::route::{ask_transactions_at, find_coordinator};
+use crate::shard::hub::scatter::Scatter;
 use crate::transaction::{AddPartitions, EPOCH_PER_TRANSACTION, Named, VerifyPartitions};
 
 /// The pause before a busy coordinator is asked again.

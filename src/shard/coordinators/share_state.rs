@@ -15,10 +15,10 @@ use crate::node::calls::shard::ShareStateJob;
 use crate::protocol::ErrorCode;
 use crate::quota::budget::Payer;
 use crate::shard::Shard;
-use crate::shard::api::creation::Creator;
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::find_coordinator;
 use crate::shard::coordinators::share_peers::ask_peer;
+use crate::shard::hub::creation::Creator;
 use crate::share_state::{Operation, Outcome, Request, Response, ShareKey, ShareState, StateError};
 
 /// The pause before the first retry. Each further one doubles it.

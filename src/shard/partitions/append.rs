@@ -21,8 +21,8 @@ use crate::protocol::records::{
     recompress, validate, validate_inflated,
 };
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::hosted::Hosted;
 
 /// The receiver of an acknowledgement.
 pub enum AckSink {
@@ -208,7 +208,7 @@ pub fn check(
 }
 
 /// The same if the caller may have decompressed the batch already.
-pub(super) fn check_inflated(
+pub(crate) fn check_inflated(
     topic: &Topic,
     partition: PartitionIndex,
     now: TimestampMs,
@@ -304,7 +304,7 @@ fn store(
 }
 
 /// Copies an appended batch to its place in memory, from where it is written.
-pub(super) fn put(
+pub(crate) fn put(
     partitions: &Partitions,
     hosted: &Rc<Hosted>,
     plan: &AppendPlan,

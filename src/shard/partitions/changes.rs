@@ -8,8 +8,8 @@ use crate::metadata::{PartitionInfo, Topic};
 use crate::node::log_dirs::LogDir;
 use crate::partition::{Effects, Partition};
 use crate::replication::{Replica, Replicas};
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::hosted::Hosted;
 use crate::shard::partitions::settings::log_config;
 use crate::shard::start::RecoveredPartition;
 

@@ -1,8 +1,8 @@
 //! Sends consumers to the closest replica of a partition (KIP-392).
 
 use crate::base::{NodeId, Offset};
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::hosted::Hosted;
 
 /// The follower from which a consumer in this rack should read on. `None` if the leader is as close, or if no in-sync
 /// follower there has the records. The rules are those of Kafka's `RackAwareReplicaSelector`.

@@ -16,8 +16,8 @@ use crate::node::calls::shard::{DeleteRecords, Reply};
 use crate::node::log_dirs::LogDir;
 use crate::partition::Effects;
 use crate::protocol::ErrorCode;
+use crate::shard::hosted::{FileJob, Hosted};
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::hosted::{FileJob, Hosted};
 use crate::shard::partitions::watch::until_readable;
 
 /// A partition whose start has moved, but not durably yet.

@@ -24,10 +24,10 @@ use crate::partition::{Isolation, Partition};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_producers::ProducerState;
 use crate::protocol::records::stored_bytes_max;
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::hosted::Hosted;
-use crate::shard::partitions::open_files::segment_path;
 use crate::shard::partitions::watch::until_readable;
+use crate::shard::storage::open_files::segment_path;
 
 /// The number of lookups before other tasks of the core get their turn.
 const QUERIES_PER_TURN: usize = 256;

@@ -1,31 +1,13 @@
 //! The partitions of a shard: appends, reads, lookups and their I/O.
 
-pub(crate) mod acks;
 pub(crate) mod append;
-pub(crate) mod apply;
 mod changes;
 mod closest;
-pub mod compaction;
-pub mod damages;
 pub mod delete_records;
-pub mod epochs;
-pub mod files;
-pub mod founding;
-pub mod hosted;
 pub mod lookups;
-pub(crate) mod markers;
-pub(crate) mod moves;
-pub mod open_files;
-pub mod opening;
 pub mod read;
-pub mod recovery_points;
-pub mod removal;
-mod scrubs;
 pub mod settings;
-pub mod syncs;
-mod tiered;
-pub mod truncation;
-pub(crate) mod unwritten;
+mod throttle;
 pub(crate) mod watch;
 
 use std::cell::{Ref, RefCell};
@@ -45,10 +27,14 @@ use crate::metadata::{ClusterImage, Route};
 use crate::node::log_dirs::LogDirs;
 use crate::protocol::ErrorCode;
 use crate::quota::Buckets;
+use crate::shard::hosted::Hosted;
+use crate::shard::maintenance::{compaction, moves};
 use crate::shard::metrics::Metrics;
 use crate::shard::replicas::{aside, fetcher, isr};
 use crate::shard::start::ShardStart;
-use hosted::Hosted;
+use crate::shard::storage::{
+    acks, apply, epochs, founding, open_files, recovery_points, removal, syncs, unwritten,
+};
 
 /// The partitions of a shard, and the shared parts of their I/O.
 pub struct Partitions {
@@ -57,33 +43,33 @@ pub struct Partitions {
     pub metrics: Metrics,
     /// The cluster's state. It changes in one step with the hosted partitions, so a request that it routes to this shard
     /// finds its partition.
-    image: RefCell<Arc<ClusterImage>>,
-    hosted: RefCell<HashMap<TopicPartition, Rc<Hosted>>>,
+    pub(crate) image: RefCell<Arc<ClusterImage>>,
+    pub(crate) hosted: RefCell<HashMap<TopicPartition, Rc<Hosted>>>,
     /// The partitions with I/O to start.
-    dirty: RefCell<Vec<Rc<Hosted>>>,
-    dirty_bell: TaskBell,
-    files: open_files::OpenFiles,
+    pub(crate) dirty: RefCell<Vec<Rc<Hosted>>>,
+    pub(crate) dirty_bell: TaskBell,
+    pub(crate) files: open_files::OpenFiles,
     /// The memory of tails.
-    pool: Arc<ChunkPool>,
-    disk: DiskRing,
-    disk_ops: apply::DiskOps,
-    syncs: syncs::SyncRounds,
+    pub(crate) pool: Arc<ChunkPool>,
+    pub(crate) disk: DiskRing,
+    pub(crate) disk_ops: apply::DiskOps,
+    pub(crate) syncs: syncs::SyncRounds,
     /// One for each data directory, so that none has to wait for another disk.
-    founding: Vec<Rc<founding::Founding>>,
-    leaving: removal::Leaving,
-    epoch_files: epochs::EpochFiles,
-    recovery_points: recovery_points::RecoveryPoints,
-    unwritten: unwritten::Unwritten,
+    pub(crate) founding: Vec<Rc<founding::Founding>>,
+    pub(crate) leaving: removal::Leaving,
+    pub(crate) epoch_files: epochs::EpochFiles,
+    pub(crate) recovery_points: recovery_points::RecoveryPoints,
+    pub(crate) unwritten: unwritten::Unwritten,
     pub acks: acks::WaitingProduces,
-    watchers: watch::Watchers,
+    pub(crate) watchers: watch::Watchers,
     /// The brokers that lead partitions of this shard.
     pub leaders: fetcher::Leaders,
     /// Changes of the ISR of partitions that this shard leads.
     pub isr_changes: isr::IsrChanges,
     /// Replicas whose disk is full.
     pub asides: aside::Asides,
-    compactions: compaction::Compactions,
-    moves: moves::Moves,
+    pub(crate) compactions: compaction::Compactions,
+    pub(crate) moves: moves::Moves,
     /// The usage of all quotas, on all shards.
     pub quota_buckets: Arc<Buckets>,
 }

@@ -27,11 +27,11 @@ use crate::node::calls::shard::{
 use crate::partition::{EpochCheck, Isolation, Offsets, Partition};
 use crate::protocol::ErrorCode;
 use crate::quota::Copies;
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::closest::closest;
-use crate::shard::partitions::hosted::Hosted;
-use crate::shard::partitions::open_files::segment_path;
 use crate::shard::partitions::watch::{Watch, until_readable};
+use crate::shard::storage::open_files::segment_path;
 
 /// The number of partitions to read before other tasks of the core get their turn.
 const READS_PER_TURN: usize = 256;

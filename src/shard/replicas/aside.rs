@@ -24,8 +24,8 @@ use crate::metadata::{INCOMPLETE, LOST, PartitionInfo};
 use crate::node::calls::control::MovedReplicas;
 use crate::node::log_dirs::LogDir;
 use crate::shard::Shard;
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::hosted::Hosted;
 use crate::shard::replicas::repair::Turns;
 
 /// The replicas with a full disk or damaged records, until they are well again.

@@ -10,9 +10,9 @@ use crate::partition::{AppendError, Effects, Partition};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchView, Batches};
 use crate::shard::calls::oneshot::{Receiver, oneshot};
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::append::AckSink;
-use crate::shard::partitions::hosted::Hosted;
 use crate::shard::replicas::repair::Redo;
 
 /// The response of a leader for one partition.

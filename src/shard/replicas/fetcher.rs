@@ -25,10 +25,10 @@ use crate::protocol::messages::fetch::{
 use crate::protocol::records::BatchView;
 use crate::quota::Copies;
 use crate::replication::last_epoch;
+use crate::shard::calls::link::{Link, within};
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::hosted::Hosted;
 use crate::shard::replicas::copy::FetchedRecords;
-use crate::shard::replicas::link::{Link, within};
 use crate::shard::replicas::offsets::{EARLIEST, LATEST, leaders_offsets};
 use crate::shard::replicas::session::Session;
 

@@ -14,8 +14,8 @@ use crate::partition::{Effects, EpochCheck};
 use crate::protocol::ErrorCode;
 use crate::replication::FollowerFetch;
 use crate::shard::Shard;
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::hosted::Hosted;
 
 /// The changes of the ISR that the controller has not seen.
 #[derive(Default)]

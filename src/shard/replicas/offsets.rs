@@ -9,7 +9,7 @@ use crate::metadata::ClusterImage;
 use crate::protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
-use crate::shard::replicas::link::Link;
+use crate::shard::calls::link::Link;
 
 /// The first offset that the leader has, in ListOffsets.
 pub(super) const EARLIEST: i64 = -2;

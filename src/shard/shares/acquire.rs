@@ -14,7 +14,7 @@ use crate::node::calls::shard::{FetchItem, FetchJob, FetchPart, Reply};
 use crate::node::calls::share::{AcquireJob, Budget, Seen, SharePart, ShareResult, ShareWatchJob};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
-use crate::shard::partitions::hosted::Hosted;
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::watch::Watch;
 use crate::shard::shares::served::Served;
 use crate::shard::shares::{Settings, delays, pieces};

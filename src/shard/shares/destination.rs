@@ -21,7 +21,7 @@ use crate::protocol::messages::list_offsets::{
 };
 use crate::protocol::{ErrorCode, Records};
 use crate::shard::Shard;
-use crate::shard::produce::{Naming, Produce, Produced, error_of};
+use crate::shard::hub::produce::{Naming, Produce, Produced, error_of};
 use crate::shard::shares::pieces;
 
 /// The versions of requests to other brokers. All brokers with dead-letter queues have them.

@@ -19,7 +19,7 @@ use crate::protocol::messages::offset_fetch::{
 };
 use crate::shard::Shard;
 use crate::shard::coordinators::route::{ask, find_coordinator};
-use crate::shard::produce::error_of;
+use crate::shard::hub::produce::error_of;
 
 /// The version of both requests. It has the ids of topics, and all brokers with dead-letter queues know it.
 const VERSION: i16 = 10;

@@ -19,7 +19,7 @@ use crate::metadata::config::ShareOffsetReset;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchBuilder, Batches};
 use crate::shard::Shard;
-use crate::shard::partitions::hosted::Hosted;
+use crate::shard::hosted::Hosted;
 use crate::shard::shares::destination::Destination;
 use crate::shard::shares::offsets::{self, Offsets};
 use crate::shard::shares::outbox::{Outbox, Sent};

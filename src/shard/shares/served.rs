@@ -11,7 +11,7 @@ use crate::limits::SHARE_CHECK_WAIT_MS_MAX;
 use crate::node::calls::share::{Member, SessionId};
 use crate::protocol::ErrorCode;
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
-use crate::shard::partitions::hosted::Hosted;
+use crate::shard::hosted::Hosted;
 use crate::shard::shares::outbox::Outbox;
 use crate::share_partition::SharePartition;
 use crate::share_state::{ShareKey, StateError};

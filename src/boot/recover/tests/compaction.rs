@@ -8,7 +8,7 @@ use crate::log::compaction::Dirt;
 use crate::log::compaction::{Compacted, CompactionRules, swap_steps};
 use crate::log::transactions::{AbortedTxn, encode_aborted};
 use crate::protocol::records::Batches;
-use crate::shard::partitions::compaction::pass::{Pass, Step, Task, swap};
+use crate::shard::maintenance::compaction::pass::{Pass, Step, Task, swap};
 
 const RULES: CompactionRules = CompactionRules {
     min_lag_ms: 0,

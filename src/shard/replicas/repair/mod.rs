@@ -19,9 +19,9 @@ use crate::limits::{
     PAGE_BYTES, PATCH_BYTES_MAX, REPAIR_PAUSE_FACTOR, REPAIR_PAUSE_MS_MIN, REPAIRS_MAX,
 };
 use crate::log::scrub::Damage;
+use crate::shard::calls::link::Link;
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::hosted::Hosted;
-use crate::shard::replicas::link::Link;
 use source::Source;
 
 /// The repair of one replica.

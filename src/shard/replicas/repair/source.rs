@@ -23,12 +23,12 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::{FetchRequest, FetchResponse, FetchTopic};
 use crate::protocol::records::{BatchView, Batches, HEADER_BYTES};
 use crate::quota::Copies;
+use crate::shard::calls::link::{Answer, Link};
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::hosted::Hosted;
-use crate::shard::partitions::open_files::segment_path;
 use crate::shard::replicas::fetcher::{follower_request, wanted_from};
-use crate::shard::replicas::link::{Answer, Link};
 use crate::shard::replicas::offsets::{LATEST, leaders_offsets};
+use crate::shard::storage::open_files::segment_path;
 
 /// The leader's log, as a replica reads it for a repair.
 pub struct Source<'a> {

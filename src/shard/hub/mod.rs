@@ -1,0 +1,6 @@
+//! What the parts of a shard share.
+
+pub mod creation;
+pub mod pending;
+pub mod produce;
+pub mod scatter;

@@ -1,0 +1,461 @@
+//! Moves partitions to other data directories while clients use them (AlterReplicaLogDirs).
+//!
+//! One partition at a time is copied to a `-future` directory, as in Kafka, while its log grows. For the last part the
+//! partition holds its writes back for some milliseconds; appends continue in memory. Then it uses the new directory.
+//! Readers keep the old files open.
+//!
+//! If the process ends before that, the next start copies again. The directory exists as soon as a move is accepted, so
+//! moves that still wait are not forgotten either. A partition without files has nothing to continue with, so it does not wait
+//! for others.
+//!
+//! All moves of a partition to the same data directory use the same name for their copy, and remove it when they are given up.
+//! So a move begins only after the one before it has ended, and no request changes it during its last part.
+
+pub mod copy;
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+use std::future::Future;
+use std::io;
+use std::path::Path;
+use std::pin::Pin;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::base::TopicPartition;
+use crate::io::timer::{TaskBell, sleep};
+use crate::io::{blocking, files};
+use crate::limits::{MOVE_REST_MS_MAX, MOVE_STEP_BYTES};
+use crate::log::Segment;
+use crate::log::files::partition_directory;
+use crate::node::calls::control::MovedReplicas;
+use crate::node::calls::shard::{MoveReplica, Reply, SizeAnswer};
+use crate::node::log_dirs::LogDir;
+use crate::partition::Effects;
+use crate::protocol::ErrorCode;
+use crate::quota::Copies;
+use crate::shard::Shard;
+use crate::shard::hosted::Hosted;
+use crate::shard::partitions::Partitions;
+use copy::Copy;
+
+/// The interval at which a move checks if the files are at rest.
+const REST_POLL: Duration = Duration::from_millis(1);
+
+/// The moves of a shard.
+#[derive(Default)]
+pub struct Moves {
+    with_files: Waiting,
+    without_files: Waiting,
+    /// The partitions whose move is under way.
+    running: RefCell<BTreeSet<TopicPartition>>,
+    /// The shard stops.
+    ends: Cell<bool>,
+}
+
+/// Partitions that move one after the other.
+#[derive(Default)]
+struct Waiting {
+    partitions: RefCell<BTreeSet<TopicPartition>>,
+    bell: TaskBell,
+}
+
+/// The move of a partition to another data directory.
+pub struct Move {
+    pub to: Arc<LogDir>,
+    /// The size of the copy so far.
+    pub bytes: Cell<u64>,
+    /// False while it waits for others.
+    has_begun: Cell<bool>,
+}
+
+/// The reasons why a move ends early.
+enum Halt {
+    /// The partition or the shard has ended, or the partition has another destination. Nothing is wrong.
+    Interrupted,
+    Failed(io::Error),
+}
+
+impl From<io::Error> for Halt {
+    fn from(error: io::Error) -> Halt {
+        Halt::Failed(error)
+    }
+}
+
+/// Begins to move partitions.
+pub fn begin(
+    partitions: &Rc<Partitions>,
+    asked: Vec<MoveReplica>,
+) -> Pin<Box<dyn Future<Output = Reply>>> {
+    let partitions = partitions.clone();
+    Box::pin(async move {
+        let mut errors = Vec::with_capacity(asked.len());
+        for asked in asked {
+            errors.push(partitions.accept_move(&asked).await);
+        }
+        Reply::Moves(errors)
+    })
+}
+
+/// Runs for as long as the shard does.
+pub async fn run_moves(shard: Rc<Shard>) {
+    let moves = &shard.partitions.moves;
+    let copies = run_waiting(&shard, &moves.with_files);
+    futures_lite::future::zip(copies, run_waiting(&shard, &moves.without_files)).await;
+}
+
+async fn run_waiting(shard: &Rc<Shard>, waiting: &Waiting) {
+    let (partitions, moves) = (&shard.partitions, &shard.partitions.moves);
+    loop {
+        waiting.bell.rung().await;
+        while let Some(id) = moves.next(waiting) {
+            let Some(hosted) = partitions.get(id) else {
+                continue;
+            };
+            let Some(this) = hosted.moving.borrow().clone() else {
+                continue;
+            };
+            // It may wait in both places, if it got its files meanwhile.
+            if this.has_begun.replace(true) {
+                continue;
+            }
+            while !moves.running.borrow_mut().insert(id) {
+                sleep(REST_POLL).await;
+            }
+            let is_done = partitions.move_files(&hosted, &this).await;
+            moves.running.borrow_mut().remove(&id);
+            if is_done {
+                let directory = this.to.id;
+                let moved = MovedReplicas {
+                    partitions: vec![id],
+                    directory,
+                };
+                // Without an answer, the next start corrects the metadata.
+                let _ = shard.ask_control(moved).await;
+            }
+        }
+    }
+}
+
+impl Move {
+    /// The copy, for DescribeLogDirs.
+    pub fn size(&self, hosted: &Hosted) -> SizeAnswer {
+        let state = hosted.state.borrow();
+        let (log, bytes) = (state.log(), self.bytes.get());
+        // The segments are copied in order, so the copy ends where the log had this size.
+        let mut before = 0;
+        let mut has_it = |segment: &&Segment| {
+            before += u64::from(segment.size_bytes);
+            before <= bytes
+        };
+        let missing = log.segments().find(|segment| !has_it(segment));
+        let end = missing.map_or(log.log_end_offset(), |segment| segment.base_offset);
+        SizeAnswer {
+            log_dir: self.to.id,
+            bytes,
+            is_future: true,
+            offset_lag: log.log_end_offset().get() - end.get(),
+        }
+    }
+}
+
+impl Hosted {
+    /// True while its files are copied to another data directory, or wait for that.
+    pub(crate) fn is_moving(&self) -> bool {
+        self.moving.borrow().is_some()
+    }
+}
+
+impl Moves {
+    fn next(&self, waiting: &Waiting) -> Option<TopicPartition> {
+        match self.ends.get() {
+            true => None,
+            false => waiting.partitions.borrow_mut().pop_first(),
+        }
+    }
+}
+
+impl Partitions {
+    /// Creates the directory for the copy, and begins the move.
+    async fn accept_move(&self, asked: &MoveReplica) -> ErrorCode {
+        let Some(hosted) = self.get(asked.partition) else {
+            return self.not_hosted(asked.partition);
+        };
+        if hosted.is_closed() {
+            return ErrorCode::KafkaStorageError;
+        }
+        // The partition keeps its place meanwhile, and no copy begins.
+        let Some(_job) = hosted.job().await else {
+            return self.not_hosted(asked.partition);
+        };
+        let to = self.log_dirs.get(asked.to);
+        let (topic, id) = (hosted.topic.borrow().name.clone(), hosted.id);
+        if !hosted.is_moving_to(to) && !Arc::ptr_eq(&hosted.log_dir(), to) {
+            let copy = to.future_directory(&topic, id);
+            let created = blocking::run(move || files::create_directory(&copy)).await;
+            if let Err(error) = created {
+                tracing::error!(
+                    partition = %hosted.name(), to = %to.path.display(), %error,
+                    "cannot create a directory in the target data directory: the partition does not move"
+                );
+                return ErrorCode::KafkaStorageError;
+            }
+            if hosted.is_closed() {
+                // Its topic was deleted meanwhile.
+                let copy = to.future_directory(&topic, id);
+                remove_copy(move || files::remove_directory(&copy)).await;
+                return self.not_hosted(id);
+            }
+        }
+        let given_up = self.move_to(&hosted, to).filter(|it| !it.has_begun.get());
+        if let Some(given_up) = given_up {
+            let copy = given_up.to.future_directory(&topic, id);
+            remove_copy(move || files::remove_directory(&copy)).await;
+        }
+        ErrorCode::None
+    }
+
+    /// Begins to move a partition to a data directory. If it is there already, this ends its move to another one. Returns
+    /// the move that this one replaces.
+    pub fn move_to(&self, hosted: &Hosted, to: &Arc<LogDir>) -> Option<Rc<Move>> {
+        if hosted.is_moving_to(to) {
+            return None;
+        }
+        let is_there = Arc::ptr_eq(&hosted.log_dir(), to);
+        let new = (!is_there).then(|| {
+            Rc::new(Move {
+                to: to.clone(),
+                bytes: Cell::default(),
+                has_begun: Cell::default(),
+            })
+        });
+        if !is_there {
+            let waiting = match hosted.has_directory.get() {
+                true => &self.moves.with_files,
+                false => &self.moves.without_files,
+            };
+            waiting.partitions.borrow_mut().insert(hosted.id);
+            waiting.bell.ring();
+        }
+        hosted.moving.replace(new)
+    }
+
+    /// Forgets the waiting move of a deleted partition. Its directory would move the next partition with that name at the
+    /// next start.
+    pub(crate) async fn forget_move(&self, hosted: &Hosted) {
+        let waits = |it: &mut Rc<Move>| !it.has_begun.get();
+        let forgotten = hosted.moving.borrow_mut().take_if(waits);
+        if let Some(forgotten) = forgotten {
+            let topic = hosted.topic.borrow().name.clone();
+            let copy = forgotten.to.future_directory(&topic, hosted.id);
+            remove_copy(move || files::remove_directory(&copy)).await;
+        }
+    }
+
+    /// Ends the move that is under way. It needs a moment; true once it has ended.
+    pub fn end_moves(&self) -> bool {
+        self.moves.ends.set(true);
+        self.moves.running.borrow().is_empty()
+    }
+
+    /// Moves a partition. Returns false if it stays where it is.
+    async fn move_files(self: &Rc<Self>, hosted: &Rc<Hosted>, this: &Rc<Move>) -> bool {
+        let topic = hosted.topic.borrow().name.clone();
+        let copy = this.to.future_directory(&topic, hosted.id);
+        let moved = self.moved(hosted, this, &copy).await;
+        // After a shutdown, an empty copy makes the next start continue.
+        let goes_on = moved.is_err() && self.moves.ends.get();
+        remove_copy(move || {
+            files::remove_directory(&copy)?;
+            match goes_on {
+                true => files::create_directory(&copy),
+                false => Ok(()),
+            }
+        })
+        .await;
+        let is_wanted = self.check(hosted, this).is_ok();
+        if is_wanted {
+            hosted.moving.take();
+        }
+        let to = this.to.path.display();
+        match &moved {
+            Ok(()) => {
+                tracing::info!(partition = %hosted.name(), %to, "moved a partition to another data directory")
+            }
+            Err(Halt::Interrupted) => {}
+            // A deleted topic takes its files away from the copy, and a later request the copy itself.
+            Err(Halt::Failed(_)) if !is_wanted => {}
+            Err(Halt::Failed(error)) => tracing::error!(
+                partition = %hosted.name(), %to, %error,
+                "cannot move a partition to another data directory: repair the target directory, then repeat the move"
+            ),
+        }
+        moved.is_ok()
+    }
+
+    async fn moved(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        this: &Rc<Move>,
+        to: &Path,
+    ) -> Result<(), Halt> {
+        while !hosted.has_directory.get() {
+            // It has no records. Its files will be created in the new place.
+            self.hold(hosted, this).await?;
+            let is_empty = !hosted.has_directory.get();
+            if is_empty {
+                hosted.take_place(&this.to);
+            }
+            self.release(hosted);
+            if is_empty {
+                return Ok(());
+            }
+        }
+        loop {
+            // A request may still be removing an earlier copy.
+            while hosted.has_jobs() {
+                self.check(hosted, this)?;
+                sleep(REST_POLL).await;
+            }
+            let changes = hosted.changes();
+            let (from, empty) = (hosted.directory().to_owned(), to.to_owned());
+            let copy = blocking::run(move || Copy::begin(&from, &empty));
+            if self.copied(hosted, this, copy.await?, changes).await? {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Copies the files, and continues with the copy. Returns false if segments were replaced meanwhile.
+    async fn copied(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        this: &Rc<Move>,
+        mut copy: Copy,
+        changes: u32,
+    ) -> Result<bool, Halt> {
+        let mut is_prepared = false;
+        loop {
+            self.check(hosted, this)?;
+            if hosted.changes() != changes {
+                return Ok(false);
+            }
+            let written = hosted.written();
+            let work = move || {
+                let bytes = copy.step(&written)?;
+                Ok((copy, bytes))
+            };
+            let (same, bytes) = blocking::read(work).await?;
+            copy = same;
+            this.bytes.set(copy.bytes());
+            self.count_copied(hosted, Copies::BetweenDirectories, bytes);
+            self.rest(hosted, this).await?;
+            if bytes == MOVE_STEP_BYTES {
+                continue; // More remains to copy.
+            }
+            if !is_prepared {
+                // The disk may have much to write, also for others. Writes are not held back for that.
+                let prepare = move || copy.prepare().map(|()| copy);
+                copy = blocking::read(prepare).await?;
+                is_prepared = true;
+                continue;
+            }
+            self.hold(hosted, this).await?;
+            if hosted.changes() != changes {
+                self.release(hosted);
+                return Ok(false);
+            }
+            let (old, old_directory) = (hosted.log_dir(), hosted.directory().to_owned());
+            let result = self.change_place(hosted, this, copy).await;
+            self.release(hosted);
+            result?;
+            // On a full disk this may take long.
+            let topic = hosted.topic.borrow().clone();
+            self.remove_directory(hosted.id, &topic, &old, old_directory)
+                .await;
+            return Ok(true);
+        }
+    }
+
+    /// Waits while the broker moves more than it may.
+    async fn rest(&self, hosted: &Rc<Hosted>, this: &Rc<Move>) -> Result<(), Halt> {
+        loop {
+            let ms = self.move_rest_ms(hosted);
+            if ms == 0 {
+                return Ok(());
+            }
+            // The limit may change meanwhile.
+            sleep(Duration::from_millis(ms.min(MOVE_REST_MS_MAX))).await;
+            self.check(hosted, this)?;
+        }
+    }
+
+    /// Copies the rest, and uses the copy from then on.
+    async fn change_place(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        this: &Rc<Move>,
+        mut copy: Copy,
+    ) -> Result<(), Halt> {
+        let topic = hosted.topic.borrow().clone();
+        let (written, compacted) = (hosted.written(), hosted.compacted.get());
+        let start = hosted.checkpoint(&hosted.state.borrow()).log_start;
+        let (to, name, index) = (this.to.clone(), topic.name.clone(), hosted.id.partition);
+        let work = move || {
+            copy.finish(&written)?;
+            to.checkpoints.expect(&name, index, start, compacted)?;
+            let placed = copy.put_in_place(&to.path.join(partition_directory(&name, index)));
+            // If this fails too, the next partition with that name forgets them.
+            placed.inspect_err(|_| drop(to.checkpoints.expect(&name, index, None, None)))
+        };
+        blocking::run(work).await?;
+        hosted.take_place(&this.to);
+        self.files.forget_partition(hosted.id);
+        Ok(())
+    }
+
+    /// Waits until only readers use the files. Nobody else does then until [`release`](Self::release), and no request can
+    /// replace the move.
+    async fn hold(self: &Rc<Self>, hosted: &Rc<Hosted>, this: &Rc<Move>) -> Result<(), Halt> {
+        while !hosted.begin_change_of_place() {
+            self.check(hosted, this)?;
+            sleep(REST_POLL).await;
+        }
+        loop {
+            if let Err(halt) = self.check(hosted, this) {
+                self.release(hosted);
+                return Err(halt);
+            }
+            if hosted.state.borrow().is_still() {
+                return Ok(());
+            }
+            sleep(REST_POLL).await;
+        }
+    }
+
+    fn release(self: &Rc<Self>, hosted: &Rc<Hosted>) {
+        let mut effects = Effects::new();
+        hosted.end_change_of_place(&mut effects);
+        self.apply(hosted, &mut effects);
+        self.apply_acks();
+        self.recovery_point_moved(hosted);
+    }
+
+    /// Fails if the move has to end.
+    fn check(&self, hosted: &Hosted, this: &Rc<Move>) -> Result<(), Halt> {
+        let moving = hosted.moving.borrow();
+        let is_wanted = moving.as_ref().is_some_and(|it| Rc::ptr_eq(it, this));
+        match is_wanted && !hosted.is_closed() && !self.moves.ends.get() {
+            true => Ok(()),
+            false => Err(Halt::Interrupted),
+        }
+    }
+}
+
+/// Removes the incomplete copy of a partition.
+async fn remove_copy(remove: impl FnOnce() -> io::Result<()> + Send + 'static) {
+    if let Err(error) = blocking::run(remove).await {
+        tracing::warn!(%error, "cannot remove an incomplete copy of a partition: the next start does it");
+    }
+}

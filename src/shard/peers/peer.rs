@@ -1,0 +1,199 @@
+//! The client of a connection: the facts that its requests need.
+
+use std::cell::{Cell, OnceCell, RefCell};
+use std::fmt;
+use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
+
+use crate::access::{self, Access, Principal};
+use crate::audit::{Actor, Event};
+use crate::certificates::{Rules, subject};
+use crate::io::tls::Channel;
+use crate::metadata::ClusterImage;
+use crate::metrics::{Cause, Library};
+use crate::node::audit::{Audit, Decisions};
+use crate::protocol::{ApiKey, ErrorCode};
+use crate::shard::peers::allowance::Allowance;
+use crate::shard::peers::session::Session;
+use crate::shard::peers::share_sessions::ShareSessions;
+use crate::telemetry::InstanceId;
+
+/// The client of a connection, as its requests see it.
+pub struct Peer {
+    /// The client's address without the port, as DescribeGroups shows it.
+    pub host: String,
+    /// Who the client is: anonymous until it has authenticated.
+    pub principal: RefCell<Arc<Principal>>,
+    /// Its login.
+    pub session: Session,
+    /// The client's permissions, from the ACLs at its last request.
+    pub rights: RefCell<Option<Arc<access::Client>>>,
+    /// The audit log, if the broker has one.
+    pub audit: Option<Arc<Audit>>,
+    /// The name of the listener that the client connected to.
+    pub listener: Arc<str>,
+    /// The port that the client connected to.
+    pub port: Port,
+    /// The port of the client's end.
+    pub source_port: u16,
+    /// The client's id and library, once ApiVersions has named them.
+    pub client: OnceCell<Introduced>,
+    /// The bytes of its requests in flight.
+    pub in_flight_bytes: Cell<usize>,
+    /// True while later requests must wait for the last started one. Its place in the log is not fixed yet, for instance
+    /// because its batches are being decompressed. Or it must be answered first, because Kafka has a replica.
+    pub is_exclusive: Cell<bool>,
+    /// The id of the connection's newest fetch session, or 0. The session ends with the connection.
+    pub fetch_session: Cell<i32>,
+    pub share_sessions: ShareSessions,
+    pub allowance: Allowance,
+    /// The client instance of the last telemetry request. It is forgotten with the connection.
+    pub telemetry: Cell<Option<InstanceId>>,
+    /// The cause, if a request ends the connection.
+    pub fault: Cell<Cause>,
+}
+
+/// The description that a client gives of itself. The texts are short, and may be empty.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Introduced {
+    pub client_id: String,
+    pub software_name: String,
+    pub software_version: String,
+}
+
+impl Peer {
+    /// Who the client is at this moment. A request keeps to it, even if the client authenticates again meanwhile.
+    pub fn principal(&self) -> Arc<Principal> {
+        self.principal.borrow().clone()
+    }
+
+    /// The client's address.
+    pub fn address(&self) -> IpAddr {
+        let address = self.host.parse();
+        address.unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED))
+    }
+
+    /// Checks that the client may use the APIs for delegation tokens: it has proven who it is, but not with a token. Otherwise
+    /// a token could prolong itself for ever.
+    pub fn check_token_requests(&self) -> Result<(), ErrorCode> {
+        let is_allowed = match self.session.logins() {
+            Some(_) => !self.session.is_by_token(),
+            None => **self.principal.borrow() != Principal::anonymous(),
+        };
+        match is_allowed {
+            true => Ok(()),
+            false => Err(ErrorCode::DelegationTokenRequestNotAllowed),
+        }
+    }
+
+    /// The access of a request to this API.
+    pub fn access(&self, image: &ClusterImage, api: ApiKey) -> Access {
+        let Some(authorizer) = &image.settings().authorizer else {
+            return Access::new(None, api);
+        };
+        let (acls, principal) = (image.acls(), self.principal.borrow());
+        let mut rights = self.rights.borrow_mut();
+        if !rights
+            .as_ref()
+            .is_some_and(|it| it.is_current(acls, &principal))
+        {
+            let client = access::Client::new(authorizer, acls, principal.clone(), self.address());
+            *rights = Some(Arc::new(self.watched(client)));
+        }
+        Access::new(rights.clone(), api)
+    }
+
+    fn watched(&self, mut client: access::Client) -> access::Client {
+        if let Some(audit) = &self.audit {
+            client.watch(Box::new(Decisions {
+                audit: audit.clone(),
+                actor: self.actor(),
+                is_broker: client.is_broker(),
+                recent: Default::default(),
+            }));
+        }
+        client
+    }
+
+    /// The client as the audit log names it.
+    pub fn actor(&self) -> Actor {
+        Actor {
+            principal: (!self.session.is_stranger()).then(|| self.principal()),
+            host: self.host.clone(),
+            port: self.source_port,
+            listener: self.listener.clone(),
+            client_id: self.client.get().map(|it| it.client_id.clone()),
+        }
+    }
+
+    /// Puts a login into the audit log, or the reason why it has failed.
+    pub fn audit_login(&self, mechanism: &str, failure: Option<&str>) {
+        if failure.is_some() {
+            self.fault.set(Cause::Login);
+        }
+        if let Some(audit) = &self.audit {
+            audit.record(&self.actor(), &Event::login(mechanism, failure));
+        }
+    }
+}
+
+/// Finds out who has the client's certificate, if it has shown one. It uses up the rules, so it works only once.
+pub(crate) fn identify(
+    rules: &mut Option<Arc<Rules>>,
+    socket: &Channel,
+    peer: &Peer,
+) -> Result<(), String> {
+    let (Some(rules), Some(certificate)) = (rules.take(), socket.certificate()) else {
+        return Ok(());
+    };
+    let subject = subject(certificate).unwrap_or_default();
+    let user = rules.user(&subject).ok_or_else(|| {
+        let why = format!("no rule of ssl.principal.mapping.rules fits its certificate, {subject}");
+        peer.audit_login("TLS", Some(&why));
+        why
+    })?;
+    peer.principal.replace(Arc::new(Principal::user(&user)));
+    peer.audit_login("TLS", None);
+    Ok(())
+}
+
+impl fmt::Display for Peer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.client.get() {
+            Some(client) => write!(f, "{} ({client})", self.host),
+            None => f.write_str(&self.host),
+        }
+    }
+}
+
+impl Introduced {
+    /// The library for the metrics. Old versions of ApiVersions do not name it.
+    pub fn library(&self) -> Library {
+        let named = |text: &str| match text {
+            "" => "unknown".to_owned(),
+            _ => text.to_owned(),
+        };
+        (named(&self.software_name), named(&self.software_version))
+    }
+}
+
+impl fmt::Display for Introduced {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let all = [&self.client_id, &self.software_name, &self.software_version];
+        let named: Vec<&str> = all
+            .into_iter()
+            .map(String::as_str)
+            .filter(|text| !text.is_empty())
+            .collect();
+        f.write_str(&named.join(" "))
+    }
+}
+
+/// The port that a client has connected to.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Port {
+    /// The port of all shards. The client wants the broker.
+    Shared,
+    /// The core's own port, if cores are advertised as nodes. The client wants this core.
+    OfThisCore,
+}

@@ -1,0 +1,455 @@
+//! Turns the effects of partitions into I/O, and completed I/O into events. No other module does either.
+
+use std::cell::RefCell;
+use std::collections::HashMap;
+use std::io;
+use std::path::PathBuf;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::base::defects::{Defect, has};
+use crate::base::{Offset, TopicId};
+use crate::io::clock::mono_us;
+use crate::io::disk::{Completion, DiskRing, OpId};
+use crate::io::files::is_shortage;
+use crate::io::segment_file::SegmentFile;
+use crate::io::timer::sleep;
+use crate::io::{blocking, files, fs};
+use crate::log::SegmentToDelete;
+use crate::log::write_plan::{IoFailed, ReserveError, ReserveOp, WriteOp};
+use crate::partition::{Effect, Effects, Seal};
+use crate::shard::hosted::Hosted;
+use crate::shard::partitions::Partitions;
+use crate::shard::storage::files::{
+    create_segment, cut, rename_deleted, write_indexes, write_snapshot,
+};
+
+mod dating;
+
+/// The pause before the next attempt, if the disk is full or no descriptor is free.
+pub const SPACE_RETRY: Duration = Duration::from_secs(1);
+
+/// The disk operations in flight.
+#[derive(Default)]
+pub struct DiskOps {
+    open: RefCell<HashMap<OpId, Begun>>,
+}
+
+struct Begun {
+    hosted: Rc<Hosted>,
+    op: DiskOp,
+    at_us: u64,
+}
+
+/// The disk operations of a partition.
+#[derive(Clone, Copy)]
+pub(crate) enum DiskOp {
+    Write,
+    /// The sync belongs to a round of this directory.
+    Sync {
+        log_dir: TopicId,
+    },
+}
+
+impl DiskOps {
+    /// Remembers the partition of an operation.
+    pub(crate) fn open(&self, id: OpId, hosted: &Rc<Hosted>, op: DiskOp) {
+        let mut open = self.open.borrow_mut();
+        let (hosted, at_us) = (hosted.clone(), mono_us());
+        open.insert(id, Begun { hosted, op, at_us });
+    }
+}
+
+impl Partitions {
+    /// Carries out the effects of a partition. [`Partitions::apply_acks`] then delivers the acknowledgements.
+    pub fn apply(self: &Rc<Self>, hosted: &Rc<Hosted>, effects: &mut Effects) {
+        for effect in effects.drain() {
+            match effect {
+                Effect::Reserve(op) => self.reserve(hosted, op),
+                Effect::Write(op) => self.write(hosted, op),
+                Effect::Sync(op) => self.sync(hosted, op),
+                Effect::Seal(seal) => self.seal(hosted, *seal),
+                Effect::Delete(segment) => self.delete(hosted, segment),
+                Effect::Date(dating) => self.date(hosted, *dating),
+                Effect::Truncate(truncate) => self.truncate(hosted, *truncate),
+                Effect::WriteEpochs => self.write_epochs(hosted),
+                Effect::Ack { token, result } => self.acks.ready(token, result),
+                Effect::Wake { token } => self.watchers.wake(token),
+            }
+        }
+    }
+
+    /// Delivers all acknowledgements that are ready.
+    pub fn apply_acks(&self) {
+        self.acks.deliver();
+    }
+
+    /// Starts the I/O of every partition that has some, with one system call for all.
+    pub fn pump(self: &Rc<Self>) {
+        let dirty = self.dirty.take();
+        let mut effects = Effects::new();
+        for hosted in dirty {
+            hosted.dirty.set(false);
+            if hosted.is_closed() {
+                continue; // Another topic may already have its directory.
+            }
+            hosted.state.borrow_mut().pump(&mut effects);
+            self.apply(&hosted, &mut effects);
+            if cfg!(feature = "sim") {
+                hosted.state.borrow().invariants();
+            }
+        }
+        self.apply_acks();
+    }
+
+    /// Runs for as long as the shard does.
+    pub async fn pump_when_dirty(self: Rc<Self>) {
+        loop {
+            self.dirty_bell.rung().await;
+            self.pump();
+        }
+    }
+
+    /// Runs for as long as the shard does: completions of the disk ring become events.
+    pub async fn complete_disk_ops(self: Rc<Self>) {
+        let mut completions = Vec::new();
+        let mut effects = Effects::new();
+        loop {
+            self.disk.completions(&mut completions).await;
+            let now_us = mono_us();
+            for completion in completions.drain(..) {
+                self.complete(completion, now_us, &mut effects);
+            }
+            self.apply_acks();
+        }
+    }
+
+    /// The age of the oldest write or sync in flight.
+    pub fn disk_wait_us(&self) -> u64 {
+        let open = self.disk_ops.open.borrow();
+        let oldest_us = open.values().map(|it| it.at_us).min();
+        oldest_us.map_or(0, |at_us| mono_us() - at_us)
+    }
+
+    fn complete(self: &Rc<Self>, completion: Completion, now_us: u64, effects: &mut Effects) {
+        let begun = self.disk_ops.open.borrow_mut().remove(&completion.op);
+        let Some(Begun { hosted, op, at_us }) = begun else {
+            return;
+        };
+        let times = match op {
+            DiskOp::Write => &self.metrics.disk_write_time,
+            DiskOp::Sync { .. } => &self.metrics.disk_sync_time,
+        };
+        times.observe(now_us.saturating_sub(at_us));
+        let result = completion.result.map(|_| ()).map_err(|error| {
+            tracing::error!(
+                partition = %hosted.name(), %error,
+                "disk I/O failed: the partition is offline until the broker restarts"
+            );
+            IoFailed
+        });
+        self.ended(&hosted, op, result, effects);
+        hosted.release();
+    }
+
+    /// Opens a segment's file, and waits for a free descriptor if necessary.
+    pub(crate) async fn file_in_the_end(
+        &self,
+        hosted: &Hosted,
+        segment: Offset,
+    ) -> io::Result<Arc<SegmentFile>> {
+        loop {
+            match hosted.file(self, segment).await {
+                Err(error) if is_shortage(&error) && !hosted.is_closed() => {
+                    sleep(SPACE_RETRY).await;
+                }
+                opened => return opened,
+            }
+        }
+    }
+
+    /// Reports that an operation has failed because its file could not be opened. Otherwise the partition would wait
+    /// for it.
+    pub(crate) fn not_begun(self: &Rc<Self>, hosted: &Rc<Hosted>, op: DiskOp, error: &io::Error) {
+        tracing::error!(
+            partition = %hosted.name(), %error,
+            "cannot open a segment: the partition is offline until the broker restarts"
+        );
+        self.ended(hosted, op, Err(IoFailed), &mut Effects::new());
+        self.apply_acks();
+    }
+
+    fn ended(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        op: DiskOp,
+        result: Result<(), IoFailed>,
+        effects: &mut Effects,
+    ) {
+        if result.is_err() {
+            hosted.log_dir().note_failure();
+        }
+        match op {
+            DiskOp::Write => {
+                hosted.state.borrow_mut().on_written(result, effects);
+                hosted.count_unwritten(self);
+            }
+            DiskOp::Sync { log_dir } => {
+                self.sync_ended(log_dir);
+                hosted.state.borrow_mut().on_synced(result, effects);
+                self.recovery_point_moved(hosted);
+            }
+        }
+        self.apply(hosted, effects);
+    }
+
+    fn write(self: &Rc<Self>, hosted: &Rc<Hosted>, op: WriteOp) {
+        match self.files.get((hosted.id, op.segment)) {
+            Some(file) => self.submit_write(hosted, &file, op),
+            None => {
+                let (partitions, hosted) = (self.clone(), hosted.clone());
+                self.spawn(async move {
+                    match partitions.file_in_the_end(&hosted, op.segment).await {
+                        Ok(file) => partitions.submit_write(&hosted, &file, op),
+                        Err(error) => partitions.not_begun(&hosted, DiskOp::Write, &error),
+                    }
+                });
+            }
+        }
+    }
+
+    fn submit_write(self: &Rc<Self>, hosted: &Rc<Hosted>, file: &Arc<SegmentFile>, op: WriteOp) {
+        let Some(pages) = hosted.pages(&op) else {
+            unreachable!("what is not written yet is in memory");
+        };
+        self.metrics.disk_writes.increment();
+        self.metrics.disk_write_bytes.add(op.file_to - op.file_from);
+        let id = self.disk.submit_write(file, pages, op.file_from);
+        self.disk_ops.open(id, hosted, DiskOp::Write);
+    }
+
+    /// Takes a partition offline, because its files cannot be used.
+    pub(crate) fn io_failed(self: &Rc<Self>, hosted: &Rc<Hosted>, what: &str, error: &io::Error) {
+        tracing::error!(
+            partition = %hosted.name(), %error,
+            "cannot {what}: the partition is offline until the broker restarts"
+        );
+        hosted.log_dir().note_failure();
+        let mut effects = Effects::new();
+        hosted.state.borrow_mut().poison(&mut effects);
+        self.apply(hosted, &mut effects);
+        self.apply_acks();
+    }
+
+    fn reserve(self: &Rc<Self>, hosted: &Rc<Hosted>, op: ReserveOp) {
+        let (partitions, hosted) = (self.clone(), hosted.clone());
+        self.spawn(async move {
+            let mut shortage = None;
+            let result = partitions.reserved(&hosted, op).await.map_err(|error| {
+                // Before a partition's first write, nothing can be lost, so every failure may be retried.
+                let is_new = op.from == 0 && !hosted.has_directory.get();
+                if is_new || is_shortage(&error) {
+                    shortage = Some(error);
+                    return ReserveError::NoSpace;
+                }
+                tracing::error!(
+                    partition = %hosted.name(), %error,
+                    "cannot reserve disk space: the partition is offline until the broker restarts"
+                );
+                hosted.log_dir().note_failure();
+                ReserveError::Failed
+            });
+            let was_full = hosted.state.borrow().writes().is_out_of_space();
+            let mut effects = Effects::new();
+            hosted.state.borrow_mut().on_reserved(result, &mut effects);
+            partitions.look_for_space(&hosted, was_full, shortage.as_ref());
+            partitions.apply(&hosted, &mut effects);
+            partitions.apply_acks();
+        });
+    }
+
+    async fn reserved(self: &Rc<Self>, hosted: &Rc<Hosted>, op: ReserveOp) -> io::Result<()> {
+        let file = match op.from {
+            0 if !hosted.has_directory.get() => self.founded(hosted, op.segment).await?,
+            0 => self.create_segment(hosted, op.segment).await?,
+            _ => hosted.file(self, op.segment).await?,
+        };
+        blocking::run(move || {
+            let allocated = file.allocate(op.from, op.to - op.from);
+            if allocated.is_err() {
+                // Frees unused reserved space, because other partitions need it on a full disk.
+                file.set_len(op.from)?;
+            }
+            allocated
+        })
+        .await
+    }
+
+    async fn create_segment(
+        &self,
+        hosted: &Rc<Hosted>,
+        segment: Offset,
+    ) -> io::Result<Arc<SegmentFile>> {
+        let _opening = self.files.room().await;
+        let directory = hosted.directory().to_owned();
+        let file = blocking::run(move || {
+            let file = create_segment(&directory, segment)?;
+            if !has(Defect::NewSegmentIsNotSynced) {
+                files::sync_directory(&directory)?;
+            }
+            Ok(file)
+        })
+        .await?;
+        Ok(self.files.insert((hosted.id, segment), Arc::new(file)))
+    }
+
+    /// Retries a reservation later if the disk is full, and logs the first failure.
+    fn look_for_space(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        was_full: bool,
+        shortage: Option<&io::Error>,
+    ) {
+        if hosted.is_closed() || !hosted.state.borrow().writes().is_out_of_space() {
+            return;
+        }
+        if let Some(error) = shortage.filter(|_| !was_full) {
+            tracing::warn!(
+                partition = %hosted.name(), %error,
+                "out of disk space or file descriptors: produce is refused when the reserved space is used, until a retry succeeds"
+            );
+        }
+        self.note_unfit(hosted);
+        let (partitions, hosted) = (self.clone(), hosted.clone());
+        self.spawn(async move {
+            sleep(SPACE_RETRY).await;
+            if hosted.is_closed() {
+                return;
+            }
+            let mut effects = Effects::new();
+            hosted.state.borrow_mut().retry_reserve(&mut effects);
+            partitions.apply(&hosted, &mut effects);
+        });
+    }
+
+    fn seal(self: &Rc<Self>, hosted: &Rc<Hosted>, seal: Seal) {
+        let (partitions, hosted) = (self.clone(), hosted.clone());
+        self.spawn(async move {
+            let result = partitions.sealed(&hosted, &seal).await;
+            let was_full = hosted.state.borrow().writes().is_out_of_space();
+            let mut effects = Effects::new();
+            let mut state = hosted.state.borrow_mut();
+            match &result {
+                Ok(None) => state.on_sealed(Ok(()), &mut effects),
+                Ok(Some(_)) => state.on_seal_without_space(&mut effects),
+                Err(error) => {
+                    tracing::error!(
+                        partition = %hosted.name(), %error,
+                        "cannot finish a full segment: the partition is offline until the broker restarts"
+                    );
+                    hosted.log_dir().note_failure();
+                    state.on_sealed(Err(IoFailed), &mut effects);
+                }
+            }
+            drop(state);
+            if let Ok(Some(shortage)) = &result {
+                partitions.look_for_space(&hosted, was_full, Some(shortage));
+            }
+            hosted.drop_tail(seal.op.segment);
+            partitions.recovery_point_moved(&hosted);
+            partitions.apply(&hosted, &mut effects);
+            partitions.apply_acks();
+        });
+    }
+
+    /// Finishes a segment's files. Returns the error if the disk has no space for its index files.
+    async fn sealed(&self, hosted: &Rc<Hosted>, seal: &Seal) -> io::Result<Option<io::Error>> {
+        let file = self.file_in_the_end(hosted, seal.op.segment).await?;
+        let size_bytes = u64::from(seal.op.size_bytes);
+        blocking::run(move || cut(&file, size_bytes)).await?;
+        match self.write_beside(hosted, seal).await {
+            Err(error) if is_shortage(&error) => Ok(Some(error)),
+            written => written.map(|()| None),
+        }
+    }
+
+    async fn write_beside(&self, hosted: &Rc<Hosted>, seal: &Seal) -> io::Result<()> {
+        let (directory, sealed) = (hosted.directory().to_owned(), seal.sealed.clone());
+        let condemned = seal.condemned;
+        let epochs = hosted.epochs_stale.get().then(|| hosted.epochs_text());
+        blocking::run(move || match condemned {
+            true => write_snapshot(&directory, &sealed),
+            false => write_indexes(&directory, &sealed, epochs),
+        })
+        .await?;
+        // If all other segments are deleted, the name of the next segment still shows the end of the log.
+        let next_base = seal.sealed.snapshot_offset;
+        self.create_segment(hosted, next_base).await.map(drop)
+    }
+
+    fn delete(self: &Rc<Self>, hosted: &Rc<Hosted>, segment: SegmentToDelete) {
+        tracing::info!(
+            partition = %hosted.name(), segment = %segment.segment,
+            "deleted a segment: {:?}", segment.reason
+        );
+        self.files.forget((hosted.id, segment.segment));
+        hosted.to_delete.borrow_mut().push(segment.segment);
+        let (partitions, hosted, job) = (self.clone(), hosted.clone(), hosted.job());
+        self.spawn(async move {
+            let Some(job) = job.await else {
+                return; // The files are deleted with their directory.
+            };
+            // The oldest segments go first. Otherwise a crash would leave older records without the tombstones and the aborts
+            // that belong to them.
+            let _turn = hosted.deleting.lock().await;
+            let (directory, bases) = (hosted.directory().to_owned(), hosted.to_delete.take());
+            if bases.is_empty() {
+                return;
+            }
+            let rename = move || {
+                let mut paths = Vec::new();
+                for base in bases {
+                    paths.extend(rename_deleted(&directory, base)?);
+                }
+                Ok(paths)
+            };
+            let renamed = blocking::run(rename).await;
+            drop(job);
+            match renamed {
+                Ok(paths) => partitions.remove_later(&hosted, paths),
+                // A restart takes the segment for part of the log again.
+                Err(error) => tracing::warn!(
+                    %error,
+                    "cannot rename a deleted segment: its records return at the next start"
+                ),
+            }
+        });
+    }
+
+    /// Removes renamed files after `file.delete.delay.ms`. Those that a crash leaves are removed by the next start.
+    pub(crate) fn remove_later(&self, hosted: &Rc<Hosted>, paths: Vec<PathBuf>) {
+        let hosted = hosted.clone();
+        let delay_ms = hosted.topic.borrow().config.file_delete_delay_ms;
+        let delay = Duration::from_millis(u64::try_from(delay_ms).unwrap_or(0));
+        self.spawn(async move {
+            sleep(delay).await;
+            let Some(_job) = hosted.begin_job() else {
+                return;
+            };
+            let remove = move || {
+                let removed = paths.iter().map(fs::remove_file);
+                let is_gone = |error: &io::Error| error.kind() == io::ErrorKind::NotFound;
+                let mut failures = removed.filter_map(Result::err).filter(|it| !is_gone(it));
+                failures.next().map_or(Ok(()), Err)
+            };
+            if let Err(error) = blocking::background(remove).await {
+                tracing::warn!(%error, "cannot remove the files of a deleted segment: the next start tries again");
+            }
+        });
+    }
+}
+
+pub fn disk_ring() -> DiskRing {
+    DiskRing::new(crate::limits::DISK_RING_ENTRIES)
+}

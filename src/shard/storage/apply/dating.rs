@@ -1,0 +1,50 @@
+//! Reads the timestamps of a segment's records before retention deletes it; see [`Dating`].
+
+use std::rc::Rc;
+
+use crate::io::blocking;
+use crate::io::segment_file::SegmentFile;
+use crate::log::Dating;
+use crate::log::files::FileKind;
+use crate::partition::Effects;
+use crate::shard::hosted::Hosted;
+use crate::shard::partitions::Partitions;
+use crate::shard::storage::open_files::segment_path;
+
+impl Partitions {
+    /// Carries out a search, and lets retention go on.
+    pub(crate) fn date(self: &Rc<Self>, hosted: &Rc<Hosted>, dating: Dating) {
+        let (partitions, hosted) = (self.clone(), hosted.clone());
+        let changes = hosted.changes();
+        self.spawn(async move {
+            let result = read(&hosted, dating, changes).await;
+            hosted.state.borrow_mut().on_dated(result.unwrap_or(dating));
+            let (now, mut effects) = (partitions.now(), Effects::new());
+            if !partitions.is_compacting(&hosted) {
+                hosted.state.borrow_mut().retention(now, &mut effects);
+            }
+            partitions.apply(&hosted, &mut effects);
+            partitions.apply_acks();
+        });
+    }
+}
+
+/// `None` if the files have changed meanwhile.
+async fn read(hosted: &Hosted, mut dating: Dating, changes: u32) -> Option<Dating> {
+    while !dating.is_complete() {
+        let path = segment_path(&hosted.directory(), dating.segment, FileKind::Log);
+        // Each step opens the file, so that thousands of waiting partitions need no descriptors.
+        let step = blocking::background(move || {
+            dating.read_on(&SegmentFile::open(&path)?);
+            Ok(dating)
+        });
+        match step.await {
+            Ok(further) => dating = further,
+            Err(_) => dating.give_up(),
+        }
+        if hosted.is_closed() || hosted.changes() != changes {
+            return None;
+        }
+    }
+    Some(dating)
+}

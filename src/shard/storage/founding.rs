@@ -1,0 +1,135 @@
+//! Creates the files of new partitions in rounds, one round at a time.
+//!
+//! A round handles all partitions that wait at its start. A few syncs make all of their files durable. Without rounds,
+//! each partition would need four syncs.
+
+use std::cell::RefCell;
+use std::io;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::base::Offset;
+use crate::io::backoff::Backoff;
+use crate::io::blocking;
+use crate::io::files::is_shortage;
+use crate::io::segment_file::SegmentFile;
+use crate::io::timer::{TaskBell, sleep};
+use crate::limits::{DIRECTORY_WAIT_MS_MAX, FOUNDED_TOGETHER_MAX};
+use crate::node::log_dirs::LogDir;
+use crate::shard::calls::oneshot::{Sender, oneshot};
+use crate::shard::hosted::Hosted;
+use crate::shard::partitions::Partitions;
+use crate::shard::storage::files::{Founded, Site, found};
+
+/// The pauses before the files of a new partition are tried again.
+const RETRIES: Backoff = Backoff::from_ms(2, PAUSE_MS_MAX);
+const PAUSE_MS_MAX: u64 = 50;
+
+/// The partitions of a shard that wait for their first files in a data directory.
+pub struct Founding {
+    log_dir: Arc<LogDir>,
+    waiting: RefCell<Vec<(Site, Sender<io::Result<Founded>>)>>,
+    bell: TaskBell,
+}
+
+impl Partitions {
+    /// Creates the files that a partition needs before its first write, and opens its first segment. A deleted topic
+    /// with the same name may still have the directory, on this shard or another one, which will soon move it away.
+    /// Nothing is written yet, so any failure is retried for a while.
+    pub(crate) async fn founded(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        segment: Offset,
+    ) -> io::Result<Arc<SegmentFile>> {
+        // An earlier replica of this partition would take the new files with it.
+        while self.leaving.contains(hosted.id) {
+            if hosted.is_closed() {
+                return Err(io::Error::other("the partition was removed"));
+            }
+            sleep(Duration::from_millis(PAUSE_MS_MAX)).await;
+        }
+        let _opening = self.files.room().await;
+        let until = self.now().mono.plus_ms(DIRECTORY_WAIT_MS_MAX);
+        let mut backoff = RETRIES;
+        loop {
+            hosted.epochs_stale.set(false); // The round writes the present epochs.
+            let error = match self.next_round(hosted, segment).await {
+                Ok(Some(file)) => {
+                    hosted.has_directory.set(true);
+                    if hosted.epochs_stale.get() {
+                        self.write_epochs(hosted);
+                    }
+                    return Ok(self.files.insert((hosted.id, segment), Arc::new(file)));
+                }
+                Ok(None) => {
+                    let what = format!(
+                        "the directory {} belongs to another topic",
+                        hosted.directory().display()
+                    );
+                    io::Error::new(io::ErrorKind::AlreadyExists, what)
+                }
+                Err(error) => error,
+            };
+            if hosted.is_closed() || is_shortage(&error) || self.now().mono >= until {
+                return Err(error);
+            }
+            backoff.pause().await;
+        }
+    }
+
+    async fn next_round(&self, hosted: &Rc<Hosted>, segment: Offset) -> io::Result<Founded> {
+        let (done, result) = oneshot();
+        let site = Site {
+            directory: hosted.directory().to_owned(),
+            topic: hosted.id.topic,
+            epochs: hosted.epochs_text(),
+            segment,
+        };
+        let mut all = self.founding.iter();
+        let founding = all.find(|founding| Arc::ptr_eq(&founding.log_dir, &hosted.log_dir()));
+        let founding = founding.expect("each data directory has its rounds");
+        founding.waiting.borrow_mut().push((site, done));
+        founding.bell.ring();
+        let given_up = || Err(io::Error::other("cannot create the partition's files"));
+        result.await.unwrap_or_else(given_up)
+    }
+}
+
+impl Founding {
+    pub fn of(log_dir: &Arc<LogDir>) -> Rc<Founding> {
+        Rc::new(Founding {
+            log_dir: log_dir.clone(),
+            waiting: RefCell::default(),
+            bell: TaskBell::default(),
+        })
+    }
+
+    /// Runs until the shard ends.
+    pub async fn run_rounds(self: Rc<Self>) {
+        loop {
+            self.bell.rung().await;
+            let (sites, waiting): (Vec<_>, Vec<_>) = {
+                let mut waiting = self.waiting.borrow_mut();
+                let count = waiting.len().min(FOUNDED_TOGETHER_MAX);
+                waiting.drain(..count).unzip()
+            };
+            if sites.is_empty() {
+                continue;
+            }
+            let log_dir = self.log_dir.clone();
+            let founded = blocking::run(move || Ok(found(&log_dir, &sites))).await;
+            match founded {
+                Ok(results) => {
+                    let each = waiting.into_iter().zip(results);
+                    each.for_each(|(waiting, result)| waiting.send(result));
+                }
+                // The waiting partitions then try again.
+                Err(error) => {
+                    tracing::error!(%error, "cannot create the files of new partitions: the next write tries again")
+                }
+            }
+            self.bell.ring(); // More partitions may be waiting.
+        }
+    }
+}

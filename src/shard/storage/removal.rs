@@ -1,0 +1,191 @@
+//! Removes the files of deleted partitions: their directories are renamed first, and removed later.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::base::{PartitionIndex, TopicId, TopicPartition};
+use crate::io::backoff::Backoff;
+use crate::io::files::is_shortage;
+use crate::io::timer::sleep;
+use crate::io::{blocking, files, random};
+use crate::limits::RETIRE_WAIT_MS_MAX;
+use crate::log::files::deleted_directory;
+use crate::metadata::Topic;
+use crate::node::checkpoints::Checkpoints;
+use crate::node::log_dirs::LogDir;
+use crate::shard::hosted::Hosted;
+use crate::shard::partitions::Partitions;
+use crate::shard::storage::apply::SPACE_RETRY;
+use crate::shard::storage::files::{move_aside, owner};
+
+/// The number of removed replicas of each partition whose directories still have their names. A reassignment may bring a
+/// partition back meanwhile, and the topic's id does not tell the two replicas apart.
+#[derive(Default)]
+pub struct Leaving(RefCell<BTreeMap<TopicPartition, usize>>);
+
+impl Leaving {
+    pub fn begin(&self, id: TopicPartition) {
+        *self.0.borrow_mut().entry(id).or_default() += 1;
+    }
+
+    fn end(&self, id: TopicPartition) {
+        let mut all = self.0.borrow_mut();
+        let left = all.remove(&id).filter(|count| *count > 1);
+        all.extend(left.map(|count| (id, count - 1)));
+    }
+
+    pub fn contains(&self, id: TopicPartition) -> bool {
+        self.0.borrow().contains_key(&id)
+    }
+}
+
+impl Partitions {
+    /// Renames the directories of deleted partitions, and waits for that up to a limit.
+    pub async fn remove_all_files(self: &Rc<Self>, gone: Vec<Rc<Hosted>>) {
+        let left = Rc::new(Cell::new(gone.len()));
+        for hosted in gone {
+            let (partitions, left) = (self.clone(), left.clone());
+            self.spawn(async move {
+                partitions.remove_files(&hosted).await;
+                partitions.leaving.end(hosted.id);
+                left.set(left.get() - 1);
+            });
+        }
+        let until = self.now().mono.plus_ms(RETIRE_WAIT_MS_MAX);
+        while left.get() > 0 && self.now().mono < until {
+            sleep(Duration::from_millis(1)).await;
+        }
+        if left.get() > 0 {
+            tracing::warn!(
+                partitions = left.get(),
+                "slow disk: deletion of partition directories continues in the background"
+            );
+        }
+    }
+
+    /// Renames a partition's directory once its I/O has ended, and removes it later.
+    async fn remove_files(self: &Rc<Self>, hosted: &Rc<Hosted>) {
+        self.forget_move(hosted).await;
+        let mut backoff = Backoff::from_ms(1, 1000);
+        while !hosted.leave_directory() {
+            backoff.pause().await;
+        }
+        self.files.forget_partition(hosted.id);
+        hosted.count_unwritten(self);
+        let topic = hosted.topic.borrow().clone();
+        let directory = hosted.directory().to_owned();
+        self.remove_directory(hosted.id, &topic, &hosted.log_dir(), directory)
+            .await;
+    }
+
+    /// Renames a directory that a partition has left, and removes it later.
+    pub(crate) async fn remove_directory(
+        &self,
+        id: TopicPartition,
+        topic: &Topic,
+        log_dir: &Arc<LogDir>,
+        directory: PathBuf,
+    ) {
+        let unique = u128::from_be_bytes(random::bytes());
+        let aside = deleted_directory(&topic.name, id.partition, unique);
+        let aside = log_dir.path.join(aside);
+        let (topic_id, partition) = (id.topic, id.partition);
+        let renamed = loop {
+            let (from, to) = (directory.clone(), aside.clone());
+            let (log_dir, name) = (log_dir.clone(), topic.name.clone());
+            let moved = blocking::run(move || {
+                let forgotten = forget(&log_dir.checkpoints, &name, partition, &from, topic_id);
+                let renamed = forgotten.and_then(|()| move_aside(&from, topic_id, &to));
+                if renamed.as_ref().is_err_and(is_shortage) {
+                    free_space(&from, topic_id)?;
+                }
+                renamed
+            });
+            match moved.await {
+                // The checkpoints and the new name, which is longer, may need another disk block.
+                Err(error) if is_shortage(&error) => sleep(SPACE_RETRY).await,
+                renamed => break renamed,
+            }
+        };
+        match renamed {
+            Ok(false) => return,
+            Ok(true) => {}
+            Err(error) => {
+                return tracing::error!(
+                    directory = %directory.display(), %error,
+                    "cannot remove the directory of a deleted partition: remove it by hand"
+                );
+            }
+        }
+        let delay = u64::try_from(topic.config.file_delete_delay_ms).unwrap_or(0);
+        self.spawn(async move {
+            sleep(Duration::from_millis(delay)).await;
+            let removed = blocking::run(move || files::remove_directory(&aside)).await;
+            if let Err(error) = removed {
+                tracing::warn!(
+                    %error,
+                    "cannot remove the directory of a deleted partition: the next start tries again"
+                );
+            }
+        });
+    }
+}
+
+/// Forgets the checkpoints of a deleted partition, unless a newer topic has its name and directory already.
+fn forget(
+    checkpoints: &Checkpoints,
+    name: &str,
+    partition: PartitionIndex,
+    directory: &Path,
+    deleted: TopicId,
+) -> io::Result<()> {
+    match owner(directory)? {
+        Some(owner) if owner != deleted => Ok(()),
+        _ => checkpoints.forget(name, partition),
+    }
+}
+
+/// Removes the segments of a deleted partition, whose directory keeps its name for now.
+fn free_space(directory: &Path, deleted: TopicId) -> io::Result<()> {
+    if owner(directory)? != Some(deleted) {
+        return Ok(());
+    }
+    for entry in std::fs::read_dir(directory)? {
+        let path = entry?.path();
+        if path.extension().is_some_and(|it| it == "log") {
+            files::remove_file(&path)?;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::Offset;
+    use crate::log::files::{
+        LOG_START_OFFSETS, PARTITION_METADATA, format_partition_metadata, partition_directory,
+    };
+
+    /// The deletion of an empty topic may be slower than the first DeleteRecords of its successor.
+    #[test]
+    fn a_newer_topic_keeps_its_log_start_offset() {
+        let (old, new) = (TopicId([1; 16]), TopicId([2; 16]));
+        let (data, index) = (tempfile::tempdir().unwrap(), PartitionIndex(0));
+        std::fs::write(data.path().join(LOG_START_OFFSETS), "0\n1\na 0 5\n").unwrap();
+        let checkpoints = Checkpoints::read(data.path(), false);
+        let directory = data.path().join(partition_directory("a", index));
+        std::fs::create_dir(&directory).unwrap();
+        let metadata = format_partition_metadata(new);
+        std::fs::write(directory.join(PARTITION_METADATA), metadata).unwrap();
+        for (deleted, left) in [(old, Some(Offset(5))), (new, None)] {
+            forget(&checkpoints, "a", index, &directory, deleted).unwrap();
+            assert_eq!(checkpoints.log_start("a", index), left);
+        }
+    }
+}

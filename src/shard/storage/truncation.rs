@@ -1,0 +1,313 @@
+//! Removes the end of a partition's log from its files and from memory.
+//!
+//! After a crash at any time, recovery must find a valid log: the old one, or a shorter one. So the recovery point is
+//! lowered first, and newer files are removed before older ones.
+
+mod kept;
+
+use std::fs;
+use std::io;
+use std::path::Path;
+use std::rc::Rc;
+use std::time::Duration;
+
+use crate::base::{Offset, TimestampMs};
+use crate::io::blocking;
+use crate::io::files::{Draft, is_shortage, remove_file, replace, sync_parent};
+use crate::io::segment_file::SegmentFile;
+use crate::io::timer::sleep;
+use crate::log::files::{FileKind, FileName, RECOVERY_POINT, format_recovery_point};
+use crate::log::index;
+use crate::log::locate::{Extent, LocateError, Scan};
+use crate::log::transactions::{decode_aborted, encode_aborted, marker_bytes};
+use crate::log::write_plan::IoFailed;
+use crate::log::{
+    ActiveSegment, Producers, Remains, Segment, SparseIndex, Truncation, remaining_part,
+};
+use crate::partition::{Effects, Truncate};
+use crate::shard::hosted::Hosted;
+use crate::shard::partitions::Partitions;
+use crate::shard::storage::apply::SPACE_RETRY;
+use crate::shard::storage::files::{create_segment, cut, tail_page};
+use crate::shard::storage::open_files::segment_path;
+
+/// A log after its truncation.
+struct Truncated {
+    remains: Remains,
+    /// The bytes of the newest segment's last, partial page.
+    tail_page: Vec<u8>,
+}
+
+impl Partitions {
+    pub(crate) fn truncate(self: &Rc<Self>, hosted: &Rc<Hosted>, truncate: Truncate) {
+        let (partitions, hosted) = (self.clone(), hosted.clone());
+        self.spawn(async move {
+            let keeps_records = truncate.op.segment.is_some();
+            let mut was_damaged = false;
+            let result = match partitions.truncated(&hosted, truncate).await {
+                Ok(truncated) => {
+                    partitions.files.forget_partition(hosted.id);
+                    let active = &truncated.remains.active.segment;
+                    hosted.restart_tail(active, &truncated.tail_page);
+                    hosted.may_have_removed.set(true);
+                    was_damaged = hosted.damages.forget_from(match keeps_records {
+                        true => truncated.remains.end,
+                        false => Offset::ZERO,
+                    });
+                    hosted.compact_again();
+                    Ok(truncated.remains)
+                }
+                // It was deleted while it waited for space, so the disk has not failed.
+                Err(error) if hosted.is_closed() => {
+                    tracing::debug!(%error, "a closed partition was not truncated");
+                    Err(IoFailed)
+                }
+                Err(error) => {
+                    tracing::error!(
+                        partition = %hosted.name(), %error,
+                        "cannot truncate the log: the partition is offline until the broker restarts"
+                    );
+                    hosted.log_dir().note_failure();
+                    Err(IoFailed)
+                }
+            };
+            let mut effects = Effects::new();
+            let now = partitions.now();
+            hosted.state.borrow_mut().on_truncated(now, result, &mut effects);
+            partitions.recovery_point_moved(&hosted);
+            partitions.apply(&hosted, &mut effects);
+            partitions.apply_acks();
+            if was_damaged {
+                hosted.note_damages().await;
+            }
+        });
+    }
+
+    async fn truncated(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        truncate: Truncate,
+    ) -> io::Result<Truncated> {
+        // A job that began earlier may still write an old recovery point.
+        while hosted.has_jobs() {
+            sleep(Duration::from_millis(1)).await;
+        }
+        let _job = hosted.begin_job();
+        hosted.check_directory()?;
+        let op = &truncate.op;
+        let now = self.now().wall;
+        if !hosted.has_directory.get() {
+            self.found_at(hosted, op.target).await?;
+            return Ok(Truncated {
+                remains: Remains::nothing(op.target, now),
+                tail_page: Vec::new(),
+            });
+        }
+        tracing::info!(
+            partition = %hosted.name(), offset = %op.target,
+            "removing the end of the log"
+        );
+        self.compacted_below(hosted, op.target).await?;
+        let recovery_point = hosted.state.borrow().recovery_point();
+        loop {
+            let (directory, truncate) = (hosted.directory().to_owned(), truncate.clone());
+            let (log_dir, topic) = (hosted.log_dir(), hosted.topic.borrow().name.clone());
+            let partition = hosted.id.partition;
+            let work = move || {
+                let truncated = truncate_files(&directory, &truncate, recovery_point, now)?;
+                let end = truncated.remains.end;
+                log_dir
+                    .checkpoints
+                    .lower_log_start(&topic, partition, end)?;
+                Ok(truncated)
+            };
+            match blocking::run(work).await {
+                Err(error) if is_shortage(&error) && !hosted.is_closed() => {
+                    sleep(SPACE_RETRY).await;
+                }
+                done => return done,
+            }
+        }
+    }
+}
+
+impl Partitions {
+    /// Creates the files of an empty log that begins at `start`. Without them, a restart would begin at offset 0.
+    async fn found_at(self: &Rc<Self>, hosted: &Rc<Hosted>, start: Offset) -> io::Result<()> {
+        loop {
+            match self.founded(hosted, start).await {
+                Err(error) if is_shortage(&error) && !hosted.is_closed() => {
+                    sleep(SPACE_RETRY).await;
+                }
+                done => return done.map(drop),
+            }
+        }
+    }
+
+    /// Records that come after a truncation were never compacted.
+    async fn compacted_below(&self, hosted: &Hosted, target: Offset) -> io::Result<()> {
+        if hosted.compacted.get() <= Some(target) {
+            return Ok(());
+        }
+        self.note_compacted(hosted, target).await
+    }
+}
+
+fn truncate_files(
+    directory: &Path,
+    truncate: &Truncate,
+    recovery_point: Offset,
+    now: TimestampMs,
+) -> io::Result<Truncated> {
+    let op = &truncate.op;
+    let names = names(directory)?;
+    let remains = match &op.segment {
+        Some(segment) => remaining(directory, &names, op, segment).map_err(io::Error::other)?,
+        None => Remains::nothing(op.target, now),
+    };
+    if truncate.is_committed {
+        kept::keep(directory, op, now);
+    }
+    let point = format_recovery_point(recovery_point);
+    replace(&directory.join(RECOVERY_POINT), point.as_bytes())?;
+    // For recovery, a snapshot proves that the log was synced up to its offset.
+    let is_void = |name: &&FileName| name.offset > remains.end || op.segment.is_none();
+    let snapshots = names.iter().filter(|name| name.kind == FileKind::Snapshot);
+    for snapshot in snapshots.filter(is_void) {
+        remove_file(&directory.join(snapshot.to_string()))?;
+    }
+    for base in &op.deleted {
+        for kind in [
+            FileKind::Index,
+            FileKind::TimeIndex,
+            FileKind::TxnIndex,
+            FileKind::Log,
+        ] {
+            remove_file(&segment_path(directory, *base, kind))?;
+        }
+    }
+    let newest = &remains.active.segment;
+    let size_bytes = u64::from(newest.size_bytes);
+    let path = segment_path(directory, newest.base_offset, FileKind::Log);
+    if op.segment.is_none() {
+        sync_parent(&path)?; // After a power cut, old segments would be the front of the new log.
+    }
+    forget_aborted(directory, newest.base_offset, remains.end)?;
+    if truncate.is_committed && op.segment.is_some() {
+        create_segment(directory, newest.base_offset)?; // It may be a lost one.
+        let copy = Draft::copy(&path, size_bytes)?;
+        copy.sync()?;
+        copy.put_in_place()?;
+    }
+    let file = create_segment(directory, newest.base_offset)?;
+    cut(&file, size_bytes)?;
+    sync_parent(&path)?;
+    Ok(Truncated {
+        tail_page: tail_page(&file, size_bytes)?,
+        remains,
+    })
+}
+
+/// Removes the transactions whose markers are truncated from a segment's `.txnindex` file, because later records get
+/// their offsets.
+fn forget_aborted(directory: &Path, base: Offset, end: Offset) -> io::Result<()> {
+    let path = segment_path(directory, base, FileKind::TxnIndex);
+    let all = match fs::read(&path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        read => read?,
+    };
+    let all: Vec<_> = decode_aborted(&all).collect();
+    let left = all.iter().filter(|txn| txn.last_offset < end);
+    replace(&path, &encode_aborted(left))
+}
+
+/// The partition's files that belong to segments.
+fn names(directory: &Path) -> io::Result<Vec<FileName>> {
+    let mut names = Vec::new();
+    for entry in fs::read_dir(directory)? {
+        let name = entry?.file_name();
+        let name = name.to_str().and_then(FileName::parse);
+        names.extend(name.filter(|name| !name.deleted));
+    }
+    names.sort_unstable_by_key(|name| name.offset);
+    Ok(names)
+}
+
+fn remaining(
+    directory: &Path,
+    names: &[FileName],
+    op: &Truncation,
+    segment: &Segment,
+) -> Result<Remains, LocateError> {
+    let base = segment.base_offset;
+    // A lost segment has no file.
+    let (active, end) = if op.target == base || segment.size_bytes == 0 {
+        (ActiveSegment::empty(base, segment.last_modified), base)
+    } else {
+        let file = SegmentFile::open(&segment_path(directory, base, FileKind::Log))?;
+        let index = op.index.clone();
+        let index = index.unwrap_or_else(|| stored_index(directory, segment).unwrap_or_default());
+        remaining_part(&file, segment, &index, op.target, &op.config)?
+    };
+    let producers = match op.loses_producers {
+        true => Some(producers_at(directory, names, &active.segment, end)?),
+        false => None,
+    };
+    Ok(Remains {
+        active,
+        end,
+        producers,
+    })
+}
+
+/// The indexes of a sealed segment. If they are missing or damaged, the segment is read from its start.
+fn stored_index(directory: &Path, segment: &Segment) -> Option<SparseIndex> {
+    let base = segment.base_offset;
+    let read = |kind| fs::read(segment_path(directory, base, kind)).ok();
+    let (offsets, times) = (read(FileKind::Index)?, read(FileKind::TimeIndex)?);
+    let end = Offset(i64::MAX);
+    index::load(&offsets, &times, base, segment.size_bytes, end).ok()
+}
+
+/// The state of the producers at the new end of the log, from the last snapshot and the batches after it.
+fn producers_at(
+    directory: &Path,
+    names: &[FileName],
+    newest: &Segment,
+    end: Offset,
+) -> Result<Producers, LocateError> {
+    let of_kind = |kind| names.iter().filter(move |name| name.kind == kind);
+    // A snapshot before the first segment lacks the markers in between.
+    let start = of_kind(FileKind::Log).map(|name| name.offset).next();
+    let known = start.unwrap_or(end)..=end;
+    let snapshots = of_kind(FileKind::Snapshot).filter(|name| known.contains(&name.offset));
+    let (from, mut producers) = snapshots
+        .rev()
+        .find_map(|name| {
+            let bytes = fs::read(directory.join(name.to_string())).ok()?;
+            Some((name.offset, Producers::decode_snapshot(&bytes).ok()?))
+        })
+        .unwrap_or_else(|| (Offset::ZERO, Producers::default()));
+    let bases = of_kind(FileKind::Log).map(|name| name.offset);
+    let bases: Vec<Offset> = bases.filter(|base| *base <= newest.base_offset).collect();
+    let first = bases
+        .partition_point(|base| *base <= from)
+        .saturating_sub(1);
+    for base in bases.iter().skip(first) {
+        let file = SegmentFile::open(&segment_path(directory, *base, FileKind::Log))?;
+        let end = match *base == newest.base_offset {
+            true => u64::from(newest.size_bytes),
+            false => file.len_bytes()?,
+        };
+        let mut scan = Scan::new(&file, Extent { from: 0, end });
+        while let Some(batch) = scan.next()? {
+            if batch.header.base_offset >= from {
+                producers.replay_batch(&batch.header, &marker_bytes(&file, &batch)?);
+            }
+        }
+    }
+    Ok(producers)
+}
+
+#[cfg(all(test, not(feature = "sim")))]
+mod tests;
