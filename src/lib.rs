@@ -8,7 +8,7 @@
 //! | --- | --- |
 //! | one core: connections, APIs, partitions, coordinators | [`shard`] |
 //! | from a frame to its handler | [`shard::clients::connection`], [`shard::api::dispatch`] |
-//! | the one place where effects become I/O | [`shard::partitions::apply`] |
+//! | the one place where effects become I/O | [`shard::storage::apply`] |
 //! | what all threads share, and what crosses between them | [`node`], [`calls`] |
 //! | the metadata log, or the way to a cluster's controllers | [`control`] |
 //! | metrics and health; the web console | [`admin`], [`console`] |

@@ -1,20 +1,15 @@
 //! The certificates of listeners with TLS. While the broker runs, changed files and settings are read again.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs;
-use std::rc::Rc;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use rustls::ServerConfig;
 
 use crate::certificates::{Rules, alternative_names, subject};
-use crate::io::blocking;
-use crate::limits::CERTIFICATE_CHECK_MS;
 use crate::metadata::config::{BrokerConfig, Keystore, PeerTls, Place, Tls};
 use crate::net::tls::{client_config, own_certificate, server_config, shake_hands};
-use crate::shard::Shard;
 
 /// The listeners with TLS, by name.
 pub type Certificates = BTreeMap<String, Loaded>;
@@ -83,31 +78,6 @@ fn stamps(settings: &Tls) -> Vec<Stamp> {
         Place::Text(_) => None,
     };
     stores.into_iter().flatten().map(stamp).collect()
-}
-
-/// Reads changed files, and those of changed settings. Connections that are open keep the old certificate.
-pub async fn run_reload(shard: Rc<Shard>) {
-    let certificates: &RefCell<Certificates> = &shard.clients.certificates;
-    if certificates.borrow().is_empty() {
-        return;
-    }
-    loop {
-        let interval = Duration::from_millis(CERTIFICATE_CHECK_MS);
-        shard
-            .clients
-            .settings_bell
-            .rung_within(Some(interval))
-            .await;
-        let (before, config) = (
-            certificates.borrow().clone(),
-            shard.image().settings().clone(),
-        );
-        // Every core reads the files, but one line in the log is enough.
-        let logs = shard.id.index() == 0;
-        if let Ok(after) = blocking::visit(move || Ok(reload(before, &config, logs))).await {
-            certificates.replace(after);
-        }
-    }
 }
 
 /// Loads what has changed. After a failure, the old certificate stays until the next change.

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::MonoMs;
+use crate::io::timer::in_time;
 use crate::io::timer::sleep;
 use crate::io::{blocking, clock, executor, files};
 use crate::limits::{DRAIN_GRACE_MS, DRAIN_MS_MAX};
@@ -13,6 +14,7 @@ use crate::mesh::{Address, Receiver};
 use crate::node::calls::Message;
 use crate::node::checkpoints::PartitionCheckpoint;
 use crate::partition::Effects;
+use crate::partition::Partition;
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::join_all;
@@ -33,7 +35,7 @@ pub async fn drain(shard: &Rc<Shard>, receiver: &mut Receiver<Message>) {
         host.unload(shard);
     }
     shard.clients.connections.drain();
-    shard.partitions.end_waits();
+    shard.partitions.storage.watchers.end();
     let deadline = shard.now().mono.plus_ms(DRAIN_MS_MAX);
     let work = settle(shard.clone(), deadline);
     let mut work = std::pin::pin!(work);
@@ -43,7 +45,7 @@ pub async fn drain(shard: &Rc<Shard>, receiver: &mut Receiver<Message>) {
             batch
                 .drain(..)
                 .for_each(|message| shard.take_message(message));
-            shard.partitions.pump();
+            shard.partitions.storage.pump();
         }
         work.as_mut().poll(cx)
     })
@@ -71,12 +73,11 @@ async fn settle(shard: Rc<Shard>, deadline: MonoMs) {
     }
     shard.clients.connections.close_all();
     let partitions = &shard.partitions;
-    let has_jobs = || !(partitions.end_compactions() & partitions.end_moves());
-    while has_jobs() && shard.now().mono < deadline {
-        sleep(ROUND).await;
-    }
+    let left_ms = deadline.0.saturating_sub(shard.now().mono.0);
+    in_time(left_ms, shard.maintenance.end()).await;
     let all = partitions.all();
-    all.iter().for_each(|hosted| flush(partitions, hosted));
+    all.iter()
+        .for_each(|hosted| partitions.storage.change(hosted, Partition::flush));
     let mut checkpoints = Vec::with_capacity(all.len());
     // Thousands of files may be open, so close several at the same time, with one sync for all.
     for step in all.chunks(CLOSED_AT_ONCE) {
@@ -121,19 +122,13 @@ async fn settle_one(
     while can_settle() && clock::now().mono < deadline {
         sleep(ROUND).await;
         // Other shards may have appended since.
-        flush(partitions, hosted);
+        partitions.storage.change(hosted, Partition::flush);
     }
     // After the deadline, leave the rest to recovery.
     match clock::now().mono < deadline {
         true => close(partitions, hosted).await,
         false => None,
     }
-}
-
-fn flush(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>) {
-    let mut effects = Effects::new();
-    hosted.state.borrow_mut().flush(&mut effects);
-    partitions.apply(hosted, &mut effects);
 }
 
 /// Closes a partition and its files. If its I/O has not ended, it is left to recovery.
@@ -151,16 +146,19 @@ async fn close(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>) -> Option<Parti
         let sealed = (!is_complete).then(|| state.sealed_view());
         (sealed, hosted.checkpoint(&state))
     };
-    partitions.apply(hosted, &mut effects);
+    partitions.storage.apply(hosted, &mut effects);
     let _job = hosted.begin_job();
     let finished: io::Result<()> = async {
         let Some(sealed) = sealed.filter(|_| hosted.has_directory.get()) else {
             return Ok(());
         };
         // An empty segment may have reserved space. Kafka does not start with such a file.
-        let file = hosted.file(partitions, sealed.segment.base_offset).await?;
+        let file = partitions
+            .storage
+            .file(hosted, sealed.segment.base_offset)
+            .await?;
         let directory = hosted.directory().to_owned();
-        let epochs = hosted.epochs_stale.get().then(|| hosted.epochs_text());
+        let epochs = hosted.unwritten_epochs();
         blocking::run(move || leave_segment(&file, &directory, &sealed, epochs)).await
     }
     .await;

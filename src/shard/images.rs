@@ -1,6 +1,5 @@
 //! Applies each new cluster image to a shard: it creates, updates and removes partitions.
 
-use std::collections::VecDeque;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -9,31 +8,6 @@ use crate::metadata::{Change, ImageUpdate, Step, plan};
 use crate::node::calls::Message;
 use crate::shard::Shard;
 use crate::shard::hosted::Hosted;
-
-/// Images that are being applied, oldest first. A later image may be ready while an earlier one still waits for I/O on
-/// deleted partitions. It counts as applied only after the earlier one.
-#[derive(Default)]
-pub struct Applying {
-    images: VecDeque<(i64, bool)>,
-}
-
-impl Applying {
-    fn begin(&mut self, version: i64) {
-        self.images.push_back((version, false));
-    }
-
-    /// An image is ready. Returns the version up to which all images are ready, if that has changed.
-    fn end(&mut self, version: i64) -> Option<i64> {
-        if let Some(image) = self.images.iter_mut().find(|image| image.0 == version) {
-            image.1 = true;
-        }
-        let mut applied = None;
-        while let Some((version, _)) = self.images.pop_front_if(|(_, done)| *done) {
-            applied = Some(version);
-        }
-        applied
-    }
-}
 
 impl Shard {
     /// Applies a new image. The partitions change at once, so images must come in order. The control thread gets its
@@ -47,7 +21,7 @@ impl Shard {
         let removed = self.reconcile(update);
         let shard = self.clone();
         self.spawn(async move {
-            shard.partitions.remove_all_files(removed).await;
+            shard.partitions.storage.remove_all_files(removed).await;
             let applied = shard.applying.borrow_mut().end(version);
             if let Some(version) = applied {
                 let applied = Message::ImageApplied {
@@ -68,11 +42,10 @@ impl Shard {
         for step in &steps {
             removed.extend(self.carry_out(step));
         }
-        self.report_tiered(&steps);
+        self.replication.report_tiered(&steps);
         if update.changes.brokers {
             self.partitions.renew_replicas();
         }
-        self.partitions.apply_acks();
         if !Arc::ptr_eq(old.settings(), update.image.settings()) {
             self.clients.settings_bell.ring();
         }
@@ -114,19 +87,19 @@ impl Shard {
                 let is_new = matches!(step.change, Change::Create { .. });
                 if step.topic.is_tiered() && (is_new || !hosted.is_closed()) {
                     self.shares.resign(id);
-                    partitions.stop_tiered(&hosted);
+                    self.replication.stop_tiered(&hosted);
                 }
                 partitions.configure(&hosted, step.topic, info);
             }
             Change::Lead { epoch } => {
-                partitions.stop_fetching(id);
+                self.replication.stop_fetching(id);
                 partitions.lead(&hosted, epoch);
                 self.coordinators.lead(self, &hosted);
             }
             Change::Follow { leader, epoch } => {
                 self.coordinators.resign(self, id);
                 partitions.follow(&hosted, epoch);
-                partitions.fetch_from(&hosted, leader, epoch);
+                self.replication.fetch_from(&hosted, leader, epoch);
             }
             // Partitions never move between shards while the broker runs.
             Change::HandOver { to } => tracing::error!(
@@ -135,29 +108,11 @@ impl Shard {
             ),
             Change::Remove => {
                 self.coordinators.resign(self, id);
-                partitions.stop_fetching(id);
+                self.replication.stop_fetching(id);
                 partitions.remove(&hosted);
                 return Some(hosted);
             }
         }
         None
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_image_counts_once_all_before_it_are_done() {
-        let mut applying = Applying::default();
-        for version in [3, 5, 9] {
-            applying.begin(version);
-        }
-        assert_eq!(applying.end(5), None);
-        assert_eq!(applying.end(3), Some(5));
-        applying.begin(10);
-        assert_eq!(applying.end(10), None);
-        assert_eq!(applying.end(9), Some(10));
     }
 }

@@ -16,73 +16,10 @@ use crate::limits::{
 };
 use crate::protocol::records::allow_stored_bytes;
 use crate::quota::Strangers;
-use crate::quota::budget::{Budget, Payer, Pool};
+use crate::quota::budget::{Budget, Pool};
 use crate::quota::limit::{Limit, Usage};
-use crate::quota::peak::Peak;
 use crate::shard::Shard;
-use crate::shard::api::request::Request;
 use crate::share_state::unfinished_max;
-
-/// The message for a group that does not fit into the [`Room`] of its response.
-pub(crate) const NO_ROOM: &str =
-    "The response would be too large: describe fewer groups, or raise ringlog.response.max.bytes.";
-
-/// The refusals of the limits that have no budget to count them.
-#[derive(Default)]
-pub(crate) struct Refusals {
-    counts: RefCell<[(u64, String); Limit::ALL.len()]>,
-    pub(crate) requests: RefCell<Peak>,
-    pub(crate) batches: RefCell<Peak>,
-    responses: RefCell<Peak>,
-}
-
-impl Refusals {
-    pub(crate) fn count(&self, limit: Limit, refused: String) {
-        let known = &mut self.counts.borrow_mut()[limit as usize];
-        *known = (known.0 + 1, refused);
-    }
-
-    fn usage(&self, limit: Limit, used: usize, max: usize, largest: String) -> Usage {
-        let (refusals, refused) = self.counts.borrow()[limit as usize].clone();
-        Usage {
-            used,
-            max,
-            largest,
-            refusals,
-            refused,
-        }
-    }
-}
-
-/// The bytes that a response about groups, offsets or transactions may still get.
-pub(crate) struct Room<'a> {
-    responses: &'a RefCell<Peak>,
-    payer: Payer,
-    used: usize,
-    max: usize,
-}
-
-impl<'a> Room<'a> {
-    pub(crate) fn of(shard: &'a Shard, request: &Request) -> Room<'a> {
-        Room {
-            responses: &shard.refusals.responses,
-            payer: Payer::from(request.peer.principal()),
-            used: 0,
-            max: shard.config().limit(Limit::Response),
-        }
-    }
-
-    /// Returns false, and takes nothing, if the bytes do not fit.
-    pub(crate) fn take(&mut self, bytes: usize) -> bool {
-        let used = self.used + bytes;
-        let fits = used <= self.max;
-        self.responses.borrow_mut().note(used, fits, &self.payer);
-        if fits {
-            self.used = used;
-        }
-        fits
-    }
-}
 
 pub(crate) async fn run_limits(shard: Rc<Shard>) {
     let mut logs: [Log; Limit::ALL.len()] = Default::default();
@@ -92,7 +29,7 @@ pub(crate) async fn run_limits(shard: Rc<Shard>) {
     loop {
         if shard.now().mono >= aging_due {
             aging_due = shard.now().mono.plus_ms(LIMIT_PEAK_WINDOW_MS);
-            shard.coordinators.group_memory.age_records();
+            shard.coordinators.shared.group_memory.age_records();
             shard.refusals.requests.borrow_mut().age();
             shard.refusals.batches.borrow_mut().age();
             shard.refusals.responses.borrow_mut().age();
@@ -162,7 +99,10 @@ fn size_budgets(shard: &Shard, memory_max: usize) -> Pool {
 /// Reads the use of a limit. `None` if the first shard does that for the whole broker.
 async fn read(shard: &Shard, limit: Limit, pool: Pool, memory_max: usize) -> Option<Usage> {
     let (max, is_first) = (shard.config().limit(limit), shard.id.index() == 0);
-    let (groups, counts) = (&shard.coordinators.group_memory, &shard.clients.counts);
+    let (groups, counts) = (
+        &shard.coordinators.shared.group_memory,
+        &shard.clients.counts,
+    );
     let plain = |used, max| shard.refusals.usage(limit, used, max, String::new());
     let connections = &shard.clients.connections;
     let logins = |strangers: &RefCell<Strangers>, max| {
@@ -188,7 +128,7 @@ async fn read(shard: &Shard, limit: Limit, pool: Pool, memory_max: usize) -> Opt
         Limit::FetchSessions => Some(shard.clients.sessions.borrow().slot_usage()),
         Limit::Producers => Some(producers(shard, max).await),
         Limit::Connections => {
-            let max = shard.clients.descriptors;
+            let max = connections.descriptors;
             let largest = connections.by_principal.usage().largest;
             Some(shard.refusals.usage(limit, connections.len(), max, largest))
         }

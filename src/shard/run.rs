@@ -14,11 +14,10 @@ use crate::metadata::{ClusterImage, ImageUpdate};
 use crate::node::calls::Message;
 use crate::quota::Counted;
 use crate::shard::clients::{Clients, certificates, connection};
-use crate::shard::maintenance::moves;
+use crate::shard::hub::Owner;
 use crate::shard::metrics::Metrics;
 use crate::shard::partitions::Partitions;
 use crate::shard::peers::peer::Port;
-use crate::shard::replicas::{aside, isr};
 use crate::shard::start::{ShardListener, ShardStart};
 use crate::shard::{Shard, audit, drain, limits, survey, upkeep};
 
@@ -34,18 +33,23 @@ pub async fn run(start: ShardStart) -> io::Result<()> {
     let (sender, mut receiver) = start.mesh.open_on_shard()?;
     let shard = Shard::new(start.id, partitions, clients, sender);
     for recovered in start.recovered {
+        let (id, moves_to) = (recovered.id, recovered.moves_to);
         shard.partitions.take_in(recovered);
+        if let Some((hosted, to)) = shard.partitions.get(id).zip(moves_to) {
+            shard
+                .maintenance
+                .move_to(&hosted, shard.partitions.log_dirs.get(to));
+        }
     }
     let nothing = ClusterImage::empty(start.image.settings().clone());
     shard.reconcile(&ImageUpdate::between(&nothing, start.image));
-    shard.partitions.start();
+    shard.partitions.storage.start();
+    shard.maintenance.start();
+    shard.replication.start();
     shard.spawn(upkeep::run_group_timers(shard.clone()));
     shard.spawn(upkeep::run_periodic(shard.clone()));
     shard.spawn(limits::run_limits(shard.clone()));
     shard.spawn(certificates::run_reload(shard.clone()));
-    shard.spawn(isr::run_isr_changes(shard.clone()));
-    shard.spawn(moves::run_moves(shard.clone()));
-    shard.spawn(aside::run_asides(shard.clone()));
     audit::start(&shard);
     // The simulation has no admin server.
     if !cfg!(feature = "sim") {
@@ -84,7 +88,7 @@ async fn serve_mesh(shard: &Rc<Shard>, receiver: &mut Receiver<Message>) {
         for message in batch.drain(..) {
             shard.take_message(message);
         }
-        shard.partitions.pump();
+        shard.partitions.storage.pump();
     }
 }
 

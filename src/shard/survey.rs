@@ -59,7 +59,7 @@ async fn survey(shard: &Shard) -> Survey {
     let image = shard.image();
     survey.topics = topics.into_iter().chain(shard.metrics.traffic()).collect();
     survey.libraries = shard.metrics.libraries();
-    survey.disk_wait_us = shard.partitions.disk_wait_us();
+    survey.disk_wait_us = shard.partitions.storage.disk_wait_us();
     add_groups(shard, &image, &mut survey).await;
     survey.image = Some(image);
     survey

@@ -75,7 +75,7 @@ pub async fn run_periodic(shard: Rc<Shard>) {
         if tallies.is_due(now.mono) {
             shard.forget_deleted_topics();
         }
-        expiry::follow_settings(&shard);
+        expiry::follow_settings(&shard.shares);
         let tasks = Tasks {
             retention: retention.is_due(now.mono),
             expire_producers: producers.is_due(now.mono),
@@ -83,7 +83,12 @@ pub async fn run_periodic(shard: Rc<Shard>) {
         shard.partitions.stop_abandoned();
         look_after_partitions(&shard, tasks).await;
         if tasks.retention && !shard.image().is_alone() {
-            shard.spawn(shard.partitions.clone().expire_removed());
+            let all = shard.partitions.all();
+            shard.spawn(async move {
+                for hosted in all {
+                    hosted.expire_removed(clock::now().wall).await;
+                }
+            });
         }
         let are_all_due = checkpoints.is_due(now.mono);
         let are_some_due = (high_watermarks.as_mut()).is_some_and(|it| it.is_due(now.mono));
@@ -169,7 +174,7 @@ async fn look_after_partitions(shard: &Shard, tasks: Tasks) {
     for step in all.chunks(STEP) {
         for hosted in step {
             look_after(partitions, hosted, tasks);
-            hosted.count_unwritten(partitions); // The partition may be offline after a disk error.
+            partitions.storage.count_unwritten(hosted); // The partition may be offline after a disk error.
             hosted.free_if_ended();
             let log_start = hosted.state.borrow().log().log_start_offset();
             if hosted.damages.forget_below(log_start) {
@@ -179,7 +184,6 @@ async fn look_after_partitions(shard: &Shard, tasks: Tasks) {
         }
         yield_to_io().await;
     }
-    partitions.apply_acks();
     census.publish(shard);
 }
 
@@ -235,10 +239,10 @@ fn look_after(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>, tasks: Tasks) {
     if tasks.expire_producers {
         hosted.state.borrow_mut().expire_producers(now);
     }
-    if tasks.retention && !partitions.is_compacting(hosted) {
+    if tasks.retention && !hosted.is_compacting() {
         hosted.state.borrow_mut().retention(now, &mut effects);
     }
-    partitions.apply(hosted, &mut effects);
+    partitions.storage.apply(hosted, &mut effects);
     // A follower that lags behind has to leave the ISR.
     partitions.propose_isr(hosted);
     let (state, mut timeline) = (hosted.state.borrow(), hosted.meter.timeline.borrow_mut());

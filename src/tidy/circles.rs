@@ -29,23 +29,52 @@ fn libraries() -> impl Iterator<Item = Vec<&'static Source>> {
 /// A loop of modules needs no loop of files: `shard` uses files of `node`, so no file of `node` may use `shard`.
 #[test]
 fn no_top_modules_import_each_other_in_a_loop() {
-    libraries().for_each(check_top_modules);
+    for files in libraries() {
+        let loops = loops_in(&["crate"], &files);
+        assert!(
+            loops.is_empty(),
+            "modules that import each other: {loops:#?}"
+        );
+    }
 }
 
-fn check_top_modules(files: Vec<&Source>) {
-    let modules: BTreeSet<&str> = files.iter().map(|file| file.module()).collect();
+#[test]
+fn no_parts_of_a_shard_import_each_other_in_a_loop() {
+    let is_ours = |files: &Vec<&Source>| files[0].library() == Some("ringlog");
+    let files = libraries().find(is_ours).expect("the broker's files");
+    let loops = loops_in(&["crate", "shard"], &files);
+    assert!(loops.is_empty(), "parts that import each other: {loops:#?}");
+}
+
+/// The loops between the modules in a parent. The parent's own file counts as one of them, except for a crate's, which
+/// re-exports other crates.
+fn loops_in(parent: &[&str], files: &[&Source]) -> Vec<Vec<String>> {
+    const OWN: &str = "mod.rs";
+    let inside = |parts: &[String]| {
+        let (front, rest) = parts.split_at_checked(parent.len())?;
+        (front == parent).then(|| rest.first().map_or(OWN.to_owned(), String::clone))
+    };
+    let files = files.iter();
+    let files: Vec<_> = files
+        .filter_map(|file| Some((inside(&file.module_path())?, file)))
+        .filter(|(module, _)| module != OWN || parent.len() > 1)
+        .collect();
+    let modules: BTreeSet<&str> = files.iter().map(|(module, _)| &**module).collect();
     let mut imports: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for file in files {
-        let paths = file.paths().into_iter().filter(|path| path.is_of_crate());
-        let named = paths.filter_map(|path| modules.get(&*path.parts[1]).copied());
-        let others = named.filter(|module| *module != file.module());
-        imports.entry(file.module()).or_default().extend(others);
+    for (module, file) in &files {
+        let paths = file.paths().into_iter().filter(|path| path.parts.len() > 1);
+        let named = paths.filter_map(|path| match inside(&path.parts) {
+            Some(name) => modules.get(&*name).or(modules.get(OWN)).copied(),
+            None => modules
+                .get(&*path.parts[0])
+                .copied()
+                .filter(|_| module == OWN),
+        });
+        let others = named.filter(|other| other != module);
+        imports.entry(module).or_default().extend(others);
     }
-    let loops = loops(&imports);
-    assert!(
-        loops.is_empty(),
-        "modules that import each other: {loops:#?}"
-    );
+    let owned = |it: BTreeSet<&str>| it.into_iter().map(str::to_owned).collect();
+    loops(&imports).into_iter().map(owned).collect()
 }
 
 /// The imports of each file. The `mod.rs` of a folder has the shared parts of its files, so it does not count as part
@@ -114,5 +143,19 @@ fn loops_are_found() {
     assert_eq!(
         loops(&imports(&files.each_ref())),
         BTreeSet::from([expected])
+    );
+}
+
+#[test]
+fn a_loop_through_the_parent_is_found() {
+    let files = [
+        ("src/a/mod.rs", "mod x; mod y; use x::X;"),
+        ("src/a/x/z.rs", "use crate::a::A;"),
+        ("src/a/y.rs", "use crate::a::A;"),
+    ]
+    .map(|(path, text)| Source::new(path, text));
+    assert_eq!(
+        loops_in(&["crate", "a"], &files.each_ref()),
+        [["mod.rs", "x"]]
     );
 }

@@ -28,11 +28,6 @@ impl Named {
         let same = |wanted| parts.next().is_some_and(|part| part == wanted);
         path.split("::").all(same)
     }
-
-    /// True for an item of this crate. A single `crate` comes from `pub(crate)` and does not count.
-    pub fn is_of_crate(&self) -> bool {
-        self.is_in("crate") && self.parts.len() > 1
-    }
 }
 
 impl Source {
@@ -58,11 +53,6 @@ impl Source {
     /// Its path in its crate's `src`.
     fn inside(&self) -> &str {
         self.path.split_once("src/").map_or("", |(_, it)| it)
-    }
-
-    /// The top module: `shard` for `src/shard/run.rs`.
-    pub fn module(&self) -> &str {
-        self.inside().split(['/', '.']).next().unwrap_or("")
     }
 
     /// Its module: `crate`, `shard`, `run` for `src/shard/run.rs`.

@@ -22,8 +22,8 @@ use crate::protocol::messages::consumer_group_describe::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
+use crate::shard::api::room::{NO_ROOM, Room};
 use crate::shard::coordinators::spread::{HIDDEN_TOPICS, describe, once_each};
-use crate::shard::limits::{NO_ROOM, Room};
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let (group_ids, with_operations) = match request.decode::<ConsumerGroupDescribeRequest<'_>>() {

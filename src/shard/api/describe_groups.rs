@@ -17,10 +17,10 @@ use crate::protocol::messages::describe_groups::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
+use crate::shard::api::room::{NO_ROOM, Room};
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::ask_at;
 use crate::shard::coordinators::spread::{by_coordinator, once_each};
-use crate::shard::limits::{NO_ROOM, Room};
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let version = request.header.api_version;

@@ -81,7 +81,10 @@ async fn assign(
             Err(ErrorCode::InvalidTransactionTimeout)
         }
         Some(transactional_id) => begin(shard, &payer, transactional_id, init).await,
-        None => Ok((next_id(shard).await?, ProducerEpoch(0))),
+        None => Ok((
+            next_id(shard, &shard.coordinators.producer_ids).await?,
+            ProducerEpoch(0),
+        )),
     }
 }
 
@@ -118,7 +121,10 @@ pub async fn with_new_id(
 ) -> Result<(ProducerId, ProducerEpoch), ErrorCode> {
     let mut assigned = ask(None).await?;
     if assigned == Assigned::NeedsProducerId {
-        assigned = ask(Some(next_id(shard).await?)).await?;
+        assigned = ask(Some(
+            next_id(shard, &shard.coordinators.producer_ids).await?,
+        ))
+        .await?;
     }
     match assigned {
         Assigned::Producer(id, epoch) => Ok((id, epoch)),

@@ -23,8 +23,8 @@ use crate::protocol::messages::list_transactions::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
+use crate::shard::api::room::Room;
 use crate::shard::coordinators::route::ask_transactions_at;
-use crate::shard::limits::Room;
 use crate::shard::peers::peer::Port;
 use crate::transaction::{ListSome, ListTransactions, Listed, State};
 

@@ -24,10 +24,10 @@ use crate::protocol::messages::offset_fetch::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
+use crate::shard::api::room::Room;
 use crate::shard::api::sizes::ASK_FOR_FEWER;
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::{ask, owned};
-use crate::shard::limits::Room;
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let version = request.header.api_version;

@@ -6,7 +6,6 @@
 //! As in Kafka, a client that exceeds a quota is answered at once, with a throttle time. For that time, its connection is
 //! muted: no further request is read from it (KIP-219).
 
-use std::cell::Cell;
 use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -15,67 +14,15 @@ use std::time::Duration;
 use crate::base::MonoMs;
 use crate::io::clock::mono_us;
 use crate::limits::REFUSED_CONNECTION_MS_MAX;
-use crate::metadata::ClusterImage;
-use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::Mutations;
 use crate::protocol::ApiKey;
-use crate::quota::{Bucket, BucketKey, Buckets, Limits, Quota, Rate};
+use crate::quota::{BucketKey, Limits, Quota};
 use crate::shard::Shard;
 use crate::shard::api::request::Header;
 use crate::shard::api::response::Response;
+use crate::shard::hub::buckets::rate;
 use crate::shard::peers::allowance::{ClientBuckets, Mute};
 use crate::shard::peers::peer::Peer;
-
-/// The quotas as a shard knows them.
-pub struct Quotas {
-    buckets: Arc<Buckets>,
-    limits_clients: Cell<bool>,
-    limits_addresses: Cell<bool>,
-    /// Counts the changes of quotas.
-    edition: Cell<u64>,
-}
-
-impl Quotas {
-    /// No quotas yet.
-    pub fn new(buckets: Arc<Buckets>) -> Quotas {
-        Quotas {
-            buckets,
-            limits_clients: Cell::new(false),
-            limits_addresses: Cell::new(false),
-            edition: Cell::new(0),
-        }
-    }
-
-    /// True if any user or client id has a quota.
-    pub fn limits_clients(&self) -> bool {
-        self.limits_clients.get()
-    }
-
-    /// Takes over the quotas of a new image.
-    pub fn renew(&self, image: &ClusterImage) {
-        self.limits_clients.set(image.quotas().limits_clients());
-        self.limits_addresses.set(image.quotas().limits_addresses());
-        self.edition.set(self.edition.get() + 1);
-    }
-
-    /// Forgets what clients used that have been away for long.
-    pub fn forget_idle(&self) {
-        self.buckets.forget_idle(mono_us());
-    }
-
-    fn of(&self, peer: &Peer) -> Option<Rc<ClientBuckets>> {
-        match self.limits_clients() {
-            true => peer.allowance.buckets.borrow().clone(),
-            false => None,
-        }
-    }
-
-    /// The time until which a connection is muted.
-    pub fn muted_until(&self, peer: &Peer) -> Option<MonoMs> {
-        let mute = peer.allowance.mute.get()?;
-        (mute.edition == self.edition.get()).then_some(mute.until)
-    }
-}
 
 impl Shard {
     /// Finds the buckets of the client that sent a request.
@@ -103,14 +50,6 @@ impl Shard {
             mutations: bucket(Quota::Mutations),
             principal,
         })));
-    }
-
-    /// The bucket of a client, if it has this quota.
-    pub(crate) fn bucket(&self, quota: Quota, user: &str, client_id: &str) -> Option<Arc<Bucket>> {
-        let image = self.image();
-        let (key, limit) = image.quotas().of_client(quota, user, client_id)?;
-        let rate = rate(quota, limit, &self.config());
-        Some(self.clients.quotas.buckets.get(key, rate, mono_us()))
     }
 
     /// Counts a Produce request of so many bytes. Returns the throttle time.
@@ -275,24 +214,5 @@ impl Shard {
             self.metrics.throttled(Quota::Connections, ms);
         }
         ms.unsigned_abs().into()
-    }
-}
-
-/// The rate of a quota's bucket. Kafka averages over all windows but the current one, so a client can save up as much. A new
-/// client begins with one window: Kafka lets it use all at once, and then hardly anything until the windows have passed.
-fn rate(quota: Quota, limit: f64, config: &BrokerConfig) -> Rate {
-    let window = f64::from(config.quota_window_size_seconds);
-    let saved = window * f64::from((config.quota_window_num - 1).max(1));
-    let controller = f64::from(config.controller_quota_window_num)
-        * f64::from(config.controller_quota_window_size_seconds);
-    let (burst_seconds, initial_seconds) = match quota {
-        Quota::Produce | Quota::Fetch | Quota::RequestTime => (saved, window),
-        Quota::Connections => (saved, saved),
-        Quota::Mutations => (controller, controller),
-    };
-    Rate {
-        per_second: limit,
-        burst_seconds,
-        initial_seconds,
     }
 }

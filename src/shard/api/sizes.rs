@@ -49,7 +49,7 @@ impl Request {
 
     #[cold]
     fn decode_large<'a, M: Message<'a>>(&'a self) -> Result<M, DecodeError> {
-        let max = self.held.shard().config().limit(Limit::Request);
+        let max = self.held.hub().config().limit(Limit::Request);
         let mut reader = self.reader(max);
         let decoded = M::decode(&mut reader, self.header.api_version);
         let is_refused = matches!(&decoded, Err(error) if error.fault == DecodeFault::Budget);
@@ -69,7 +69,7 @@ impl Request {
         }
         let bytes = count.saturating_mul(REQUEST_DECODED_BYTES_MAX);
         let bytes = bytes.div_ceil(default_max);
-        let fits = bytes <= self.held.shard().config().limit(Limit::Request);
+        let fits = bytes <= self.held.hub().config().limit(Limit::Request);
         self.note_size(bytes, fits);
         fits
     }
@@ -103,7 +103,7 @@ impl Request {
     }
 
     fn note_size(&self, bytes: usize, is_allowed: bool) {
-        let mut requests = self.held.shard().refusals.requests.borrow_mut();
+        let mut requests = self.held.hub().refusals.requests.borrow_mut();
         requests.note(bytes, is_allowed, &self.peer.principal().into());
     }
 }

@@ -18,9 +18,9 @@ use crate::protocol::messages::streams_group_topology_description_update as sent
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
+use crate::shard::api::room::{NO_ROOM, Room};
 use crate::shard::api::streams_group_topology_description_update::stored;
 use crate::shard::coordinators::spread::{HIDDEN_TOPICS, describe, once_each};
-use crate::shard::limits::{NO_ROOM, Room};
 
 const NOT_REQUESTED: i8 = 0;
 const NOT_STORED: i8 = 1;

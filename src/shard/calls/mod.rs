@@ -1,5 +1,11 @@
-//! Calls to other shards: the tasks that wait for responses, and requests that several shards answer.
+//! The means by which the tasks of a shard wait for each other, and for other brokers.
 
+pub(crate) mod condition;
 pub(crate) mod link;
 pub(crate) mod links;
 pub(crate) mod oneshot;
+
+/// Runs a task on this shard until it ends. It may begin before this returns.
+pub(crate) fn spawn(task: impl Future<Output = ()> + 'static) {
+    crate::io::executor::spawn(task).detach();
+}

@@ -1,81 +1,13 @@
-//! The connections of clients, and the limits on their memory and number.
+//! The tasks that serve the connections of clients. Their state is in [`peers`](super::peers).
 
+pub mod admission;
+pub mod certificates;
 pub mod connection;
 mod errors;
 mod refusals;
 mod timings;
 
-use std::cell::RefCell;
-use std::sync::Arc;
-
-use crate::base::LogLimit;
-use crate::fetch_session::FetchSessions;
-use crate::io::random;
-use crate::io::timer::TaskBell;
-use crate::limits::{REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS};
-use crate::node::audit::Audit;
-use crate::quota::ConnectionCounts;
-pub use crate::shard::peers::{
-    admission, allowance, arrivals, peer, pressure, registry, session, share_sessions,
+// The released paths of that state.
+pub use super::peers::{
+    Clients, allowance, arrivals, peer, pressure, quotas, registry, session, share_sessions,
 };
-use crate::shard::start::ShardStart;
-pub use crate::shard::{api::quotas, certificates};
-use crate::telemetry::Telemetry;
-
-/// The clients of a shard.
-pub struct Clients {
-    pub connections: registry::Connections,
-    /// The listeners with TLS.
-    pub certificates: RefCell<certificates::Certificates>,
-    /// Rings when the broker's settings have changed.
-    pub settings_bell: TaskBell,
-    pub audit: Option<Arc<Audit>>,
-    /// The number of connections for which this shard has descriptors.
-    pub(crate) descriptors: usize,
-    /// The connections and share sessions of all shards.
-    pub(crate) counts: Arc<ConnectionCounts>,
-    pub admission: admission::Admission,
-    pub sessions: RefCell<FetchSessions>,
-    /// The limits on memory, which stop the reading of requests.
-    pub pressure: pressure::Pressure,
-    /// The requests that are only partly received.
-    pub arrivals: arrivals::Arrivals,
-    pub quotas: quotas::Quotas,
-    /// The log lines about requests that were answered with an error.
-    refusals: RefCell<LogLimit<REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS>>,
-    /// The metrics that clients push. All shards share this.
-    pub telemetry: Arc<Telemetry>,
-}
-
-impl Clients {
-    pub fn new(start: &ShardStart) -> Clients {
-        let shards = start.shards;
-        let slots = start
-            .image
-            .settings()
-            .max_incremental_fetch_session_cache_slots;
-        let sessions_max = share(slots, shards);
-        let seed = u64::from_ne_bytes(random::bytes());
-        let sessions = FetchSessions::new(start.id.index(), shards, sessions_max, seed);
-        Clients {
-            connections: registry::Connections::new(start.descriptors.connections),
-            certificates: RefCell::new(start.certificates.clone()),
-            settings_bell: TaskBell::default(),
-            audit: start.audit.clone(),
-            descriptors: start.descriptors.connections,
-            counts: start.connection_counts.clone(),
-            admission: admission::Admission::new(start.connection_counts.clone()),
-            sessions: RefCell::new(sessions),
-            pressure: pressure::Pressure::new(shards),
-            arrivals: Default::default(),
-            refusals: RefCell::default(),
-            quotas: quotas::Quotas::new(start.quota_buckets.clone()),
-            telemetry: start.telemetry.clone(),
-        }
-    }
-}
-
-/// One shard's part of a limit.
-fn share(limit: i32, shards: usize) -> usize {
-    usize::try_from(limit).unwrap_or(0).div_ceil(shards)
-}

@@ -16,10 +16,10 @@ use crate::protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
 use crate::protocol::records::EndTxnMarker;
-use crate::shard::Shard;
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::host::Host;
 use crate::shard::coordinators::joining::in_order;
+use crate::shard::hub::Hub;
 use crate::shard::hub::scatter::Scatter;
 use crate::transaction::{
     Complete, Coordinator, EPOCH_PER_TRANSACTION, Ending, Named, Request, Response, TakeEnding,
@@ -29,24 +29,24 @@ use crate::transaction::{
 const RETRY: Duration = Duration::from_millis(100);
 
 /// Takes ended transactions from a coordinator until it is unloaded. All of them are written at the same time.
-pub async fn write_all(shard: Rc<Shard>, host: Rc<Host<Coordinator>>) {
+pub async fn write_all(hub: Rc<Hub>, host: Rc<Host<Coordinator>>) {
     loop {
-        let next = host.ask(&shard, Request::TakeEnding(TakeEnding)).await;
+        let next = host.ask(&hub, Request::TakeEnding(TakeEnding)).await;
         let Some(Ok(Response::TakeEnding(ending))) = next else {
             return;
         };
-        shard.spawn(write(shard.clone(), host.clone(), ending));
+        hub.spawn(write(hub.clone(), host.clone(), ending));
     }
 }
 
-async fn write(shard: Rc<Shard>, host: Rc<Host<Coordinator>>, mut ending: Ending) {
+async fn write(hub: Rc<Hub>, host: Rc<Host<Coordinator>>, mut ending: Ending) {
     let coordinator_epoch = host.partition.state.borrow().leader_epoch();
     let marker = EndTxnMarker {
         committed: ending.committed,
         coordinator_epoch: coordinator_epoch.get(),
     };
     while !ending.partitions.is_empty() {
-        let errors = write_once(&shard, &ending, marker).await;
+        let errors = write_once(&hub, &ending, marker).await;
         let mut errors = errors.into_iter();
         ending
             .partitions
@@ -61,12 +61,12 @@ async fn write(shard: Rc<Shard>, host: Rc<Host<Coordinator>>, mut ending: Ending
     let complete = Complete {
         transactional_id: ending.transactional_id,
     };
-    drop(host.ask(&shard, Request::Complete(complete)));
+    drop(host.ask(&hub, Request::Complete(complete)));
 }
 
 /// Writes all markers that are left. Returns an error for each partition.
-async fn write_once(shard: &Rc<Shard>, ending: &Ending, marker: EndTxnMarker) -> Vec<ErrorCode> {
-    let image = shard.image();
+async fn write_once(hub: &Rc<Hub>, ending: &Ending, marker: EndTxnMarker) -> Vec<ErrorCode> {
+    let image = hub.image();
     let mut scatter = Scatter::default();
     let mut of_peers: BTreeMap<NodeId, Vec<Named>> = BTreeMap::new();
     for partition in &ending.partitions {
@@ -88,19 +88,19 @@ async fn write_once(shard: &Rc<Shard>, ending: &Ending, marker: EndTxnMarker) ->
     }
     // Each broker has a task, so that none waits for another one or for this broker's disk.
     let calls = of_peers.into_iter().map(|(node, partitions)| {
-        let shard = shard.clone();
+        let hub = hub.clone();
         let part = Ending {
             transactional_id: ending.transactional_id.clone(),
             partitions,
             ..*ending
         };
         executor::spawn(async move {
-            let written = ask_peer(&shard, node, &part, marker).await;
+            let written = ask_peer(&hub, node, &part, marker).await;
             part.partitions.into_iter().zip(written.unwrap_or_default())
         })
     });
     let calls: Vec<_> = calls.collect();
-    let mut errors = scatter.gather(shard, |error| error).await;
+    let mut errors = scatter.gather(hub, |error| error).await;
     let written: BTreeMap<Named, ErrorCode> = join_all(calls).await.into_iter().flatten().collect();
     for (partition, error) in ending.partitions.iter().zip(&mut errors) {
         *error = match place(&image, partition) {
@@ -132,12 +132,12 @@ fn is_passing(error: ErrorCode) -> bool {
 
 /// Has another broker write the markers of a transaction into partitions that it leads. Returns an error for each one.
 async fn ask_peer(
-    shard: &Rc<Shard>,
+    hub: &Rc<Hub>,
     node: NodeId,
     ending: &Ending,
     marker: EndTxnMarker,
 ) -> io::Result<Vec<ErrorCode>> {
-    let image = shard.image();
+    let image = hub.image();
     let topics = ending
         .partitions
         .iter()
@@ -156,7 +156,7 @@ async fn ask_peer(
         }],
     };
     let version = markers_version(image.metadata_version());
-    let answer = shard.links.call(&image, node, version, &request).await?;
+    let answer = hub.links.call(&image, node, version, &request).await?;
     let response: WriteTxnMarkersResponse<'_> = answer.read()?;
     let topics = response.markers.iter().flat_map(|it| &it.topics);
     let answered = topics.flat_map(|topic| {

@@ -12,8 +12,8 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
-use crate::shard::Shard;
 use crate::shard::calls::oneshot::join_all;
+use crate::shard::hub::Hub;
 use crate::shard::hub::scatter::Scatter;
 
 /// A version of ListOffsets that all brokers with share groups know.
@@ -22,8 +22,8 @@ const VERSION: i16 = 7;
 pub type HighWatermarks = HashMap<TopicPartition, Result<Offset, ErrorCode>>;
 
 /// Returns an entry for each of these partitions, which must be distinct.
-pub async fn look_up(shard: &Rc<Shard>, partitions: &[TopicPartition]) -> HighWatermarks {
-    let image = shard.image();
+pub async fn look_up(hub: &Rc<Hub>, partitions: &[TopicPartition]) -> HighWatermarks {
+    let image = hub.image();
     let mut scatter = Scatter::default();
     let mut of_peers: BTreeMap<NodeId, Vec<ListOffsetsTopic<'_>>> = BTreeMap::new();
     for &partition in partitions {
@@ -47,12 +47,12 @@ pub async fn look_up(shard: &Rc<Shard>, partitions: &[TopicPartition]) -> HighWa
         };
         scatter.push(route.map(|it| (it.owner, query)).map_err(ErrorCode::from));
     }
-    let answers = scatter.gather(shard, OffsetAnswer::none).await;
+    let answers = scatter.gather(hub, OffsetAnswer::none).await;
     let answers = answers.iter().map(|it| found(it.error, it.offset));
     let mut all: HighWatermarks = partitions.iter().copied().zip(answers).collect();
     let calls = of_peers
         .into_iter()
-        .map(|(node, topics)| ask_peer(shard, &image, node, topics));
+        .map(|(node, topics)| ask_peer(hub, &image, node, topics));
     // The partitions of a broker that does not answer keep their error.
     all.extend(join_all(calls).await.into_iter().flatten().flatten());
     all
@@ -74,7 +74,7 @@ fn add<'a>(topics: &mut Vec<ListOffsetsTopic<'a>>, name: &'a str, index: Partiti
 }
 
 async fn ask_peer(
-    shard: &Shard,
+    hub: &Hub,
     image: &ClusterImage,
     node: NodeId,
     topics: Vec<ListOffsetsTopic<'_>>,
@@ -84,7 +84,7 @@ async fn ask_peer(
         topics,
         ..Default::default()
     };
-    let answer = shard.links.call(image, node, VERSION, &request).await?;
+    let answer = hub.links.call(image, node, VERSION, &request).await?;
     let response: ListOffsetsResponse<'_> = answer.read()?;
     let mut all = HighWatermarks::new();
     for answered in &response.topics {

@@ -6,15 +6,17 @@ use std::rc::Rc;
 
 use crate::base::{LogLimit, MonoMs, Offset, ProducerId};
 use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Effects, Machine, ReplyToken};
+use crate::group::Memory;
+use crate::io::timer::TaskBell;
 use crate::io::timer::in_time;
 use crate::limits::{COORDINATOR_BATCH_BYTES_MAX, COORDINATOR_WAITING_MAX, STORY_WINDOW_MS};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchBuilder, NO_SEQUENCE};
-use crate::shard::Shard;
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
 use crate::shard::hosted::Hosted;
+use crate::shard::hub::Hub;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Stage {
@@ -29,10 +31,30 @@ pub(super) enum Stage {
 
 type Answer<M> = Result<<M as Machine>::Response, ErrorCode>;
 
+/// What the coordinators of a shard share.
+#[derive(Default)]
+pub struct Shared {
+    pub group_memory: Memory,
+    pub(super) timers: TaskBell,
+    /// The time until which the task of the timers sleeps.
+    pub(super) next_check: Cell<Option<MonoMs>>,
+}
+
+impl Shared {
+    /// Makes sure that the timers are checked by this time. A check visits all coordinators, so most requests must not cause
+    /// one.
+    fn check_timers_by(&self, deadline: MonoMs) {
+        if self.next_check.get().is_none_or(|next| deadline < next) {
+            self.timers.ring();
+        }
+    }
+}
+
 /// A coordinator on its shard. It ends when the shard no longer leads the partition. If the shard leads the partition
 /// again later, it creates a new one.
 pub struct Host<M: Machine> {
     pub(super) partition: Rc<Hosted>,
+    shared: Rc<Shared>,
     pub(super) machine: RefCell<M>,
     pub(super) stage: Cell<Stage>,
     /// Producers with records that the load has read before their transaction ended.
@@ -50,17 +72,17 @@ pub trait AnyHost {
     fn next_deadline(&self) -> Option<MonoMs>;
 
     /// Handles some of the timers that are due. Returns false if none were due.
-    fn on_timer(self: Rc<Self>, shard: &Rc<Shard>) -> bool;
+    fn on_timer(self: Rc<Self>, hub: &Rc<Hub>) -> bool;
 
     /// Topics were deleted. A coordinator that is still loading checks for that afterwards.
-    fn on_topics_deleted(self: Rc<Self>, shard: &Rc<Shard>);
+    fn on_topics_deleted(self: Rc<Self>, hub: &Rc<Hub>);
 
     /// The broker shuts down. The next step is [`unload`](Self::unload).
-    fn finish(self: Rc<Self>, shard: &Rc<Shard>);
+    fn finish(self: Rc<Self>, hub: &Rc<Hub>);
 
     /// Another node or shard leads the partition, or it is being removed. Waiting clients must find the new
     /// coordinator.
-    fn unload(self: Rc<Self>, shard: &Rc<Shard>);
+    fn unload(self: Rc<Self>, hub: &Rc<Hub>);
 }
 
 impl<M: Machine> AnyHost for Host<M> {
@@ -71,47 +93,49 @@ impl<M: Machine> AnyHost for Host<M> {
         }
     }
 
-    fn on_timer(self: Rc<Self>, shard: &Rc<Shard>) -> bool {
-        let now = shard.now();
+    fn on_timer(self: Rc<Self>, hub: &Rc<Hub>) -> bool {
+        let now = hub.now();
         let is_due = self.next_deadline().is_some_and(|due| due <= now.mono);
         if is_due {
-            let image = shard.image();
+            let image = hub.image();
             let topic_ids = |name: &str| image.topic(name).map(|topic| topic.id);
-            self.run(shard, |machine, out| machine.on_timer(now, &topic_ids, out));
+            self.run(hub, |machine, out| machine.on_timer(now, &topic_ids, out));
         }
         is_due
     }
 
-    fn finish(self: Rc<Self>, shard: &Rc<Shard>) {
+    fn finish(self: Rc<Self>, hub: &Rc<Hub>) {
         if self.is_open() {
-            let (now, image) = (shard.now(), shard.image());
+            let (now, image) = (hub.now(), hub.image());
             let topic_ids = |name: &str| image.topic(name).map(|topic| topic.id);
-            self.run(shard, |machine, out| {
+            self.run(hub, |machine, out| {
                 machine.on_shutdown(now, &topic_ids, out)
             });
         }
     }
 
-    fn on_topics_deleted(self: Rc<Self>, shard: &Rc<Shard>) {
+    fn on_topics_deleted(self: Rc<Self>, hub: &Rc<Hub>) {
         if self.is_open() {
-            let now = shard.now();
-            self.run(shard, |machine, _| machine.on_topics_deleted(now));
+            let now = hub.now();
+            self.run(hub, |machine, _| machine.on_topics_deleted(now));
         }
     }
 
-    fn unload(self: Rc<Self>, shard: &Rc<Shard>) {
+    fn unload(self: Rc<Self>, hub: &Rc<Hub>) {
         if self.stage.replace(Stage::Closed) == Stage::Unreadable {
-            shard.metrics.unreadable_coordinators.decrement();
+            hub.metrics.unreadable_coordinators.decrement();
         }
-        self.run(shard, |machine, out| machine.on_unloaded(out));
+        self.run(hub, |machine, out| machine.on_unloaded(out));
+        self.partition.progress.notify(); // The load may wait for it.
     }
 }
 
 impl<M: Machine> Host<M> {
     /// The coordinator of a partition, not loaded yet.
-    pub fn new(partition: Rc<Hosted>, machine: M) -> Rc<Host<M>> {
+    pub fn new(partition: Rc<Hosted>, machine: M, shared: Rc<Shared>) -> Rc<Host<M>> {
         Rc::new(Host {
             partition,
+            shared,
             machine: RefCell::new(machine),
             stage: Cell::new(Stage::Loading),
             open_while_loading: RefCell::default(),
@@ -123,7 +147,7 @@ impl<M: Machine> Host<M> {
     }
 
     /// Handles a request. Its changes are complete when this returns, but the answer may come later.
-    pub fn ask(self: &Rc<Self>, shard: &Rc<Shard>, request: M::Request) -> Receiver<Answer<M>> {
+    pub fn ask(self: &Rc<Self>, hub: &Rc<Hub>, request: M::Request) -> Receiver<Answer<M>> {
         let (sender, receiver) = oneshot();
         let refused = match self.stage.get() {
             Stage::Open => None,
@@ -137,8 +161,8 @@ impl<M: Machine> Host<M> {
         let token = ReplyToken(self.next_token.get());
         self.next_token.set(token.0 + 1);
         self.replies.borrow_mut().insert(token, sender);
-        let now = shard.now();
-        self.run(shard, |machine, out| {
+        let now = hub.now();
+        self.run(hub, |machine, out| {
             machine.on_request(now, request, token, out)
         });
         receiver
@@ -147,12 +171,12 @@ impl<M: Machine> Host<M> {
     /// Like [`ask`](Self::ask), but does not wait long for other replicas. The records may still be committed later.
     pub fn ask_for_client(
         self: Rc<Self>,
-        shard: &Rc<Shard>,
+        hub: &Rc<Hub>,
         request: M::Request,
     ) -> impl Future<Output = Option<Answer<M>>> + use<M> {
-        let timeout_ms = shard.config().commit_timeout_ms();
-        let is_full = timeout_ms.is_some_and(|ms| self.is_full(|| shard.now().mono, ms));
-        let answer = (!is_full).then(|| self.ask(shard, request));
+        let timeout_ms = hub.config().commit_timeout_ms();
+        let is_full = timeout_ms.is_some_and(|ms| self.is_full(|| hub.now().mono, ms));
+        let answer = (!is_full).then(|| self.ask(hub, request));
         async move {
             match (answer, timeout_ms) {
                 (None, _) => Some(Err(ErrorCode::CoordinatorNotAvailable)),
@@ -202,12 +226,12 @@ impl<M: Machine> Host<M> {
 
     pub(super) fn run(
         self: &Rc<Self>,
-        shard: &Rc<Shard>,
+        hub: &Rc<Hub>,
         event: impl FnOnce(&mut M, &mut Effects<M::Response>),
     ) {
         let mut out = Effects::new();
         let mut machine = self.machine.borrow_mut();
-        machine.on_image(&shard.image());
+        machine.on_image(&hub.image());
         event(&mut machine, &mut out);
         drop(machine);
         for effect in out {
@@ -219,7 +243,7 @@ impl<M: Machine> Host<M> {
                     }
                 }
                 Effect::Append { append_id, records } => {
-                    self.append(shard, append_id, BatchBuilder::new(), &records);
+                    self.append(hub, append_id, BatchBuilder::new(), &records);
                 }
                 Effect::AppendInTransaction {
                     append_id,
@@ -227,38 +251,38 @@ impl<M: Machine> Host<M> {
                     records,
                 } => {
                     let batch = BatchBuilder::new().producer(id, epoch, NO_SEQUENCE);
-                    self.append(shard, append_id, batch.transactional(), &records);
+                    self.append(hub, append_id, batch.transactional(), &records);
                 }
             }
         }
         if let Some(deadline) = self.next_deadline() {
-            shard.coordinators.check_timers_by(deadline);
+            self.shared.check_timers_by(deadline);
         }
     }
 
     /// Appends one batch of records and reports when it is durable.
     fn append(
         self: &Rc<Self>,
-        shard: &Rc<Shard>,
+        hub: &Rc<Hub>,
         append_id: AppendId,
         mut batch: BatchBuilder,
         records: &[CoordinatorRecord],
     ) {
-        let now = shard.now().wall;
+        let now = hub.now().wall;
         for record in records {
             batch.push(now, Some(&record.key), record.value.as_deref(), &[]);
         }
-        let appended = self.store(shard, batch);
+        let appended = self.store(hub, batch);
         let host = self.clone();
-        let shard_then = shard.clone();
-        shard.spawn(async move {
+        let hub_then = hub.clone();
+        hub.spawn(async move {
             let result = match appended {
                 Ok(durable) => durable.await.unwrap_or(Err(ErrorCode::NotCoordinator)),
                 Err(error) => Err(error),
             };
             if host.stage.get() == Stage::Open {
-                let now = shard_then.now();
-                host.run(&shard_then, |machine, out| {
+                let now = hub_then.now();
+                host.run(&hub_then, |machine, out| {
                     machine.on_appended(now, append_id, result, out)
                 });
             }
@@ -269,7 +293,7 @@ impl<M: Machine> Host<M> {
     /// land behind the marker of its transaction.
     fn store(
         &self,
-        shard: &Rc<Shard>,
+        hub: &Rc<Hub>,
         batch: BatchBuilder,
     ) -> Result<Receiver<Result<(), ErrorCode>>, ErrorCode> {
         let topic = self.partition.topic.borrow().name.clone();
@@ -277,26 +301,17 @@ impl<M: Machine> Host<M> {
         let stored = if bytes > COORDINATOR_BATCH_BYTES_MAX {
             Err(ErrorCode::MessageTooLarge)
         } else {
-            let codec = shard.config().coordinator_codec(&topic);
+            let codec = hub.config().coordinator_codec(&topic);
             let built = batch.codec(codec, None).build();
             let built = built.map_err(|_| ErrorCode::UnknownServerError)?;
             bytes = built.len();
-            self.partition.append_own(&shard.partitions, &built)
+            self.partition.append_own(&hub.partitions, &built)
         };
         let is_too_large = matches!(stored, Err(ErrorCode::MessageTooLarge));
         if &*topic == CONSUMER_OFFSETS {
-            shard
-                .coordinators
-                .group_memory
-                .note_batch(bytes, !is_too_large);
+            self.shared.group_memory.note_batch(bytes, !is_too_large);
         }
-        if is_too_large
-            && self
-                .too_large
-                .borrow_mut()
-                .admit(shard.now().mono)
-                .is_some()
-        {
+        if is_too_large && self.too_large.borrow_mut().admit(hub.now().mono).is_some() {
             let or_compress =
                 BrokerConfig::codec_setting(&topic).map(|it| format!(", or set {it}"));
             tracing::warn!(

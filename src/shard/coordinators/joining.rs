@@ -21,8 +21,8 @@ use crate::protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnTopic,
     AddPartitionsToTxnTransaction,
 };
-use crate::shard::Shard;
 use crate::shard::coordinators::route::{ask_transactions_at, find_coordinator};
+use crate::shard::hub::Hub;
 use crate::shard::hub::scatter::Scatter;
 use crate::transaction::{AddPartitions, EPOCH_PER_TRANSACTION, Named, VerifyPartitions};
 
@@ -53,7 +53,7 @@ pub struct Arrival {
 
 /// Returns an error for each partition that does not belong to the transaction.
 pub async fn join(
-    shard: &Rc<Shard>,
+    hub: &Rc<Hub>,
     joining: &ClientTransaction,
     batches: Vec<Arrival>,
 ) -> Vec<ErrorCode> {
@@ -78,13 +78,13 @@ pub async fn join(
     for batch in &batches {
         scatter.push(Ok(question(batch, None)));
     }
-    let mut tickets: Vec<Result<Option<Ticket>, ErrorCode>> = scatter.gather(shard, Err).await;
+    let mut tickets: Vec<Result<Option<Ticket>, ErrorCode>> = scatter.gather(hub, Err).await;
     let first = batches.iter().zip(&mut tickets);
     let first: Vec<_> = first.filter(|(_, it)| matches!(it, Ok(Some(_)))).collect();
-    let asks = joining.adds || shard.config().transaction_partition_verification_enable;
+    let asks = joining.adds || hub.config().transaction_partition_verification_enable;
     let names = first.iter().map(|(batch, _)| batch.name.clone());
     let answers = match asks && !first.is_empty() {
-        true => ask(shard, joining, names.collect()).await,
+        true => ask(hub, joining, names.collect()).await,
         false => vec![ErrorCode::None; first.len()],
     };
     let mut scatter = Scatter::default();
@@ -95,22 +95,18 @@ pub async fn join(
         }
     }
     // If a partition has left meanwhile, its append reports that.
-    scatter.gather(shard, Err).await;
+    scatter.gather(hub, Err).await;
     let errors = tickets.iter().map(|it| it.err().unwrap_or(ErrorCode::None));
     errors.collect()
 }
 
 /// Asks the coordinator. It may still end the transaction before.
-async fn ask(
-    shard: &Rc<Shard>,
-    joining: &ClientTransaction,
-    partitions: Vec<Named>,
-) -> Vec<ErrorCode> {
-    let until = shard.now().mono.plus_ms(TRANSACTION_WAIT_MS_MAX);
+async fn ask(hub: &Rc<Hub>, joining: &ClientTransaction, partitions: Vec<Named>) -> Vec<ErrorCode> {
+    let until = hub.now().mono.plus_ms(TRANSACTION_WAIT_MS_MAX);
     loop {
-        let errors = ask_once(shard, joining, &partitions).await;
+        let errors = ask_once(hub, joining, &partitions).await;
         let is_busy = errors.contains(&ErrorCode::ConcurrentTransactions);
-        if !joining.adds || !is_busy || shard.now().mono >= until {
+        if !joining.adds || !is_busy || hub.now().mono >= until {
             return errors;
         }
         sleep(RETRY).await;
@@ -118,15 +114,15 @@ async fn ask(
 }
 
 async fn ask_once(
-    shard: &Rc<Shard>,
+    hub: &Rc<Hub>,
     joining: &ClientTransaction,
     partitions: &[Named],
 ) -> Vec<ErrorCode> {
     let (id, count) = (&joining.transactional_id, partitions.len());
-    let coordinator = match find_coordinator(&shard.image(), TRANSACTION_STATE, id) {
+    let coordinator = match find_coordinator(&hub.image(), TRANSACTION_STATE, id) {
         Ok(coordinator) => coordinator,
         Err(Elsewhere::LedBy(node)) => {
-            let joined = ask_peer(shard, node, joining, partitions).await;
+            let joined = ask_peer(hub, node, joining, partitions).await;
             return joined.unwrap_or_else(|_| vec![ErrorCode::NetworkException; count]);
         }
         Err(Elsewhere::Unknown) => return vec![ErrorCode::NotCoordinator; count],
@@ -141,7 +137,7 @@ async fn ask_once(
                 client_version: EPOCH_PER_TRANSACTION,
                 may_wait: true,
             };
-            let added = ask_transactions_at(shard, coordinator, add).await;
+            let added = ask_transactions_at(hub, coordinator, add).await;
             added.map(|()| vec![ErrorCode::None; count])
         }
         false => {
@@ -150,7 +146,7 @@ async fn ask_once(
                 producer: joining.producer,
                 partitions,
             };
-            ask_transactions_at(shard, coordinator, verify).await
+            ask_transactions_at(hub, coordinator, verify).await
         }
     };
     answer.unwrap_or_else(|error| vec![error; count])
@@ -158,7 +154,7 @@ async fn ask_once(
 
 /// Has the coordinator on another broker add partitions to a transaction, or check them. Returns an error for each one.
 async fn ask_peer(
-    shard: &Rc<Shard>,
+    hub: &Rc<Hub>,
     node: NodeId,
     joining: &ClientTransaction,
     partitions: &[Named],
@@ -183,8 +179,8 @@ async fn ask_peer(
         true => ADDS_PARTITIONS,
         false => VERIFIES_PARTITIONS,
     };
-    let image = shard.image();
-    let answer = shard.links.call(&image, node, version, &request).await?;
+    let image = hub.image();
+    let answer = hub.links.call(&image, node, version, &request).await?;
     let response: AddPartitionsToTxnResponse<'_> = answer.read()?;
     let results = response.results_by_transaction.iter();
     let topics = results.flat_map(|it| &it.topic_results);

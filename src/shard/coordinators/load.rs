@@ -9,13 +9,12 @@ use crate::coordinator::latest::Latest;
 use crate::coordinator::{Machine, TopicIds};
 use crate::io::backoff::Backoff;
 use crate::io::executor::yield_to_io;
-use crate::io::timer::sleep;
 use crate::limits::COORDINATOR_BATCH_BYTES_MAX;
 use crate::log::BatchInfo;
 use crate::log::transactions::{Fate, end_of_transaction};
 use crate::protocol::records::{BatchHeader, BatchView, Batches};
-use crate::shard::Shard;
 use crate::shard::coordinators::host::{Host, Stage};
+use crate::shard::hub::Hub;
 use crate::shard::partitions::watch::Watch;
 
 /// The bytes of the log that one step replays. The core does other work between two steps.
@@ -24,8 +23,6 @@ const STEP_BYTES: usize = 1024 * 1024;
 const STEP_INFLATED_BYTES: usize = 8 * STEP_BYTES;
 /// The keys of which one step replays the latest record. This takes about a millisecond.
 const STEP_KEYS: usize = 1_000;
-/// The interval at which the load checks if a truncation has ended.
-const TRUNCATION_POLL: Duration = Duration::from_millis(5);
 /// The pauses after a step that has failed.
 const RETRIES: Backoff = Backoff::from_ms(500, PAUSE_MS_MAX.unsigned_abs());
 const PAUSE_MS_MAX: i64 = 30_000;
@@ -57,24 +54,26 @@ impl Progress {
 
 impl<M: Machine> Host<M> {
     /// Rebuilds the coordinator from its partition, then lets requests in. Ends early if the coordinator is unloaded.
-    pub async fn load(self: Rc<Self>, shard: Rc<Shard>) {
+    pub async fn load(self: Rc<Self>, hub: Rc<Hub>) {
         let start = self.partition.state.borrow().log().log_start_offset();
         let mut progress = Progress::new(start);
         progress.latest.take_if(|_| !M::IS_COMPACTED);
         let mut backoff = RETRIES;
         loop {
-            let step = self.load_step(&shard, &mut progress).await;
+            let step = self.load_step(&hub, &mut progress).await;
             if self.stage.get() == Stage::Closed {
                 return;
             }
             match step {
-                Ok(true) => return self.open(&shard),
+                Ok(true) => return self.open(&hub),
                 Ok(false) => yield_to_io().await,
                 Err(error) => {
-                    self.note_unreadable(&shard, progress.next, &error, backoff.next_pause());
-                    shard
-                        .partitions
-                        .suspect(&self.partition, progress.next, STEP_BYTES as u64);
+                    self.note_unreadable(&hub, progress.next, &error, backoff.next_pause());
+                    hub.partitions.storage.suspect(
+                        &self.partition,
+                        progress.next,
+                        STEP_BYTES as u64,
+                    );
                     backoff.pause().await;
                 }
             }
@@ -83,33 +82,35 @@ impl<M: Machine> Host<M> {
 
     /// Reads or replays some records. Returns true once all records are replayed that were in the log at the election. Some of
     /// them may be acknowledged although they are above the high watermark.
-    async fn load_step(&self, shard: &Rc<Shard>, progress: &mut Progress) -> io::Result<bool> {
+    async fn load_step(&self, hub: &Rc<Hub>, progress: &mut Progress) -> io::Result<bool> {
         let (led_from, high_watermark) = {
             let state = self.partition.state.borrow();
             (state.led_from(), state.high_watermark())
         };
         let Some(end) = led_from else {
             // The replica becomes the leader only after its log is truncated.
-            sleep(TRUNCATION_POLL).await;
+            let is_over =
+                || self.partition.state.borrow().leads() || self.stage.get() == Stage::Closed;
+            self.partition.progress.until(is_over).await;
             return Ok(false);
         };
         if progress.is_full {
-            self.replay_latest(shard, progress);
+            self.replay_latest(hub, progress);
             return Ok(progress.next >= end && !progress.is_full);
         }
         let read = self
             .partition
-            .read_bytes(&shard.partitions, progress.next, STEP_BYTES);
+            .read_bytes(&hub.partitions, progress.next, STEP_BYTES);
         let bytes = read.await?;
         if self.stage.get() == Stage::Closed {
             return Ok(false);
         }
         if !bytes.is_empty() {
-            self.replay_bytes(shard, progress, &bytes)?;
+            self.replay_bytes(hub, progress, &bytes)?;
         } else if high_watermark < end {
             let seen = (self.partition.id, high_watermark);
-            let watch = Watch::register(&shard.partitions, std::iter::once(seen));
-            watch.fired(shard.now().mono.plus_ms(PAUSE_MS_MAX)).await;
+            let watch = Watch::register(&hub.partitions, std::iter::once(seen));
+            watch.fired(hub.now().mono.plus_ms(PAUSE_MS_MAX)).await;
             return Ok(false);
         } else {
             progress.next = progress.next.max(end);
@@ -118,8 +119,8 @@ impl<M: Machine> Host<M> {
         Ok(progress.next >= end && !progress.is_full)
     }
 
-    fn replay_bytes(&self, shard: &Shard, progress: &mut Progress, bytes: &[u8]) -> io::Result<()> {
-        let image = shard.image();
+    fn replay_bytes(&self, hub: &Hub, progress: &mut Progress, bytes: &[u8]) -> io::Result<()> {
+        let image = hub.image();
         let topic_ids = |name: &str| image.topic(name).map(|topic| topic.id);
         let machine = &mut *self.machine.borrow_mut();
         let fate = |batch: &BatchHeader| self.fate(batch);
@@ -136,8 +137,8 @@ impl<M: Machine> Host<M> {
     }
 
     /// Passes some of the latest records to the machine.
-    fn replay_latest(&self, shard: &Shard, progress: &mut Progress) {
-        let image = shard.image();
+    fn replay_latest(&self, hub: &Hub, progress: &mut Progress) {
+        let image = hub.image();
         let topic_ids = |name: &str| image.topic(name).map(|topic| topic.id);
         let machine = &mut *self.machine.borrow_mut();
         progress.is_full = progress.latest.as_mut().is_some_and(|latest| {
@@ -178,9 +179,9 @@ impl<M: Machine> Host<M> {
 
     /// Logs that the partition cannot be read. The coordinator refuses requests until then, because it lacks
     /// acknowledged records.
-    fn note_unreadable(&self, shard: &Shard, at: Offset, error: &io::Error, pause: Duration) {
+    fn note_unreadable(&self, hub: &Hub, at: Offset, error: &io::Error, pause: Duration) {
         if self.stage.replace(Stage::Unreadable) == Stage::Loading {
-            shard.metrics.unreadable_coordinators.increment();
+            hub.metrics.unreadable_coordinators.increment();
         }
         tracing::error!(
             partition = %self.partition.name(), offset = %at, %error, next_attempt_in = ?pause,
@@ -188,17 +189,17 @@ impl<M: Machine> Host<M> {
         );
     }
 
-    fn open(self: &Rc<Self>, shard: &Rc<Shard>) {
+    fn open(self: &Rc<Self>, hub: &Rc<Hub>) {
         if self.stage.replace(Stage::Open) == Stage::Unreadable {
-            shard.metrics.unreadable_coordinators.decrement();
+            hub.metrics.unreadable_coordinators.decrement();
             tracing::info!(
                 partition = %self.partition.name(),
                 "loaded a coordinator: {} of this partition are available again", M::SERVES
             );
         }
         self.open_while_loading.take();
-        let now = shard.now();
-        self.run(shard, |machine, out| machine.on_loaded(now, out));
+        let now = hub.now();
+        self.run(hub, |machine, out| machine.on_loaded(now, out));
     }
 }
 

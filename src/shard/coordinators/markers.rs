@@ -5,6 +5,7 @@ use std::pin::Pin;
 use std::rc::Rc;
 
 use crate::base::ProducerId;
+use crate::io::clock;
 use crate::io::executor;
 use crate::log::BatchInfo;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
@@ -12,11 +13,13 @@ use crate::node::calls::shard::{JoinTransaction, Reply, TxnMarker};
 use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchView, HEADER_BYTES};
-use crate::shard::Shard;
 use crate::shard::calls::oneshot::{Receiver, join_all, oneshot};
+use crate::shard::coordinators::Coordinators;
 use crate::shard::hosted::Hosted;
+use crate::shard::hub::Hub;
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::append::{AckSink, put};
+use crate::shard::partitions::append::put;
+use crate::shard::storage::acks::AckSink;
 
 /// A marker in the log, which may not be committed yet.
 struct Written {
@@ -43,18 +46,22 @@ pub fn join(partitions: &Partitions, asked: &[JoinTransaction]) -> Reply {
 
 /// Appends the markers, and waits until they are committed. The offsets of a transaction end even if the client leaves
 /// meanwhile, because a repeated marker does not end them.
-pub fn write(shard: &Rc<Shard>, markers: &[TxnMarker]) -> Pin<Box<dyn Future<Output = Reply>>> {
-    let written = markers.iter().map(|it| append(&shard.partitions, it));
+pub fn write(
+    hub: &Rc<Hub>,
+    coordinators: &Rc<Coordinators>,
+    markers: &[TxnMarker],
+) -> Pin<Box<dyn Future<Output = Reply>>> {
+    let written = markers.iter().map(|it| append(&hub.partitions, it));
     let written: Vec<_> = written.collect();
-    shard.partitions.apply_acks();
-    let (shard_then, (sender, receiver)) = (shard.clone(), oneshot());
-    shard.spawn(async move {
+    let (sender, receiver) = oneshot();
+    let (hub_then, coordinators) = (hub.clone(), coordinators.clone());
+    hub.spawn(async move {
         // None waits for another partition. Its producer could be in the next transaction by then.
         let ended = written.into_iter().map(|written| {
-            let shard = shard_then.clone();
+            let (hub, coordinators) = (hub_then.clone(), coordinators.clone());
             executor::spawn(async move {
                 match written {
-                    Ok(written) => written.ended(&shard).await,
+                    Ok(written) => written.ended(&hub, &coordinators).await,
                     Err(error) => error,
                 }
             })
@@ -65,14 +72,13 @@ pub fn write(shard: &Rc<Shard>, markers: &[TxnMarker]) -> Pin<Box<dyn Future<Out
 }
 
 impl Written {
-    async fn ended(self, shard: &Rc<Shard>) -> ErrorCode {
+    async fn ended(self, hub: &Rc<Hub>, coordinators: &Coordinators) -> ErrorCode {
         let result = self.committed.await;
         // A full disk or a small ISR can delay the marker, but it stays in the log. A retry would not end the offsets, because
         // the transaction has no more records here.
         let is_of_groups = &*self.hosted.topic.borrow().name == CONSUMER_OFFSETS;
         if let Some((producer, committed)) = self.ended.filter(|_| is_of_groups) {
-            let coordinators = &shard.coordinators;
-            coordinators.end_offsets(shard, &self.hosted, producer, committed);
+            coordinators.end_offsets(hub, &self.hosted, producer, committed);
         }
         match result {
             Some(Ok(())) => ErrorCode::None,
@@ -85,13 +91,13 @@ impl Written {
 fn append(partitions: &Rc<Partitions>, asked: &TxnMarker) -> Result<Written, ErrorCode> {
     let hosted = partitions.get(asked.partition);
     let hosted = hosted.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    let now = partitions.now();
+    let now = clock::now();
     let batch = asked.marker.batch(now.wall, asked.producer, asked.epoch);
     let bytes = batch.map_err(|_| ErrorCode::UnknownServerError)?;
     let view = BatchView::first(&bytes).map_err(|_| ErrorCode::UnknownServerError)?;
     let mut header = *view.header();
     let (sender, committed) = oneshot();
-    let token = partitions.acks.open(AckSink::Own(sender));
+    let token = partitions.storage.acks.open(AckSink::Own(sender));
     let mut effects = Effects::new();
     let ended = hosted.state.borrow_mut().end_transaction(
         now,
@@ -102,7 +108,7 @@ fn append(partitions: &Rc<Partitions>, asked: &TxnMarker) -> Result<Written, Err
         &mut effects,
     );
     let appended = ended.map_err(|error| {
-        partitions.acks.forget(token);
+        partitions.storage.acks.forget(token);
         error.code()
     })?;
     let ends_records = appended
@@ -113,7 +119,7 @@ fn append(partitions: &Rc<Partitions>, asked: &TxnMarker) -> Result<Written, Err
         header.leader_epoch = plan.leader_epoch;
         put(partitions, &hosted, &plan, &header, &bytes[HEADER_BYTES..]);
     }
-    partitions.apply(&hosted, &mut effects);
+    partitions.storage.apply(&hosted, &mut effects);
     Ok(Written {
         hosted,
         ended: ends_records.then_some((asked.producer, asked.marker.committed)),

@@ -18,25 +18,24 @@ pub(crate) mod spread;
 #[cfg(test)]
 mod tests;
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::collections::HashMap;
 use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::{MonoMs, ProducerId, TopicPartition};
 use crate::coordinator::Machine;
-use crate::group::{self, EndOffsets, GroupRequest, Memory};
-use crate::io::timer::TaskBell;
+use crate::group::{self, EndOffsets, GroupRequest};
 use crate::metadata::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use crate::node::calls::shard::{GroupJob, ShareStateJob, TransactionJob};
 use crate::protocol::ErrorCode;
 use crate::quota::budget::Budget;
-use crate::shard::Shard;
 use crate::shard::hosted::Hosted;
+use crate::shard::hub::Hub;
 use crate::shard::partitions::settings::{group_config, transaction_config};
 use crate::share_state as shares;
 use crate::transaction;
-use host::{AnyHost, Host};
+use host::{AnyHost, Host, Shared};
 use producer_ids::ProducerIds;
 
 type Hosts<M> = RefCell<HashMap<TopicPartition, Rc<Host<M>>>>;
@@ -56,13 +55,10 @@ pub struct Coordinators {
     groups: Hosts<group::Coordinator>,
     transactions: Hosts<transaction::Coordinator>,
     shares: Hosts<shares::Coordinator>,
-    pub(crate) group_memory: Memory,
+    pub(crate) shared: Rc<Shared>,
     pub(crate) budgets: Budgets,
-    timers: TaskBell,
-    /// The time until which the task of the timers sleeps.
-    next_check: Cell<Option<MonoMs>>,
     /// The producer ids that this shard may assign.
-    pub producer_ids: ProducerIds,
+    pub producer_ids: Rc<ProducerIds>,
 }
 
 impl Coordinators {
@@ -87,68 +83,68 @@ impl Coordinators {
     /// Passes a request to the group coordinator of a partition. Its changes are complete when this returns.
     pub fn ask(
         &self,
-        shard: &Rc<Shard>,
+        hub: &Rc<Hub>,
         job: GroupJob,
     ) -> impl Future<Output = Result<group::Response, ErrorCode>> + use<> {
-        ask(&self.groups, shard, job.partition, job.request)
+        ask(&self.groups, hub, job.partition, job.request)
     }
 
     /// Passes a request to the transaction coordinator of a partition. Its changes are complete when this returns.
     pub fn ask_transaction(
         &self,
-        shard: &Rc<Shard>,
+        hub: &Rc<Hub>,
         job: TransactionJob,
     ) -> impl Future<Output = Result<transaction::Response, ErrorCode>> + use<> {
         if let Some(host) = self.transactions.borrow().get(&job.partition) {
-            let version = shard.image().transaction_version();
+            let version = hub.image().transaction_version();
             host.machine.borrow_mut().set_version(version);
         }
-        ask(&self.transactions, shard, job.partition, job.request)
+        ask(&self.transactions, hub, job.partition, job.request)
     }
 
     /// Passes a request to the share coordinator of a partition. Its changes are complete when this returns.
     pub fn ask_share_state(
         &self,
-        shard: &Rc<Shard>,
+        hub: &Rc<Hub>,
         job: ShareStateJob,
     ) -> impl Future<Output = Result<shares::Response, ErrorCode>> + use<> {
-        ask(&self.shares, shard, job.partition, job.request)
+        ask(&self.shares, hub, job.partition, job.request)
     }
 
     /// Loads the coordinator of a partition, if its topic has coordinators. Call it together with
     /// [`Partition::lead`](crate::partition::Partition::lead), without waiting in between. If this shard was already
     /// the leader, its coordinator continues, as in Kafka.
-    pub fn lead(&self, shard: &Rc<Shard>, partition: &Rc<Hosted>) {
+    pub fn lead(&self, hub: &Rc<Hub>, partition: &Rc<Hosted>) {
         let topic = partition.topic.borrow().name.clone();
         match &*topic {
             CONSUMER_OFFSETS if !self.groups.borrow().contains_key(&partition.id) => {
-                let config = group_config(&shard.config());
+                let config = group_config(&hub.config());
                 let Budgets {
                     members, offsets, ..
                 } = &self.budgets;
-                let memory = self.group_memory.within(members, offsets);
+                let memory = self.shared.group_memory.within(members, offsets);
                 let machine = group::Coordinator::new(config, memory);
-                let host = begin(&self.groups, partition, machine);
-                shard.spawn(host.load(shard.clone()));
+                let host = self.begin(&self.groups, partition, machine);
+                hub.spawn(host.load(hub.clone()));
             }
             TRANSACTION_STATE if !self.transactions.borrow().contains_key(&partition.id) => {
-                let config = transaction_config(&shard.config());
-                let version = shard.image().transaction_version();
+                let config = transaction_config(&hub.config());
+                let version = hub.image().transaction_version();
                 let budget = self.budgets.transactional_ids.clone();
                 let machine = transaction::Coordinator::new(config, version).within(budget);
-                let host = begin(&self.transactions, partition, machine);
-                let shard_then = shard.clone();
-                shard.spawn(async move {
-                    host.clone().load(shard_then.clone()).await;
-                    endings::write_all(shard_then, host).await;
+                let host = self.begin(&self.transactions, partition, machine);
+                let hub_then = hub.clone();
+                hub.spawn(async move {
+                    host.clone().load(hub_then.clone()).await;
+                    endings::write_all(hub_then, host).await;
                 });
             }
             SHARE_GROUP_STATE if !self.shares.borrow().contains_key(&partition.id) => {
                 let budget = self.budgets.share_partitions.clone();
-                let machine = shares::Coordinator::new(shard.image()).within(budget);
-                let host = begin(&self.shares, partition, machine);
-                shard.spawn(pruning::run(shard.clone(), Rc::downgrade(&host)));
-                shard.spawn(host.load(shard.clone()));
+                let machine = shares::Coordinator::new(hub.image()).within(budget);
+                let host = self.begin(&self.shares, partition, machine);
+                hub.spawn(pruning::run(hub.clone(), Rc::downgrade(&host)));
+                hub.spawn(host.load(hub.clone()));
             }
             _ => {}
         }
@@ -156,18 +152,18 @@ impl Coordinators {
 
     /// Unloads the coordinator of a partition, if it exists, because this shard no longer leads the partition. Waiting
     /// requests get NOT_COORDINATOR. A load in progress ends.
-    pub fn resign(&self, shard: &Rc<Shard>, partition: TopicPartition) {
+    pub fn resign(&self, hub: &Rc<Hub>, partition: TopicPartition) {
         let host = self.groups.borrow_mut().remove(&partition);
         if let Some(host) = host {
-            host.unload(shard);
+            host.unload(hub);
         }
         let host = self.shares.borrow_mut().remove(&partition);
         if let Some(host) = host {
-            host.unload(shard);
+            host.unload(hub);
         }
         let host = self.transactions.borrow_mut().remove(&partition);
         if let Some(host) = host {
-            host.unload(shard);
+            host.unload(hub);
         }
     }
 
@@ -175,7 +171,7 @@ impl Coordinators {
     /// dropped.
     pub fn end_offsets(
         &self,
-        shard: &Rc<Shard>,
+        hub: &Rc<Hub>,
         partition: &Rc<Hosted>,
         producer: ProducerId,
         committed: bool,
@@ -187,45 +183,42 @@ impl Coordinators {
                     producer,
                     committed,
                 };
-                drop(host.ask(shard, ended.into_request()));
+                drop(host.ask(hub, ended.into_request()));
             }
             Some(host) => host.end_while_loading(producer, committed),
             None => {}
         }
     }
 
-    /// Makes sure that the timers are checked by this time. A check visits all coordinators, so most requests must not cause
-    /// one.
-    fn check_timers_by(&self, deadline: MonoMs) {
-        if self.next_check.get().is_none_or(|next| deadline < next) {
-            self.timers.ring();
-        }
-    }
-
     /// Waits for this time, or until an earlier timer is set.
     pub async fn timer_change(&self, now: MonoMs, within_ms: Option<u64>) {
         let until = within_ms.map(|ms| now.plus_ms(ms as i64));
-        self.next_check.set(until);
+        self.shared.next_check.set(until);
         let within = within_ms.map(Duration::from_millis);
-        self.timers.rung_within(within).await;
-        self.next_check.set(None);
+        self.shared.timers.rung_within(within).await;
+        self.shared.next_check.set(None);
     }
-}
 
-fn begin<M: Machine>(hosts: &Hosts<M>, partition: &Rc<Hosted>, machine: M) -> Rc<Host<M>> {
-    let host = Host::new(partition.clone(), machine);
-    hosts.borrow_mut().insert(partition.id, host.clone());
-    host
+    fn begin<M: Machine>(
+        &self,
+        hosts: &Hosts<M>,
+        partition: &Rc<Hosted>,
+        machine: M,
+    ) -> Rc<Host<M>> {
+        let host = Host::new(partition.clone(), machine, self.shared.clone());
+        hosts.borrow_mut().insert(partition.id, host.clone());
+        host
+    }
 }
 
 fn ask<M: Machine>(
     hosts: &Hosts<M>,
-    shard: &Rc<Shard>,
+    hub: &Rc<Hub>,
     partition: TopicPartition,
     request: M::Request,
 ) -> impl Future<Output = Result<M::Response, ErrorCode>> + use<M> {
     let host = hosts.borrow().get(&partition).cloned();
-    let answer = host.map(|host| host.ask_for_client(shard, request));
+    let answer = host.map(|host| host.ask_for_client(hub, request));
     async move {
         let answer = match answer {
             Some(answer) => answer.await,

@@ -7,8 +7,8 @@ use std::rc::Rc;
 use crate::base::ProducerId;
 use crate::node::calls::control::NextProducerIds;
 use crate::protocol::ErrorCode;
-use crate::shard::Shard;
 use crate::shard::calls::oneshot::{Sender, oneshot};
+use crate::shard::hub::Hub;
 
 #[derive(Default)]
 pub struct ProducerIds {
@@ -17,8 +17,7 @@ pub struct ProducerIds {
     waiting: RefCell<Vec<Sender<()>>>,
 }
 
-pub async fn next_id(shard: &Rc<Shard>) -> Result<ProducerId, ErrorCode> {
-    let ids = &shard.coordinators.producer_ids;
+pub async fn next_id(hub: &Rc<Hub>, ids: &Rc<ProducerIds>) -> Result<ProducerId, ErrorCode> {
     loop {
         if let Some(id) = ids.block.borrow_mut().next() {
             return Ok(ProducerId(id));
@@ -26,16 +25,16 @@ pub async fn next_id(shard: &Rc<Shard>) -> Result<ProducerId, ErrorCode> {
         let (sender, refilled) = oneshot();
         ids.waiting.borrow_mut().push(sender);
         if ids.waiting.borrow().len() == 1 {
-            shard.spawn(refill(shard.clone()));
+            hub.spawn(refill(hub.clone(), ids.clone()));
         }
-        let refilled = shard.briefly(refilled).await;
+        let refilled = hub.briefly(refilled).await;
         refilled.ok_or(ErrorCode::CoordinatorLoadInProgress)?;
     }
 }
 
-async fn refill(shard: Rc<Shard>) {
-    let answer = shard.ask_control(NextProducerIds).await;
-    let ids = &shard.coordinators.producer_ids;
+async fn refill(hub: Rc<Hub>, ids: Rc<ProducerIds>) {
+    let answer = hub.ask_control(NextProducerIds).await;
+
     let waiting = ids.waiting.take();
     if let Some(Ok(block)) = answer {
         let first = block.first.get();

@@ -12,13 +12,13 @@ use crate::io::timer::sleep;
 use crate::limits::SHARE_STATE_CALL_MS_MAX;
 use crate::node::calls::shard::DeleteRecords;
 use crate::protocol::ErrorCode;
-use crate::shard::Shard;
 use crate::shard::coordinators::host::Host;
+use crate::shard::hub::Hub;
 use crate::share_state::{Coordinator, Request, Response};
 
 /// Prunes the partition of a coordinator until that is unloaded.
-pub async fn run(shard: Rc<Shard>, host: Weak<Host<Coordinator>>) {
-    let interval_ms = shard.config().share_state().prune_interval_ms;
+pub async fn run(hub: Rc<Hub>, host: Weak<Host<Coordinator>>) {
+    let interval_ms = hub.config().share_state().prune_interval_ms;
     // While the log ends here, it has only the records of the last round.
     let mut quiet_end = Offset::ZERO;
     loop {
@@ -30,7 +30,7 @@ pub async fn run(shard: Rc<Shard>, host: Weak<Host<Coordinator>>) {
         if !host.is_open() || end == quiet_end {
             continue;
         }
-        match prune(&shard, &host, end).await {
+        match prune(&hub, &host, end).await {
             Ok(new_end) => quiet_end = new_end,
             Err(ErrorCode::NotCoordinator | ErrorCode::NotLeaderOrFollower) => {}
             Err(error) => tracing::warn!(
@@ -43,13 +43,13 @@ pub async fn run(shard: Rc<Shard>, host: Weak<Host<Coordinator>>) {
 
 /// Returns the end of the log after the snapshots.
 async fn prune(
-    shard: &Rc<Shard>,
+    hub: &Rc<Hub>,
     host: &Rc<Host<Coordinator>>,
     before: Offset,
 ) -> Result<Offset, ErrorCode> {
     let mut from = Unbounded;
     loop {
-        let answer = host.ask(shard, Request::Renew(from)).await;
+        let answer = host.ask(hub, Request::Renew(from)).await;
         match answer.ok_or(ErrorCode::NotCoordinator)?? {
             Response::Renewed(Some(last)) => from = Excluded(last),
             Response::Renewed(None) => break,
@@ -60,9 +60,9 @@ async fn prune(
     let delete = DeleteRecords {
         partition: host.partition.id,
         before: Some(before),
-        deadline: shard.now().mono.plus_ms(SHARE_STATE_CALL_MS_MAX),
+        deadline: hub.now().mono.plus_ms(SHARE_STATE_CALL_MS_MAX),
     };
-    let deleted = shard.ask(shard.id, vec![delete]).await;
+    let deleted = hub.ask(hub.id, vec![delete]).await;
     let deleted = deleted.and_then(|mut all| all.pop());
     deleted.ok_or(ErrorCode::NotCoordinator)?.map(|_| end)
 }

@@ -7,12 +7,12 @@ use crate::metadata::topic_name::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use crate::metadata::{ClusterImage, Elsewhere, Route};
 use crate::node::calls::shard::{GroupJob, TransactionJob};
 use crate::protocol::ErrorCode;
-use crate::shard::Shard;
+use crate::shard::hub::Hub;
 use crate::transaction::TransactionRequest;
 
 /// The partition and the shard of a group's coordinator.
-pub fn coordinator_of(shard: &Shard, group_id: &str) -> Result<Route, ErrorCode> {
-    find_coordinator(&shard.image(), CONSUMER_OFFSETS, group_id)
+pub fn coordinator_of(hub: &Hub, group_id: &str) -> Result<Route, ErrorCode> {
+    find_coordinator(&hub.image(), CONSUMER_OFFSETS, group_id)
         .map_err(|_| ErrorCode::NotCoordinator)
 }
 
@@ -24,17 +24,17 @@ pub fn find_coordinator(image: &ClusterImage, topic: &str, id: &str) -> Result<R
 
 /// Asks the coordinator of a group.
 pub async fn ask<R: GroupRequest>(
-    shard: &Rc<Shard>,
+    hub: &Rc<Hub>,
     group_id: &str,
     request: R,
 ) -> Result<R::Response, ErrorCode> {
-    let coordinator = coordinator_of(shard, group_id)?;
-    ask_at(shard, coordinator, request).await
+    let coordinator = coordinator_of(hub, group_id)?;
+    ask_at(hub, coordinator, request).await
 }
 
 /// Asks a coordinator whose location is known.
 pub async fn ask_at<R: GroupRequest>(
-    shard: &Rc<Shard>,
+    hub: &Rc<Hub>,
     coordinator: Route,
     request: R,
 ) -> Result<R::Response, ErrorCode> {
@@ -42,25 +42,25 @@ pub async fn ask_at<R: GroupRequest>(
         partition: coordinator.partition,
         request: request.into_request(),
     });
-    let reply = shard.ask(coordinator.owner, job).await;
+    let reply = hub.ask(coordinator.owner, job).await;
     let reply = reply.map_or(Err(ErrorCode::NotCoordinator), |reply| *reply)?;
     R::response(reply).ok_or(ErrorCode::UnknownServerError)
 }
 
 /// Asks the coordinator of a transactional id.
 pub async fn ask_transaction<R: TransactionRequest>(
-    shard: &Rc<Shard>,
+    hub: &Rc<Hub>,
     transactional_id: &str,
     request: R,
 ) -> Result<R::Response, ErrorCode> {
-    let found = find_coordinator(&shard.image(), TRANSACTION_STATE, transactional_id);
+    let found = find_coordinator(&hub.image(), TRANSACTION_STATE, transactional_id);
     let coordinator = found.map_err(|_| ErrorCode::NotCoordinator)?;
-    ask_transactions_at(shard, coordinator, request).await
+    ask_transactions_at(hub, coordinator, request).await
 }
 
 /// Asks a transaction coordinator whose location is known.
 pub async fn ask_transactions_at<R: TransactionRequest>(
-    shard: &Rc<Shard>,
+    hub: &Rc<Hub>,
     coordinator: Route,
     request: R,
 ) -> Result<R::Response, ErrorCode> {
@@ -68,7 +68,7 @@ pub async fn ask_transactions_at<R: TransactionRequest>(
         partition: coordinator.partition,
         request: request.into_request(),
     });
-    let reply = shard.ask(coordinator.owner, job).await;
+    let reply = hub.ask(coordinator.owner, job).await;
     let reply = reply.map_or(Err(ErrorCode::NotCoordinator), |reply| *reply)?;
     R::response(reply).ok_or(ErrorCode::UnknownServerError)
 }

@@ -11,7 +11,7 @@ use crate::protocol::messages::{
     read_share_group_state as read, read_share_group_state_summary as summary,
     write_share_group_state as write,
 };
-use crate::shard::Shard;
+use crate::shard::hub::Hub;
 use crate::share_state::{Operation, Outcome, ShareState, StateError};
 
 type Answered = HashMap<TopicPartition, Outcome>;
@@ -47,7 +47,7 @@ struct Topics {
 
 /// Sends operations of one kind to another broker, in one request.
 pub async fn ask_peer(
-    shard: &Shard,
+    hub: &Hub,
     node: NodeId,
     group_id: &str,
     operations: &[&(TopicPartition, Operation)],
@@ -56,7 +56,7 @@ pub async fn ask_peer(
     for (partition, operation) in operations {
         all.push(*partition, operation);
     }
-    let (links, image) = (&shard.links, shard.image());
+    let (links, image) = (&hub.links, hub.image());
     let version = share_state_version(image.metadata_version());
     match operations.first().map(|(_, operation)| operation) {
         None => Ok(Answered::new()),

@@ -7,9 +7,9 @@ use crate::access::{Access, Operation};
 use crate::group::GroupRequest;
 use crate::metadata::Route;
 use crate::protocol::ErrorCode;
-use crate::shard::Shard;
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::{ask_at, coordinator_of};
+use crate::shard::hub::Hub;
 
 /// The message for a group with topics that the client may not see.
 pub const HIDDEN_TOPICS: &str =
@@ -24,14 +24,14 @@ pub type Spread = Vec<(Route, Vec<String>)>;
 /// Sorts groups by coordinator. Groups without a coordinator, and those that the client may not use, are returned with the
 /// error.
 pub fn by_coordinator(
-    shard: &Shard,
+    hub: &Hub,
     group_ids: Vec<String>,
     access: impl Fn(&str) -> Result<(), ErrorCode>,
 ) -> (Spread, Vec<(String, ErrorCode)>) {
     let (mut spread, mut lost): (Spread, _) = (Vec::new(), Vec::new());
     let mut places = HashMap::new();
     for id in group_ids {
-        match access(&id).and_then(|()| coordinator_of(shard, &id)) {
+        match access(&id).and_then(|()| coordinator_of(hub, &id)) {
             Err(error) => lost.push((id, error)),
             Ok(coordinator) => {
                 let partition = coordinator.partition;
@@ -48,7 +48,7 @@ pub fn by_coordinator(
 
 /// Asks the coordinators to describe groups with the consumer or the streams protocol.
 pub async fn describe<R, G>(
-    shard: &Rc<Shard>,
+    hub: &Rc<Hub>,
     access: &Access,
     mut group_ids: Vec<String>,
     request: fn(Vec<String>) -> R,
@@ -60,11 +60,11 @@ where
     let invalid = |id| (id, Err((ErrorCode::InvalidGroupId, None)));
     let mut described: Vec<_> = empty.map(invalid).collect();
     let describes = |id: &str| access.group(Operation::Describe, id);
-    let (spread, lost) = by_coordinator(shard, group_ids, describes);
+    let (spread, lost) = by_coordinator(hub, group_ids, describes);
     described.extend(lost.into_iter().map(|(id, error)| (id, Err((error, None)))));
     let calls = spread.into_iter().map(|(coordinator, ids)| async move {
         let not_found = |message| (ErrorCode::GroupIdNotFound, Some(message));
-        match ask_at(shard, coordinator, request(ids.clone())).await {
+        match ask_at(hub, coordinator, request(ids.clone())).await {
             Ok(groups) => {
                 let groups = groups.into_iter();
                 groups

@@ -252,7 +252,7 @@ async fn check_elections(shard: Rc<Shard>) {
         .state
         .borrow_mut()
         .truncate(end.plus(-1), &mut effects);
-    shard.partitions.apply(&hosted, &mut effects);
+    shard.partitions.storage.apply(&hosted, &mut effects);
     elect(&shard, ME, ELECTIONS + 1);
     assert_eq!(committed(&shard).await, Ok(i64::from(last) - 1));
     // After an election of the same leader, the coordinator stays open.
@@ -277,7 +277,7 @@ fn on_shard<F: Future<Output = ()> + 'static>(check: fn(Rc<Shard>) -> F) {
         let clients = Clients::new(&start);
         let (mesh, _receiver) = start.mesh.open_on_shard().expect("an end of the mesh");
         let shard = Shard::new(start.id, partitions, clients, mesh);
-        shard.partitions.start();
+        shard.partitions.storage.start();
         check(shard).await;
     });
     thread.expect("a thread").join().expect("no panic");

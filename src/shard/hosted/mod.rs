@@ -1,6 +1,9 @@
 //! A partition on the shard that owns it: the pure state machine, the tail of its log in memory, and its files.
 
 pub mod damages;
+pub mod health;
+pub mod moving;
+mod tails;
 
 use std::cell::{Cell, Ref, RefCell};
 use std::cmp::Ordering;
@@ -10,34 +13,28 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
 
+use crate::base::defects::{Defect, has};
 use crate::base::{MonoMs, Offset, PartitionIndex, TopicPartition};
-use crate::io::chunk::{ChunkPool, ChunkSlice, WritePiece};
+use crate::io::blocking;
+use crate::io::chunk::ChunkPool;
 use crate::io::segment_file::SegmentFile;
-use crate::io::tail_buffer::TailBuffer;
-use crate::io::timer::sleep;
-use crate::limits::{QUIET_MS, WRITE_BYTES_MAX};
-use crate::log::Segment;
+use crate::limits::WRITE_BYTES_MAX;
 use crate::log::compaction::Compacted;
 use crate::log::files::{format_leader_epochs, partition_directory};
 use crate::log::transactions::Fate;
-use crate::log::write_plan::WriteOp;
 use crate::metadata::Topic;
 use crate::node::checkpoints::PartitionCheckpoint;
 use crate::node::log_dirs::LogDir;
 use crate::partition::{Effects, Partition};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::BatchHeader;
+use crate::shard::calls::condition::Condition;
 use crate::shard::hosted::damages::{Damages, Suspects};
-use crate::shard::maintenance::moves::Move;
-use crate::shard::maintenance::moves::copy::Written;
+use crate::shard::hosted::health::Health;
+use crate::shard::hosted::moving::Move;
+use crate::shard::hosted::tails::Tail;
 use crate::shard::metrics::Meter;
-use crate::shard::partitions::Partitions;
-use crate::shard::replicas::repair::Repair;
-
-/// The interval at which a job checks if the files have changed their place.
-const PLACE_POLL: Duration = Duration::from_millis(1);
 
 /// A partition on the shard that owns it.
 pub struct Hosted {
@@ -49,8 +46,9 @@ pub struct Hosted {
     place: RefCell<Place>,
     /// The data directory that it moves to.
     pub(crate) moving: RefCell<Option<Rc<Move>>>,
-    /// Its files are changing their place at this moment.
-    is_changing_place: Cell<bool>,
+    residence: Cell<Residence>,
+    /// Notified after each event of the state machine, and when a job or a change of place ends.
+    pub progress: Condition,
     /// The tails of the segments that are not sealed, oldest first.
     tails: RefCell<VecDeque<Tail>>,
     pool: Arc<ChunkPool>,
@@ -59,15 +57,12 @@ pub struct Hosted {
     /// True once its directory exists.
     pub has_directory: Cell<bool>,
     /// The bytes that are only in memory, as last reported to the shard.
-    unwritten_bytes: Cell<u64>,
+    pub unwritten_bytes: Cell<u64>,
     /// The time of the last append.
     pub last_append: Cell<MonoMs>,
     /// The bytes that were appended since the last upkeep.
     pub new_bytes: Cell<usize>,
-    /// True if the leader epochs have changed since they were last written.
-    pub epochs_stale: Cell<bool>,
-    /// True if the leader epochs are queued for writing.
-    pub epochs_queued: Cell<bool>,
+    pub epoch_file: Cell<EpochFile>,
     /// True if the recovery point is queued for writing.
     pub point_moved: Cell<bool>,
     /// The end of the log for which all files are complete, if the last shutdown was clean.
@@ -80,26 +75,49 @@ pub struct Hosted {
     fresh: RefCell<Option<(Offset, Arc<SegmentFile>)>>,
     /// The end of the last compaction.
     pub compacted: Cell<Option<Offset>>,
-    /// Its log cannot be compacted, because a segment is damaged.
-    pub is_uncleanable: Cell<bool>,
+    pub compaction: Cell<Compaction>,
     pub damages: Damages,
     pub(crate) suspects: Suspects,
-    pub repair: Repair,
+    pub health: Health,
     pub meter: Meter,
-    /// It copies nothing from its leader, because its disk is full or damaged.
-    pub is_resting: Cell<bool>,
-    /// It has removed damaged records, and has not reached the high watermark of a leader since.
-    pub is_refilling: Cell<bool>,
     /// The deleted segments whose files still have their names, oldest first.
     pub(crate) to_delete: RefCell<Vec<Offset>>,
     /// Held while such files are renamed.
     pub(crate) deleting: tokio::sync::Mutex<()>,
-    /// The controller knows that, so the other replicas do without this one.
-    pub is_aside: Cell<bool>,
     /// Its directory may have segments that a truncation has kept.
     pub may_have_removed: Cell<bool>,
+}
+
+/// Whether jobs and I/O may use a partition's directory.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+enum Residence {
+    #[default]
+    InPlace,
+    /// The files are changing their place at this moment.
+    Changing,
     /// The directory has been given up: its name may be another topic's by now.
-    has_left: Cell<bool>,
+    Left,
+}
+
+/// The state of the file with a partition's leader epochs.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub enum EpochFile {
+    #[default]
+    Current,
+    Stale,
+    /// It is stale, and waits for its write.
+    Queued,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub enum Compaction {
+    #[default]
+    Idle,
+    /// As in Kafka, retention leaves the log alone. A compaction that loses a segment has to begin again, so a long one
+    /// would never end.
+    Running,
+    /// A segment is damaged.
+    Uncleanable,
 }
 
 /// Where the files of a partition are.
@@ -124,12 +142,8 @@ pub struct FileJob(Rc<Hosted>);
 impl Drop for FileJob {
     fn drop(&mut self) {
         self.0.jobs.set(self.0.jobs.get() - 1);
+        self.0.progress.notify();
     }
-}
-
-struct Tail {
-    segment: Offset,
-    buffer: TailBuffer,
 }
 
 impl Hosted {
@@ -144,16 +158,13 @@ impl Hosted {
     ) -> Rc<Hosted> {
         state.set_write_bytes_max(WRITE_BYTES_MAX);
         let active = state.log().active().segment;
-        let buffer = TailBuffer::resume(pool, u64::from(active.size_bytes), tail_page);
-        let tails = VecDeque::from([Tail {
-            segment: active.base_offset,
-            buffer,
-        }]);
+        let tails = VecDeque::from([Tail::resume(pool, &active, tail_page)]);
         Rc::new(Hosted {
             id,
             place: RefCell::new(Place::new(log_dir, &topic, id.partition)),
             moving: RefCell::default(),
-            is_changing_place: Cell::default(),
+            residence: Cell::default(),
+            progress: Condition::default(),
             topic: RefCell::new(topic),
             state: RefCell::new(state),
             tails: RefCell::new(tails),
@@ -162,8 +173,7 @@ impl Hosted {
             has_directory: Cell::new(active.size_bytes > 0),
             unwritten_bytes: Cell::default(),
             last_append: Cell::default(),
-            epochs_stale: Cell::default(),
-            epochs_queued: Cell::default(),
+            epoch_file: Cell::default(),
             point_moved: Cell::default(),
             closed_at: Cell::default(),
             jobs: Cell::default(),
@@ -171,18 +181,14 @@ impl Hosted {
             fresh: RefCell::default(),
             compacted: Cell::default(),
             new_bytes: Cell::default(),
-            is_uncleanable: Cell::default(),
+            compaction: Cell::default(),
             damages: Damages::default(),
             suspects: Suspects::default(),
-            repair: Repair::default(),
+            health: Health::default(),
             meter: Meter::default(),
-            is_resting: Cell::default(),
-            is_refilling: Cell::default(),
             to_delete: RefCell::default(),
             deleting: Default::default(),
-            is_aside: Cell::default(),
             may_have_removed: Cell::default(),
-            has_left: Cell::default(),
         })
     }
 
@@ -201,6 +207,11 @@ impl Hosted {
         format_leader_epochs(self.state.borrow().log().epochs().entries())
     }
 
+    /// The same, if the file lacks some of it.
+    pub fn unwritten_epochs(&self) -> Option<String> {
+        (self.epoch_file.get() != EpochFile::Current).then(|| self.epochs_text())
+    }
+
     /// The outcome of a batch's transaction.
     pub fn fate(&self, batch: &BatchHeader) -> Fate {
         let state = self.state.borrow();
@@ -216,7 +227,7 @@ impl Hosted {
 
     /// True if nothing has changed since the last shutdown, which has completed all files.
     pub fn is_as_closed(&self) -> bool {
-        let is_changed = self.epochs_stale.get() || self.changes() > 0;
+        let is_changed = self.epoch_file.get() != EpochFile::Current || self.changes() > 0;
         !is_changed && self.closed_at.get() == Some(self.end())
     }
 
@@ -251,16 +262,10 @@ impl Hosted {
         self.state.borrow().unavailable().is_some()
     }
 
-    /// True if it moves to this data directory.
-    pub(crate) fn is_moving_to(&self, to: &Arc<LogDir>) -> bool {
-        let moving = self.moving.borrow();
-        moving.as_ref().is_some_and(|it| Arc::ptr_eq(&it.to, to))
-    }
-
     /// Begins a job that changes files in the directory. `None` once the partition has left the directory, and while
     /// it changes its place.
     pub fn begin_job(self: &Rc<Self>) -> Option<FileJob> {
-        if self.has_left.get() || self.is_changing_place.get() {
+        if self.residence.get() != Residence::InPlace {
             return None;
         }
         self.jobs.set(self.jobs.get() + 1);
@@ -269,21 +274,22 @@ impl Hosted {
 
     /// Begins such a job as soon as the partition does not change its place. `None` once it has left its directory.
     pub fn job(self: &Rc<Self>) -> impl Future<Output = Option<FileJob>> + use<> {
-        let (hosted, mut job) = (self.clone(), self.begin_job());
+        let (hosted, job) = (self.clone(), self.begin_job());
         async move {
-            while job.is_none() && hosted.is_changing_place.get() {
-                sleep(PLACE_POLL).await;
-                job = hosted.begin_job();
+            if job.is_some() {
+                return job;
             }
-            job
+            let has_place = || hosted.residence.get() != Residence::Changing;
+            hosted.progress.until(has_place).await;
+            hosted.begin_job()
         }
     }
 
     /// Keeps all jobs and all I/O from beginning, unless a job runs. Returns false in that case.
     pub fn begin_change_of_place(&self) -> bool {
-        let may_begin = self.jobs.get() == 0 && !self.has_left.get();
+        let may_begin = self.jobs.get() == 0 && self.residence.get() != Residence::Left;
         if may_begin {
-            self.is_changing_place.set(true);
+            self.residence.set(Residence::Changing);
             self.state.borrow_mut().hold();
         }
         may_begin
@@ -298,7 +304,7 @@ impl Hosted {
 
     /// Jobs and I/O may begin again.
     pub fn end_change_of_place(&self, effects: &mut Effects) {
-        self.is_changing_place.set(false);
+        self.residence.set(Residence::InPlace);
         self.state.borrow_mut().resume(effects);
     }
 
@@ -307,161 +313,24 @@ impl Hosted {
         self.jobs.get() > 0
     }
 
-    /// Leaves the directory for good, if no job or I/O changes files in it. Returns false otherwise.
-    pub fn leave_directory(&self) -> bool {
-        let is_idle = self.jobs.get() == 0 && !self.is_changing_place.get();
-        let at_rest = is_idle && self.state.borrow().is_settled();
-        self.has_left.set(at_rest);
-        at_rest
+    /// Leaves the directory for good, as soon as no job or I/O changes files in it.
+    pub async fn leave_directory(&self) {
+        let is_idle = || self.jobs.get() == 0 && self.residence.get() != Residence::Changing;
+        let at_rest = || is_idle() && self.state.borrow().is_settled();
+        self.progress.until(at_rest).await;
+        self.residence.set(Residence::Left);
     }
 
     /// Fails once the partition has left its directory. A file that was opened there by name may then belong to another
     /// topic.
     pub fn check_directory(&self) -> io::Result<()> {
-        match self.has_left.get() {
-            true => Err(io::Error::new(
+        if self.residence.get() == Residence::Left {
+            return Err(io::Error::new(
                 io::ErrorKind::NotFound,
                 "the partition was deleted",
-            )),
-            false => Ok(()),
+            ));
         }
-    }
-
-    /// Copies an appended batch to its place in the tail.
-    pub fn copy_in(&self, segment: Offset, position: u32, pieces: &[&[u8]]) {
-        let mut tails = self.tails.borrow_mut();
-        if tails.back().is_none_or(|tail| tail.segment != segment) {
-            tails.push_back(Tail {
-                segment,
-                buffer: TailBuffer::empty(&self.pool),
-            });
-        }
-        let Some(tail) = tails.back_mut() else {
-            unreachable!("a tail was just added")
-        };
-        let at = tail.buffer.append(pieces);
-        assert_eq!(at, u64::from(position), "the tail mirrors the segment");
-        let bytes: usize = pieces.iter().map(|piece| piece.len()).sum();
-        self.new_bytes.update(|before| before + bytes);
-    }
-
-    /// The pages to write.
-    pub fn pages(&self, op: &WriteOp) -> Option<Vec<WritePiece>> {
-        let tails = self.tails.borrow();
-        let tail = tails.iter().find(|tail| tail.segment == op.segment)?;
-        tail.buffer.pages(op.file_from, op.file_to)
-    }
-
-    /// Bytes of a segment from memory, or `None` if some of them are no longer there.
-    pub fn slices(&self, segment: Offset, from: u64, to: u64) -> Option<Vec<ChunkSlice>> {
-        let tails = self.tails.borrow();
-        let tail = tails.iter().find(|tail| tail.segment == segment)?;
-        tail.buffer.slices(from, to)
-    }
-
-    /// Frees written chunks, oldest first, while the shard uses too much memory.
-    pub fn release(&self) {
-        if !self.pool.is_over() {
-            return;
-        }
-        let mut state = self.state.borrow_mut();
-        let (segment, written) = state.writes().position();
-        let mut tails = self.tails.borrow_mut();
-        let Some(tail) = tails.iter_mut().find(|tail| tail.segment == segment) else {
-            return;
-        };
-        tail.buffer.release_below(u64::from(written));
-        let start = u32::try_from(tail.buffer.start()).unwrap_or(u32::MAX);
-        state.evict_recent(segment, start);
-    }
-
-    /// True if no batch was appended for a while.
-    pub fn is_quiet(&self, now: MonoMs) -> bool {
-        now >= self.last_append.get().plus_ms(QUIET_MS)
-    }
-
-    /// Frees everything but the last page of an idle partition.
-    pub fn shrink(&self) {
-        let mut state = self.state.borrow_mut();
-        if state.writes().unwritten_bytes() > 0 || !state.writes().is_idle() {
-            return;
-        }
-        let mut tails = self.tails.borrow_mut();
-        let Some(tail) = tails.back_mut() else { return };
-        tail.buffer.shrink_to_tail_page();
-        let start = u32::try_from(tail.buffer.start()).unwrap_or(u32::MAX);
-        state.evict_recent(tail.segment, start);
-    }
-
-    /// Reports the number of bytes that are only in memory to the shard. A closed partition without I/O has none.
-    pub fn count_unwritten(&self, partitions: &Partitions) {
-        let now = match self.has_ended() {
-            true => 0,
-            false => self.state.borrow().writes().unwritten_bytes(),
-        };
-        let before = self.unwritten_bytes.replace(now);
-        partitions.unwritten.count(before, now);
-    }
-
-    /// True if too many bytes are only in memory. The next batch then waits until more is written.
-    pub fn is_behind(&self, partitions: &Partitions) -> bool {
-        partitions.unwritten.is_behind(self.unwritten_bytes.get())
-    }
-
-    /// Frees the memory of a partition that has ended.
-    pub fn free_if_ended(&self) {
-        if self.has_ended() {
-            self.tails.borrow_mut().clear();
-        }
-    }
-
-    fn has_ended(&self) -> bool {
-        self.is_closed() && self.state.borrow().writes().is_idle()
-    }
-
-    /// The memory of all tails.
-    pub fn tail_bytes(&self) -> usize {
-        self.tails
-            .borrow()
-            .iter()
-            .map(|tail| tail.buffer.held_bytes())
-            .sum()
-    }
-
-    /// Frees the tail of a sealed segment. Readers can still use their slices.
-    pub fn drop_tail(&self, segment: Offset) {
-        let active = self.state.borrow().log().active().segment.base_offset;
-        let mut tails = self.tails.borrow_mut();
-        tails.retain(|tail| tail.segment != segment);
-        if tails.is_empty() {
-            // Retention has closed the segment, and no batch was appended since.
-            tails.push_back(Tail {
-                segment: active,
-                buffer: TailBuffer::empty(&self.pool),
-            });
-        }
-        drop(tails);
-        let mut state = self.state.borrow_mut();
-        let oldest = self
-            .tails
-            .borrow()
-            .front()
-            .map(|tail| (tail.segment, tail.buffer.start()));
-        if let Some((segment, start)) = oldest {
-            state.evict_recent(segment, u32::try_from(start).unwrap_or(u32::MAX));
-        }
-    }
-
-    /// The log was truncated and continues in this segment. `tail_page` is its last, partial page. Readers can still
-    /// use slices of the old tails.
-    pub fn restart_tail(&self, active: &Segment, tail_page: &[u8]) {
-        let end = u64::from(active.size_bytes);
-        let tail = Tail {
-            segment: active.base_offset,
-            buffer: TailBuffer::resume(&self.pool, end, tail_page),
-        };
-        *self.tails.borrow_mut() = VecDeque::from([tail]);
-        self.changes.set(self.changes.get() + 1);
+        Ok(())
     }
 
     /// Makes a compacted segment part of the log. From now on it is read from `file`, and the segments that it replaces are not
@@ -504,21 +373,6 @@ impl Hosted {
         }
     }
 
-    /// The segments with their written bytes.
-    pub fn written(&self) -> Vec<Written> {
-        let state = self.state.borrow();
-        let segments = state.log().segments();
-        let written = segments.map(|segment| Written {
-            base: segment.base_offset,
-            bytes: self
-                .written_end(segment.base_offset, segment.size_bytes)
-                .into(),
-            is_sealed: !state.writes().is_unsealed(segment.base_offset),
-            last_modified: segment.last_modified,
-        });
-        written.collect()
-    }
-
     /// The error for a request if the files could not be read.
     pub fn read_failed(&self, error: &io::Error) -> ErrorCode {
         let ended = self.state.borrow().refusal();
@@ -531,28 +385,31 @@ impl Hosted {
         })
     }
 
-    /// Returns a segment's file. If it is not open, a blocking thread opens it.
-    pub async fn file(
-        &self,
-        partitions: &Partitions,
-        segment: Offset,
-    ) -> io::Result<Arc<SegmentFile>> {
-        let key = (self.id, segment);
-        loop {
-            if let Some((_, file)) = self.fresh.borrow().as_ref().filter(|it| it.0 == segment) {
-                return Ok(file.clone());
-            }
-            let changes = self.changes();
-            let directory = self.directory().to_owned();
-            let file = partitions.files.open(key, &directory).await;
-            if let Err(left) = self.check_directory() {
-                partitions.files.forget(key);
-                return Err(left);
-            }
-            if self.changes() == changes {
-                return file;
-            }
-            partitions.files.forget(key); // It may be the file from before the change.
+    /// The file of a compacted segment that does not have its name yet.
+    pub fn fresh_file(&self, segment: Offset) -> Option<Arc<SegmentFile>> {
+        let fresh = self.fresh.borrow();
+        fresh
+            .as_ref()
+            .filter(|it| it.0 == segment)
+            .map(|it| it.1.clone())
+    }
+
+    /// Notes, and writes down, the end of its last compaction.
+    pub async fn note_compacted(&self, end: Offset) -> io::Result<()> {
+        self.compacted.set(Some(end));
+        let (log_dir, topic) = (self.log_dir(), self.topic.borrow().name.clone());
+        let partition = self.id.partition;
+        blocking::run(move || log_dir.checkpoints.note_compacted(&topic, partition, end)).await
+    }
+
+    pub fn is_compacting(&self) -> bool {
+        self.compaction.get() == Compaction::Running
+    }
+
+    /// Records that may have stopped its compaction are repaired or gone.
+    pub fn compact_again(&self) {
+        if !self.is_compacting() && !has(Defect::RepairedStaysUncleanable) {
+            self.compaction.set(Compaction::Idle);
         }
     }
 }

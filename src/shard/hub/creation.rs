@@ -20,8 +20,8 @@ use crate::protocol::frame::LENGTH_BYTES;
 use crate::protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
 use crate::protocol::{ApiKey, Encoded, ErrorCode, Message, Reader, decode_header_for};
 use crate::quota::Quota;
-use crate::shard::Shard;
 use crate::shard::calls::oneshot::oneshot;
+use crate::shard::hub::Hub;
 
 /// The version of CreateTopics. It is one in which the quota refuses topics (KIP-599).
 const VERSION: i16 = 7;
@@ -42,7 +42,7 @@ pub(crate) struct Creator {
 
 impl Creator {
     /// The broker itself, in one of its roles. It has no login, so the quotas of the anonymous user apply.
-    pub fn broker(shard: &Shard, role: &str) -> Creator {
+    pub fn broker(hub: &Hub, role: &str) -> Creator {
         let (api, address) = (ApiKey::CreateTopics, IpAddr::from(Ipv4Addr::LOCALHOST));
         Creator {
             api,
@@ -51,7 +51,7 @@ impl Creator {
                 host: address.to_string(),
                 port: 0,
                 listener: "".into(),
-                client_id: Some(format!("broker-{}-{role}", shard.config().node_id)),
+                client_id: Some(format!("broker-{}-{role}", hub.config().node_id)),
             },
             address,
             access: Access::new(None, api),
@@ -59,41 +59,41 @@ impl Creator {
     }
 
     /// Creates topics as the creator's own CreateTopics would. `None` if the controller has not decided yet.
-    pub async fn create(self, shard: &Rc<Shard>, topics: Vec<CreateTopic>) -> Option<Refusals> {
+    pub async fn create(self, hub: &Rc<Hub>, topics: Vec<CreateTopic>) -> Option<Refusals> {
         let (sender, decided) = oneshot();
-        let own = shard.clone();
-        shard.spawn(async move {
+        let own = hub.clone();
+        hub.spawn(async move {
             let response = self.forward(&own, &topics).await;
             sender.send(self.conclude(&own, &topics, response.as_ref()));
         });
-        shard.briefly(decided).await?
+        hub.briefly(decided).await?
     }
 
     /// Creates the topic of a coordinator. Every client needs it, so neither rights nor quotas count, as in Kafka. True if
     /// it exists now.
-    pub async fn ensure(self, shard: &Rc<Shard>, name: &'static str) -> bool {
+    pub async fn ensure(self, hub: &Rc<Hub>, name: &'static str) -> bool {
         let (sender, decided) = oneshot();
-        let own = shard.clone();
-        shard.spawn(async move {
+        let own = hub.clone();
+        hub.spawn(async move {
             let result = own.ask_control(CoordinatorTopic(name)).await;
             if result == Some(Ok(())) {
                 self.record_created(&own, name);
             }
             sender.send(result);
         });
-        let result = shard.briefly(decided).await.flatten();
+        let result = hub.briefly(decided).await.flatten();
         matches!(result, Some(Ok(()) | Err(ErrorCode::TopicAlreadyExists)))
     }
 
     /// Records that the broker has created one of its own topics.
-    pub fn record_created(&self, shard: &Shard, name: &str) {
+    pub fn record_created(&self, hub: &Hub, name: &str) {
         let mut changes = Changes::new(self.api);
         changes.add(("Topic", name), Some(0), || Value::Null);
-        self.record(shard, &changes);
+        self.record(hub, &changes);
     }
 
     /// Returns the controller's response.
-    async fn forward(&self, shard: &Shard, topics: &[CreateTopic]) -> Option<Encoded> {
+    async fn forward(&self, hub: &Hub, topics: &[CreateTopic]) -> Option<Encoded> {
         let request = CreateTopicsRequest {
             topics: topics.iter().map(CreateTopic::creatable).collect(),
             timeout_ms: TIMEOUT_MS,
@@ -102,7 +102,7 @@ impl Creator {
         let principal = self.actor.principal.clone();
         let principal = principal.unwrap_or_else(|| Arc::new(Principal::anonymous()));
         let client_id = self.actor.client_id.as_deref().unwrap_or_default();
-        let bucket = shard.bucket(Quota::Mutations, &principal.name, client_id);
+        let bucket = hub.bucket(Quota::Mutations, &principal.name, client_id);
         let tokens = bucket.as_ref().map(|it| it.tokens(mono_us()));
         let forwarded = ForwardedRequest {
             api: ApiKey::CreateTopics,
@@ -115,7 +115,7 @@ impl Creator {
             access: self.access.clone(),
             mutations: tokens.map_or_else(Mutations::unlimited, |it| Mutations::of(it, true)),
         };
-        match shard.ask_control(forwarded).await? {
+        match hub.ask_control(forwarded).await? {
             Ok(answer) => {
                 // As in Kafka, the connection is not muted: the client has not asked for these topics.
                 if let Some(bucket) = bucket {
@@ -134,7 +134,7 @@ impl Creator {
     /// Records the events, and finds the refusals. It is none if someone else was faster.
     fn conclude(
         &self,
-        shard: &Shard,
+        hub: &Hub,
         topics: &[CreateTopic],
         response: Option<&Encoded>,
     ) -> Option<Refusals> {
@@ -148,7 +148,7 @@ impl Creator {
                 changes.add_topic(&topic.creatable(), code);
             }
         }
-        self.record(shard, &changes);
+        self.record(hub, &changes);
         let refusals = response?.topics.into_iter().filter_map(|it| {
             let code = ErrorCode::from_code(it.error_code).unwrap_or(ErrorCode::UnknownServerError);
             let message = it.error_message.map(str::to_owned);
@@ -158,8 +158,8 @@ impl Creator {
         Some(refusals.collect())
     }
 
-    fn record(&self, shard: &Shard, changes: &Changes) {
-        if let Some(audit) = &shard.clients.audit {
+    fn record(&self, hub: &Hub, changes: &Changes) {
+        if let Some(audit) = &hub.audit {
             audit.record_changes(&self.actor, changes);
         }
     }

@@ -1,6 +1,158 @@
-//! What the parts of a shard share.
+//! What all parts of a shard share: its partitions, the cluster's state, and the ways to other threads and brokers.
 
+pub mod buckets;
 pub mod creation;
 pub mod pending;
+pub mod pressure;
 pub mod produce;
+pub mod refusals;
 pub mod scatter;
+
+use std::cell::{Cell, Ref};
+use std::pin::Pin;
+use std::rc::{Rc, Weak};
+use std::sync::Arc;
+
+use crate::base::{Now, ShardId};
+use crate::io::{clock, timer};
+use crate::limits::CONTROLLER_WAIT_MS_MAX;
+use crate::mesh::{Address, Sender};
+use crate::metadata::ClusterImage;
+use crate::metadata::config::BrokerConfig;
+use crate::node::audit::Audit;
+use crate::node::calls::control::{ControlCall, ControlReply, ControlRequest};
+use crate::node::calls::shard::{Call, Reply};
+use crate::node::calls::{Message, Question};
+use crate::quota::ConnectionCounts;
+use crate::shard::calls::links::Links;
+use crate::shard::calls::spawn;
+use crate::shard::metrics::Metrics;
+use crate::shard::partitions::Partitions;
+use pending::{Calls, Pending};
+
+/// Serves the calls to a shard. The parts call each other through it, as they call other shards, so none needs to know those
+/// above it.
+pub(crate) trait Owner {
+    /// Everything whose order matters is complete when this returns.
+    fn serve(&self, call: Call) -> Pin<Box<dyn Future<Output = Reply>>>;
+}
+
+pub struct Hub {
+    pub id: ShardId,
+    pub metrics: Metrics,
+    pub partitions: Rc<Partitions>,
+    /// The calls between this shard and others.
+    pub calls: Calls,
+    /// Connections to other brokers.
+    pub links: Links,
+    pub(super) mesh: Sender<Message>,
+    pub(super) owner: Weak<dyn Owner>,
+    pub(super) pressure: Rc<pressure::Pressure>,
+    pub(super) refusals: refusals::Refusals,
+    pub(super) audit: Option<Arc<Audit>>,
+    /// The connections and share sessions of all shards.
+    pub(super) counts: Arc<ConnectionCounts>,
+    pub(super) draining: Cell<bool>,
+    pub(super) last_number: Cell<u64>,
+}
+
+impl Hub {
+    /// A number above 0 that this shard has not used before.
+    pub(super) fn number(&self) -> u64 {
+        self.last_number.update(|last| last + 1);
+        self.last_number.get()
+    }
+
+    /// The cluster's state, as this shard knows it.
+    pub fn image(&self) -> Arc<ClusterImage> {
+        self.partitions.image()
+    }
+
+    /// The broker's settings. Some can change with each image, so do not store this.
+    pub fn config(&self) -> Ref<'_, BrokerConfig> {
+        self.partitions.config()
+    }
+
+    pub fn now(&self) -> Now {
+        clock::now()
+    }
+
+    /// Runs a task of this shard's until it ends.
+    pub fn spawn(&self, task: impl Future<Output = ()> + 'static) {
+        spawn(task);
+    }
+
+    /// Asks the owner of partitions. If that is this shard, changes are complete when this returns.
+    pub fn ask<Q>(self: &Rc<Self>, owner: ShardId, question: Q) -> Pending<Q>
+    where
+        Q: Question<Call = Call, Reply = Reply>,
+    {
+        let call = question.into_call();
+        if owner == self.id {
+            let owner = self
+                .owner
+                .upgrade()
+                .expect("a shard outlives the tasks that run on it");
+            return Pending::local(owner.serve(call));
+        }
+        self.metrics.hops.increment();
+        let (token, receiver) = self.calls.open();
+        self.send(
+            owner,
+            Message::Call {
+                from: self.id,
+                token,
+                call,
+            },
+        );
+        Pending::remote(self.clone(), owner, token, receiver)
+    }
+
+    /// Asks the control thread. `None` if the broker is shutting down.
+    pub async fn ask_control<Q>(&self, question: Q) -> Option<Q::Answer>
+    where
+        Q: Question<Call = ControlCall, Reply = ControlReply>,
+    {
+        let (token, receiver) = self.calls.open_control();
+        let request = ControlRequest {
+            from: self.id,
+            token,
+            call: question.into_call(),
+        };
+        self.mesh
+            .send(Address::Control, Message::ToControl(Box::new(request)))
+            .await;
+        self.metrics.mesh_messages.increment();
+        Q::answer(receiver.await?)
+    }
+
+    /// Waits for a decision of the controller, but not for long if that is on another node.
+    pub async fn briefly<T>(&self, decision: impl Future<Output = Option<T>>) -> Option<T> {
+        match self.image().is_alone() {
+            true => decision.await,
+            false => timer::in_time(CONTROLLER_WAIT_MS_MAX, decision).await?,
+        }
+    }
+
+    /// Sends a message to another shard, in order. If the lane is full, the message is queued, and connections are not
+    /// read until it is sent.
+    pub fn send(self: &Rc<Self>, to: ShardId, message: Message) {
+        self.metrics.mesh_messages.increment();
+        let message = match self.pressure.has_deferred(to) {
+            true => message,
+            false => match self.mesh.try_send(Address::Shard(to), message) {
+                Ok(()) => return,
+                Err(full) => full.0,
+            },
+        };
+        if self.pressure.defer(to, message) {
+            let hub = self.clone();
+            self.spawn(async move {
+                while let Some(message) = hub.pressure.next_deferred(to) {
+                    hub.mesh.send(Address::Shard(to), message).await;
+                    hub.pressure.sent();
+                }
+            });
+        }
+    }
+}

@@ -15,8 +15,8 @@ use crate::io::executor;
 use crate::node::calls::control::ControlReply;
 use crate::node::calls::shard::Reply;
 use crate::node::calls::{Message, Question};
-use crate::shard::Shard;
 use crate::shard::calls::oneshot::{self, Receiver, Sender};
+use crate::shard::hub::Hub;
 
 /// The calls of a shard that wait for their answers.
 #[derive(Default)]
@@ -97,7 +97,7 @@ enum Work {
 
 /// A call to another shard.
 struct Remote {
-    shard: Rc<Shard>,
+    hub: Rc<Hub>,
     owner: ShardId,
     token: u64,
     receiver: Receiver<Reply>,
@@ -112,14 +112,14 @@ impl<Q: Question<Reply = Reply>> Pending<Q> {
     }
 
     pub fn remote(
-        shard: Rc<Shard>,
+        hub: Rc<Hub>,
         owner: ShardId,
         token: u64,
         receiver: Receiver<Reply>,
     ) -> Pending<Q> {
         Pending {
             work: Work::Remote(Remote {
-                shard,
+                hub,
                 owner,
                 token,
                 receiver,
@@ -144,12 +144,12 @@ impl<Q: Question<Reply = Reply>> Future for Pending<Q> {
 
 impl Drop for Remote {
     fn drop(&mut self) {
-        if self.shard.calls.forget(self.token) {
+        if self.hub.calls.forget(self.token) {
             let cancel = Message::Cancel {
-                from: self.shard.id,
+                from: self.hub.id,
                 token: self.token,
             };
-            self.shard.send(self.owner, cancel);
+            self.hub.send(self.owner, cancel);
         }
     }
 }

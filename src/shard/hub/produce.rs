@@ -10,8 +10,8 @@ use crate::protocol::messages::produce::{
     PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData,
 };
 use crate::protocol::{ErrorCode, Records};
-use crate::shard::Shard;
 use crate::shard::calls::links::Links;
+use crate::shard::hub::Hub;
 
 /// How a request to another broker names the topic.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -41,9 +41,9 @@ pub struct Produced {
 
 impl Produce<'_> {
     /// Makes one attempt. After an error of the connection, the batch may have been appended.
-    pub async fn send(self, shard: &Rc<Shard>) -> io::Result<Produced> {
-        let Ok(route) = shard.image().route(self.topic, self.partition) else {
-            return self.send_to_peer(shard).await;
+    pub async fn send(self, hub: &Rc<Hub>) -> io::Result<Produced> {
+        let Ok(route) = hub.image().route(self.topic, self.partition) else {
+            return self.send_to_peer(hub).await;
         };
         let job = ProduceJob {
             version: self.version(),
@@ -56,7 +56,7 @@ impl Produce<'_> {
                 checked: None,
             }],
         };
-        let results = shard.ask(route.owner, job).await.unwrap_or_default();
+        let results = hub.ask(route.owner, job).await.unwrap_or_default();
         // A shard that is stopping gives no result.
         Ok(Produced {
             error: (results.first()).map_or(ErrorCode::NotLeaderOrFollower, |it| it.error),
@@ -64,7 +64,7 @@ impl Produce<'_> {
         })
     }
 
-    async fn send_to_peer(&self, shard: &Shard) -> io::Result<Produced> {
+    async fn send_to_peer(&self, hub: &Hub) -> io::Result<Produced> {
         let leader = self.topic.partition(self.partition).map(|it| it.leader);
         let Some(leader) = leader.filter(|it| it.get() >= 0) else {
             return Err(io::Error::other(ErrorCode::LeaderNotAvailable.name()));
@@ -86,7 +86,7 @@ impl Produce<'_> {
                 }],
             }],
         };
-        let (links, image) = (self.links, shard.image());
+        let (links, image) = (self.links, hub.image());
         let answer = links.call(&image, leader, self.version(), &request).await?;
         let response: ProduceResponse<'_> = answer.read()?;
         let topics = response.responses.iter();

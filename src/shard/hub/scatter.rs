@@ -7,7 +7,7 @@ use crate::base::ShardId;
 use crate::node::calls::Question;
 use crate::node::calls::shard::{Call, Reply};
 use crate::protocol::ErrorCode;
-use crate::shard::Shard;
+use crate::shard::hub::Hub;
 
 /// Questions of one request, for several owners.
 pub struct Scatter<Q> {
@@ -45,7 +45,7 @@ impl<Q> Scatter<Q> {
     }
 
     /// Asks all owners at the same time. `failed` creates the answer for a part whose owner returned an error.
-    pub async fn gather<A>(self, shard: &Rc<Shard>, failed: impl Fn(ErrorCode) -> A) -> Vec<A>
+    pub async fn gather<A>(self, hub: &Rc<Hub>, failed: impl Fn(ErrorCode) -> A) -> Vec<A>
     where
         Vec<Q>: Question<Call = Call, Reply = Reply, Answer = Vec<A>>,
     {
@@ -56,7 +56,7 @@ impl<Q> Scatter<Q> {
         let calls: Vec<_> = self
             .owners
             .into_iter()
-            .map(|(owner, places, questions)| (shard.ask(owner, questions), places))
+            .map(|(owner, places, questions)| (hub.ask(owner, questions), places))
             .collect();
         for (pending, places) in calls {
             let answered = pending.await.unwrap_or_default();

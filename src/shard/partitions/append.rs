@@ -9,6 +9,7 @@ use std::rc::Rc;
 use bytes::Bytes;
 
 use crate::base::{PartitionIndex, TimestampMs};
+use crate::io::clock;
 use crate::io::timer::in_time;
 use crate::limits::{INFLATED_BATCH_BYTES_MAX, LOG_BATCH_BYTES_MAX, RECORD_ERRORS_PER_REQUEST_MAX};
 use crate::log::{AppendPlan, BatchInfo, Writer};
@@ -20,43 +21,10 @@ use crate::protocol::records::{
     BatchError, BatchHeader, BatchView, HEADER_BYTES, Origin, ValidBatch, ValidateOptions,
     recompress, validate, validate_inflated,
 };
-use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
+use crate::shard::calls::oneshot::{Receiver, oneshot};
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
-
-/// The receiver of an acknowledgement.
-pub enum AckSink {
-    /// An item of a produce job.
-    Produce(Rc<Gather>, usize),
-    /// A batch of the broker itself.
-    Own(Sender<Result<(), ErrorCode>>),
-}
-
-/// Collects the results of one job.
-pub struct Gather {
-    results: RefCell<Vec<ProduceResult>>,
-    open: Cell<usize>,
-    done: RefCell<Option<Sender<Vec<ProduceResult>>>>,
-}
-
-impl Gather {
-    /// An item was acknowledged, or has failed.
-    pub fn acknowledge(&self, item: usize, result: Result<(), ErrorCode>) {
-        if let Err(error) = result {
-            self.results.borrow_mut()[item] = ProduceResult::failed(error);
-        }
-        self.close_one();
-    }
-
-    fn close_one(&self) {
-        self.open.set(self.open.get() - 1);
-        if self.open.get() == 0
-            && let Some(done) = self.done.borrow_mut().take()
-        {
-            done.send(self.results.take());
-        }
-    }
-}
+use crate::shard::storage::acks::{AckSink, Gather};
 
 /// Appends a job's batches in order, without waiting in between. The reply comes when all batches have reached the
 /// requested acknowledgement.
@@ -81,37 +49,45 @@ pub(crate) fn produce_for(
         done: RefCell::new(Some(sender)),
     });
     let mut errors_left = RECORD_ERRORS_PER_REQUEST_MAX;
-    let first_token = partitions.acks.next_token();
+    let first_token = partitions.storage.acks.next_token();
     for (place, item) in std::mem::take(&mut job.items).into_iter().enumerate() {
         let token = partitions
+            .storage
             .acks
             .open(AckSink::Produce(gather.clone(), place));
-        let appended = append_item(partitions, writer, &job, item, token);
-        let (mut result, waits) = match appended {
-            Ok(result) => (result, true),
-            Err(result) => (result, false),
-        };
+        // The acknowledgement may come during the append. If it is an error, that stays.
+        (gather.results.borrow_mut()).push(ProduceResult::failed(ErrorCode::None));
+        let mut result =
+            append_item(partitions, writer, &job, item, token).unwrap_or_else(|refused| {
+                partitions.storage.acks.forget(token);
+                gather.close_one();
+                refused
+            });
         keep_errors(&mut result.record_errors, &mut errors_left);
-        gather.results.borrow_mut().push(result);
-        if !waits {
-            partitions.acks.forget(token);
-            gather.close_one();
+        let known = &mut gather.results.borrow_mut()[place];
+        if known.error == ErrorCode::None {
+            *known = result;
         }
     }
-    partitions.apply_acks();
     gather.close_one();
-    // A node of its own waits only for its disk.
+    // A single node waits only for its disk.
     if job.acks != -1 || partitions.image.borrow().is_alone() {
         return Box::pin(async move { Reply::Produce(receiver.await.unwrap_or_default()) });
     }
-    let tokens = first_token..partitions.acks.next_token();
+    let tokens = first_token..partitions.storage.acks.next_token();
     let partitions = partitions.clone();
     Box::pin(async move {
         let mut receiver = pin!(receiver);
         let results = match in_time(job.timeout_ms, receiver.as_mut()).await {
             Some(results) => results,
             None => {
-                partitions.acks.expire(tokens);
+                // Their records stay in the log.
+                for token in tokens {
+                    partitions
+                        .storage
+                        .acks
+                        .answer(token, Err(ErrorCode::RequestTimedOut));
+                }
                 receiver.await
             }
         };
@@ -143,13 +119,13 @@ fn append_item(
     if topic.internal && !job.internal_allowed {
         return Err(ProduceResult::failed(ErrorCode::InvalidTopicException));
     }
-    if hosted.is_behind(partitions) {
+    if partitions.storage.is_behind(&hosted) {
         return Err(ProduceResult {
             message: Some("The disk is too slow for the load: retry later.".to_owned()),
             ..ProduceResult::failed(ErrorCode::RequestTimedOut)
         });
     }
-    let (partition, now) = (item.partition.partition, partitions.now().wall);
+    let (partition, now) = (item.partition.partition, clock::now().wall);
     let checked = item.checked.map_or_else(
         || check(&topic, partition, now, job.version, &item.records),
         |checked| *checked,
@@ -265,7 +241,7 @@ fn store(
     token: u64,
 ) -> Result<ProduceResult, ProduceResult> {
     let mut effects = Effects::new();
-    let now = partitions.now();
+    let now = clock::now();
     let info = BatchInfo::from(batch);
     let appended = hosted
         .state
@@ -299,7 +275,7 @@ fn store(
             stored(hosted, duplicate.base_offset.get(), duplicate.timestamp.0)
         }
     };
-    partitions.apply(hosted, &mut effects);
+    partitions.storage.apply(hosted, &mut effects);
     Ok(result)
 }
 
@@ -317,9 +293,9 @@ pub(crate) fn put(
     if hosted.state.borrow().leads() {
         hosted.meter.appended(bytes, header.record_count);
     }
-    hosted.count_unwritten(partitions);
-    hosted.last_append.set(partitions.now().mono);
-    partitions.mark_dirty(hosted);
+    partitions.storage.count_unwritten(hosted);
+    hosted.last_append.set(clock::now().mono);
+    partitions.storage.mark_dirty(hosted);
 }
 
 fn stored(hosted: &Hosted, base_offset: i64, log_append_time_ms: i64) -> ProduceResult {
@@ -339,17 +315,17 @@ impl Hosted {
         bytes: &[u8],
     ) -> Result<Receiver<Result<(), ErrorCode>>, ErrorCode> {
         let topic = self.topic.borrow().clone();
-        let (partition, now) = (self.id.partition, partitions.now().wall);
+        let (partition, now) = (self.id.partition, clock::now().wall);
         let mut options = options(&topic, partition, now, Origin::Coordinator);
         // The broker's own records are stored as they are.
         options.compression = Default::default();
         let batch = validate(bytes, &options).map_err(|error| error.code)?;
         let (sender, receiver) = oneshot();
-        let token = partitions.acks.open(AckSink::Own(sender));
+        let token = partitions.storage.acks.open(AckSink::Own(sender));
         match store(partitions, self, &batch, bytes, Acks::All, token) {
             Ok(_) => Ok(receiver),
             Err(refused) => {
-                partitions.acks.forget(token);
+                partitions.storage.acks.forget(token);
                 Err(refused.error)
             }
         }

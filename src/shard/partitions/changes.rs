@@ -4,10 +4,12 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::{LeaderEpoch, Offset, TopicId, TopicPartition};
+use crate::io::clock;
 use crate::metadata::{PartitionInfo, Topic};
 use crate::node::log_dirs::LogDir;
 use crate::partition::{Effects, Partition};
 use crate::replication::{Replica, Replicas};
+use crate::shard::hosted::EpochFile;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::settings::log_config;
@@ -26,7 +28,7 @@ impl Partitions {
             topic,
             log_dir,
             recovered.state,
-            &self.pool,
+            &self.storage.pool,
             &recovered.tail_page,
         );
         hosted.has_directory.set(true);
@@ -45,18 +47,15 @@ impl Partitions {
             hosted.closed_at.set(Some(hosted.end()));
         }
         if recovered.was_scanned {
-            self.recovery_point_moved(&hosted);
+            self.storage.recovery_point_moved(&hosted);
             // Its batches may have epochs that are missing in the file.
-            hosted.epochs_stale.set(true);
+            hosted.epoch_file.set(EpochFile::Stale);
         }
         for damage in recovered.damages {
             hosted.damages.add(damage);
-            self.note_unfit(&hosted);
+            self.storage.note_unfit(&hosted);
         }
-        self.insert(hosted.clone());
-        if let Some(to) = recovered.moves_to {
-            self.move_to(&hosted, self.log_dirs.get(to));
-        }
+        self.insert(hosted);
     }
 
     /// Hosts a partition that has no records yet, unless it was on disk at the start. It is offline if its data directory is
@@ -66,13 +65,13 @@ impl Partitions {
             return recovered;
         }
         let config = log_config(id, &topic.name, &topic.config, &self.config());
-        let mut state = Partition::new(self.now(), config, epoch);
+        let mut state = Partition::new(clock::now(), config, epoch);
         let info = topic.partition(id.partition);
         if info.is_some_and(|info| self.log_dirs.lacks(info.directory)) {
             state.poison(&mut Effects::new());
         }
         let log_dir = self.log_dir(id, topic);
-        let hosted = Hosted::new(id, topic.clone(), log_dir, state, &self.pool, &[]);
+        let hosted = Hosted::new(id, topic.clone(), log_dir, state, &self.storage.pool, &[]);
         self.insert(hosted.clone());
         hosted
     }
@@ -86,15 +85,15 @@ impl Partitions {
     ) {
         hosted.topic.replace(topic.clone());
         let config = log_config(hosted.id, &topic.name, &topic.config, &self.config());
-        self.change(hosted, |state, effects| {
+        self.storage.change(hosted, |state, effects| {
             let before = state.log().config().retention();
             let is_new = config.retention() != before;
             state.hear_of_epoch(info.leader_epoch);
-            state.set_replicas(self.now(), self.other_replicas(info), effects);
+            state.set_replicas(clock::now(), self.other_replicas(info), effects);
             state.set_config(config, effects);
             // The next regular check may be minutes away.
             if is_new {
-                state.retention(self.now(), effects);
+                state.retention(clock::now(), effects);
             }
         });
     }
@@ -108,8 +107,8 @@ impl Partitions {
             };
             if info.replicas.len() > 1 {
                 let replicas = self.other_replicas(info);
-                self.change(&hosted, |state, effects| {
-                    state.set_replicas(self.now(), replicas, effects)
+                self.storage.change(&hosted, |state, effects| {
+                    state.set_replicas(clock::now(), replicas, effects)
                 });
             }
         }
@@ -117,22 +116,24 @@ impl Partitions {
 
     /// Makes this replica the leader of its partition.
     pub fn lead(self: &Rc<Self>, hosted: &Rc<Hosted>, epoch: LeaderEpoch) {
-        self.change(hosted, |state, effects| {
-            state.lead(self.now(), epoch, effects)
+        self.storage.change(hosted, |state, effects| {
+            state.lead(clock::now(), epoch, effects)
         });
     }
 
     /// Stops serving a partition, because another node leads it. Its files stay.
     pub fn follow(self: &Rc<Self>, hosted: &Rc<Hosted>, epoch: LeaderEpoch) {
-        self.change(hosted, |state, effects| state.follow(epoch, effects));
+        self.storage
+            .change(hosted, |state, effects| state.follow(epoch, effects));
     }
 
     /// Closes a partition that is no longer on this node. Its files still exist.
     pub fn remove(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         self.hosted.borrow_mut().remove(&hosted.id);
-        self.leaving.begin(hosted.id);
+        self.storage.leaving.begin(hosted.id);
         let error = self.not_hosted(hosted.id);
-        self.change(hosted, |state, effects| state.close(error, effects));
+        self.storage
+            .change(hosted, |state, effects| state.close(error, effects));
     }
 
     /// The ids of the data directories that are [abandoned](LogDir::is_abandoned).
@@ -148,7 +149,7 @@ impl Partitions {
             let mut replicas = self.all();
             replicas.retain(|it| it.log_dir().id == directory && !it.is_closed());
             for hosted in &replicas {
-                self.change(hosted, |state, effects| state.poison(effects));
+                self.storage.change(hosted, Partition::poison);
             }
             if !replicas.is_empty() {
                 tracing::error!(
@@ -168,16 +169,6 @@ impl Partitions {
 
     fn insert(&self, hosted: Rc<Hosted>) {
         self.hosted.borrow_mut().insert(hosted.id, hosted);
-    }
-
-    fn change(
-        self: &Rc<Self>,
-        hosted: &Rc<Hosted>,
-        event: impl FnOnce(&mut Partition, &mut Effects),
-    ) {
-        let mut effects = Effects::new();
-        event(&mut hosted.state.borrow_mut(), &mut effects);
-        self.apply(hosted, &mut effects);
     }
 
     fn other_replicas(&self, info: &PartitionInfo) -> Replicas {

@@ -6,15 +6,15 @@ use std::io;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
 
 use crate::base::{MonoMs, Offset, TopicId};
 use crate::io::blocking;
-use crate::io::timer::sleep;
+use crate::io::clock;
+use crate::io::timer::in_time;
 use crate::log::files::OffsetCheckpoint;
 use crate::node::calls::shard::{DeleteRecords, Reply};
 use crate::node::log_dirs::LogDir;
-use crate::partition::Effects;
+use crate::partition::Partition;
 use crate::protocol::ErrorCode;
 use crate::shard::hosted::{FileJob, Hosted};
 use crate::shard::partitions::Partitions;
@@ -40,7 +40,6 @@ pub fn delete_records(
         for it in &asked {
             moved.push(partitions.advance_start(it).await);
         }
-        partitions.apply_acks();
         for result in &mut moved {
             if let Ok(it) = result
                 && let Err(error) = partitions.sync_below_start(it).await
@@ -80,12 +79,10 @@ impl Partitions {
         }
         // The files may be on their way to another data directory.
         let job = hosted.job().await.ok_or_else(|| self.not_hosted(id))?;
-        let mut effects = Effects::new();
-        let mut state = hosted.state.borrow_mut();
-        let target = asked.before.unwrap_or_else(|| state.high_watermark());
-        let start = state.advance_start(target, &mut effects)?;
-        drop(state);
-        self.apply(&hosted, &mut effects);
+        let start = self.storage.change(&hosted, |state, effects| {
+            let target = asked.before.unwrap_or_else(|| state.high_watermark());
+            state.advance_start(target, effects)
+        })?;
         Ok(Moved {
             hosted,
             start,
@@ -97,27 +94,26 @@ impl Partitions {
     /// records would count as deleted. Only `ringlog.durability=write` lets consumers read records that are not synced.
     async fn sync_below_start(self: &Rc<Self>, moved: &Moved) -> Result<(), ErrorCode> {
         let hosted = &moved.hosted;
-        while hosted.state.borrow().writes().synced_offset() < moved.start {
-            if let Some(error) = hosted.state.borrow().refusal() {
-                return Err(error);
-            }
-            let mut effects = Effects::new();
-            hosted.state.borrow_mut().flush(&mut effects);
-            self.apply(hosted, &mut effects);
-            sleep(Duration::from_millis(1)).await;
+        let is_synced = || hosted.state.borrow().writes().synced_offset() >= moved.start;
+        let refusal = || hosted.state.borrow().refusal().filter(|_| !is_synced());
+        if !is_synced() {
+            self.storage.change(hosted, Partition::flush);
+            hosted
+                .progress
+                .until(|| is_synced() || refusal().is_some())
+                .await;
         }
-        Ok(())
+        refusal().map_or(Ok(()), Err)
     }
 
     /// Waits until all replicas in sync begin there. Otherwise the next leader could have the deleted records.
     async fn start_on_all(&self, moved: &Moved, deadline: MonoMs) -> Result<(), ErrorCode> {
-        while moved.hosted.state.borrow().low_watermark()? < moved.start {
-            if self.now().mono >= deadline {
-                return Err(ErrorCode::RequestTimedOut);
-            }
-            sleep(Duration::from_millis(5)).await;
-        }
-        Ok(())
+        let low_watermark = || moved.hosted.state.borrow().low_watermark();
+        let is_over = || !low_watermark().is_ok_and(|low| low < moved.start);
+        let left_ms = deadline.0.saturating_sub(clock::now().mono.0);
+        let ended = in_time(left_ms, moved.hosted.progress.until(is_over)).await;
+        ended.ok_or(ErrorCode::RequestTimedOut)?;
+        low_watermark().map(drop)
     }
 
     /// Writes the log start offsets that followers have taken over. As in Kafka, a crash before that brings deleted records back.

@@ -211,7 +211,9 @@ async fn by_time(
         let found = searched(partitions, hosted, search).await;
         if hosted.changes() == changes {
             break found.map_err(|error| {
-                partitions.suspect(hosted, search.segment, search.end_position.into());
+                partitions
+                    .storage
+                    .suspect(hosted, search.segment, search.end_position.into());
                 hosted.read_failed(&error)
             })?;
         }
@@ -231,7 +233,7 @@ async fn searched(
     hosted: &Rc<Hosted>,
     search: TimeSearch,
 ) -> io::Result<Option<RecordAt>> {
-    let file = hosted.file(partitions, search.segment).await?;
+    let file = partitions.storage.file(hosted, search.segment).await?;
     let directory = hosted.directory().to_owned();
     let written = hosted.written_end(search.segment, search.end_position);
     let found = blocking::search(move || {

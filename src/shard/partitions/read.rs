@@ -11,6 +11,7 @@ use std::sync::Arc;
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, Offset};
 use crate::io::blocking;
+use crate::io::clock;
 use crate::io::executor::yield_to_io;
 use crate::io::residency;
 use crate::io::segment_file::SegmentFile;
@@ -67,7 +68,7 @@ async fn read_or_wait(partitions: &Rc<Partitions>, job: &FetchJob) -> FetchResul
             || result.available_bytes >= job.min_bytes
             || partitions.waits_are_over();
         let deadline = match job.deadline {
-            Some(deadline) if !satisfied && partitions.now().mono < deadline => deadline,
+            Some(deadline) if !satisfied && clock::now().mono < deadline => deadline,
             _ => return result,
         };
         let asked = job.items.iter().map(|item| item.partition);
@@ -100,7 +101,7 @@ async fn read_all(partitions: &Rc<Partitions>, job: &FetchJob) -> FetchResult {
         if matches!(read.part.pieces.first(), Some(Piece::File { .. })) {
             files += 1;
             // The response is full, as at its limit of bytes. Sessions and clients then put the other partitions first.
-            if !partitions.files.may_hold_more(files) {
+            if !partitions.storage.files.may_hold_more(files) {
                 (left, result.available_bytes) = (0, usize::MAX);
             }
         }
@@ -169,7 +170,9 @@ async fn read_one(
         Rest::InLaterSegments => usize::MAX,
     };
     if let Some(follower) = job.follower {
-        partitions.note_sent(&hosted, follower.node, item.offset, part.record_bytes);
+        partitions
+            .storage
+            .note_sent(&hosted, follower.node, item.offset, part.record_bytes);
     }
     let is_copied = job.follower.is_some() && part.record_bytes > 0;
     if is_copied && partitions.is_limited(&hosted, Copies::ToFollowers) {
@@ -326,11 +329,13 @@ async fn read_pieces(
             // The disk may have failed only for a while.
             let starts = damages.iter().map(|damage| damage.from.offset);
             let start = starts.filter(|start| *start <= at).max();
-            partitions.suspect(hosted, start.unwrap_or(at), 0);
+            partitions.storage.suspect(hosted, start.unwrap_or(at), 0);
             ErrorCode::CorruptMessage
         })?;
         let failed = move |error: io::Error| {
-            partitions.suspect(hosted, at, bound.max_bytes.into());
+            partitions
+                .storage
+                .suspect(hosted, at, bound.max_bytes.into());
             hosted.read_failed(&error)
         };
         match step {
@@ -413,13 +418,13 @@ async fn planned(
     );
     // Followers also read records that are not in the file yet.
     let is_written = u64::from(hosted.written_end(plan.segment, u32::MAX)) >= to;
-    let prefers_file =
-        partitions.config().fetch_zero_copy == FetchZeroCopy::Always || partitions.pool.is_over();
+    let prefers_file = partitions.config().fetch_zero_copy == FetchZeroCopy::Always
+        || partitions.storage.pool.is_over();
     let from_file = is_written && prefers_file;
     if !from_file && let Some(slices) = hosted.slices(plan.segment, from, to) {
         return Ok(slices.into_iter().map(Piece::Chunk).collect());
     }
-    let file = hosted.file(partitions, plan.segment).await?;
+    let file = partitions.storage.file(hosted, plan.segment).await?;
     from_disk(partitions, file, from, to - from).await
 }
 
@@ -431,7 +436,7 @@ async fn looked_up(
     isolation: Isolation,
 ) -> io::Result<(Arc<SegmentFile>, ColdFound)> {
     partitions.metrics.cold_reads.increment();
-    let file = hosted.file(partitions, cold.segment).await?;
+    let file = partitions.storage.file(hosted, cold.segment).await?;
     let index_path = segment_path(&hosted.directory(), cold.segment, FileKind::Index);
     let searched = file.clone();
     let from_min = search_start(&hosted.damages.get(), cold.segment, cold.target);

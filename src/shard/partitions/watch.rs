@@ -1,72 +1,21 @@
 //! Lets fetches wait until one of their partitions has new records.
 
-use std::cell::{Cell, RefCell};
-use std::collections::HashMap;
-use std::future::{Future, poll_fn};
-use std::rc::{Rc, Weak};
-use std::task::{Poll, Waker};
+use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::{MonoMs, Offset, TopicPartition};
-use crate::io::timer::sleep;
+use crate::io::clock;
+use crate::io::timer::TaskBell;
 use crate::limits::{CROWDED_WATCH_MS, READABLE_WAIT_MS_MAX};
 use crate::node::calls::shard::Follower;
 use crate::quota::Copies;
 use crate::shard::partitions::Partitions;
 
-/// The waiting fetches of a shard.
-#[derive(Default)]
-pub struct Watchers {
-    next: Cell<u64>,
-    waiting: RefCell<HashMap<u64, Weak<Signal>>>,
-    /// True during a shutdown: fetches return the available records without waiting.
-    are_over: Cell<bool>,
-}
-
-impl Partitions {
-    /// Ends the waits of all fetches. Later ones do not wait either.
-    pub fn end_waits(&self) {
-        self.watchers.are_over.set(true);
-        let waiting = self.watchers.waiting.borrow();
-        let signals = waiting.values().filter_map(Weak::upgrade);
-        signals.for_each(|signal| signal.fire());
-    }
-
-    pub fn waits_are_over(&self) -> bool {
-        self.watchers.are_over.get()
-    }
-}
-
-impl Watchers {
-    /// A partition has new records for this watcher.
-    pub fn wake(&self, token: u64) {
-        let signal = self.waiting.borrow().get(&token).and_then(Weak::upgrade);
-        if let Some(signal) = signal {
-            signal.fire();
-        }
-    }
-}
-
-#[derive(Default)]
-struct Signal {
-    fired: Cell<bool>,
-    waker: RefCell<Option<Waker>>,
-}
-
-impl Signal {
-    fn fire(&self) {
-        self.fired.set(true);
-        if let Some(waker) = self.waker.borrow_mut().take() {
-            waker.wake();
-        }
-    }
-}
-
 /// Watches partitions until it is dropped.
 pub struct Watch {
     partitions: Rc<Partitions>,
     token: u64,
-    signal: Rc<Signal>,
+    bell: Rc<TaskBell>,
     watched: Vec<TopicPartition>,
     /// The broker that watches as a follower. For it, records count that are not committed yet.
     follower: Option<Follower>,
@@ -91,18 +40,11 @@ impl Watch {
         seen: impl Iterator<Item = (TopicPartition, Offset)>,
         follower: Option<Follower>,
     ) -> Watch {
-        let watchers = &partitions.watchers;
-        let token = watchers.next.get();
-        watchers.next.set(token + 1);
-        let signal = Rc::new(Signal::default());
-        watchers
-            .waiting
-            .borrow_mut()
-            .insert(token, Rc::downgrade(&signal));
+        let (token, bell) = partitions.storage.watchers.open();
         let mut watch = Watch {
             partitions: partitions.clone(),
             token,
-            signal,
+            bell,
             watched: Vec::new(),
             follower,
             is_crowded: false,
@@ -116,7 +58,7 @@ impl Watch {
 
     fn add(&mut self, id: TopicPartition, offset: Offset) {
         let Some(hosted) = self.partitions.get(id) else {
-            return self.signal.fire();
+            return self.bell.ring();
         };
         let is_held_up = |follower: Follower| {
             let partitions = &self.partitions;
@@ -142,31 +84,25 @@ impl Watch {
         if is_watched {
             self.watched.push(id);
         } else if refusal.is_some() || end > offset {
-            self.signal.fire();
+            self.bell.ring();
         } else {
             self.is_crowded = true;
         }
         if self.follower.is_none() && state.has_unreadable() {
             drop(state);
-            self.partitions.mark_dirty(&hosted);
+            self.partitions.storage.mark_dirty(&hosted);
         }
     }
 
     /// Waits for new records, or for the deadline.
     pub async fn fired(&self, deadline: MonoMs) {
-        let mut left = deadline.0.saturating_sub(self.partitions.now().mono.0);
+        let mut left = deadline.0.saturating_sub(clock::now().mono.0);
         if self.is_crowded {
             left = left.min(CROWDED_WATCH_MS);
         }
-        let mut timeout = std::pin::pin!(sleep(Duration::from_millis(left)));
-        poll_fn(|cx| {
-            if self.signal.fired.get() || timeout.as_mut().poll(cx).is_ready() {
-                return Poll::Ready(());
-            }
-            *self.signal.waker.borrow_mut() = Some(cx.waker().clone());
-            Poll::Pending
-        })
-        .await;
+        self.bell
+            .rung_within(Some(Duration::from_millis(left)))
+            .await;
     }
 }
 
@@ -176,7 +112,7 @@ pub async fn until_readable(
     partitions: &Rc<Partitions>,
     ids: impl Iterator<Item = TopicPartition>,
 ) {
-    let deadline = partitions.now().mono.plus_ms(READABLE_WAIT_MS_MAX);
+    let deadline = clock::now().mono.plus_ms(READABLE_WAIT_MS_MAX);
     let waits: Vec<Watch> = ids
         .filter_map(|id| {
             let end = partitions.get(id)?.state.borrow().readable_soon()?;
@@ -192,11 +128,7 @@ pub async fn until_readable(
 
 impl Drop for Watch {
     fn drop(&mut self) {
-        self.partitions
-            .watchers
-            .waiting
-            .borrow_mut()
-            .remove(&self.token);
+        self.partitions.storage.watchers.forget(self.token);
         for id in &self.watched {
             if let Some(hosted) = self.partitions.get(*id) {
                 hosted.state.borrow_mut().unwatch(self.token);

@@ -8,7 +8,7 @@ use crate::access::Principal;
 use crate::base::MonoMs;
 use crate::quota::Bucket;
 
-/// The quota state of a connection. [`quotas`](crate::shard::api::quotas) has the rules.
+/// The quota state of a connection. `api/quotas.rs` has the rules.
 #[derive(Default)]
 pub struct Allowance {
     /// The buckets of the client that sent the last request.

@@ -1,10 +1,82 @@
-//! What a shard knows of its clients.
+//! What a shard knows of its clients: who they are, and their use of the limits on memory and connections.
 
 pub mod admission;
 pub mod allowance;
 pub mod arrivals;
 pub mod peer;
 pub mod pressure;
+pub mod quotas;
 pub mod registry;
 pub mod session;
 pub mod share_sessions;
+
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use crate::base::LogLimit;
+use crate::fetch_session::FetchSessions;
+use crate::io::random;
+use crate::io::timer::TaskBell;
+use crate::limits::{REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS};
+use crate::node::audit::Audit;
+use crate::quota::ConnectionCounts;
+use crate::shard::certificates::Certificates;
+use crate::shard::start::ShardStart;
+use crate::telemetry::Telemetry;
+
+/// The clients of a shard.
+pub struct Clients {
+    pub connections: Rc<registry::Connections>,
+    /// The listeners with TLS.
+    pub certificates: RefCell<Certificates>,
+    /// Rings when the broker's settings have changed.
+    pub settings_bell: TaskBell,
+    pub audit: Option<Arc<Audit>>,
+    /// The connections and share sessions of all shards.
+    pub(crate) counts: Arc<ConnectionCounts>,
+    pub admission: admission::Admission,
+    pub sessions: RefCell<FetchSessions>,
+    /// The limits on memory, which stop the reading of requests.
+    pub pressure: Rc<pressure::Pressure>,
+    /// The requests that are only partly received.
+    pub arrivals: arrivals::Arrivals,
+    pub quotas: quotas::Quotas,
+    /// The log lines about requests that were answered with an error.
+    pub(super) refusals: RefCell<LogLimit<REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS>>,
+    /// The metrics that clients push. All shards share this.
+    pub telemetry: Arc<Telemetry>,
+}
+
+impl Clients {
+    pub fn new(start: &ShardStart) -> Clients {
+        let shards = start.shards;
+        let slots = start
+            .image
+            .settings()
+            .max_incremental_fetch_session_cache_slots;
+        let sessions_max = share(slots, shards);
+        let seed = u64::from_ne_bytes(random::bytes());
+        let sessions = FetchSessions::new(start.id.index(), shards, sessions_max, seed);
+        Clients {
+            connections: Rc::new(registry::Connections::new(start.descriptors.connections)),
+            certificates: RefCell::new(start.certificates.clone()),
+            settings_bell: TaskBell::default(),
+            audit: start.audit.clone(),
+
+            counts: start.connection_counts.clone(),
+            admission: admission::Admission::new(start.connection_counts.clone()),
+            sessions: RefCell::new(sessions),
+            pressure: Rc::new(pressure::Pressure::new(shards)),
+            arrivals: Default::default(),
+            refusals: RefCell::default(),
+            quotas: quotas::Quotas::new(start.quota_buckets.clone()),
+            telemetry: start.telemetry.clone(),
+        }
+    }
+}
+
+/// One shard's part of a limit.
+fn share(limit: i32, shards: usize) -> usize {
+    usize::try_from(limit).unwrap_or(0).div_ceil(shards)
+}

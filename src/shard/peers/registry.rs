@@ -15,7 +15,7 @@ use crate::metrics::{Cause, Identity, Refusal, Refusals, Repeats};
 use crate::quota::Strangers;
 use crate::quota::budget::{Budget, Charge, Payer};
 use crate::quota::limit::Limit;
-use crate::shard::Shard;
+use crate::shard::hub::Hub;
 use crate::shard::peers::peer::Peer;
 
 /// All connections of a shard.
@@ -23,6 +23,8 @@ use crate::shard::peers::peer::Peer;
 pub struct Connections {
     entries: RefCell<HashMap<u64, Rc<Entry>>>,
     next_id: Cell<u64>,
+    /// The number of connections for which this shard has descriptors.
+    pub(crate) descriptors: usize,
     /// The connections whose principal is known.
     pub(crate) by_principal: Budget,
     pub(crate) strangers: RefCell<Strangers>,
@@ -90,7 +92,8 @@ impl Entry {
 
 /// A registered connection. Dropping this removes it.
 pub struct Registered {
-    shard: Rc<Shard>,
+    hub: Rc<Hub>,
+    connections: Rc<Connections>,
     id: u64,
     entry: Rc<Entry>,
     /// Its place among the connections of its principal.
@@ -105,8 +108,8 @@ impl Registered {
 
     /// Counts the connection as one that has not logged in. That may close another one.
     pub fn begin_login(&self, address: IpAddr) {
-        let connections = &self.shard.clients.connections;
-        let max = connections.strangers_max(&self.shard);
+        let connections = &self.connections;
+        let max = connections.strangers_max(&self.hub);
         let excess = connections
             .strangers
             .borrow_mut()
@@ -116,7 +119,7 @@ impl Registered {
 
     fn crowd_out(&self, stranger: Option<(u64, IpAddr)>) {
         if let Some((id, source)) = stranger {
-            self.shard.refusals.count(Limit::Logins, source.to_string());
+            self.hub.refusals.count(Limit::Logins, source.to_string());
             let why = "too many connections have not finished their TLS handshake or login";
             self.close_stranger((id, source), why);
         }
@@ -128,10 +131,10 @@ impl Registered {
         if bytes <= LOGIN_REQUEST_BYTES_MAX || self.entry.is_to_close() {
             return;
         }
-        let mut large = self.shard.clients.connections.large_logins.borrow_mut();
+        let mut large = self.connections.large_logins.borrow_mut();
         large.weigh(self.id, address, bytes);
         while let Some(excess) = large.take_excess(LARGE_LOGINS_BYTES_MAX) {
-            self.shard
+            self.hub
                 .refusals
                 .count(Limit::LargeLogins, excess.1.to_string());
             self.close_stranger(excess, "too many large logins are unfinished");
@@ -139,12 +142,12 @@ impl Registered {
     }
 
     fn close_stranger(&self, (id, source): (u64, IpAddr), why: &str) {
-        let connections = &self.shard.clients.connections;
+        let connections = &self.connections;
         if let Some(entry) = connections.entries.borrow().get(&id) {
             entry.close.set(true);
             entry.wake();
         }
-        connections.turn_away(&source.to_string(), why, self.shard.now().mono);
+        connections.turn_away(&source.to_string(), why, self.hub.now().mono);
     }
 
     /// Counts the connection for its principal from now on.
@@ -153,10 +156,10 @@ impl Registered {
     /// The connection must be closed, because its principal has too many. It stays a stranger until then, so that it can be
     /// crowded out.
     pub(crate) fn count_for(&mut self, payer: &Payer) -> Result<(), String> {
-        let connections = &self.shard.clients.connections;
+        let connections = &self.connections;
         let budget = &connections.by_principal;
         if !budget.has_room(payer, 1) {
-            (self.shard.refusals).count(Limit::Connections, payer.to_string());
+            (self.hub.refusals).count(Limit::Connections, payer.to_string());
             return Err(format!(
                 "{payer} has too many connections: raise the limit of open files"
             ));
@@ -164,14 +167,14 @@ impl Registered {
         self._place = Some(budget.charge(payer, 1));
         self.end_login();
         // One place fewer is free, also if this connection has needed no login.
-        let max = connections.strangers_max(&self.shard);
+        let max = connections.strangers_max(&self.hub);
         let excess = connections.strangers.borrow_mut().take_excess(max);
         self.crowd_out(excess);
         Ok(())
     }
 
     pub fn end_login(&self) {
-        let connections = &self.shard.clients.connections;
+        let connections = &self.connections;
         connections.strangers.borrow_mut().remove(self.id);
         connections.large_logins.borrow_mut().remove(self.id);
     }
@@ -180,57 +183,57 @@ impl Registered {
 impl Drop for Registered {
     fn drop(&mut self) {
         self.end_login();
-        self.shard
-            .clients
+        self.connections.entries.borrow_mut().remove(&self.id);
+        self.hub
+            .metrics
             .connections
-            .entries
-            .borrow_mut()
-            .remove(&self.id);
-        publish_count(&self.shard);
-        self.shard.metrics.displace();
+            .set(self.connections.len() as u64);
+        self.hub.metrics.displace();
     }
 }
 
 impl Connections {
     pub(crate) fn new(descriptors: usize) -> Connections {
         Connections {
+            descriptors,
             by_principal: Budget::new(descriptors),
             ..Connections::default()
         }
     }
 
     /// The limit for connections that have not logged in. They get half of the free places, so that a new one finds a place.
-    pub(crate) fn strangers_max(&self, shard: &Shard) -> usize {
+    pub(crate) fn strangers_max(&self, hub: &Hub) -> usize {
         let known = self.by_principal.ledger().used;
-        let free = shard.clients.descriptors.saturating_sub(known);
-        (free / 2).min(shard.config().limit(Limit::Logins)).max(1)
+        let free = self.descriptors.saturating_sub(known);
+        (free / 2).min(hub.config().limit(Limit::Logins)).max(1)
     }
 
     /// Registers a connection, unless the shard has no descriptor for it.
-    pub fn register(&self, shard: &Rc<Shard>) -> Option<Registered> {
-        if self.len() >= shard.clients.descriptors {
-            shard.refusals.count(Limit::Connections, String::new());
+    pub fn register(self: &Rc<Self>, hub: &Rc<Hub>) -> Option<Registered> {
+        if self.len() >= self.descriptors {
+            hub.refusals.count(Limit::Connections, String::new());
             self.turn_away(
                 "",
                 "too many connections: raise the limit of open files",
-                shard.now().mono,
+                hub.now().mono,
             );
             return None;
         }
         let id = self.next_id.get();
         self.next_id.set(id + 1);
         let entry = Rc::new(Entry {
-            opened: shard.now().mono,
+            opened: hub.now().mono,
             peer: OnceCell::new(),
-            last_active: Cell::new(shard.now().mono),
+            last_active: Cell::new(hub.now().mono),
             close: Cell::new(false),
             draining: Cell::new(false),
             waker: RefCell::new(None),
         });
         self.entries.borrow_mut().insert(id, entry.clone());
-        publish_count(shard);
+        hub.metrics.connections.set(self.len() as u64);
         Some(Registered {
-            shard: shard.clone(),
+            hub: hub.clone(),
+            connections: self.clone(),
             id,
             entry,
             _place: None,
@@ -333,11 +336,6 @@ impl Connections {
         let reason: String = reason.chars().take(FAULT_LOG_CHARS_MAX).collect();
         tracing::warn!(client = host, suppressed, "closed a connection: {reason}");
     }
-}
-
-fn publish_count(shard: &Shard) {
-    let count = shard.clients.connections.len();
-    shard.metrics.connections.set(count as u64);
 }
 
 /// True if a connection has been idle for too long.

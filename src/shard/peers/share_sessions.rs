@@ -11,7 +11,7 @@ use crate::metadata::{ClusterImage, Route};
 use crate::node::calls::share::{Leave, Member};
 use crate::protocol::ErrorCode;
 use crate::quota::budget::{Charge, Payer};
-use crate::shard::Shard;
+use crate::shard::hub::Hub;
 use crate::share_partition::session::Session;
 
 /// The ids of a group and of its member.
@@ -36,30 +36,30 @@ impl ShareSessions {
     }
 
     /// Opens a session without partitions. If it replaces one, the member keeps its locks.
-    pub fn open(&self, shard: &Shard, key: &SessionKey) -> Result<Rc<ShareSession>, ErrorCode> {
-        self.open_for(&Payer::UNKNOWN, shard, key)
+    pub fn open(&self, hub: &Hub, key: &SessionKey) -> Result<Rc<ShareSession>, ErrorCode> {
+        self.open_for(&Payer::UNKNOWN, hub, key)
     }
 
     /// The same for a known principal.
     pub(crate) fn open_for(
         &self,
         payer: &Payer,
-        shard: &Shard,
+        hub: &Hub,
         key: &SessionKey,
     ) -> Result<Rc<ShareSession>, ErrorCode> {
         if let Ok(session) = self.get(key) {
             session.state.take();
             return Ok(session);
         }
-        let (counts, max) = (&shard.clients.counts, shard.config().share_sessions_max());
+        let (counts, max) = (&hub.counts, hub.config().share_sessions_max());
         let place = counts.admit_share_session(payer, max);
         let place = place.ok_or(ErrorCode::ShareSessionLimitReached)?;
-        shard.metrics.share_sessions.increment();
+        hub.metrics.share_sessions.increment();
         let session = Rc::new(ShareSession {
             member: Arc::new(Member {
                 group: key.0.clone(),
                 id: key.1.clone(),
-                session: (shard.id, shard.shares.number()),
+                session: (hub.id, hub.number()),
             }),
             state: RefCell::default(),
             visited: RefCell::default(),
@@ -70,17 +70,17 @@ impl ShareSessions {
     }
 
     /// Closes a session, and waits until its records are released.
-    pub async fn close(&self, shard: &Rc<Shard>, key: &SessionKey) {
+    pub async fn close(&self, hub: &Rc<Hub>, key: &SessionKey) {
         let session = self.0.borrow_mut().remove(key);
         if let Some(session) = session {
-            session.end(shard).await;
+            session.end(hub).await;
         }
     }
 
     /// The connection has ended.
-    pub fn close_all(&self, shard: &Rc<Shard>) {
+    pub fn close_all(&self, hub: &Rc<Hub>) {
         for session in self.0.take().into_values() {
-            drop(session.end(shard));
+            drop(session.end(hub));
         }
     }
 }
@@ -96,8 +96,8 @@ impl ShareSession {
     }
 
     /// Tells the owners of all visited partitions, even if the future is dropped.
-    fn end(&self, shard: &Rc<Shard>) -> impl Future<Output = ()> + use<> {
-        shard.metrics.share_sessions.decrement();
+    fn end(&self, hub: &Rc<Hub>) -> impl Future<Output = ()> + use<> {
+        hub.metrics.share_sessions.decrement();
         self.place.take();
         let mut by_owner: BTreeMap<ShardId, Vec<Leave>> = BTreeMap::new();
         for (partition, owner) in self.visited.take() {
@@ -106,7 +106,7 @@ impl ShareSession {
             leaves.push(Leave { member, partition });
         }
         let calls = by_owner.into_iter();
-        let calls: Vec<_> = calls.map(|(to, leaves)| shard.ask(to, leaves)).collect();
+        let calls: Vec<_> = calls.map(|(to, leaves)| hub.ask(to, leaves)).collect();
         async move {
             for call in calls {
                 call.await;

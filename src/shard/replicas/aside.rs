@@ -9,32 +9,23 @@
 //! that does not exist, which the cluster remembers across a restart. It returns when its copies have brought it into the ISR.
 //! Only a leader can end that state, so a damaged replica enters it as late as possible: just before it removes records.
 
-use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::{NodeId, TopicId, TopicPartition};
+use crate::base::{NodeId, TopicId};
 use crate::io::blocking;
-use crate::io::timer::{TaskBell, sleep};
+use crate::io::clock;
+use crate::io::timer::sleep;
 use crate::io::volume::{Volume, volume_of};
 use crate::limits::{ASIDE_CHECK_MS, ROOM_TO_RETURN_BYTES, ROOM_TO_RETURN_SHARE};
 use crate::metadata::{INCOMPLETE, LOST, PartitionInfo};
 use crate::node::calls::control::MovedReplicas;
 use crate::node::log_dirs::LogDir;
-use crate::shard::Shard;
+use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
-use crate::shard::partitions::Partitions;
-use crate::shard::replicas::repair::Turns;
-
-/// The replicas with a full disk or damaged records, until they are well again.
-#[derive(Default)]
-pub struct Asides {
-    watched: RefCell<BTreeMap<TopicPartition, Rc<Hosted>>>,
-    bell: TaskBell,
-    pub(super) repairs: Turns,
-}
+use crate::shard::replicas::Replication;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Step {
@@ -121,37 +112,27 @@ fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
     }
 }
 
-impl Partitions {
-    /// The disk is full or has damaged records of a partition. If other replicas can do without this one, it steps aside.
-    pub fn note_unfit(&self, hosted: &Rc<Hosted>) {
-        let image = self.image();
-        if !image.is_alone() && image.names_directories() {
-            let mut watched = self.asides.watched.borrow_mut();
-            watched.insert(hosted.id, hosted.clone());
-            self.asides.bell.ring();
-        }
-    }
-
+impl Replication {
     /// The replicas to report to the controller, by their directory.
     async fn next_reports(self: &Rc<Self>) -> BTreeMap<TopicId, Vec<Rc<Hosted>>> {
-        let watched: Vec<_> = self.asides.watched.borrow().values().cloned().collect();
+        let watched: Vec<_> = self.watched.borrow().values().cloned().collect();
         let mut rooms = HashMap::new();
         let mut reports: BTreeMap<TopicId, Vec<Rc<Hosted>>> = BTreeMap::new();
         for hosted in watched {
             let has_space = !hosted.state.borrow().writes().is_out_of_space();
             let is_well = has_space && hosted.redo().is_none();
-            let is_fit = match is_well && hosted.is_aside.get() {
+            let is_fit = match is_well && hosted.health.is_aside.get() {
                 true => has_room(&hosted.log_dir(), &mut rooms).await,
                 false => is_well,
             };
-            let image = self.image();
+            let image = self.partitions.image();
             let info = image.partition(hosted.id.topic, hosted.id.partition);
             let me = image.settings().node_id;
-            let is_incomplete = self.log_dirs.incomplete().contains(&hosted.id);
-            let is_withheld = self.log_dirs.withheld().contains(&hosted.id);
+            let is_incomplete = self.partitions.log_dirs.incomplete().contains(&hosted.id);
+            let is_withheld = self.partitions.log_dirs.withheld().contains(&hosted.id);
             let watched = Watched {
-                is_resting: hosted.is_resting.get(),
-                is_aside: hosted.is_aside.get(),
+                is_resting: hosted.health.is_resting.get(),
+                is_aside: hosted.health.is_aside.get(),
                 is_fit,
                 is_damaged: hosted.redo().is_some(),
                 is_proved: hosted.is_repair_proved(),
@@ -159,9 +140,10 @@ impl Partitions {
                 is_withheld,
                 has_files: hosted.has_directory.get()
                     && hosted.state.borrow().unavailable().is_none(),
-                is_refilling: hosted.is_refilling.get(),
+                is_refilling: hosted.health.is_refilling.get(),
             };
             let is_here = self
+                .partitions
                 .get(hosted.id)
                 .is_some_and(|it| Rc::ptr_eq(&it, &hosted));
             let info = info.filter(|_| is_here && (watched.is_incomplete || !hosted.is_closed()));
@@ -176,21 +158,21 @@ impl Partitions {
                     continue;
                 }
                 Step::Found => {
-                    hosted.begin_empty(self);
-                    hosted.is_resting.set(false);
+                    hosted.begin_empty(&self.partitions);
+                    hosted.health.is_resting.set(false);
                     continue;
                 }
                 Step::Return => hosted.log_dir().id,
                 step @ (Step::Rest | Step::Resume) => {
-                    hosted.is_resting.set(step == Step::Rest);
+                    hosted.health.is_resting.set(step == Step::Rest);
                     continue;
                 }
                 Step::Wait => continue,
                 Step::Forget => {
-                    hosted.is_resting.set(false);
-                    self.log_dirs.incomplete().remove(&hosted.id);
-                    self.log_dirs.withheld().remove(&hosted.id);
-                    self.asides.watched.borrow_mut().remove(&hosted.id);
+                    hosted.health.is_resting.set(false);
+                    self.partitions.log_dirs.incomplete().remove(&hosted.id);
+                    self.partitions.log_dirs.withheld().remove(&hosted.id);
+                    self.watched.borrow_mut().remove(&hosted.id);
                     continue;
                 }
             };
@@ -198,32 +180,34 @@ impl Partitions {
         }
         reports
     }
-}
 
-/// Runs for as long as the shard does.
-pub async fn run_asides(shard: Rc<Shard>) {
-    let asides = &shard.partitions.asides;
-    let mut lacking = shard.partitions.log_dirs.incomplete().clone();
-    lacking.extend(shard.partitions.log_dirs.withheld().iter());
-    for hosted in lacking.iter().filter_map(|id| shard.partitions.get(*id)) {
-        hosted.is_aside.set(true);
-        let is_resting = hosted.redo().is_some() || !hosted.has_directory.get();
-        hosted.is_resting.set(is_resting);
-        shard.partitions.note_unfit(&hosted);
-    }
-    loop {
-        if asides.watched.borrow().is_empty() {
-            asides.bell.rung().await;
+    /// Runs for as long as the shard does.
+    pub(super) async fn run_asides(self: Rc<Self>) {
+        let (partitions, storage) = (&self.partitions, &self.partitions.storage);
+        let mut lacking = partitions.log_dirs.incomplete().clone();
+        lacking.extend(partitions.log_dirs.withheld().iter());
+        for hosted in lacking.iter().filter_map(|id| partitions.get(*id)) {
+            hosted.health.is_aside.set(true);
+            let is_resting = hosted.redo().is_some() || !hosted.has_directory.get();
+            hosted.health.is_resting.set(is_resting);
+            storage.note_unfit(&hosted);
         }
-        // Retention may free space at once.
-        sleep(Duration::from_millis(ASIDE_CHECK_MS)).await;
-        for (directory, replicas) in shard.partitions.next_reports().await {
-            shard.report_directory(directory, &replicas).await;
+        loop {
+            if self.watched.borrow().is_empty() {
+                storage.unfit_bell.rung().await;
+            }
+            // Retention may free space at once.
+            sleep(Duration::from_millis(ASIDE_CHECK_MS)).await;
+            let (unfit, image) = (storage.unfit.take(), partitions.image());
+            if !image.is_alone() && image.names_directories() {
+                self.watched.borrow_mut().extend(unfit);
+            }
+            for (directory, replicas) in self.next_reports().await {
+                self.report_directory(directory, &replicas).await;
+            }
         }
     }
-}
 
-impl Shard {
     /// Reports to the controller where these replicas are. If it refuses, the next check does it again.
     async fn report_directory(&self, directory: TopicId, replicas: &[Rc<Hosted>]) {
         let moved = || MovedReplicas {
@@ -232,14 +216,16 @@ impl Shard {
         };
         if directory == LOST {
             // The report may count even if it ends with an error, so they have to return in any case.
-            replicas.iter().for_each(|hosted| hosted.is_aside.set(true));
+            replicas
+                .iter()
+                .for_each(|hosted| hosted.health.is_aside.set(true));
         }
-        if self.ask_control(moved()).await != Some(Ok(())) {
+        if self.hub.ask_control(moved()).await != Some(Ok(())) {
             return;
         }
         if !matches!(directory, LOST | INCOMPLETE) {
             // The controller decides on a leader with the directories from before a report. So only another one ends an outage.
-            let _ = self.ask_control(moved()).await;
+            let _ = self.hub.ask_control(moved()).await;
         }
         let first = replicas.first().map(|hosted| hosted.name());
         let (partitions, first) = (replicas.len(), first.unwrap_or_default());
@@ -258,21 +244,19 @@ impl Shard {
             _ => {
                 tracing::info!(partitions, first, "these replicas may be elected again");
                 for hosted in replicas {
-                    self.partitions.returned(hosted);
+                    self.returned(hosted);
                 }
             }
         }
     }
-}
 
-impl Partitions {
     fn returned(&self, hosted: &Rc<Hosted>) {
-        hosted.repair.end();
-        hosted.is_aside.set(false);
-        hosted.is_resting.set(false);
-        self.log_dirs.withheld().remove(&hosted.id);
-        if self.log_dirs.incomplete().remove(&hosted.id) {
-            self.spawn(hosted.clone().delete_copied(self.now().wall));
+        hosted.health.end_repair();
+        hosted.health.is_aside.set(false);
+        hosted.health.is_resting.set(false);
+        self.partitions.log_dirs.withheld().remove(&hosted.id);
+        if self.partitions.log_dirs.incomplete().remove(&hosted.id) {
+            spawn(hosted.clone().delete_copied(clock::now().wall));
         }
     }
 }

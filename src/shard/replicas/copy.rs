@@ -5,15 +5,16 @@ use std::rc::Rc;
 use crate::base::Offset;
 use crate::base::TimestampMs;
 use crate::base::defects::{Defect, has};
+use crate::io::clock;
 use crate::log::EpochEnd;
-use crate::partition::{AppendError, Effects, Partition};
+use crate::partition::{AppendError, Effects};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchView, Batches};
 use crate::shard::calls::oneshot::{Receiver, oneshot};
 use crate::shard::hosted::Hosted;
+use crate::shard::hosted::health::Redo;
 use crate::shard::partitions::Partitions;
-use crate::shard::partitions::append::AckSink;
-use crate::shard::replicas::repair::Redo;
+use crate::shard::storage::acks::AckSink;
 
 /// The response of a leader for one partition.
 pub struct FetchedRecords<'a> {
@@ -38,7 +39,7 @@ impl Hosted {
             self.begin_anew(partitions, fetched.log_start);
             records = &[]; // The next fetch brings them again.
         } else if self.is_outdated_by(partitions, fetched) {
-            partitions.note_outdated(self);
+            self.note_outdated(partitions);
             records = &[];
         }
         for batch in Batches::new(records) {
@@ -53,18 +54,18 @@ impl Hosted {
             }
         }
         let (sender, receiver) = oneshot();
-        let token = partitions.acks.open(AckSink::Own(sender));
+        let token = partitions.storage.acks.open(AckSink::Own(sender));
         let mut state = self.state.borrow_mut();
         state.take_over(fetched.high_watermark, fetched.log_start, &mut effects);
         state.when_safe(token, &mut effects);
         if state.log().log_end_offset() >= fetched.high_watermark {
-            self.is_refilling.set(false);
-            self.repair.copying_whole.set(None);
+            self.health.is_refilling.set(false);
+            self.health.copying_whole.set(None);
         }
         drop(state);
-        self.count_unwritten(partitions);
-        partitions.mark_dirty(self);
-        partitions.apply(self, &mut effects);
+        partitions.storage.count_unwritten(self);
+        partitions.storage.mark_dirty(self);
+        partitions.storage.apply(self, &mut effects);
         copied.map(|()| receiver)
     }
 
@@ -74,32 +75,46 @@ impl Hosted {
         let (log, config) = (state.log(), state.log().config());
         // After a repair that has kept a prefix, this check would find the gap and hide that defect.
         let is_off = has(Defect::AbsenceKeepsPrefix)
-            || has(Defect::RepairKeepsPrefix) && self.is_refilling.get();
+            || has(Defect::RepairKeepsPrefix) && self.health.is_refilling.get();
         if !config.cleanup_compact || is_off {
             return false;
         }
-        let now = partitions.now();
+        let now = clock::now();
         let retention_ms = self.topic.borrow().config.delete_retention_ms;
         if log.log_start_offset() == log.log_end_offset() {
-            self.repair.copying_whole.set(Some(now.mono));
+            self.health.copying_whole.set(Some(now.mono));
         }
         let kept_since = TimestampMs(now.wall.0.saturating_sub(retention_ms));
-        !self.continue_whole_copy(partitions)
+        !self.continue_whole_copy()
             && log.may_miss_deletions(fetched.records, fetched.high_watermark, kept_since)
             && partitions.image().names_directories()
     }
 
+    /// The leader of a compacted log may have removed deletions that this replica has missed. It lacks committed records, so
+    /// it is aside already.
+    fn note_outdated(self: &Rc<Self>, partitions: &Partitions) {
+        tracing::info!(
+            partition = %self.name(),
+            "this replica is behind by more than delete.retention.ms, and may have missed deletions: the log is copied whole"
+        );
+        let epoch = self.state.borrow().leader_epoch();
+        self.health.outdated_in.set(Some(epoch));
+        self.health.is_resting.set(true);
+        self.health.is_aside.set(true);
+        partitions.storage.note_unfit(self);
+    }
+
     /// Notes that a copy from the start is not interrupted: the leader answers, or the copy waits for a quota or for its turn. Such
     /// a copy has old records and gaps, too. It goes on however long it takes, or it might never end. False if there is none.
-    pub(super) fn continue_whole_copy(&self, partitions: &Partitions) -> bool {
-        let Some(last) = self.repair.copying_whole.get() else {
+    pub(super) fn continue_whole_copy(&self) -> bool {
+        let Some(last) = self.health.copying_whole.get() else {
             return false;
         };
         let retention_ms = self.topic.borrow().config.delete_retention_ms;
         let pause_ms = retention_ms.max(self.state.borrow().log().config().replica_lag_ms_max);
-        let now = partitions.now().mono;
+        let now = clock::now().mono;
         let goes_on = now <= last.plus_ms(pause_ms);
-        self.repair.copying_whole.set(goes_on.then_some(now));
+        self.health.copying_whole.set(goes_on.then_some(now));
         goes_on
     }
 
@@ -114,7 +129,7 @@ impl Hosted {
             let bridge = BatchView::first(&bridge).map_err(|_| AppendError::NotNext)?;
             self.copy_batch(partitions, &bridge, effects)?;
         }
-        let now = partitions.now();
+        let now = clock::now();
         let plan = self.state.borrow_mut().replicate(now, batch, effects)?;
         self.copy_in(plan.segment, plan.position, &[batch.bytes()]);
         self.last_append.set(now.mono);
@@ -139,7 +154,9 @@ impl Hosted {
             partition = %self.name(), epoch = end.epoch.get(), end = end.end_offset.get(),
             "removing records that the leader does not have"
         );
-        self.cut(partitions, |state, effects| state.diverged(end, effects));
+        partitions
+            .storage
+            .change(self, |state, effects| state.diverged(end, effects));
     }
 
     /// Removes the records of a compacted log that the leader has accepted, but may never have had. True if there are any.
@@ -158,7 +175,9 @@ impl Hosted {
             partition = %self.name(), offset = from.get(),
             "the leader of this compacted log may not know where their histories diverge: copying again from the high watermark"
         );
-        self.cut(partitions, |state, effects| state.truncate(from, effects));
+        partitions
+            .storage
+            .change(self, |state, effects| state.truncate(from, effects));
         true
     }
 
@@ -168,17 +187,17 @@ impl Hosted {
             partition = %self.name(), offset = start.get(),
             "the leader has deleted all records that it may share with this log: continuing with those that it has"
         );
-        self.cut(partitions, |state, effects| {
-            state.begin_anew(start, effects)
-        });
+        partitions
+            .storage
+            .change(self, |state, effects| state.begin_anew(start, effects));
     }
 
     /// Creates the files of a log that has none. It does not fetch until they are durable.
     pub(super) fn begin_empty(self: &Rc<Self>, partitions: &Rc<Partitions>) {
         let start = Offset(self.log_start());
-        self.cut(partitions, |state, effects| {
-            state.begin_anew(start, effects)
-        });
+        partitions
+            .storage
+            .change(self, |state, effects| state.begin_anew(start, effects));
     }
 
     /// Continues at an offset that the leader has. The log then begins there, if this one does not reach it.
@@ -187,7 +206,9 @@ impl Hosted {
             partition = %self.name(), offset = offset.get(),
             "the leader no longer has the records after this log: continuing with those that it has"
         );
-        self.cut(partitions, |state, effects| state.truncate(offset, effects));
+        partitions
+            .storage
+            .change(self, |state, effects| state.truncate(offset, effects));
     }
 
     /// Removes records for a repair, so that they are copied again. Their segments stay under other names until then.
@@ -197,24 +218,16 @@ impl Hosted {
             partition = %self.name(), offset = from.get(),
             "the records from this offset on are copied again, because some are damaged or outdated"
         );
-        self.is_refilling.set(true);
-        self.cut(partitions, |state, effects| match part {
-            Redo::Whole => state.begin_anew(from, effects),
-            Redo::From(_) => state.truncate(from, effects),
-        });
+        self.health.is_refilling.set(true);
+        partitions
+            .storage
+            .change(self, |state, effects| match part {
+                Redo::Whole => state.begin_anew(from, effects),
+                Redo::From(_) => state.truncate(from, effects),
+            });
         // A truncation forgets the damage when the records are gone. After a crash before that, it must still be known.
         if !self.state.borrow().is_truncating() && self.damages.forget_from(from) {
             self.note_damages().await;
         }
-    }
-
-    fn cut(
-        self: &Rc<Self>,
-        partitions: &Rc<Partitions>,
-        cut: impl FnOnce(&mut Partition, &mut Effects),
-    ) {
-        let mut effects = Effects::new();
-        cut(&mut self.state.borrow_mut(), &mut effects);
-        partitions.apply(self, &mut effects);
     }
 }

@@ -9,7 +9,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset, TopicPartition};
+use crate::io::clock;
 use crate::io::executor::yield_to_io;
+use crate::io::timer::in_time;
 use crate::io::timer::{TaskBell, sleep};
 use crate::kraft::follower_fetch_version;
 use crate::limits::{
@@ -26,19 +28,15 @@ use crate::protocol::records::BatchView;
 use crate::quota::Copies;
 use crate::replication::last_epoch;
 use crate::shard::calls::link::{Link, within};
+use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
+use crate::shard::replicas::Replication;
 use crate::shard::replicas::copy::FetchedRecords;
 use crate::shard::replicas::offsets::{EARLIEST, LATEST, leaders_offsets};
 use crate::shard::replicas::session::Session;
 
-/// The brokers from which this shard copies partitions.
-#[derive(Default)]
-pub struct Leaders {
-    all: RefCell<BTreeMap<NodeId, Rc<Leader>>>,
-}
-
-struct Leader {
+pub(super) struct Leader {
     node: NodeId,
     followed: RefCell<BTreeMap<TopicPartition, Followed>>,
     /// The last partition with records in the last response. The next request begins after it.
@@ -70,15 +68,15 @@ struct Asked {
     offset: Offset,
 }
 
-impl Partitions {
+impl Replication {
     /// Copies a partition from its leader from now on. A negative id means that the partition has no leader.
     pub fn fetch_from(self: &Rc<Self>, hosted: &Rc<Hosted>, leader: NodeId, epoch: LeaderEpoch) {
         self.stop_fetching(hosted.id);
         if leader.get() < 0 {
             return;
         }
-        hosted.repair.follow(leader);
-        let mut leaders = self.leaders.all.borrow_mut();
+        hosted.health.follow(leader);
+        let mut leaders = self.leaders.borrow_mut();
         let leader = leaders.entry(leader).or_insert_with(|| {
             let leader = Rc::new(Leader {
                 node: leader,
@@ -88,7 +86,7 @@ impl Partitions {
                 is_lost: Cell::new(false),
                 stalled_due: Cell::default(),
             });
-            self.spawn(leader.clone().run(self.clone()));
+            spawn(leader.clone().run(self.partitions.clone()));
             leader
         });
         let followed = Followed {
@@ -103,7 +101,7 @@ impl Partitions {
 
     /// Ends the copying of a partition.
     pub fn stop_fetching(&self, id: TopicPartition) {
-        for leader in self.leaders.all.borrow().values() {
+        for leader in self.leaders.borrow().values() {
             leader.followed.borrow_mut().remove(&id);
         }
     }
@@ -117,7 +115,7 @@ impl Leader {
                 link = None;
                 self.bell.rung().await;
             }
-            let (asked, stalled) = (self.ready(&partitions), self.stalled(&partitions));
+            let (asked, stalled) = (self.ready(&partitions), self.stalled());
             if asked.is_empty() && stalled.is_empty() {
                 // All are refused, held up by a quota, or wait for their disk.
                 self.bell
@@ -144,7 +142,7 @@ impl Leader {
     /// The partitions that can be fetched now. The size of a response is limited, so those that had nothing in the last one
     /// come first.
     fn ready(&self, partitions: &Partitions) -> Vec<Asked> {
-        let (now, me) = (partitions.now().mono, partitions.config().node_id);
+        let (now, me) = (clock::now().mono, partitions.config().node_id);
         let followed = self.followed.borrow();
         // They are about to go offline. A fetch until then could bring them back into the ISR.
         let failed = partitions.abandoned_directories();
@@ -153,11 +151,11 @@ impl Leader {
             let is_ready = it.not_before <= now
                 && state.may_fetch()
                 && state.leader_epoch() == it.epoch
-                && !it.hosted.is_resting.get()
+                && !it.hosted.health.is_resting.get()
                 && (failed.is_empty() || !failed.contains(&it.hosted.log_dir().id));
             drop(state);
             if is_ready && partitions.is_held_up(&it.hosted, Copies::FromLeaders, me) {
-                it.hosted.continue_whole_copy(partitions);
+                it.hosted.continue_whole_copy();
                 return false;
             }
             is_ready
@@ -167,8 +165,8 @@ impl Leader {
 
     /// From time to time, the partitions that do not fetch because their disk is full or damaged. They must still hear which
     /// records the leader has deleted, because that frees their disk.
-    fn stalled(&self, partitions: &Partitions) -> Vec<Asked> {
-        let now = partitions.now().mono;
+    fn stalled(&self) -> Vec<Asked> {
+        let now = clock::now().mono;
         if now < self.stalled_due.get() {
             return Vec::new();
         }
@@ -176,7 +174,7 @@ impl Leader {
         let followed = self.followed.borrow();
         let stalled = followed.values().filter(|it| {
             let state = it.hosted.state.borrow();
-            let is_stalled = it.hosted.is_resting.get() || state.writes().is_out_of_space();
+            let is_stalled = it.hosted.health.is_resting.get() || state.writes().is_out_of_space();
             is_stalled && state.unavailable().is_none()
         });
         stalled.map(Followed::asked).collect()
@@ -247,7 +245,7 @@ impl Leader {
         for asked in asked {
             let key = (asked.id.topic, asked.id.partition.get());
             let Some(data) = results.get(&key) else {
-                asked.hosted.continue_whole_copy(partitions);
+                asked.hosted.continue_whole_copy();
                 continue;
             };
             if !asked.is_current() {
@@ -261,11 +259,10 @@ impl Leader {
             match asked.take_in(partitions, data) {
                 Ok(receiver) => unsafe_yet.extend(receiver),
                 Err(ErrorCode::OffsetOutOfRange) => out_of_range.push(asked),
-                Err(error) => self.pause(partitions, asked, error),
+                Err(error) => self.pause(asked, error),
             }
             yield_to_io().await;
         }
-        partitions.apply_acks();
         // A slow disk delays only its own partitions: others are fetched again.
         let all_safe = async {
             for receiver in unsafe_yet {
@@ -282,12 +279,12 @@ impl Leader {
 
     /// Lets a partition rest that cannot be copied now. Just after an election, it is normal that a broker refuses to be the
     /// leader.
-    fn pause(&self, partitions: &Partitions, asked: &Asked, error: ErrorCode) {
+    fn pause(&self, asked: &Asked, error: ErrorCode) {
         let mut followed = self.followed.borrow_mut();
         let Some(followed) = followed.get_mut(&asked.id) else {
             return;
         };
-        followed.not_before = partitions.now().mono.plus_ms(FOLLOWER_RETRY_MS as i64);
+        followed.not_before = clock::now().mono.plus_ms(FOLLOWER_RETRY_MS as i64);
         let is_election = matches!(
             error,
             ErrorCode::NotLeaderOrFollower
@@ -415,13 +412,12 @@ impl Asked {
         let is_empty = self.hosted.log_start() == self.offset.get();
         if is_empty && (begin < self.offset && self.offset < end) {
             self.hosted.continue_at(partitions, begin);
-            let moved = async {
-                while self.hosted.state.borrow().is_truncating() {
-                    sleep(Duration::from_millis(1)).await;
-                }
-                Ok(())
-            };
-            let _ = within(FOLLOWER_RESTART_MS_MAX, moved).await;
+            let has_moved = || !self.hosted.state.borrow().is_truncating();
+            in_time(
+                FOLLOWER_RESTART_MS_MAX,
+                self.hosted.progress.until(has_moved),
+            )
+            .await;
         }
     }
 
@@ -485,7 +481,7 @@ impl Asked {
         let is_obsolete = log.log_end_offset() < start && log.segments().count() == 1;
         let begins_anew = is_obsolete && log.size_bytes() > 0 && state.writes().is_at_rest();
         drop(state);
-        partitions.apply(&self.hosted, &mut effects);
+        partitions.storage.apply(&self.hosted, &mut effects);
         if begins_anew {
             self.hosted.continue_at(partitions, start);
         }

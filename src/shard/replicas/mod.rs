@@ -3,11 +3,9 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | how a follower copies records from its leader | [`fetcher`], [`copy`] |
-//! | how a leader notes what its followers have, and changes the ISR | [`isr`] |
-//! | a connection to another broker | [`link`], [`links`] |
+//! | how a leader changes the ISR | [`isr`] |
 //! | where the logs of a leader begin and end | [`offsets`] |
 //! | what a follower need not repeat in its fetches | [`session`] |
-//! | limits for copying | [`throttle`] |
 //! | what a replica does while its disk is full | [`aside`] |
 //! | how it replaces damaged or outdated records | [`repair`] |
 //!
@@ -15,9 +13,52 @@
 
 pub mod aside;
 pub mod copy;
-pub mod fetcher;
-pub mod isr;
+mod fetcher;
+mod isr;
 mod offsets;
-pub mod repair;
+mod repair;
 mod session;
 mod tiered;
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use tokio::sync::Semaphore;
+
+use crate::base::{NodeId, TopicPartition};
+use crate::limits::REPAIRS_MAX;
+use crate::shard::calls::spawn;
+use crate::shard::hosted::Hosted;
+use crate::shard::hub::Hub;
+use crate::shard::partitions::Partitions;
+
+/// The tasks of a shard that keep replicas in sync.
+pub struct Replication {
+    hub: Rc<Hub>,
+    partitions: Rc<Partitions>,
+    /// The brokers from which this shard copies partitions.
+    leaders: RefCell<BTreeMap<NodeId, Rc<fetcher::Leader>>>,
+    /// The replicas with a full disk or damaged records, until they are well again.
+    watched: RefCell<BTreeMap<TopicPartition, Rc<Hosted>>>,
+    /// Limits the repairs that read at once.
+    repairs: Semaphore,
+}
+
+impl Replication {
+    pub fn new(hub: &Rc<Hub>) -> Rc<Replication> {
+        Rc::new(Replication {
+            hub: hub.clone(),
+            partitions: hub.partitions.clone(),
+            leaders: RefCell::default(),
+            watched: RefCell::default(),
+            repairs: Semaphore::new(REPAIRS_MAX),
+        })
+    }
+
+    /// Starts the tasks that report to the controller. They run until the shard ends.
+    pub fn start(self: &Rc<Self>) {
+        spawn(self.clone().run_isr_changes());
+        spawn(self.clone().run_asides());
+    }
+}

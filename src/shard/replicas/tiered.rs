@@ -7,12 +7,12 @@ use std::rc::Rc;
 
 use crate::metadata::{Change, INCOMPLETE, LOST, Step};
 use crate::node::calls::control::MovedReplicas;
-use crate::partition::Effects;
-use crate::shard::Shard;
+use crate::partition::Partition;
+use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
-use crate::shard::partitions::Partitions;
+use crate::shard::replicas::Replication;
 
-impl Partitions {
+impl Replication {
     /// Takes a replica offline whose topic is tiered, before it gets a role or the topic's retention.
     pub(crate) fn stop_tiered(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         tracing::error!(
@@ -20,17 +20,13 @@ impl Partitions {
             "the topic has tiered storage (remote.storage.enable), which Ringlog lacks, so this replica is offline: move it to \
              a broker of Kafka, or restart this broker once the topic has no tiered storage"
         );
-        let mut effects = Effects::new();
-        hosted.state.borrow_mut().poison(&mut effects);
-        self.apply(hosted, &mut effects);
+        self.partitions.storage.change(hosted, Partition::poison);
     }
-}
 
-impl Shard {
     /// Reports a lost directory for such replicas, so that the controller takes them out of the ISR and never elects them. The
     /// report of their real directory, which follows each start, changes the partition and so leads here again.
     pub(crate) fn report_tiered(self: &Rc<Self>, steps: &[Step<'_>]) {
-        let image = self.image();
+        let image = self.partitions.image();
         let me = image.settings().node_id;
         // The last replica in sync stays: nobody could take over, and the controller would not elect it when it returns.
         let must_leave = |step: &&Step<'_>| {
@@ -51,9 +47,9 @@ impl Shard {
         if moved.partitions.is_empty() || !image.names_directories() {
             return;
         }
-        let shard = self.clone();
-        self.spawn(async move {
-            if shard.ask_control(moved).await != Some(Ok(())) {
+        let hub = self.hub.clone();
+        spawn(async move {
+            if hub.ask_control(moved).await != Some(Ok(())) {
                 tracing::warn!(
                     "cannot tell the controller that replicas of tiered topics are offline: the next change of their \
                      partitions does it again"

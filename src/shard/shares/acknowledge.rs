@@ -7,20 +7,20 @@ use std::pin::Pin;
 use crate::node::calls::shard::Reply;
 use crate::node::calls::share::{Acknowledge, Leave};
 use crate::protocol::ErrorCode;
-use crate::shard::Shard;
 use crate::shard::calls::oneshot::Receiver;
+use crate::shard::shares::Shares;
 use crate::share_state::StateError;
 
 /// The write that a change waits for, if it needs one.
 type Begun = Result<Option<Receiver<Result<(), StateError>>>, StateError>;
 
-pub fn acknowledge(shard: &Shard, jobs: &[Acknowledge]) -> Pin<Box<dyn Future<Output = Reply>>> {
+pub fn acknowledge(shares: &Shares, jobs: &[Acknowledge]) -> Pin<Box<dyn Future<Output = Reply>>> {
     let begin = |job: &Acknowledge| -> Begun {
         let member = &job.member;
         // Kafka has the same answer if another broker leads the partition.
-        let served = shard.shares.get(&member.group, job.partition);
+        let served = shares.get(&member.group, job.partition);
         let served = served.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        let (rules, now) = (shard.share_settings(&member.group).rules, shard.now().mono);
+        let (rules, now) = (shares.settings(&member.group).rules, shares.hub.now().mono);
         let has_changes = served
             .with(|state| state.acknowledge(&member.id, &job.acknowledgements, &rules, now))
             .ok_or(ErrorCode::InvalidRecordState)??;
@@ -33,12 +33,12 @@ pub fn acknowledge(shard: &Shard, jobs: &[Acknowledge]) -> Pin<Box<dyn Future<Ou
 }
 
 /// Releases the records of members, unless they have fetched in a newer session.
-pub fn leave(shard: &Shard, jobs: &[Leave]) -> Pin<Box<dyn Future<Output = Reply>>> {
+pub fn leave(shares: &Shares, jobs: &[Leave]) -> Pin<Box<dyn Future<Output = Reply>>> {
     let begin = |Leave { member, partition }: &Leave| {
-        let served = shard.shares.get(&member.group, *partition);
+        let served = shares.get(&member.group, *partition);
         let served = served.filter(|served| served.has(member))?;
         served.forget(member);
-        let rules = shard.share_settings(&member.group).rules;
+        let rules = shares.settings(&member.group).rules;
         let has_changes = served.with(|state| state.leave(&member.id, &rules))?;
         has_changes.then(|| served.next_write())
     };

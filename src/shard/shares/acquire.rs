@@ -13,9 +13,9 @@ use crate::log::transactions::Fate;
 use crate::node::calls::shard::{FetchItem, FetchJob, FetchPart, Reply};
 use crate::node::calls::share::{AcquireJob, Budget, Seen, SharePart, ShareResult, ShareWatchJob};
 use crate::protocol::ErrorCode;
-use crate::shard::Shard;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::watch::Watch;
+use crate::shard::shares::Shares;
 use crate::shard::shares::served::Served;
 use crate::shard::shares::{Settings, delays, pieces};
 use crate::share_partition::{Acquired, LogBatch, Span};
@@ -25,20 +25,20 @@ const PARTITIONS_PER_TURN: usize = 256;
 
 /// Acquires the records that are available now. The member has joined all share-partitions when this returns, so the end
 /// of its session cannot overtake the call.
-pub fn acquire(shard: &Rc<Shard>, job: AcquireJob) -> Pin<Box<dyn Future<Output = Reply>>> {
-    let join = |partition: &_| shard.join_share_partition(&job.member, *partition);
+pub fn acquire(shares: &Rc<Shares>, job: AcquireJob) -> Pin<Box<dyn Future<Output = Reply>>> {
+    let join = |partition: &_| shares.join(&job.member, *partition);
     let joined: Vec<_> = job.partitions.iter().map(join).collect();
-    let shard = shard.clone();
+    let shares = shares.clone();
     Box::pin(async move {
-        await_checks(&shard, joined.iter().flatten()).await;
-        let settings = shard.share_settings(&job.member.group);
+        await_checks(&shares, joined.iter().flatten()).await;
+        let settings = shares.settings(&job.member.group);
         let (mut results, mut budget) = (Vec::with_capacity(joined.len()), job.budget);
         for (index, served) in joined.into_iter().enumerate() {
             if index % PARTITIONS_PER_TURN == PARTITIONS_PER_TURN - 1 {
                 yield_to_io().await;
             }
             let result = match served {
-                Ok(served) => acquire_one(&shard, &served, &job, budget, &settings).await,
+                Ok(served) => acquire_one(&shares, &served, &job, budget, &settings).await,
                 Err(error) => Err(error),
             };
             result.iter().for_each(|part| budget.spend(part));
@@ -50,21 +50,21 @@ pub fn acquire(shard: &Rc<Shard>, job: AcquireJob) -> Pin<Box<dyn Future<Output 
 
 /// Waits until these share-partitions are loaded, and compared with their stored states if that is due. So even an empty
 /// response tells a new group that it will get all later records.
-pub(super) async fn await_checks(shard: &Shard, all: impl Iterator<Item = &Rc<Served>>) {
+pub(super) async fn await_checks(shares: &Shares, all: impl Iterator<Item = &Rc<Served>>) {
     for served in all.filter(|served| served.is_loading() || served.is_check_due()) {
-        served.checked(shard.now().mono).await;
+        served.checked(shares.hub.now().mono).await;
     }
 }
 
 async fn acquire_one(
-    shard: &Rc<Shard>,
+    shares: &Rc<Shares>,
     served: &Served,
     job: &AcquireJob,
     budget: Budget,
     settings: &Settings,
 ) -> ShareResult {
     if let Some(error) = served.failure() {
-        shard.shares.remove(served);
+        shares.remove(served);
         return Err(error);
     }
     let (seen, wanted) = look(served, Offset::ZERO, settings);
@@ -76,7 +76,7 @@ async fn acquire_one(
         return Ok(part);
     };
     let (hosted, changes) = (&served.hosted, served.hosted.changes());
-    let read = match read(shard, hosted, from, budget.bytes_max, settings).await {
+    let read = match read(shares, hosted, from, budget.bytes_max, settings).await {
         // The start of the log has moved meanwhile.
         Err(ErrorCode::OffsetOutOfRange) => return Ok(SharePart::default()),
         read => read?,
@@ -88,8 +88,10 @@ async fn acquire_one(
     }
     let batches = pieces::batches(&read.pieces, end.plus(budget.wish.records_max)).await;
     let failed = |error| {
-        shard
+        shares
+            .hub
             .partitions
+            .storage
             .suspect(hosted, from, read.record_bytes as u64);
         hosted.read_failed(&error)
     };
@@ -97,7 +99,7 @@ async fn acquire_one(
     let (rules, mut delays) = (&settings.rules, None);
     if rules.has_delays() {
         let unseen = served.with(|state| state.first_unseen(from));
-        let (unseen, now) = (unseen.unwrap_or(from), shard.now().wall);
+        let (unseen, now) = (unseen.unwrap_or(from), shares.hub.now().wall);
         let found = delays::find((&read.pieces, &batches), unseen, now, rules).await;
         delays = found.map_err(failed)?;
     }
@@ -110,7 +112,7 @@ async fn acquire_one(
         served.with(|state| state.postpone((from, &mut log), &delays, rules));
         served.keeper.ring();
     }
-    let (member, now) = (&job.member.id, shard.now().mono);
+    let (member, now) = (&job.member.id, shares.hub.now().mono);
     let acquired =
         served.with(|state| state.acquire(member, budget.wish, (from, &log), rules, now));
     part.acquired = acquired.unwrap_or_default();
@@ -157,7 +159,7 @@ pub(super) fn look(
 }
 
 pub(super) async fn read(
-    shard: &Rc<Shard>,
+    shares: &Rc<Shares>,
     hosted: &Hosted,
     offset: Offset,
     bytes_max: usize,
@@ -181,7 +183,7 @@ pub(super) async fn read(
         follower: None,
         rack: None,
     };
-    let result = shard.ask(shard.id, job).await;
+    let result = shares.hub.ask(shares.hub.id, job).await;
     match result.and_then(|mut result| result.parts.pop()) {
         Some(part) if part.error.is_none() => Ok(part),
         Some(part) => Err(part.error),
@@ -215,24 +217,24 @@ fn extent_of(batches: &[BatchAt], acquired: &[Acquired]) -> Option<Extent> {
 }
 
 /// Waits until one of the share-partitions is no longer as a fetch has seen it, or until the deadline.
-pub fn watch(shard: &Rc<Shard>, job: &ShareWatchJob) -> Pin<Box<dyn Future<Output = Reply>>> {
+pub fn watch(shares: &Rc<Shares>, job: &ShareWatchJob) -> Pin<Box<dyn Future<Output = Reply>>> {
     let mut watcher = Watcher {
-        number: shard.shares.number(),
+        number: shares.hub.number(),
         bell: Rc::default(),
         watched: Vec::new(),
     };
     for (partition, seen) in &job.seen {
-        match shard.shares.get(&job.member.group, *partition) {
+        match shares.get(&job.member.group, *partition) {
             Some(served) if served.edition() == seen.edition => watcher.add(served),
             _ => watcher.bell.ring(),
         }
     }
-    if shard.partitions.waits_are_over() {
+    if shares.hub.partitions.waits_are_over() {
         watcher.bell.ring();
     }
     let ends = job.seen.iter();
     let ends = ends.filter_map(|(partition, seen)| Some((*partition, seen.high_watermark?)));
-    let (records, deadline) = (Watch::register(&shard.partitions, ends), job.deadline);
+    let (records, deadline) = (Watch::register(&shares.hub.partitions, ends), job.deadline);
     Box::pin(async move {
         futures_lite::future::or(watcher.bell.rung(), records.fired(deadline)).await;
         drop(watcher);

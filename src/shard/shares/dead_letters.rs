@@ -15,9 +15,9 @@ use crate::metadata::Topic;
 use crate::metadata::controller::CreateTopic;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
-use crate::shard::Shard;
 use crate::shard::hub::creation::Creator;
 use crate::shard::hub::produce::error_of;
+use crate::shard::shares::Shares;
 use crate::shard::shares::destination::Destination;
 use crate::shard::shares::outbox::{Outbox, Sent};
 use crate::shard::shares::served::Served;
@@ -67,7 +67,7 @@ impl From<io::Error> for Failure {
 const RETRIES: Backoff = Backoff::from_ms(SHARE_RETRY_MS, DEAD_LETTER_RETRY_MS_MAX);
 
 /// Runs until no record waits for the dead-letter topic.
-pub async fn write_all(shard: Rc<Shard>, served: Rc<Served>, mut outbox: Outbox) {
+pub async fn write_all(shares: Rc<Shares>, served: Rc<Served>, mut outbox: Outbox) {
     let (group, partition) = (&*served.key.group, served.hosted.name());
     let mut backoff = RETRIES;
     loop {
@@ -76,14 +76,17 @@ pub async fn write_all(shard: Rc<Shard>, served: Rc<Served>, mut outbox: Outbox)
         if waiting.is_empty() {
             break;
         }
-        let (done, counter) = match write_some(&shard, &served, &mut outbox, &waiting).await {
-            Ok(done) => (done, &shard.metrics.dead_letters),
-            Err(Failure::Lasting(last, why)) if may_drop(&shard, &served, &waiting) => {
+        let (done, counter) = match write_some(&shares, &served, &mut outbox, &waiting).await {
+            Ok(done) => (done, &shares.hub.metrics.dead_letters),
+            Err(Failure::Lasting(last, why)) if may_drop(&shares, &served, &waiting) => {
                 tracing::warn!(
                     group, %partition, first = %waiting[0].span.first, %last,
                     "records are archived without dead letters: {why}"
                 );
-                (up_to(&waiting, last), &shard.metrics.dropped_dead_letters)
+                (
+                    up_to(&waiting, last),
+                    &shares.hub.metrics.dropped_dead_letters,
+                )
             }
             Err(Failure::Passing(why) | Failure::Lasting(_, why)) => {
                 if backoff.is_at_limit() {
@@ -107,10 +110,10 @@ pub async fn write_all(shard: Rc<Shard>, served: Rc<Served>, mut outbox: Outbox)
 
 /// False if records that were given up for their age must wait for the group's topic. No consumer has refused them, and the
 /// search for old records would go on to drop the whole partition.
-fn may_drop(shard: &Shard, served: &Served, waiting: &[Undeliverable]) -> bool {
+fn may_drop(shares: &Shares, served: &Served, waiting: &[Undeliverable]) -> bool {
     let is_old =
         |run: &Undeliverable| matches!(run.cause, Cause::Expired | Cause::RejectedOrExpired);
-    let settings = shard.share_settings(&served.key.group);
+    let settings = shares.settings(&served.key.group);
     !settings.rules.has_dead_letters || !waiting.iter().any(is_old)
 }
 
@@ -129,22 +132,22 @@ async fn store(served: &Served) {
 /// Catches up with the dead-letter partition, archives gaps, or writes one batch from the first waiting record on. Returns offsets that
 /// have their letters.
 async fn write_some(
-    shard: &Rc<Shard>,
+    shares: &Rc<Shares>,
     served: &Served,
     outbox: &mut Outbox,
     waiting: &[Undeliverable],
 ) -> Result<Vec<Span>, Failure> {
     let (first, last) = (waiting[0].span.first, waiting[waiting.len() - 1].span.last);
-    let settings = shard.share_settings(&served.key.group);
+    let settings = shares.settings(&served.key.group);
     let name = settings.group.dead_letter_topic.as_deref();
-    let topic = destination(shard, name.unwrap_or_default(), last).await?;
-    let to = Destination::of(shard, topic, served.key.partition.partition);
+    let topic = destination(shares, name.unwrap_or_default(), last).await?;
+    let to = Destination::of(&shares.hub, topic, served.key.partition.partition);
     let to = to.ok_or_else(|| Failure::Passing("the topic has no partitions yet".into()))?;
     if !outbox.is_ready(&to) {
-        let named = outbox.catch_up(shard, &to).await?;
+        let named = outbox.catch_up(&shares.hub, &to).await?;
         return Ok(named.into_iter().map(|it| Span::new(it, it)).collect());
     }
-    let (mut log, checked) = pass_over_gaps(shard, served, Span::new(first, last)).await?;
+    let (mut log, checked) = pass_over_gaps(shares, served, Span::new(first, last)).await?;
     let Some(checked) = checked else {
         return Ok(Vec::new());
     };
@@ -159,14 +162,14 @@ async fn write_some(
     let (records, bytes_max, now) = (
         runs_up_to(waiting, checked),
         to.bytes_max(),
-        shard.now().wall,
+        shares.hub.now().wall,
     );
     let built = blocking::open(move || Ok(dead_letters(&origin, &records, &log, bytes_max, now)));
     let (batch, last) = built.await?;
     if served.is_closed() {
         return Err(Failure::Passing("the partition has a new leader".into()));
     }
-    match outbox.send(shard, &to, batch).await? {
+    match outbox.send(&shares.hub, &to, batch).await? {
         Sent::Written => Ok(up_to(waiting, last)),
         Sent::InDoubt => Ok(Vec::new()),
         Sent::Failed(error) => Err(Failure::of(error, &to.topic.name, last)),
@@ -178,11 +181,11 @@ async fn write_some(
 ///
 /// Records that retention has deleted, or that cannot be read, still get their letters.
 async fn pass_over_gaps(
-    shard: &Shard,
+    shares: &Shares,
     served: &Served,
     span: Span,
 ) -> io::Result<(Vec<u8>, Option<Offset>)> {
-    let log = originals(shard, served, span.first).await;
+    let log = originals(shares, served, span.first).await;
     let kept = Span::new(span.first.max(Offset(served.hosted.log_start())), span.last);
     if kept.first > kept.last {
         return Ok((log, Some(span.last)));
@@ -213,12 +216,15 @@ fn up_to(waiting: &[Undeliverable], last: Offset) -> Vec<Span> {
 }
 
 /// The topic that takes the dead letters of a group, or the reason why it has none.
-pub async fn check_destination(shard: &Rc<Shard>, group: &Arc<str>) -> Result<Arc<Topic>, String> {
-    if shard.image().share_version() < 2 {
+pub async fn check_destination(
+    shares: &Rc<Shares>,
+    group: &Arc<str>,
+) -> Result<Arc<Topic>, String> {
+    if shares.hub.image().share_version() < 2 {
         return Err("dead-letter queues need the feature share.version=2".to_owned());
     }
-    let name = shard.share_settings(group).group.dead_letter_topic.clone();
-    match destination(shard, &name.unwrap_or_default(), Offset(-1)).await {
+    let name = shares.settings(group).group.dead_letter_topic.clone();
+    match destination(shares, &name.unwrap_or_default(), Offset(-1)).await {
         Ok(topic) => Ok(topic),
         Err(Failure::Passing(why) | Failure::Lasting(_, why)) => Err(why),
     }
@@ -226,8 +232,8 @@ pub async fn check_destination(shard: &Rc<Shard>, group: &Arc<str>) -> Result<Ar
 
 /// The dead-letter topic with this name, if the settings allow it. They keep a group's administrator from writing to any
 /// topic with the broker's rights.
-async fn destination(shard: &Rc<Shard>, name: &str, last: Offset) -> Result<Arc<Topic>, Failure> {
-    let image = shard.image();
+async fn destination(shares: &Rc<Shares>, name: &str, last: Offset) -> Result<Arc<Topic>, Failure> {
+    let image = shares.hub.image();
     let refused = |why| Err(Failure::Lasting(last, why));
     let prefix = image.settings().dead_letter_topic_prefix();
     if name.is_empty() || name.starts_with("__") || !name.starts_with(prefix) {
@@ -244,8 +250,8 @@ async fn destination(shard: &Rc<Shard>, name: &str, last: Offset) -> Result<Arc<
             "topic {name} does not exist: create it, or set errors.deadletterqueue.auto.create.topics.enable=true"
         )),
         None => {
-            let error = create(shard, name).await?;
-            let topic = shard.image().topic(name).cloned();
+            let error = create(shares, name).await?;
+            let topic = shares.hub.image().topic(name).cloned();
             let topic = topic.filter(|topic| topic.config.accepts_dead_letters);
             topic.ok_or_else(|| Failure::of(error, name, last))
         }
@@ -253,17 +259,17 @@ async fn destination(shard: &Rc<Shard>, name: &str, last: Offset) -> Result<Arc<
 }
 
 /// Batches of the log from an offset on. If they cannot be read, the letters get no copies.
-async fn originals(shard: &Shard, served: &Served, first: Offset) -> Vec<u8> {
+async fn originals(shares: &Shares, served: &Served, first: Offset) -> Vec<u8> {
     let hosted = &served.hosted;
     let from = first.max(Offset(hosted.log_start()));
-    let read = hosted.read_bytes(&shard.partitions, from, DEAD_LETTER_READ_BYTES_MAX);
+    let read = hosted.read_bytes(&shares.hub.partitions, from, DEAD_LETTER_READ_BYTES_MAX);
     read.await.unwrap_or_else(|error| {
         hosted.read_failed(&error);
         Vec::new()
     })
 }
 
-async fn create(shard: &Rc<Shard>, name: &str) -> io::Result<ErrorCode> {
+async fn create(shares: &Rc<Shares>, name: &str) -> io::Result<ErrorCode> {
     let config = |name: &str, value: &str| (name.to_owned(), Some(value.to_owned()));
     let topic = CreateTopic {
         name: name.to_owned(),
@@ -275,10 +281,10 @@ async fn create(shard: &Rc<Shard>, name: &str) -> io::Result<ErrorCode> {
             config("message.timestamp.type", "CreateTime"),
         ],
     };
-    let image = shard.image();
+    let image = shares.hub.image();
     if image.is_alone() {
-        let creator = Creator::broker(shard, "dead-letters");
-        return Ok(match creator.create(shard, vec![topic]).await {
+        let creator = Creator::broker(&shares.hub, "dead-letters");
+        return Ok(match creator.create(&shares.hub, vec![topic]).await {
             Some(refusals) => refusals.first().map_or(ErrorCode::None, |it| it.1.code),
             None => ErrorCode::NotController,
         });
@@ -290,7 +296,11 @@ async fn create(shard: &Rc<Shard>, name: &str) -> io::Result<ErrorCode> {
         ..Default::default()
     };
     let (own, version) = (image.settings().node_id, CREATE_TOPICS_VERSION);
-    let answer = shard.links.call(&image, own, version, &request).await?;
+    let answer = shares
+        .hub
+        .links
+        .call(&image, own, version, &request)
+        .await?;
     let response: CreateTopicsResponse<'_> = answer.read()?;
     Ok(error_of(response.topics.first().map(|it| it.error_code)))
 }

@@ -20,7 +20,7 @@ use crate::protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
 use crate::protocol::{ErrorCode, Records};
-use crate::shard::Shard;
+use crate::shard::hub::Hub;
 use crate::shard::hub::produce::{Naming, Produce, Produced, error_of};
 use crate::shard::shares::pieces;
 
@@ -44,10 +44,10 @@ enum Leader {
 
 impl Destination {
     /// The partition of a topic for the letters of a partition with this index. Kafka chooses the same.
-    pub fn of(shard: &Shard, topic: Arc<Topic>, origin: PartitionIndex) -> Option<Destination> {
+    pub fn of(hub: &Hub, topic: Arc<Topic>, origin: PartitionIndex) -> Option<Destination> {
         let partition = PartitionIndex(origin.get().checked_rem(topic.partitions.len() as i32)?);
         let info = topic.partition(partition)?;
-        let leader = match info.leader == shard.image().settings().node_id {
+        let leader = match info.leader == hub.image().settings().node_id {
             true => Leader::Here(info.shard),
             false => Leader::Peer(info.leader),
         };
@@ -71,27 +71,27 @@ impl Destination {
         of_messages.min(config.segment_bytes as usize)
     }
 
-    pub async fn produce(&self, shard: &Rc<Shard>, batch: Vec<u8>) -> io::Result<Produced> {
+    pub async fn produce(&self, hub: &Rc<Hub>, batch: Vec<u8>) -> io::Result<Produced> {
         let produce = Produce {
             topic: &self.topic,
             partition: self.partition,
             batch,
             timeout_ms: DEAD_LETTER_WRITE_MS_MAX,
             naming: Naming::ById,
-            links: &shard.links,
+            links: &hub.links,
         };
-        produce.send(shard).await
+        produce.send(hub).await
     }
 
     /// The state of a producer, if the partition remembers it.
     pub async fn producer(
         &self,
-        shard: &Rc<Shard>,
+        hub: &Rc<Hub>,
         id: ProducerId,
     ) -> io::Result<Option<ProducerState>> {
         let all = match self.leader {
             Leader::Here(owner) => {
-                let answers = shard.ask(owner, vec![ProducersQuery(self.id())]).await;
+                let answers = hub.ask(owner, vec![ProducersQuery(self.id())]).await;
                 let answer = self.only(answers.unwrap_or_default())?;
                 answer.map_err(|error| self.failed(error))?
             }
@@ -101,7 +101,7 @@ impl Destination {
                     partition_indexes: vec![self.partition.get()],
                 }];
                 let request = DescribeProducersRequest { topics };
-                let answer = shard.links.call(&shard.image(), node, 0, &request).await?;
+                let answer = hub.links.call(&hub.image(), node, 0, &request).await?;
                 let response: DescribeProducersResponse<'_> = answer.read()?;
                 let found = self.only(response.topics.into_iter().flat_map(|it| it.partitions))?;
                 self.check(found.error_code)?;
@@ -114,11 +114,11 @@ impl Destination {
     /// The answer of ListOffsets. It is -1 if no record is as young as the timestamp.
     pub async fn offset(
         &self,
-        shard: &Rc<Shard>,
+        hub: &Rc<Hub>,
         timestamp: i64,
         isolation: Isolation,
     ) -> io::Result<Offset> {
-        let (image, current_leader_epoch) = (shard.image(), self.leader_epoch.get());
+        let (image, current_leader_epoch) = (hub.image(), self.leader_epoch.get());
         let (error, offset) = match self.leader {
             Leader::Here(owner) => {
                 let query = OffsetQuery {
@@ -127,7 +127,7 @@ impl Destination {
                     current_leader_epoch,
                     isolation,
                 };
-                let answer = self.only(shard.ask(owner, vec![query]).await.unwrap_or_default())?;
+                let answer = self.only(hub.ask(owner, vec![query]).await.unwrap_or_default())?;
                 (answer.error.code(), answer.offset)
             }
             Leader::Peer(node) => {
@@ -147,7 +147,7 @@ impl Destination {
                     }],
                     ..Default::default()
                 };
-                let (links, version) = (&shard.links, LIST_OFFSETS_VERSION);
+                let (links, version) = (&hub.links, LIST_OFFSETS_VERSION);
                 let answer = links.call(&image, node, version, &request).await?;
                 let response: ListOffsetsResponse<'_> = answer.read()?;
                 let found = self.only(response.topics.iter().flat_map(|it| &it.partitions))?;
@@ -158,10 +158,10 @@ impl Destination {
     }
 
     /// Some batches, from the one with this offset on.
-    pub async fn read(&self, shard: &Rc<Shard>, offset: Offset) -> io::Result<Vec<u8>> {
+    pub async fn read(&self, hub: &Rc<Hub>, offset: Offset) -> io::Result<Vec<u8>> {
         let owner = match self.leader {
             Leader::Here(owner) => owner,
-            Leader::Peer(node) => return self.read_at_peer(shard, node, offset).await,
+            Leader::Peer(node) => return self.read_at_peer(hub, node, offset).await,
         };
         let job = FetchJob {
             items: vec![FetchItem {
@@ -180,19 +180,14 @@ impl Destination {
             follower: None,
             rack: None,
         };
-        let result = shard.ask(owner, job).await;
+        let result = hub.ask(owner, job).await;
         let part = self.only(result.into_iter().flat_map(|it| it.parts))?;
         self.check(part.error.code())?;
         let found = part.pieces;
         blocking::read(move || pieces::bytes(&found)).await
     }
 
-    async fn read_at_peer(
-        &self,
-        shard: &Shard,
-        node: NodeId,
-        offset: Offset,
-    ) -> io::Result<Vec<u8>> {
+    async fn read_at_peer(&self, hub: &Hub, node: NodeId, offset: Offset) -> io::Result<Vec<u8>> {
         let request = FetchRequest {
             topics: vec![FetchTopic {
                 topic: "",
@@ -207,7 +202,7 @@ impl Destination {
             }],
             ..Default::default()
         };
-        let (links, image) = (&shard.links, shard.image());
+        let (links, image) = (&hub.links, hub.image());
         let answer = links.call(&image, node, FETCH_VERSION, &request).await?;
         let response: FetchResponse<'_> = answer.read()?;
         self.check(response.error_code)?;

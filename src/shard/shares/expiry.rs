@@ -21,46 +21,47 @@ use crate::protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
     DescribeShareGroupOffsetsResponse,
 };
-use crate::shard::Shard;
+use crate::shard::calls::spawn;
 use crate::shard::coordinators::route::{ask, find_coordinator};
+use crate::shard::shares::Shares;
 use crate::shard::shares::acquire::{await_checks, log_batches, look, read};
 use crate::shard::shares::overdue::{Overdue, own};
 use crate::shard::shares::served::Served;
 use crate::shard::shares::{dead_letters, delays, keeper, pieces};
 
 /// Starts a task for each group that has got the setting since the last call.
-pub fn follow_settings(shard: &Rc<Shard>) {
-    let image = shard.image();
+pub fn follow_settings(shares: &Rc<Shares>) {
+    let image = shares.hub.image();
     let version = Some(image.version());
-    if shard.shares.expiring_as_of.replace(version) == version {
+    if shares.expiring_as_of.replace(version) == version {
         return;
     }
     for group in image.groups_with_setting(DEAD_LETTER_AFTER_MS) {
-        let is_new = shard.shares.expiring.borrow_mut().insert(group.into());
+        let is_new = shares.expiring.borrow_mut().insert(group.into());
         if is_new {
-            shard.spawn(watch_group(shard.clone(), group.into()));
+            shares.hub.spawn(watch_group(shares.clone(), group.into()));
         }
     }
 }
 
 /// Runs until the group no longer has the setting.
-async fn watch_group(shard: Rc<Shard>, group: Arc<str>) {
+async fn watch_group(shares: Rc<Shares>, group: Arc<str>) {
     // No consumer has an empty id.
     let member = Arc::new(Member {
         group: group.clone(),
         id: "".into(),
-        session: (shard.id, 0),
+        session: (shares.hub.id, 0),
     });
     let (mut overdue, mut has_warned) = (Overdue::new(&group), false);
-    while let Some(after_ms) = shard.share_settings(&group).group.dead_letter_after_ms {
-        let partitions = led_here(&shard, &group).await.unwrap_or_default();
+    while let Some(after_ms) = shares.settings(&group).group.dead_letter_after_ms {
+        let partitions = led_here(&shares, &group).await.unwrap_or_default();
         let result = if partitions.is_empty() {
-            overdue.visit(&shard).await
+            overdue.visit(&shares).await
         } else {
             // Without a topic for the letters, the records would be skipped.
-            let topic = dead_letters::check_destination(&shard, &group).await;
+            let topic = dead_letters::check_destination(&shares, &group).await;
             for partition in partitions.into_iter().filter(|_| topic.is_ok()) {
-                visit(&shard, &member, partition, after_ms);
+                visit(&shares, &member, partition, after_ms);
             }
             topic.map(drop)
         };
@@ -71,12 +72,12 @@ async fn watch_group(shard: Rc<Shard>, group: Arc<str>) {
         let pause_ms = (after_ms / 10).clamp(EXPIRY_INTERVAL_MS_MIN, EXPIRY_INTERVAL_MS_MAX);
         sleep(Duration::from_millis(pause_ms.unsigned_abs())).await;
     }
-    shard.shares.expiring.borrow_mut().remove(&group);
+    shares.expiring.borrow_mut().remove(&group);
 }
 
 /// The partitions of a group that this shard leads. `None` if the group's coordinator does not answer.
-async fn led_here(shard: &Rc<Shard>, group: &Arc<str>) -> Option<Vec<TopicPartition>> {
-    let image = shard.image();
+async fn led_here(shares: &Rc<Shares>, group: &Arc<str>) -> Option<Vec<TopicPartition>> {
+    let image = shares.hub.image();
     let mut all = Vec::new();
     if let Err(Elsewhere::LedBy(node)) = find_coordinator(&image, CONSUMER_OFFSETS, group) {
         let request = DescribeShareGroupOffsetsRequest {
@@ -85,14 +86,19 @@ async fn led_here(shard: &Rc<Shard>, group: &Arc<str>) -> Option<Vec<TopicPartit
                 topics: None,
             }],
         };
-        let answer = shard.links.call(&image, node, 0, &request).await.ok()?;
+        let answer = shares
+            .hub
+            .links
+            .call(&image, node, 0, &request)
+            .await
+            .ok()?;
         let response: DescribeShareGroupOffsetsResponse<'_> = answer.read().ok()?;
         for topic in response.groups.iter().flat_map(|group| &group.topics) {
             let indexes = topic.partitions.iter().map(|it| it.partition_index);
             all.extend(indexes.map(|index| (topic.topic_id, PartitionIndex(index))));
         }
     } else {
-        for (topic, indexes) in ask(shard, group, ListShares(group.as_ref().into()))
+        for (topic, indexes) in ask(&shares.hub, group, ListShares(group.as_ref().into()))
             .await
             .ok()?
         {
@@ -101,28 +107,28 @@ async fn led_here(shard: &Rc<Shard>, group: &Arc<str>) -> Option<Vec<TopicPartit
     }
     let all = all.into_iter();
     let all = all.map(|(topic, partition)| TopicPartition { topic, partition });
-    Some(own(shard, group, all))
+    Some(own(shares, group, all))
 }
 
 /// Begins to look for old records in a partition, unless the last visit still lasts.
-fn visit(shard: &Rc<Shard>, member: &Arc<Member>, partition: TopicPartition, after_ms: i64) {
-    let known = shard.shares.get(&member.group, partition);
+fn visit(shares: &Rc<Shares>, member: &Arc<Member>, partition: TopicPartition, after_ms: i64) {
+    let known = shares.get(&member.group, partition);
     if known.is_some_and(|served| served.has(member)) {
         return;
     }
-    let Ok(served) = shard.join_share_partition(member, partition) else {
+    let Ok(served) = shares.join(member, partition) else {
         return;
     };
-    let (shard, member) = (shard.clone(), member.clone());
-    shard.clone().spawn(async move {
-        await_checks(&shard, [&served].into_iter()).await;
+    let (shares, member) = (shares.clone(), member.clone());
+    spawn(async move {
+        await_checks(&shares, [&served].into_iter()).await;
         let young = ShareOffsetReset::ByDurationMs(after_ms);
-        if let Ok(young) = keeper::first_offset(&shard, partition, young).await {
+        if let Ok(young) = keeper::first_offset(&shares, partition, young).await {
             let mut next = Offset::ZERO;
             // A move of a backlog takes long, and an operator must be able to stop it.
-            let settings = || shard.share_settings(&member.group);
+            let settings = || shares.settings(&member.group);
             while settings().group.dead_letter_after_ms == Some(after_ms)
-                && let Some(reached) = give_up_some(&shard, &served, &member, next..young).await
+                && let Some(reached) = give_up_some(&shares, &served, &member, next..young).await
             {
                 next = reached;
                 yield_to_io().await;
@@ -134,12 +140,12 @@ fn visit(shard: &Rc<Shard>, member: &Arc<Member>, partition: TopicPartition, aft
 
 /// Gives up records with old timestamps, or waits until that may be possible. Returns the offset at which the visit goes on.
 async fn give_up_some(
-    shard: &Rc<Shard>,
+    shares: &Rc<Shares>,
     served: &Served,
     member: &Arc<Member>,
     old: Range<Offset>,
 ) -> Option<Offset> {
-    let (settings, young) = (shard.share_settings(&member.group), old.end);
+    let (settings, young) = (shares.settings(&member.group), old.end);
     if served.is_closed() || served.failure().is_some() || !settings.rules.has_dead_letters {
         return None;
     }
@@ -150,24 +156,24 @@ async fn give_up_some(
         let job = ShareWatchJob {
             member: member.clone(),
             seen: vec![(served.key.partition, seen)],
-            deadline: shard.now().mono.plus_ms(EXPIRY_INTERVAL_MS_MAX),
+            deadline: shares.hub.now().mono.plus_ms(EXPIRY_INTERVAL_MS_MAX),
         };
         if !has_old || seen.high_watermark.is_some() {
             return None;
         }
-        shard.ask(shard.id, job).await;
+        shares.hub.ask(shares.hub.id, job).await;
         return (served.edition() != seen.edition).then_some(old.start);
     };
     if from >= young {
         return None;
     }
     let (hosted, changes) = (&served.hosted, served.hosted.changes());
-    let read = read(shard, hosted, from, SHARE_READ_BYTES_MAX, &settings)
+    let read = read(shares, hosted, from, SHARE_READ_BYTES_MAX, &settings)
         .await
         .ok()?;
     let end = end.plus(settings.rules.in_flight_max).min(young);
     let batches = pieces::batches(&read.pieces, end).await.ok()?;
-    let (rules, now, mut delays) = (&settings.rules, shard.now().wall, None);
+    let (rules, now, mut delays) = (&settings.rules, shares.hub.now().wall, None);
     if rules.has_delays() {
         let since = TimestampMs(now.0.saturating_sub(settings.group.dead_letter_after_ms?));
         let found = delays::find((&read.pieces, &batches), from, since, rules).await;
@@ -189,7 +195,7 @@ async fn give_up_some(
         (reached, state.wake(rules, now))
     })?;
     if has_woken {
-        served.begin_edition(shard.shares.number());
+        served.begin_edition(shares.hub.number());
     }
     served.keeper.ring();
     Some(reached)

@@ -10,8 +10,8 @@ use crate::metadata::config::ShareOffsetReset;
 use crate::node::calls::shard::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, OffsetQuery};
 use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
-use crate::shard::Shard;
 use crate::shard::coordinators::share_state;
+use crate::shard::shares::Shares;
 use crate::shard::shares::dead_letters;
 use crate::shard::shares::outbox::Outbox;
 use crate::shard::shares::served::Served;
@@ -21,33 +21,33 @@ use crate::share_partition::sender::producer_id;
 use crate::share_state::{NO_START_OFFSET, ShareState, StateError};
 
 /// Runs until the share-partition is closed, or nobody uses it any more.
-pub async fn keep(shard: Rc<Shard>, served: Rc<Served>) {
+pub async fn keep(shares: Rc<Shares>, served: Rc<Served>) {
     let mut digest = Digest::of(&ShareState::NONE);
-    served.loaded(load(&shard, &served, &mut digest).await);
-    served.begin_edition(shard.shares.number());
+    served.loaded(load(&shares, &served, &mut digest).await);
+    served.begin_edition(shares.hub.number());
     while !served.is_closed() {
         if served.is_check_due() {
-            check(&shard, &served, &mut digest).await;
+            check(&shares, &served, &mut digest).await;
         }
         let has_dead_letters = served.with(|state| state.undeliverable().next().is_some());
         if has_dead_letters == Some(true)
             && let Some(outbox) = served.outbox.take()
         {
             served.is_archiving.set(true);
-            shard.spawn(dead_letters::write_all(
-                shard.clone(),
+            shares.hub.spawn(dead_letters::write_all(
+                shares.clone(),
                 served.clone(),
                 outbox,
             ));
         }
-        let (settings, now) = (shard.share_settings(&served.key.group), shard.now());
+        let (settings, now) = (shares.settings(&served.key.group), shares.hub.now());
         let rules = &settings.rules;
         let has_news = served.with(|state| {
             let has_grown = state.limit_unfinished(settings.unfinished_max);
             state.wake(rules, now.wall) || has_grown
         });
         if has_news == Some(true) {
-            served.begin_edition(shard.shares.number());
+            served.begin_edition(shares.hub.number());
         }
         let due = served.with(|state| {
             if rules.has_delays() {
@@ -60,9 +60,9 @@ pub async fn keep(shard: Rc<Shard>, served: Rc<Served>) {
         // Otherwise each search for old records would read the waiting ones again.
         let is_kept = next_due.is_some() && settings.group.dead_letter_after_ms.is_some();
         if let Some(changes) = due.flatten() {
-            write(&shard, &served, changes, &mut digest).await;
+            write(&shares, &served, changes, &mut digest).await;
         } else if served.is_unused() && !is_kept {
-            shard.shares.remove(&served);
+            shares.remove(&served);
         } else {
             let expiry = served.with(|state| state.next_expiry()).flatten();
             let of_locks = expiry.map(|it| it.0.saturating_sub(now.mono.0));
@@ -81,24 +81,24 @@ pub async fn keep(shard: Rc<Shard>, served: Rc<Served>) {
 }
 
 async fn load(
-    shard: &Rc<Shard>,
+    shares: &Rc<Shares>,
     served: &Served,
     digest: &mut Digest,
 ) -> Result<SharePartition, ErrorCode> {
     let leader_epoch = served.hosted.state.borrow().leader_epoch();
-    let stored = share_state::read(shard, &served.key, leader_epoch).await;
+    let stored = share_state::read(&shares.hub, &served.key, leader_epoch).await;
     let mut stored = stored.map_err(|error| for_member(error).code)?;
     stored.leader_epoch = leader_epoch;
     *digest = Digest::of(&stored);
-    let settings = shard.share_settings(&served.key.group);
+    let settings = shares.settings(&served.key.group);
     let reset = settings.group.offset_reset;
     let is_new = stored.start_offset == NO_START_OFFSET;
     if is_new {
-        stored.start_offset = first_offset(shard, served.key.partition, reset).await?;
+        stored.start_offset = first_offset(shares, served.key.partition, reset).await?;
     }
     let is_start_safe = !is_new || reset == ShareOffsetReset::Earliest;
     let mut state = SharePartition::new(&stored, is_start_safe, &settings.rules);
-    store_start(shard, served, &mut state, digest).await?;
+    store_start(shares, served, &mut state, digest).await?;
     // An earlier leader may have written the letters of these records.
     let is_in_doubt = state.undeliverable().next().is_some();
     let producer = producer_id(&served.key, stored.state_epoch);
@@ -109,7 +109,7 @@ async fn load(
 /// Stores a start offset that depends on the time of the load. Otherwise the next load would choose a later one, and nobody
 /// would get the records in between.
 async fn store_start(
-    shard: &Rc<Shard>,
+    shares: &Rc<Shares>,
     served: &Served,
     state: &mut SharePartition,
     digest: &mut Digest,
@@ -118,7 +118,7 @@ async fn store_start(
     let Some(start) = state.next_write() else {
         return Ok(());
     };
-    while let Err(error) = share_state::write(shard, &served.key, start.clone()).await {
+    while let Err(error) = share_state::write(&shares.hub, &served.key, start.clone()).await {
         let error = for_member(error).code;
         if error != ErrorCode::CoordinatorNotAvailable || served.is_closed() {
             return Err(error);
@@ -131,31 +131,31 @@ async fn store_start(
 }
 
 /// Closes the share-partition if an administrator has reset or deleted its state. The next fetch loads it again.
-async fn check(shard: &Rc<Shard>, served: &Served, digest: &mut Digest) {
+async fn check(shares: &Rc<Shares>, served: &Served, digest: &mut Digest) {
     if served.failure().is_none() {
         let leader_epoch = served.hosted.state.borrow().leader_epoch();
-        let is_current = match share_state::read(shard, &served.key, leader_epoch).await {
+        let is_current = match share_state::read(&shares.hub, &served.key, leader_epoch).await {
             Ok(stored) => digest.agrees_with(&stored),
             Err(error) => for_member(error).code == ErrorCode::CoordinatorNotAvailable,
         };
         if !is_current {
-            shard.shares.remove(served);
+            shares.remove(served);
         }
     }
-    served.checked_at.set(shard.now().mono);
+    served.checked_at.set(shares.hub.now().mono);
     served.checkers.take();
 }
 
 /// The offset at which a group begins, by `share.auto.offset.reset`.
 pub(super) async fn first_offset(
-    shard: &Rc<Shard>,
+    shares: &Rc<Shares>,
     partition: TopicPartition,
     reset: ShareOffsetReset,
 ) -> Result<Offset, ErrorCode> {
     let wanted = match reset {
         ShareOffsetReset::Latest => LATEST_TIMESTAMP,
         ShareOffsetReset::Earliest => EARLIEST_TIMESTAMP,
-        ShareOffsetReset::ByDurationMs(ms) => shard.now().wall.0.saturating_sub(ms).max(0),
+        ShareOffsetReset::ByDurationMs(ms) => shares.hub.now().wall.0.saturating_sub(ms).max(0),
     };
     let query = |timestamp| OffsetQuery {
         partition,
@@ -165,7 +165,11 @@ pub(super) async fn first_offset(
     };
     // The end counts if no record is young enough. It is looked up first, so that no record can slip in between.
     let queries = vec![query(LATEST_TIMESTAMP), query(wanted)];
-    let answers = shard.ask(shard.id, queries).await.unwrap_or_default();
+    let answers = shares
+        .hub
+        .ask(shares.hub.id, queries)
+        .await
+        .unwrap_or_default();
     let mut answers = answers.iter().rev();
     match answers.find(|it| it.offset >= 0 || !it.error.is_none()) {
         Some(answer) if answer.error.is_none() => Ok(Offset(answer.offset)),
@@ -175,12 +179,12 @@ pub(super) async fn first_offset(
 }
 
 /// Has the share coordinator store changes, and answers the requests that have made them.
-async fn write(shard: &Rc<Shard>, served: &Served, changes: ShareState, digest: &mut Digest) {
+async fn write(shares: &Rc<Shares>, served: &Served, changes: ShareState, digest: &mut Digest) {
     let (writers, written) = (served.writers.take(), Digest::of(&changes));
-    let result = share_state::write(shard, &served.key, changes).await;
+    let result = share_state::write(&shares.hub, &served.key, changes).await;
     let result = result.map_err(for_member);
     digest.add(written, result.is_ok());
-    let rules = shard.share_settings(&served.key.group).rules;
+    let rules = shares.settings(&served.key.group).rules;
     let has_news = served.with(|state| {
         // The search for old records may have passed available ones, and wait for room at the end.
         let is_full =
@@ -191,18 +195,18 @@ async fn write(shard: &Rc<Shard>, served: &Served, changes: ShareState, digest: 
         state.next_offset(&rules) != before || was_full != is_full(state)
     });
     if has_news == Some(true) {
-        served.begin_edition(shard.shares.number());
+        served.begin_edition(shares.hub.number());
     }
     for writer in writers {
         writer.send(result.clone());
     }
     match result.map_err(|error| error.code) {
-        Ok(()) => served.checked_at.set(shard.now().mono),
+        Ok(()) => served.checked_at.set(shares.hub.now().mono),
         Err(ErrorCode::CoordinatorNotAvailable) => {
             sleep(Duration::from_millis(SHARE_RETRY_MS)).await;
         }
         // Another leader or an administrator has changed the state.
-        Err(_) => shard.shares.remove(served),
+        Err(_) => shares.remove(served),
     }
 }
 

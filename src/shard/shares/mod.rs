@@ -36,7 +36,7 @@ use crate::metadata::ClusterImage;
 use crate::metadata::config::ShareGroupSettings;
 use crate::node::calls::share::Member;
 use crate::protocol::ErrorCode;
-use crate::shard::Shard;
+use crate::shard::hub::Hub;
 use crate::share_partition::Rules;
 use crate::share_state::{ShareKey, unfinished_max};
 use served::Served;
@@ -44,8 +44,8 @@ use served::Served;
 type ByGroup<T> = BTreeMap<Arc<str>, Rc<T>>;
 
 /// The share-partitions of a shard.
-#[derive(Default)]
 pub struct Shares {
+    hub: Rc<Hub>,
     served: RefCell<BTreeMap<TopicPartition, ByGroup<Served>>>,
     /// The settings of groups in the image with this version.
     settings: RefCell<(i64, ByGroup<Settings>)>,
@@ -53,7 +53,6 @@ pub struct Shares {
     expiring: RefCell<BTreeSet<Arc<str>>>,
     /// The version of the last image that was searched for such groups.
     expiring_as_of: Cell<Option<i64>>,
-    last_number: Cell<u64>,
 }
 
 /// The settings of a share group.
@@ -64,10 +63,14 @@ pub struct Settings {
 }
 
 impl Shares {
-    /// A number above 0 that this shard has not used before.
-    pub fn number(&self) -> u64 {
-        self.last_number.update(|last| last + 1);
-        self.last_number.get()
+    pub fn new(hub: &Rc<Hub>) -> Rc<Shares> {
+        Rc::new(Shares {
+            hub: hub.clone(),
+            served: RefCell::default(),
+            settings: RefCell::default(),
+            expiring: RefCell::default(),
+            expiring_as_of: Cell::default(),
+        })
     }
 
     /// Closes the share-partitions of a partition whose leader epoch has ended. Another leader may change their states.
@@ -104,13 +107,11 @@ impl Shares {
             }
         }
     }
-}
 
-impl Shard {
     /// The current settings of a share group.
-    pub fn share_settings(&self, group: &Arc<str>) -> Rc<Settings> {
-        let image = self.image();
-        let (version, known) = &mut *self.shares.settings.borrow_mut();
+    pub fn settings(&self, group: &Arc<str>) -> Rc<Settings> {
+        let image = self.hub.image();
+        let (version, known) = &mut *self.settings.borrow_mut();
         if *version != image.version() || known.len() > CACHED_SHARE_GROUPS_MAX {
             *version = image.version();
             known.clear();
@@ -121,19 +122,19 @@ impl Shard {
     }
 
     /// Adds a member to the share-partition of its group. If that is new, it begins to load.
-    fn join_share_partition(
+    fn join(
         self: &Rc<Self>,
         member: &Member,
         partition: TopicPartition,
     ) -> Result<Rc<Served>, ErrorCode> {
         let group = &member.group;
-        let hosted = self.partitions.get(partition);
-        let hosted = hosted.ok_or_else(|| self.partitions.not_hosted(partition))?;
+        let hosted = self.hub.partitions.get(partition);
+        let hosted = hosted.ok_or_else(|| self.hub.partitions.not_hosted(partition))?;
         if let Some(error) = hosted.state.borrow().refusal() {
             return Err(error);
         }
-        let now = self.now().mono;
-        if let Some(served) = self.shares.get(group, partition) {
+        let now = self.hub.now().mono;
+        if let Some(served) = self.get(group, partition) {
             // The group may have been empty, and its offsets reset, while an old session has kept the share-partition.
             let is_stale = served.checked_at.get().plus_ms(SHARE_CHECK_INTERVAL_MS) <= now;
             if served.join(member) || (is_stale && !served.is_check_due()) {
@@ -145,14 +146,14 @@ impl Shard {
             group: group.clone(),
             partition,
         };
-        let served = Rc::new(Served::new(key, hosted, self.shares.number(), now));
-        let mut all = self.shares.served.borrow_mut();
+        let served = Rc::new(Served::new(key, hosted, self.hub.number(), now));
+        let mut all = self.served.borrow_mut();
         let groups = all.entry(partition).or_default();
         groups.insert(group.clone(), served.clone());
         drop(all);
         // The task may run at once, and would end without a member.
         served.join(member);
-        self.spawn(keeper::keep(self.clone(), served.clone()));
+        self.hub.spawn(keeper::keep(self.clone(), served.clone()));
         Ok(served)
     }
 }

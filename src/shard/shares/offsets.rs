@@ -17,8 +17,8 @@ use crate::protocol::messages::offset_commit::{
 use crate::protocol::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchResponse,
 };
-use crate::shard::Shard;
 use crate::shard::coordinators::route::{ask, find_coordinator};
+use crate::shard::hub::Hub;
 use crate::shard::hub::produce::error_of;
 
 /// The version of both requests. It has the ids of topics, and all brokers with dead-letter queues know it.
@@ -28,13 +28,9 @@ const VERSION: i16 = 10;
 pub type Offsets = BTreeMap<TopicPartition, (Offset, Arc<str>)>;
 
 /// All offsets of a group. With `require_stable`, those are missing that an open transaction may change.
-pub async fn fetch(
-    shard: &Rc<Shard>,
-    group: &str,
-    require_stable: bool,
-) -> Result<Offsets, ErrorCode> {
-    if let Some(node) = peer(shard, group) {
-        return fetch_at(shard, node, group, require_stable).await;
+pub async fn fetch(hub: &Rc<Hub>, group: &str, require_stable: bool) -> Result<Offsets, ErrorCode> {
+    if let Some(node) = peer(hub, group) {
+        return fetch_at(hub, node, group, require_stable).await;
     }
     let request = OffsetFetch {
         group_id: group.to_owned(),
@@ -44,7 +40,7 @@ pub async fn fetch(
         topics: None,
     };
     let mut all = Offsets::new();
-    for fetched in ask(shard, group, request).await? {
+    for fetched in ask(hub, group, request).await? {
         let partitions = fetched.partitions.into_iter();
         for it in partitions.filter(|it| it.error.is_none() && it.offset >= Offset::ZERO) {
             let (topic, partition) = (fetched.topic_id, it.partition);
@@ -58,7 +54,7 @@ pub async fn fetch(
 }
 
 async fn fetch_at(
-    shard: &Shard,
+    hub: &Hub,
     node: NodeId,
     group_id: &str,
     require_stable: bool,
@@ -72,8 +68,8 @@ async fn fetch_at(
         require_stable,
         ..Default::default()
     };
-    let image = shard.image();
-    let answer = shard.links.call(&image, node, VERSION, &request).await;
+    let image = hub.image();
+    let answer = hub.links.call(&image, node, VERSION, &request).await;
     let answer = answer.map_err(unavailable)?;
     let response: OffsetFetchResponse<'_> = answer.read().map_err(unavailable)?;
     check(
@@ -98,8 +94,8 @@ async fn fetch_at(
 }
 
 /// Commits as a client that is no member. A group with members refuses that with UNKNOWN_MEMBER_ID.
-pub async fn commit(shard: &Rc<Shard>, group: &str, offsets: &Offsets) -> Result<(), ErrorCode> {
-    let image = shard.image();
+pub async fn commit(hub: &Rc<Hub>, group: &str, offsets: &Offsets) -> Result<(), ErrorCode> {
+    let image = hub.image();
     let topics = offsets.iter().filter_map(|(id, (offset, metadata))| {
         Some(CommitTopic {
             name: image.topic_by_id(id.topic)?.name.clone(),
@@ -114,8 +110,8 @@ pub async fn commit(shard: &Rc<Shard>, group: &str, offsets: &Offsets) -> Result
     });
     let topics: Vec<_> = topics.collect();
     for topics in topics.chunks(OVERDUE_COMMIT_PARTITIONS_MAX) {
-        if let Some(node) = peer(shard, group) {
-            commit_at(shard, node, group, topics).await?;
+        if let Some(node) = peer(hub, group) {
+            commit_at(hub, node, group, topics).await?;
             continue;
         }
         let request = OffsetCommit {
@@ -127,13 +123,13 @@ pub async fn commit(shard: &Rc<Shard>, group: &str, offsets: &Offsets) -> Result
             retention_time_ms: -1,
             topics: topics.to_vec(),
         };
-        check(ask(shard, group, request).await?)?;
+        check(ask(hub, group, request).await?)?;
     }
     Ok(())
 }
 
 async fn commit_at(
-    shard: &Shard,
+    hub: &Hub,
     node: NodeId,
     group_id: &str,
     topics: &[CommitTopic],
@@ -158,8 +154,8 @@ async fn commit_at(
         topics: topics.collect(),
         ..Default::default()
     };
-    let image = shard.image();
-    let answer = shard.links.call(&image, node, VERSION, &request).await;
+    let image = hub.image();
+    let answer = hub.links.call(&image, node, VERSION, &request).await;
     let answer = answer.map_err(unavailable)?;
     let response: OffsetCommitResponse<'_> = answer.read().map_err(unavailable)?;
     let partitions = response.topics.iter().flat_map(|it| &it.partitions);
@@ -167,8 +163,8 @@ async fn commit_at(
 }
 
 /// The other broker that coordinates a group.
-fn peer(shard: &Shard, group: &str) -> Option<NodeId> {
-    match find_coordinator(&shard.image(), CONSUMER_OFFSETS, group) {
+fn peer(hub: &Hub, group: &str) -> Option<NodeId> {
+    match find_coordinator(&hub.image(), CONSUMER_OFFSETS, group) {
         Err(Elsewhere::LedBy(node)) => Some(node),
         Ok(_) | Err(Elsewhere::Unknown) => None,
     }

@@ -15,7 +15,7 @@ use crate::node::calls::shard::LATEST_TIMESTAMP;
 use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::BatchBuilder;
-use crate::shard::Shard;
+use crate::shard::hub::Hub;
 use crate::shard::shares::destination::Destination;
 use crate::share_partition::sender::{Search, Sender};
 
@@ -51,17 +51,13 @@ impl Outbox {
     }
 
     /// Asks for the producer's last batch. If its letters may be unrecorded, returns the offsets that they name.
-    pub async fn catch_up(
-        &mut self,
-        shard: &Rc<Shard>,
-        to: &Destination,
-    ) -> io::Result<Vec<Offset>> {
+    pub async fn catch_up(&mut self, hub: &Rc<Hub>, to: &Destination) -> io::Result<Vec<Offset>> {
         let (mut sender, mut named) = (Sender::new(self.producer), Vec::new());
-        if let Some(state) = to.producer(shard, self.producer).await? {
+        if let Some(state) = to.producer(hub, self.producer).await? {
             sender.epoch = ProducerEpoch(state.producer_epoch as i16);
             sender.last_sequence = state.last_sequence;
             if self.is_in_doubt {
-                named = last_letters(shard, to, sender, state.last_timestamp).await?;
+                named = last_letters(hub, to, sender, state.last_timestamp).await?;
             }
         }
         (self.known, self.is_in_doubt) = (Some((to.id(), sender)), false);
@@ -71,7 +67,7 @@ impl Outbox {
     /// Appends a batch with `acks=all`.
     pub async fn send(
         &mut self,
-        shard: &Rc<Shard>,
+        hub: &Rc<Hub>,
         to: &Destination,
         batch: BatchBuilder,
     ) -> io::Result<Sent> {
@@ -80,7 +76,7 @@ impl Outbox {
         let batch = batch.producer(sender.id, sender.epoch, sender.sequence_after(1));
         sender.last_sequence = sender.sequence_after(batch.record_count());
         let bytes = blocking::open(move || batch.build().map_err(io::Error::other)).await?;
-        let produced = to.produce(shard, bytes).await?;
+        let produced = to.produce(hub, bytes).await?;
         Ok(match (produced.error, produced.log_append_time_ms) {
             (ErrorCode::None, -1) => {
                 (self.known, self.is_in_doubt) = (Some((to.id(), sender)), false);
@@ -95,13 +91,13 @@ impl Outbox {
 
 /// The offsets that the last batch of a producer names, or none if that batch was deleted.
 async fn last_letters(
-    shard: &Rc<Shard>,
+    hub: &Rc<Hub>,
     to: &Destination,
     sender: Sender,
     timestamp: i64,
 ) -> io::Result<Vec<Offset>> {
-    let end = committed_end(shard, to).await?;
-    let first = to.offset(shard, timestamp.max(0), Isolation::ReadUncommitted);
+    let end = committed_end(hub, to).await?;
+    let first = to.offset(hub, timestamp.max(0), Isolation::ReadUncommitted);
     let (mut next, mut bytes) = (first.await?, 0);
     while (Offset::ZERO..end).contains(&next) {
         if bytes > DEAD_LETTER_SEARCH_BYTES_MAX {
@@ -111,7 +107,7 @@ async fn last_letters(
             );
             break;
         }
-        let log = to.read(shard, next).await?;
+        let log = to.read(hub, next).await?;
         bytes += log.len();
         match blocking::open(move || Ok(sender.search(&log))).await? {
             Some(Search::Found(named)) => return Ok(named),
@@ -123,8 +119,8 @@ async fn last_letters(
 }
 
 /// The present end of the log, once it is committed. A partition knows a producer's batch before anybody can read it.
-async fn committed_end(shard: &Rc<Shard>, to: &Destination) -> io::Result<Offset> {
-    let latest = |isolation| to.offset(shard, LATEST_TIMESTAMP, isolation);
+async fn committed_end(hub: &Rc<Hub>, to: &Destination) -> io::Result<Offset> {
+    let latest = |isolation| to.offset(hub, LATEST_TIMESTAMP, isolation);
     let end = latest(Isolation::Everything).await?;
     for _ in 0..DEAD_LETTER_WRITE_MS_MAX / SHARE_RETRY_MS {
         if latest(Isolation::ReadUncommitted).await? >= end {

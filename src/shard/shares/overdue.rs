@@ -18,8 +18,8 @@ use crate::metadata::Topic;
 use crate::metadata::config::ShareOffsetReset;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchBuilder, Batches};
-use crate::shard::Shard;
 use crate::shard::hosted::Hosted;
+use crate::shard::shares::Shares;
 use crate::shard::shares::destination::Destination;
 use crate::shard::shares::offsets::{self, Offsets};
 use crate::shard::shares::outbox::{Outbox, Sent};
@@ -58,47 +58,47 @@ impl Overdue {
     }
 
     /// Writes the letters for all overdue records. Each round has one batch for each partition.
-    pub async fn visit(&mut self, shard: &Rc<Shard>) -> Result<(), String> {
+    pub async fn visit(&mut self, shares: &Rc<Shares>) -> Result<(), String> {
         // No response could name such a group, so ListGroups would fail for everybody.
         if self.ledger.len() > STRING_BYTES_MAX {
             return Err("the name of the group is too long".to_owned());
         }
-        if shard.image().share_version() < 2 {
+        if shares.hub.image().share_version() < 2 {
             return Err("the feature share.version is not 2".to_owned());
         }
-        let began = shard.now().mono;
+        let began = shares.hub.now().mono;
         loop {
-            let settings = shard.share_settings(&self.group);
+            let settings = shares.settings(&self.group);
             let Some(after_ms) = settings.group.dead_letter_after_ms else {
                 return Ok(());
             };
             // A share group has no offsets, and a coordinator that moves is no reason for a warning.
-            let committed = match offsets::fetch(shard, &self.group, false).await {
+            let committed = match offsets::fetch(&shares.hub, &self.group, false).await {
                 Ok(committed) => committed,
                 Err(ErrorCode::GroupAuthorizationFailed) => {
                     return Err("the brokers may not read the offsets of the group".to_owned());
                 }
                 Err(_) => return Ok(()),
             };
-            self.follow(shard, &committed);
+            self.follow(shares, &committed);
             if self.partitions.is_empty() {
                 return Ok(());
             }
-            let topic = dead_letters::check_destination(shard, &self.group).await?;
-            self.store(shard).await.map_err(|error| {
+            let topic = dead_letters::check_destination(shares, &self.group).await?;
+            self.store(shares).await.map_err(|error| {
                 let (ledger, error) = (&self.ledger, error.name());
                 format!("the offsets of the group {ledger:?} are unavailable with {error}")
             })?;
             let mut result = match settings.group.skips_overdue {
-                true => self.skip(shard).await,
+                true => self.skip(shares).await,
                 false => Ok(()),
             };
             let mut has_advanced = false;
             for (id, watched) in &mut self.partitions {
                 let (before, key) = (watched.progress, key(&self.group, *id));
                 // Records that become old meanwhile are left to the next visit, or this one would never end.
-                let age_ms = after_ms.saturating_add_unsigned(shard.now().mono.0 - began.0);
-                let advanced = watched.advance(shard, &key, &topic, age_ms).await;
+                let age_ms = after_ms.saturating_add_unsigned(shares.hub.now().mono.0 - began.0);
+                let advanced = watched.advance(shares, &key, &topic, age_ms).await;
                 result = result.and(advanced.map_err(|error| error.to_string()));
                 has_advanced |= watched.progress != before;
                 yield_to_io().await;
@@ -110,9 +110,9 @@ impl Overdue {
     }
 
     /// Watches the partitions with a committed offset that this shard leads.
-    fn follow(&mut self, shard: &Shard, committed: &Offsets) {
+    fn follow(&mut self, shares: &Shares, committed: &Offsets) {
         let mut known = std::mem::take(&mut self.partitions);
-        for id in own(shard, &self.group, committed.keys().copied()) {
+        for id in own(shares, &self.group, committed.keys().copied()) {
             let mut watched = known.remove(&id).unwrap_or_else(|| Watched {
                 committed: Offset::ZERO,
                 progress: None,
@@ -125,9 +125,9 @@ impl Overdue {
     }
 
     /// Takes the stored progress where it is further, and commits the own one where it is not.
-    async fn store(&mut self, shard: &Rc<Shard>) -> Result<(), ErrorCode> {
-        let stored = offsets::fetch(shard, &self.ledger, false).await?;
-        let (now, mut changes) = (shard.now().mono, Offsets::new());
+    async fn store(&mut self, shares: &Rc<Shares>) -> Result<(), ErrorCode> {
+        let stored = offsets::fetch(&shares.hub, &self.ledger, false).await?;
+        let (now, mut changes) = (shares.hub.now().mono, Offsets::new());
         for (id, watched) in &mut self.partitions {
             let stored = stored.get(id).map(|it| Progress::stored(it.0, &it.1));
             let both = watched.progress.into_iter().chain(stored);
@@ -137,15 +137,15 @@ impl Overdue {
                 changes.insert(*id, (progress.end, progress.metadata().into()));
             }
         }
-        offsets::commit(shard, &self.ledger, &changes).await?;
+        offsets::commit(&shares.hub, &self.ledger, &changes).await?;
         if self.renew_at <= now {
-            self.renew_at = now.plus_ms(shard.config().offsets_retention_ms / 4);
+            self.renew_at = now.plus_ms(shares.hub.config().offsets_retention_ms / 4);
         }
         Ok(())
     }
 
     /// Moves the committed offsets past the records with letters, unless the group has members.
-    async fn skip(&self, shard: &Rc<Shard>) -> Result<(), String> {
+    async fn skip(&self, shares: &Rc<Shares>) -> Result<(), String> {
         let target = |it: &Watched, committed| it.progress?.skip_from(committed);
         let mut all = self.partitions.values();
         if !all.any(|it| target(it, it.committed).is_some()) {
@@ -153,11 +153,11 @@ impl Overdue {
         }
         let skipped = async {
             // A commit overwrites any offset, so it is decided on the latest ones.
-            let latest = offsets::fetch(shard, &self.group, true).await?;
+            let latest = offsets::fetch(&shares.hub, &self.group, true).await?;
             let changes = self.partitions.iter().filter_map(|(id, watched)| {
                 Some((*id, (target(watched, latest.get(id)?.0)?, Arc::default())))
             });
-            offsets::commit(shard, &self.group, &changes.collect()).await
+            offsets::commit(&shares.hub, &self.group, &changes.collect()).await
         };
         match skipped.await {
             Ok(()) | Err(ErrorCode::UnknownMemberId) => Ok(()),
@@ -173,45 +173,45 @@ impl Watched {
     /// Writes one batch of letters, if records are overdue.
     async fn advance(
         &mut self,
-        shard: &Rc<Shard>,
+        shares: &Rc<Shares>,
         key: &ShareKey,
         topic: &Arc<Topic>,
         after_ms: i64,
     ) -> io::Result<()> {
-        let hosted = shard.partitions.get(key.partition);
-        let to = Destination::of(shard, topic.clone(), key.partition.partition);
+        let hosted = shares.hub.partitions.get(key.partition);
+        let to = Destination::of(&shares.hub, topic.clone(), key.partition.partition);
         let (Some(hosted), Some(to)) = (hosted, to) else {
             return Ok(());
         };
         let mut progress = Progress::resume(self.progress, self.committed);
-        let Some(old) = old_span(shard, &hosted, progress.end, after_ms).await else {
+        let Some(old) = old_span(shares, &hosted, progress.end, after_ms).await else {
             return Ok(());
         };
-        let found = self.catch_up(shard, &hosted, &to).await?;
+        let found = self.catch_up(shares, &hosted, &to).await?;
         let mut end = found.last.next();
         if end > progress.end {
             // The stored progress may be lost, and the group reset. It must not skip the records before these letters then.
             let before = Span::new(old.first, found.first.plus(-1));
             if old.first < found.first
-                && !has_no_records(shard, &hosted, &key.group, before, &to).await
+                && !has_no_records(shares, &hosted, &key.group, before, &to).await
             {
                 progress.first = found.first;
             }
         } else {
-            let (batch, next) = letters(shard, &hosted, &key.group, old, &to).await?;
+            let (batch, next) = letters(shares, &hosted, &key.group, old, &to).await?;
             let count = batch.record_count() as u64;
             let sent = match batch.is_empty() {
                 true => Sent::Written,
-                false => self.outbox.send(shard, &to, batch).await?,
+                false => self.outbox.send(&shares.hub, &to, batch).await?,
             };
             end = match sent {
                 Sent::Written => next,
-                Sent::InDoubt => self.catch_up(shard, &hosted, &to).await?.last.next(),
+                Sent::InDoubt => self.catch_up(shares, &hosted, &to).await?.last.next(),
                 Sent::Failed(error) => {
                     return Err(io::Error::other(dead_letters::refusal(error, &topic.name)));
                 }
             };
-            shard.metrics.dead_letters.add(count);
+            shares.hub.metrics.dead_letters.add(count);
         }
         if end > progress.end {
             self.progress = Some(Progress { end, ..progress });
@@ -222,13 +222,13 @@ impl Watched {
     /// Makes the outbox ready. Returns the offsets of the letters that it has found. Without any, they end before 0.
     async fn catch_up(
         &mut self,
-        shard: &Rc<Shard>,
+        shares: &Rc<Shares>,
         hosted: &Hosted,
         to: &Destination,
     ) -> io::Result<Span> {
         let named = match self.outbox.is_ready(to) {
             true => Vec::new(),
-            false => self.outbox.catch_up(shard, to).await?,
+            false => self.outbox.catch_up(&shares.hub, to).await?,
         };
         let log_end = hosted.state.borrow().offsets().log_end;
         let first = named.iter().min().map_or(Offset::ZERO, |it| *it);
@@ -239,18 +239,18 @@ impl Watched {
 
 /// Those partitions that this shard leads. The group's dead-letter topic is left out, or its letters would get letters for ever.
 pub(super) fn own(
-    shard: &Shard,
+    shares: &Shares,
     group: &Arc<str>,
     all: impl Iterator<Item = TopicPartition>,
 ) -> Vec<TopicPartition> {
-    let (image, settings) = (shard.image(), shard.share_settings(group));
+    let (image, settings) = (shares.hub.image(), shares.settings(group));
     let is_own = |id: &TopicPartition| {
         let letters = settings.group.dead_letter_topic.as_deref();
         let topic = image
             .topic_by_id(id.topic)
             .filter(|it| Some(&*it.name) != letters);
         let route = topic.and_then(|topic| image.route(topic, id.partition).ok());
-        route.is_some_and(|route| route.owner == shard.id)
+        route.is_some_and(|route| route.owner == shares.hub.id)
     };
     all.filter(is_own).collect()
 }
@@ -261,39 +261,48 @@ fn key(group: &Arc<str>, partition: TopicPartition) -> ShareKey {
 }
 
 /// The offsets from this one on that are old, and not part of open transactions. `None` if that is empty or unknown.
-async fn old_span(shard: &Rc<Shard>, hosted: &Hosted, from: Offset, after_ms: i64) -> Option<Span> {
+async fn old_span(
+    shares: &Rc<Shares>,
+    hosted: &Hosted,
+    from: Offset,
+    after_ms: i64,
+) -> Option<Span> {
     let offsets = hosted.state.borrow().offsets();
     let from = from.max(offsets.log_start);
     if from >= offsets.last_stable {
         return None;
     }
-    let young = keeper::first_offset(shard, hosted.id, ShareOffsetReset::ByDurationMs(after_ms));
+    let young = keeper::first_offset(shares, hosted.id, ShareOffsetReset::ByDurationMs(after_ms));
     let end = young.await.ok()?.min(offsets.last_stable);
     (from < end).then(|| Span::new(from, end.plus(-1)))
 }
 
 /// True if one read shows that no offset of a span needs a letter.
 async fn has_no_records(
-    shard: &Shard,
+    shares: &Shares,
     hosted: &Rc<Hosted>,
     group: &Arc<str>,
     span: Span,
     to: &Destination,
 ) -> bool {
-    let found = letters(shard, hosted, group, span, to).await;
+    let found = letters(shares, hosted, group, span, to).await;
     found.is_ok_and(|(batch, next)| batch.is_empty() && next > span.last)
 }
 
 /// The letters for the first records of a span, and the offset after them. The batch is empty if these offsets have no records.
 async fn letters(
-    shard: &Shard,
+    shares: &Shares,
     hosted: &Rc<Hosted>,
     group: &Arc<str>,
     old: Span,
     to: &Destination,
 ) -> io::Result<(BatchBuilder, Offset)> {
     let changes = hosted.changes();
-    let log = hosted.read_bytes(&shard.partitions, old.first, DEAD_LETTER_READ_BYTES_MAX);
+    let log = hosted.read_bytes(
+        &shares.hub.partitions,
+        old.first,
+        DEAD_LETTER_READ_BYTES_MAX,
+    );
     let log = log.await?;
     // The log may have forgotten the aborted transactions of these batches.
     if hosted.changes() != changes || old.first.get() < hosted.log_start() {
@@ -308,8 +317,8 @@ async fn letters(
         topic: hosted.topic.borrow().name.clone(),
         partition: hosted.id.partition,
     };
-    let has_copies = shard.share_settings(group).group.dead_letter_copies_record;
-    let (bytes_max, now) = (to.bytes_max(), shard.now().wall);
+    let has_copies = shares.settings(group).group.dead_letter_copies_record;
+    let (bytes_max, now) = (to.bytes_max(), shares.hub.now().wall);
     blocking::open(move || {
         let (records, next) = overdue_records(&log, &aborted, old);
         let Some(end) = records.last().map(|it| it.span.last) else {

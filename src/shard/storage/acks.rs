@@ -2,31 +2,57 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
-use std::ops::Range;
+use std::rc::Rc;
 
+use crate::node::calls::shard::ProduceResult;
 use crate::protocol::ErrorCode;
-use crate::shard::partitions::append::AckSink;
+use crate::shard::calls::oneshot::Sender;
+
+/// The receiver of an acknowledgement.
+pub enum AckSink {
+    /// An item of a produce job.
+    Produce(Rc<Gather>, usize),
+    /// A batch of the broker itself.
+    Own(Sender<Result<(), ErrorCode>>),
+}
+
+/// Collects the results of one job.
+pub struct Gather {
+    pub results: RefCell<Vec<ProduceResult>>,
+    pub open: Cell<usize>,
+    pub done: RefCell<Option<Sender<Vec<ProduceResult>>>>,
+}
+
+impl Gather {
+    /// An item was acknowledged, or has failed.
+    fn acknowledge(&self, item: usize, result: Result<(), ErrorCode>) {
+        if let Err(error) = result {
+            self.results.borrow_mut()[item] = ProduceResult::failed(error);
+        }
+        self.close_one();
+    }
+
+    pub fn close_one(&self) {
+        self.open.set(self.open.get() - 1);
+        if self.open.get() == 0
+            && let Some(done) = self.done.borrow_mut().take()
+        {
+            done.send(self.results.take());
+        }
+    }
+}
 
 /// The produce requests of a shard that wait for an acknowledgement.
 #[derive(Default)]
 pub struct WaitingProduces {
     next: Cell<u64>,
     open: RefCell<HashMap<u64, AckSink>>,
-    ready: RefCell<Vec<(u64, Result<(), ErrorCode>)>>,
 }
 
 impl WaitingProduces {
     /// The token of the next waiting request.
     pub fn next_token(&self) -> u64 {
         self.next.get()
-    }
-
-    /// Answers the requests with these tokens that still wait with REQUEST_TIMED_OUT. Their records stay in the log.
-    pub fn expire(&self, tokens: Range<u64>) {
-        for token in tokens {
-            self.ready(token, Err(ErrorCode::RequestTimedOut));
-        }
-        self.deliver();
     }
 
     /// Registers a waiting request.
@@ -42,21 +68,13 @@ impl WaitingProduces {
         self.open.borrow_mut().remove(&token);
     }
 
-    /// An acknowledgement is ready. [`deliver`](Self::deliver) passes it on later, when no partition is borrowed.
-    pub fn ready(&self, token: u64, result: Result<(), ErrorCode>) {
-        self.ready.borrow_mut().push((token, result));
-    }
-
-    /// Delivers all acknowledgements that are ready.
-    pub fn deliver(&self) {
-        let ready = self.ready.take();
-        for (token, result) in ready {
-            let sink = self.open.borrow_mut().remove(&token);
-            match sink {
-                Some(AckSink::Produce(gather, item)) => gather.acknowledge(item, result),
-                Some(AckSink::Own(sender)) => sender.send(result),
-                None => {}
-            }
+    /// Answers a request, if it still waits.
+    pub fn answer(&self, token: u64, result: Result<(), ErrorCode>) {
+        let sink = self.open.borrow_mut().remove(&token);
+        match sink {
+            Some(AckSink::Produce(gather, item)) => gather.acknowledge(item, result),
+            Some(AckSink::Own(sender)) => sender.send(result),
+            None => {}
         }
     }
 }

@@ -11,16 +11,18 @@ use std::time::Duration;
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicId};
 use crate::io::clock::mono_us;
-use crate::io::disk::{Completion, DiskRing, OpId};
+use crate::io::disk::{Completion, OpId};
 use crate::io::files::is_shortage;
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::sleep;
 use crate::io::{blocking, files, fs};
 use crate::log::SegmentToDelete;
 use crate::log::write_plan::{IoFailed, ReserveError, ReserveOp, WriteOp};
+use crate::partition::Partition;
 use crate::partition::{Effect, Effects, Seal};
+use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
-use crate::shard::partitions::Partitions;
+use crate::shard::storage::Storage;
 use crate::shard::storage::files::{
     create_segment, cut, rename_deleted, write_indexes, write_snapshot,
 };
@@ -61,8 +63,20 @@ impl DiskOps {
     }
 }
 
-impl Partitions {
-    /// Carries out the effects of a partition. [`Partitions::apply_acks`] then delivers the acknowledgements.
+impl Storage {
+    /// Passes an event to a partition, and carries out its effects.
+    pub fn change<T>(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        event: impl FnOnce(&mut Partition, &mut Effects) -> T,
+    ) -> T {
+        let mut effects = Effects::new();
+        let result = event(&mut hosted.state.borrow_mut(), &mut effects);
+        self.apply(hosted, &mut effects);
+        result
+    }
+
+    /// Carries out the effects of a partition, whose state must not be borrowed.
     pub fn apply(self: &Rc<Self>, hosted: &Rc<Hosted>, effects: &mut Effects) {
         for effect in effects.drain() {
             match effect {
@@ -74,15 +88,11 @@ impl Partitions {
                 Effect::Date(dating) => self.date(hosted, *dating),
                 Effect::Truncate(truncate) => self.truncate(hosted, *truncate),
                 Effect::WriteEpochs => self.write_epochs(hosted),
-                Effect::Ack { token, result } => self.acks.ready(token, result),
+                Effect::Ack { token, result } => self.acks.answer(token, result),
                 Effect::Wake { token } => self.watchers.wake(token),
             }
         }
-    }
-
-    /// Delivers all acknowledgements that are ready.
-    pub fn apply_acks(&self) {
-        self.acks.deliver();
+        hosted.progress.notify();
     }
 
     /// Starts the I/O of every partition that has some, with one system call for all.
@@ -100,7 +110,6 @@ impl Partitions {
                 hosted.state.borrow().invariants();
             }
         }
-        self.apply_acks();
     }
 
     /// Runs for as long as the shard does.
@@ -121,7 +130,6 @@ impl Partitions {
             for completion in completions.drain(..) {
                 self.complete(completion, now_us, &mut effects);
             }
-            self.apply_acks();
         }
     }
 
@@ -160,7 +168,7 @@ impl Partitions {
         segment: Offset,
     ) -> io::Result<Arc<SegmentFile>> {
         loop {
-            match hosted.file(self, segment).await {
+            match self.file(hosted, segment).await {
                 Err(error) if is_shortage(&error) && !hosted.is_closed() => {
                     sleep(SPACE_RETRY).await;
                 }
@@ -177,7 +185,6 @@ impl Partitions {
             "cannot open a segment: the partition is offline until the broker restarts"
         );
         self.ended(hosted, op, Err(IoFailed), &mut Effects::new());
-        self.apply_acks();
     }
 
     fn ended(
@@ -193,7 +200,7 @@ impl Partitions {
         match op {
             DiskOp::Write => {
                 hosted.state.borrow_mut().on_written(result, effects);
-                hosted.count_unwritten(self);
+                self.count_unwritten(hosted);
             }
             DiskOp::Sync { log_dir } => {
                 self.sync_ended(log_dir);
@@ -208,11 +215,11 @@ impl Partitions {
         match self.files.get((hosted.id, op.segment)) {
             Some(file) => self.submit_write(hosted, &file, op),
             None => {
-                let (partitions, hosted) = (self.clone(), hosted.clone());
-                self.spawn(async move {
-                    match partitions.file_in_the_end(&hosted, op.segment).await {
-                        Ok(file) => partitions.submit_write(&hosted, &file, op),
-                        Err(error) => partitions.not_begun(&hosted, DiskOp::Write, &error),
+                let (storage, hosted) = (self.clone(), hosted.clone());
+                spawn(async move {
+                    match storage.file_in_the_end(&hosted, op.segment).await {
+                        Ok(file) => storage.submit_write(&hosted, &file, op),
+                        Err(error) => storage.not_begun(&hosted, DiskOp::Write, &error),
                     }
                 });
             }
@@ -236,17 +243,14 @@ impl Partitions {
             "cannot {what}: the partition is offline until the broker restarts"
         );
         hosted.log_dir().note_failure();
-        let mut effects = Effects::new();
-        hosted.state.borrow_mut().poison(&mut effects);
-        self.apply(hosted, &mut effects);
-        self.apply_acks();
+        self.change(hosted, Partition::poison);
     }
 
     fn reserve(self: &Rc<Self>, hosted: &Rc<Hosted>, op: ReserveOp) {
-        let (partitions, hosted) = (self.clone(), hosted.clone());
-        self.spawn(async move {
+        let (storage, hosted) = (self.clone(), hosted.clone());
+        spawn(async move {
             let mut shortage = None;
-            let result = partitions.reserved(&hosted, op).await.map_err(|error| {
+            let result = storage.reserved(&hosted, op).await.map_err(|error| {
                 // Before a partition's first write, nothing can be lost, so every failure may be retried.
                 let is_new = op.from == 0 && !hosted.has_directory.get();
                 if is_new || is_shortage(&error) {
@@ -263,9 +267,8 @@ impl Partitions {
             let was_full = hosted.state.borrow().writes().is_out_of_space();
             let mut effects = Effects::new();
             hosted.state.borrow_mut().on_reserved(result, &mut effects);
-            partitions.look_for_space(&hosted, was_full, shortage.as_ref());
-            partitions.apply(&hosted, &mut effects);
-            partitions.apply_acks();
+            storage.look_for_space(&hosted, was_full, shortage.as_ref());
+            storage.apply(&hosted, &mut effects);
         });
     }
 
@@ -273,7 +276,7 @@ impl Partitions {
         let file = match op.from {
             0 if !hosted.has_directory.get() => self.founded(hosted, op.segment).await?,
             0 => self.create_segment(hosted, op.segment).await?,
-            _ => hosted.file(self, op.segment).await?,
+            _ => self.file(hosted, op.segment).await?,
         };
         blocking::run(move || {
             let allocated = file.allocate(op.from, op.to - op.from);
@@ -321,22 +324,20 @@ impl Partitions {
             );
         }
         self.note_unfit(hosted);
-        let (partitions, hosted) = (self.clone(), hosted.clone());
-        self.spawn(async move {
+        let (storage, hosted) = (self.clone(), hosted.clone());
+        spawn(async move {
             sleep(SPACE_RETRY).await;
             if hosted.is_closed() {
                 return;
             }
-            let mut effects = Effects::new();
-            hosted.state.borrow_mut().retry_reserve(&mut effects);
-            partitions.apply(&hosted, &mut effects);
+            storage.change(&hosted, Partition::retry_reserve);
         });
     }
 
     fn seal(self: &Rc<Self>, hosted: &Rc<Hosted>, seal: Seal) {
-        let (partitions, hosted) = (self.clone(), hosted.clone());
-        self.spawn(async move {
-            let result = partitions.sealed(&hosted, &seal).await;
+        let (storage, hosted) = (self.clone(), hosted.clone());
+        spawn(async move {
+            let result = storage.sealed(&hosted, &seal).await;
             let was_full = hosted.state.borrow().writes().is_out_of_space();
             let mut effects = Effects::new();
             let mut state = hosted.state.borrow_mut();
@@ -354,12 +355,11 @@ impl Partitions {
             }
             drop(state);
             if let Ok(Some(shortage)) = &result {
-                partitions.look_for_space(&hosted, was_full, Some(shortage));
+                storage.look_for_space(&hosted, was_full, Some(shortage));
             }
             hosted.drop_tail(seal.op.segment);
-            partitions.recovery_point_moved(&hosted);
-            partitions.apply(&hosted, &mut effects);
-            partitions.apply_acks();
+            storage.recovery_point_moved(&hosted);
+            storage.apply(&hosted, &mut effects);
         });
     }
 
@@ -377,7 +377,7 @@ impl Partitions {
     async fn write_beside(&self, hosted: &Rc<Hosted>, seal: &Seal) -> io::Result<()> {
         let (directory, sealed) = (hosted.directory().to_owned(), seal.sealed.clone());
         let condemned = seal.condemned;
-        let epochs = hosted.epochs_stale.get().then(|| hosted.epochs_text());
+        let epochs = hosted.unwritten_epochs();
         blocking::run(move || match condemned {
             true => write_snapshot(&directory, &sealed),
             false => write_indexes(&directory, &sealed, epochs),
@@ -395,8 +395,8 @@ impl Partitions {
         );
         self.files.forget((hosted.id, segment.segment));
         hosted.to_delete.borrow_mut().push(segment.segment);
-        let (partitions, hosted, job) = (self.clone(), hosted.clone(), hosted.job());
-        self.spawn(async move {
+        let (storage, hosted, job) = (self.clone(), hosted.clone(), hosted.job());
+        spawn(async move {
             let Some(job) = job.await else {
                 return; // The files are deleted with their directory.
             };
@@ -417,7 +417,7 @@ impl Partitions {
             let renamed = blocking::run(rename).await;
             drop(job);
             match renamed {
-                Ok(paths) => partitions.remove_later(&hosted, paths),
+                Ok(paths) => storage.remove_later(&hosted, paths),
                 // A restart takes the segment for part of the log again.
                 Err(error) => tracing::warn!(
                     %error,
@@ -432,7 +432,7 @@ impl Partitions {
         let hosted = hosted.clone();
         let delay_ms = hosted.topic.borrow().config.file_delete_delay_ms;
         let delay = Duration::from_millis(u64::try_from(delay_ms).unwrap_or(0));
-        self.spawn(async move {
+        spawn(async move {
             sleep(delay).await;
             let Some(_job) = hosted.begin_job() else {
                 return;
@@ -448,8 +448,4 @@ impl Partitions {
             }
         });
     }
-}
-
-pub fn disk_ring() -> DiskRing {
-    DiskRing::new(crate::limits::DISK_RING_ENTRIES)
 }

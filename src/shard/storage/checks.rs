@@ -5,13 +5,31 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::{NodeId, Offset};
+use crate::io::blocking;
+use crate::io::clock;
+use crate::io::direct_read::DirectFile;
+use crate::io::files::{remove_file, replace};
 use crate::io::timer::sleep;
 use crate::limits::{SCRUB_STEP_BYTES, SUSPICION_PAUSE_MS};
+use crate::log::files::{DAMAGED, FileKind, format_damage};
+use crate::log::index::OffsetIndexFile;
 use crate::log::scrub::start_of;
+use crate::log::scrub::{Closed, Damage, Place};
+use crate::log::{OffsetEntry, Segment};
+use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
-use crate::shard::partitions::Partitions;
+use crate::shard::storage::Storage;
+use crate::shard::storage::open_files::segment_path;
+use std::io;
 
-impl Partitions {
+/// A part of a segment that was checked.
+struct Part {
+    /// The end of the part, or of the damage.
+    end: Place,
+    damage: Option<Damage>,
+}
+
+impl Storage {
     /// A follower gets records. It cannot tell its leader of a wrong checksum, in Kafka's protocol. But it asks for the same
     /// records again and again.
     pub fn note_sent(
@@ -21,7 +39,7 @@ impl Partitions {
         from: Offset,
         bytes: usize,
     ) {
-        if bytes > 0 && hosted.suspects.is_stuck(node, from, || self.now().mono) {
+        if bytes > 0 && hosted.suspects.is_stuck(node, from, || clock::now().mono) {
             self.suspect(hosted, from, bytes as u64);
         }
     }
@@ -36,10 +54,10 @@ impl Partitions {
         if suspects.is_checking.replace(true) {
             return;
         }
-        let (partitions, hosted) = (self.clone(), hosted.clone());
-        self.spawn(async move {
+        let (storage, hosted) = (self.clone(), hosted.clone());
+        spawn(async move {
             while let Some((from, bytes)) = hosted.suspects.next.take() {
-                partitions.check_records(&hosted, from, bytes).await;
+                storage.check_records(&hosted, from, bytes).await;
                 sleep(Duration::from_millis(SUSPICION_PAUSE_MS)).await;
             }
             hosted.suspects.is_checking.set(false);
@@ -80,5 +98,169 @@ impl Partitions {
             }
             at = next_base;
         }
+    }
+
+    /// Checks a part of a segment. Returns its end, or `None` if the segment has gone.
+    pub(crate) async fn scrub_part(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        segment: Segment,
+        next_base: Offset,
+        from: Place,
+    ) -> Option<Place> {
+        let changes = hosted.changes();
+        let _job = hosted.begin_job().filter(|_| hosted.is_steady(changes))?;
+        let check = |index: Vec<OffsetEntry>| {
+            hosted.look_at(segment, next_base, move |closed| {
+                check_part(closed, from, &index)
+            })
+        };
+        let mut checked = check(Vec::new()).await;
+        // Only what a second look confirms is damaged.
+        if !matches!(checked, Ok(Part { damage: None, .. })) {
+            checked = check(hosted.index_of(segment.base_offset).await).await;
+        }
+        let part = match checked {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                let damage = Damage::of_whole(&segment, next_base);
+                Part {
+                    end: damage.to,
+                    damage: Some(damage),
+                }
+            }
+            checked => checked.ok()?,
+        };
+        let is_there = hosted.written_segment(|base, _| base == segment.base_offset);
+        if is_there.is_none() || !hosted.is_steady(changes) {
+            return None;
+        }
+        let bytes = part.end.position.saturating_sub(from.position);
+        self.metrics.scrubbed_bytes.add(bytes.into());
+        let sound = part.damage.map_or(part.end, |damage| damage.from);
+        let sound = from.position..sound.position;
+        let is_less = hosted.damages.forget_in(segment.base_offset, &sound);
+        let new = part.damage.filter(|damage| hosted.damages.add(*damage));
+        if let Some(damage) = &new {
+            self.damage_found(hosted, damage);
+        }
+        if is_less {
+            hosted.compact_again();
+        }
+        if is_less || new.is_some() {
+            hosted.note_damages().await;
+        }
+        Some(part.end)
+    }
+
+    fn damage_found(&self, hosted: &Rc<Hosted>, damage: &Damage) {
+        let file = segment_path(&hosted.directory(), damage.segment, FileKind::Log);
+        tracing::error!(
+            partition = %hosted.name(), file = %file.display(), position = damage.from.position, end = damage.to.position,
+            from_offset = %damage.from.offset, to_offset = %damage.to.offset,
+            "records on the disk are damaged: they are not sent any more. Check the disk. If no other broker has them, restore the \
+             file from a backup, with the broker stopped"
+        );
+        self.note_unfit(hosted);
+    }
+}
+
+/// Checks the next part of a segment, or finds the end of a damaged part with the segment's index.
+fn check_part(closed: &Closed<'_, DirectFile>, from: Place, index: &[OffsetEntry]) -> Part {
+    let end = closed.intact_from(from, SCRUB_STEP_BYTES);
+    let part = from.position.saturating_add(SCRUB_STEP_BYTES);
+    if end.position >= part.min(closed.segment.size_bytes) {
+        return Part { end, damage: None };
+    }
+    let damage = closed.damage_at(end, index.iter().map(|entry| entry.position));
+    Part {
+        end: damage.to,
+        damage: Some(damage),
+    }
+}
+
+/// The entries of an index file, as far as it can be read.
+fn entries(index: &[u8]) -> Vec<OffsetEntry> {
+    let Ok(index) = OffsetIndexFile::new(index, index.len() as u64, Offset::ZERO) else {
+        return Vec::new();
+    };
+    let entries = (0..index.entries()).map_while(|at| index.entry(at).ok());
+    entries.collect()
+}
+
+impl Hosted {
+    /// Writes the places of the known damage for the next start, or removes the file. A place that was repaired may be within a
+    /// batch by then.
+    pub async fn note_damages(self: &Rc<Self>) {
+        let Some(_job) = self.begin_job() else {
+            return; // The directory is being given up.
+        };
+        let path = self.directory().join(DAMAGED);
+        let text = match &*self.damages.get() {
+            [] => None,
+            damages => Some(format_damage(damages)),
+        };
+        let noted = blocking::run(move || match text {
+            Some(text) => replace(&path, text.as_bytes()),
+            None => remove_file(&path),
+        });
+        if let Err(error) = noted.await {
+            tracing::warn!(%error, "cannot store which records are damaged: the next start has to find them again");
+        }
+    }
+
+    /// True if its files are those of the log in memory, and have had no [changes](Hosted::changes) since.
+    fn is_steady(&self, changes: u32) -> bool {
+        let is_changing = self.is_swapping() || self.state.borrow().is_truncating();
+        self.changes() == changes && !is_changing && !self.is_closed()
+    }
+
+    /// The first segment that is wanted, as far as it is on the disk, and the offset after that part. `is_wanted` gets its base
+    /// offset and that one.
+    pub(crate) fn written_segment(
+        &self,
+        is_wanted: impl Fn(Offset, Offset) -> bool,
+    ) -> Option<(Segment, Offset)> {
+        let state = self.state.borrow();
+        let (log, writes) = (state.log(), state.writes());
+        let (open, size_bytes) = writes.written_place();
+        let pairs = log.segments().zip(log.segments().skip(1));
+        let sealed = pairs.take_while(|(it, _)| !writes.is_unsealed(it.base_offset));
+        let sealed = sealed.map(|(it, next)| (*it, next.base_offset));
+        let begun = log
+            .segments()
+            .filter(|it| it.base_offset == open && size_bytes > 0);
+        let begun = begun.map(|it| (Segment { size_bytes, ..*it }, writes.written_offset()));
+        let mut all = sealed.chain(begun);
+        all.find(|(it, next)| is_wanted(it.base_offset, *next))
+    }
+
+    /// The offset index of a segment. It is empty if it cannot be read.
+    async fn index_of(&self, base: Offset) -> Vec<OffsetEntry> {
+        if self.end().0 == base {
+            let state = self.state.borrow();
+            return state.log().active().index.offset_entries().to_vec();
+        }
+        let path = segment_path(&self.directory(), base, FileKind::Index);
+        let read = blocking::background(move || Ok(entries(&std::fs::read(path)?)));
+        read.await.unwrap_or_default()
+    }
+
+    /// Reads a segment from the disk itself, on the thread with the lowest priority.
+    async fn look_at<T: Send + 'static>(
+        &self,
+        segment: Segment,
+        next_base: Offset,
+        look: impl FnOnce(&Closed<'_, DirectFile>) -> T + Send + 'static,
+    ) -> io::Result<T> {
+        let path = segment_path(&self.directory(), segment.base_offset, FileKind::Log);
+        let read = move || {
+            let file = &DirectFile::open(&path)?;
+            Ok(look(&Closed {
+                file,
+                segment,
+                next_base,
+            }))
+        };
+        blocking::background(read).await
     }
 }

@@ -12,8 +12,9 @@ use crate::io::blocking;
 use crate::io::files::{is_shortage, replace};
 use crate::io::timer::{TaskBell, sleep};
 use crate::log::files::LEADER_EPOCHS;
+use crate::shard::hosted::EpochFile;
 use crate::shard::hosted::Hosted;
-use crate::shard::partitions::Partitions;
+use crate::shard::storage::Storage;
 use crate::shard::storage::apply::SPACE_RETRY;
 
 /// The partitions of a shard whose leader epochs have changed.
@@ -23,11 +24,12 @@ pub struct EpochFiles {
     bell: TaskBell,
 }
 
-impl Partitions {
+impl Storage {
     /// Starts to write a partition's leader epochs. If the partition has no directory yet, they are written later.
     pub(crate) fn write_epochs(&self, hosted: &Rc<Hosted>) {
-        hosted.epochs_stale.set(true);
-        if hosted.has_directory.get() && !hosted.epochs_queued.replace(true) {
+        if !hosted.has_directory.get() {
+            hosted.epoch_file.set(EpochFile::Stale);
+        } else if hosted.epoch_file.replace(EpochFile::Queued) != EpochFile::Queued {
             self.epoch_files
                 .changed
                 .borrow_mut()
@@ -43,7 +45,7 @@ impl Partitions {
             loop {
                 let next = self.epoch_files.changed.borrow_mut().pop_front();
                 let Some(hosted) = next else { break };
-                hosted.epochs_queued.set(false); // Later changes need another write.
+                hosted.epoch_file.set(EpochFile::Stale); // Later changes need another write.
                 match self.store_epochs(&hosted).await {
                     Ok(()) => {}
                     Err(_) if hosted.is_closed() => {}
@@ -64,7 +66,9 @@ impl Partitions {
         let (text, path) = (hosted.epochs_text(), hosted.directory().join(LEADER_EPOCHS));
         let written = text.clone();
         blocking::run(move || replace(&path, text.as_bytes())).await?;
-        hosted.epochs_stale.set(hosted.epochs_text() != written);
+        if hosted.epoch_file.get() == EpochFile::Stale && hosted.epochs_text() == written {
+            hosted.epoch_file.set(EpochFile::Current);
+        }
         Ok(())
     }
 }

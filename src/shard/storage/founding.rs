@@ -12,14 +12,16 @@ use std::time::Duration;
 use crate::base::Offset;
 use crate::io::backoff::Backoff;
 use crate::io::blocking;
+use crate::io::clock;
 use crate::io::files::is_shortage;
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::{TaskBell, sleep};
 use crate::limits::{DIRECTORY_WAIT_MS_MAX, FOUNDED_TOGETHER_MAX};
 use crate::node::log_dirs::LogDir;
 use crate::shard::calls::oneshot::{Sender, oneshot};
+use crate::shard::hosted::EpochFile;
 use crate::shard::hosted::Hosted;
-use crate::shard::partitions::Partitions;
+use crate::shard::storage::Storage;
 use crate::shard::storage::files::{Founded, Site, found};
 
 /// The pauses before the files of a new partition are tried again.
@@ -33,7 +35,7 @@ pub struct Founding {
     bell: TaskBell,
 }
 
-impl Partitions {
+impl Storage {
     /// Creates the files that a partition needs before its first write, and opens its first segment. A deleted topic
     /// with the same name may still have the directory, on this shard or another one, which will soon move it away.
     /// Nothing is written yet, so any failure is retried for a while.
@@ -50,14 +52,14 @@ impl Partitions {
             sleep(Duration::from_millis(PAUSE_MS_MAX)).await;
         }
         let _opening = self.files.room().await;
-        let until = self.now().mono.plus_ms(DIRECTORY_WAIT_MS_MAX);
+        let until = clock::now().mono.plus_ms(DIRECTORY_WAIT_MS_MAX);
         let mut backoff = RETRIES;
         loop {
-            hosted.epochs_stale.set(false); // The round writes the present epochs.
+            hosted.epoch_file.set(EpochFile::Current); // The round writes the present epochs.
             let error = match self.next_round(hosted, segment).await {
                 Ok(Some(file)) => {
                     hosted.has_directory.set(true);
-                    if hosted.epochs_stale.get() {
+                    if hosted.epoch_file.get() != EpochFile::Current {
                         self.write_epochs(hosted);
                     }
                     return Ok(self.files.insert((hosted.id, segment), Arc::new(file)));
@@ -71,7 +73,7 @@ impl Partitions {
                 }
                 Err(error) => error,
             };
-            if hosted.is_closed() || is_shortage(&error) || self.now().mono >= until {
+            if hosted.is_closed() || is_shortage(&error) || clock::now().mono >= until {
                 return Err(error);
             }
             backoff.pause().await;

@@ -1,14 +1,150 @@
-//! The files of a shard's partitions.
+//! Carries out the effects of a shard's partitions. It owns their open files, the memory of their tails, the ring and the rounds
+//! of syncs, and answers those who wait for them. It knows nothing of the cluster.
+//!
+//! | to see | look at |
+//! | --- | --- |
+//! | how effects become I/O | [`apply`], [`syncs`], [`truncation`] |
+//! | who waits for them | [`acks`], [`watchers`] |
+//! | a partition's first and last files | [`founding`], [`removal`] |
+//! | the small files beside a log | [`epochs`], [`recovery_points`] |
+//! | how damage is found | [`checks`] |
 
 pub mod acks;
 pub mod apply;
 pub mod checks;
-pub mod epochs;
+mod epochs;
 pub mod files;
-pub mod founding;
+mod founding;
 pub mod open_files;
-pub mod recovery_points;
+mod recovery_points;
 pub mod removal;
-pub mod syncs;
-pub mod truncation;
-pub mod unwritten;
+mod syncs;
+mod truncation;
+mod unwritten;
+pub mod watchers;
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::io;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use crate::base::{Offset, TopicPartition};
+use crate::io::chunk::ChunkPool;
+use crate::io::disk::DiskRing;
+use crate::io::segment_file::SegmentFile;
+use crate::io::timer::TaskBell;
+use crate::limits::{DISK_RING_ENTRIES, TAIL_POOL_BYTES_MAX};
+use crate::shard::calls::spawn;
+use crate::shard::hosted::Hosted;
+use crate::shard::metrics::Metrics;
+use crate::shard::start::ShardStart;
+
+pub struct Storage {
+    metrics: Metrics,
+    /// The partitions with I/O to start.
+    dirty: RefCell<Vec<Rc<Hosted>>>,
+    dirty_bell: TaskBell,
+    pub files: open_files::OpenFiles,
+    /// The memory of tails.
+    pub pool: Arc<ChunkPool>,
+    disk: DiskRing,
+    disk_ops: apply::DiskOps,
+    syncs: syncs::SyncRounds,
+    /// One for each data directory, so that none has to wait for another disk.
+    founding: Vec<Rc<founding::Founding>>,
+    pub leaving: removal::Leaving,
+    epoch_files: epochs::EpochFiles,
+    recovery_points: recovery_points::RecoveryPoints,
+    unwritten: unwritten::Unwritten,
+    pub acks: acks::WaitingProduces,
+    pub watchers: watchers::Watchers,
+    /// The replicas with a full disk or damaged records, until replication takes them.
+    pub unfit: RefCell<BTreeMap<TopicPartition, Rc<Hosted>>>,
+    pub unfit_bell: TaskBell,
+}
+
+impl Storage {
+    pub fn new(start: &ShardStart, metrics: Metrics) -> Rc<Storage> {
+        Rc::new(Storage {
+            metrics,
+            dirty: RefCell::default(),
+            dirty_bell: TaskBell::default(),
+            files: open_files::OpenFiles::new(start.descriptors.segment_files),
+            pool: ChunkPool::new(TAIL_POOL_BYTES_MAX),
+            disk: DiskRing::new(DISK_RING_ENTRIES),
+            disk_ops: Default::default(),
+            syncs: Default::default(),
+            founding: start.log_dirs.iter().map(founding::Founding::of).collect(),
+            leaving: Default::default(),
+            epoch_files: Default::default(),
+            recovery_points: Default::default(),
+            unwritten: Default::default(),
+            acks: Default::default(),
+            watchers: Default::default(),
+            unfit: RefCell::default(),
+            unfit_bell: TaskBell::default(),
+        })
+    }
+
+    /// Starts the tasks for I/O. They run until the shard ends.
+    pub fn start(self: &Rc<Self>) {
+        spawn(self.clone().pump_when_dirty());
+        spawn(self.clone().run_sync_rounds());
+        spawn(self.clone().run_epoch_writes());
+        spawn(self.clone().run_recovery_point_rounds());
+        for founding in &self.founding {
+            spawn(founding.clone().run_rounds());
+        }
+        spawn(self.clone().complete_disk_ops());
+    }
+
+    /// Marks a partition with I/O to start. The I/O of all marked partitions starts together, after the tasks that are
+    /// ready now.
+    pub fn mark_dirty(&self, hosted: &Rc<Hosted>) {
+        if !hosted.dirty.replace(true) {
+            self.dirty.borrow_mut().push(hosted.clone());
+            self.dirty_bell.ring();
+        }
+    }
+
+    /// The disk is full or has damaged records of a partition. If other replicas can do without this one, it steps aside.
+    pub fn note_unfit(&self, hosted: &Rc<Hosted>) {
+        self.unfit.borrow_mut().insert(hosted.id, hosted.clone());
+        self.unfit_bell.ring();
+    }
+
+    /// Counts the bytes that a partition has only in memory. A closed partition without I/O has none.
+    pub fn count_unwritten(&self, hosted: &Hosted) {
+        let unwritten = || hosted.state.borrow().writes().unwritten_bytes();
+        let now = if hosted.has_ended() { 0 } else { unwritten() };
+        self.unwritten
+            .count(hosted.unwritten_bytes.replace(now), now);
+    }
+
+    /// True if too many bytes are only in memory. The partition's next batch then waits until more is written.
+    pub fn is_behind(&self, hosted: &Hosted) -> bool {
+        self.unwritten.is_behind(hosted.unwritten_bytes.get())
+    }
+
+    /// Returns a segment's file. If it is not open, a blocking thread opens it.
+    pub async fn file(&self, hosted: &Hosted, segment: Offset) -> io::Result<Arc<SegmentFile>> {
+        let key = (hosted.id, segment);
+        loop {
+            if let Some(file) = hosted.fresh_file(segment) {
+                return Ok(file);
+            }
+            let changes = hosted.changes();
+            let directory = hosted.directory().to_owned();
+            let file = self.files.open(key, &directory).await;
+            if let Err(left) = hosted.check_directory() {
+                self.files.forget(key);
+                return Err(left);
+            }
+            if hosted.changes() == changes {
+                return file;
+            }
+            self.files.forget(key); // It may be the file from before the change.
+        }
+    }
+}

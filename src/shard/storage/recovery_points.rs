@@ -16,7 +16,7 @@ use crate::io::timer::{TaskBell, sleep};
 use crate::limits::{RECOVERY_POINT_PAUSE_MS, RECOVERY_POINTS_PER_ROUND};
 use crate::log::files::{RECOVERY_POINT, format_recovery_point};
 use crate::shard::hosted::{FileJob, Hosted};
-use crate::shard::partitions::Partitions;
+use crate::shard::storage::Storage;
 
 /// The partitions of a shard whose recovery points have moved.
 #[derive(Default)]
@@ -25,7 +25,7 @@ pub struct RecoveryPoints {
     bell: TaskBell,
 }
 
-impl Partitions {
+impl Storage {
     /// Queues a partition's recovery point for the next round.
     pub fn recovery_point_moved(&self, hosted: &Rc<Hosted>) {
         if !hosted.point_moved.replace(true) {

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::{PartitionIndex, TopicId, TopicPartition};
-use crate::io::backoff::Backoff;
 use crate::io::files::is_shortage;
+use crate::io::timer::in_time;
 use crate::io::timer::sleep;
 use crate::io::{blocking, files, random};
 use crate::limits::RETIRE_WAIT_MS_MAX;
@@ -18,8 +18,11 @@ use crate::log::files::deleted_directory;
 use crate::metadata::Topic;
 use crate::node::checkpoints::Checkpoints;
 use crate::node::log_dirs::LogDir;
+use crate::shard::calls::condition::Condition;
+use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
-use crate::shard::partitions::Partitions;
+use crate::shard::hosted::moving::Move;
+use crate::shard::storage::Storage;
 use crate::shard::storage::apply::SPACE_RETRY;
 use crate::shard::storage::files::{move_aside, owner};
 
@@ -44,23 +47,24 @@ impl Leaving {
     }
 }
 
-impl Partitions {
+impl Storage {
     /// Renames the directories of deleted partitions, and waits for that up to a limit.
     pub async fn remove_all_files(self: &Rc<Self>, gone: Vec<Rc<Hosted>>) {
-        let left = Rc::new(Cell::new(gone.len()));
+        let (left, ended) = (Rc::new(Cell::new(gone.len())), Rc::<Condition>::default());
         for hosted in gone {
-            let (partitions, left) = (self.clone(), left.clone());
-            self.spawn(async move {
-                partitions.remove_files(&hosted).await;
-                partitions.leaving.end(hosted.id);
+            let (storage, left, ended) = (self.clone(), left.clone(), ended.clone());
+            spawn(async move {
+                storage.remove_files(&hosted).await;
+                storage.leaving.end(hosted.id);
                 left.set(left.get() - 1);
+                ended.notify();
             });
         }
-        let until = self.now().mono.plus_ms(RETIRE_WAIT_MS_MAX);
-        while left.get() > 0 && self.now().mono < until {
-            sleep(Duration::from_millis(1)).await;
-        }
-        if left.get() > 0 {
+        let all_ended = ended.until(|| left.get() == 0);
+        if in_time(RETIRE_WAIT_MS_MAX.unsigned_abs(), all_ended)
+            .await
+            .is_none()
+        {
             tracing::warn!(
                 partitions = left.get(),
                 "slow disk: deletion of partition directories continues in the background"
@@ -71,16 +75,25 @@ impl Partitions {
     /// Renames a partition's directory once its I/O has ended, and removes it later.
     async fn remove_files(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         self.forget_move(hosted).await;
-        let mut backoff = Backoff::from_ms(1, 1000);
-        while !hosted.leave_directory() {
-            backoff.pause().await;
-        }
+        hosted.leave_directory().await;
         self.files.forget_partition(hosted.id);
-        hosted.count_unwritten(self);
+        self.count_unwritten(hosted);
         let topic = hosted.topic.borrow().clone();
         let directory = hosted.directory().to_owned();
         self.remove_directory(hosted.id, &topic, &hosted.log_dir(), directory)
             .await;
+    }
+
+    /// Forgets the waiting move of a deleted partition. Its directory would move the next partition with that name at the
+    /// next start.
+    async fn forget_move(&self, hosted: &Hosted) {
+        let waits = |it: &mut Rc<Move>| !it.has_begun.get();
+        let forgotten = hosted.moving.borrow_mut().take_if(waits);
+        if let Some(forgotten) = forgotten {
+            let topic = hosted.topic.borrow().name.clone();
+            let copy = forgotten.to.future_directory(&topic, hosted.id);
+            remove_copy(move || files::remove_directory(&copy)).await;
+        }
     }
 
     /// Renames a directory that a partition has left, and removes it later.
@@ -123,7 +136,7 @@ impl Partitions {
             }
         }
         let delay = u64::try_from(topic.config.file_delete_delay_ms).unwrap_or(0);
-        self.spawn(async move {
+        spawn(async move {
             sleep(Duration::from_millis(delay)).await;
             let removed = blocking::run(move || files::remove_directory(&aside)).await;
             if let Err(error) = removed {
@@ -162,6 +175,13 @@ fn free_space(directory: &Path, deleted: TopicId) -> io::Result<()> {
         }
     }
     Ok(())
+}
+
+/// Removes the incomplete copy of a partition.
+pub async fn remove_copy(remove: impl FnOnce() -> io::Result<()> + Send + 'static) {
+    if let Err(error) = blocking::run(remove).await {
+        tracing::warn!(%error, "cannot remove an incomplete copy of a partition: the next start does it");
+    }
 }
 
 #[cfg(test)]

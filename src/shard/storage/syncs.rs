@@ -14,8 +14,9 @@ use crate::base::TopicId;
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::TaskBell;
 use crate::log::write_plan::SyncOp;
+use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
-use crate::shard::partitions::Partitions;
+use crate::shard::storage::Storage;
 use crate::shard::storage::apply::DiskOp;
 
 /// The syncs of a shard.
@@ -70,7 +71,7 @@ impl<T> Rounds<T> {
     }
 }
 
-impl Partitions {
+impl Storage {
     /// Adds a partition's sync to the next round.
     pub fn sync(&self, hosted: &Rc<Hosted>, op: SyncOp) {
         let mut rounds = self.syncs.rounds.borrow_mut();
@@ -93,11 +94,11 @@ impl Partitions {
         if let Some(file) = self.files.get((hosted.id, op.segment)) {
             return self.submit_sync(hosted, &file, log_dir);
         }
-        let (partitions, hosted) = (self.clone(), hosted.clone());
-        self.spawn(async move {
-            match partitions.file_in_the_end(&hosted, op.segment).await {
-                Ok(file) => partitions.submit_sync(&hosted, &file, log_dir),
-                Err(error) => partitions.not_begun(&hosted, DiskOp::Sync { log_dir }, &error),
+        let (storage, hosted) = (self.clone(), hosted.clone());
+        spawn(async move {
+            match storage.file_in_the_end(&hosted, op.segment).await {
+                Ok(file) => storage.submit_sync(&hosted, &file, log_dir),
+                Err(error) => storage.not_begun(&hosted, DiskOp::Sync { log_dir }, &error),
             }
         });
     }

@@ -9,10 +9,10 @@ use std::fs;
 use std::io;
 use std::path::Path;
 use std::rc::Rc;
-use std::time::Duration;
 
 use crate::base::{Offset, TimestampMs};
 use crate::io::blocking;
+use crate::io::clock;
 use crate::io::files::{Draft, is_shortage, remove_file, replace, sync_parent};
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::sleep;
@@ -25,8 +25,9 @@ use crate::log::{
     ActiveSegment, Producers, Remains, Segment, SparseIndex, Truncation, remaining_part,
 };
 use crate::partition::{Effects, Truncate};
+use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
-use crate::shard::partitions::Partitions;
+use crate::shard::storage::Storage;
 use crate::shard::storage::apply::SPACE_RETRY;
 use crate::shard::storage::files::{create_segment, cut, tail_page};
 use crate::shard::storage::open_files::segment_path;
@@ -38,15 +39,15 @@ struct Truncated {
     tail_page: Vec<u8>,
 }
 
-impl Partitions {
+impl Storage {
     pub(crate) fn truncate(self: &Rc<Self>, hosted: &Rc<Hosted>, truncate: Truncate) {
-        let (partitions, hosted) = (self.clone(), hosted.clone());
-        self.spawn(async move {
+        let (storage, hosted) = (self.clone(), hosted.clone());
+        spawn(async move {
             let keeps_records = truncate.op.segment.is_some();
             let mut was_damaged = false;
-            let result = match partitions.truncated(&hosted, truncate).await {
+            let result = match storage.truncated(&hosted, truncate).await {
                 Ok(truncated) => {
-                    partitions.files.forget_partition(hosted.id);
+                    storage.files.forget_partition(hosted.id);
                     let active = &truncated.remains.active.segment;
                     hosted.restart_tail(active, &truncated.tail_page);
                     hosted.may_have_removed.set(true);
@@ -72,11 +73,13 @@ impl Partitions {
                 }
             };
             let mut effects = Effects::new();
-            let now = partitions.now();
-            hosted.state.borrow_mut().on_truncated(now, result, &mut effects);
-            partitions.recovery_point_moved(&hosted);
-            partitions.apply(&hosted, &mut effects);
-            partitions.apply_acks();
+            let now = clock::now();
+            hosted
+                .state
+                .borrow_mut()
+                .on_truncated(now, result, &mut effects);
+            storage.recovery_point_moved(&hosted);
+            storage.apply(&hosted, &mut effects);
             if was_damaged {
                 hosted.note_damages().await;
             }
@@ -89,13 +92,11 @@ impl Partitions {
         truncate: Truncate,
     ) -> io::Result<Truncated> {
         // A job that began earlier may still write an old recovery point.
-        while hosted.has_jobs() {
-            sleep(Duration::from_millis(1)).await;
-        }
+        hosted.progress.until(|| !hosted.has_jobs()).await;
         let _job = hosted.begin_job();
         hosted.check_directory()?;
         let op = &truncate.op;
-        let now = self.now().wall;
+        let now = clock::now().wall;
         if !hosted.has_directory.get() {
             self.found_at(hosted, op.target).await?;
             return Ok(Truncated {
@@ -107,7 +108,10 @@ impl Partitions {
             partition = %hosted.name(), offset = %op.target,
             "removing the end of the log"
         );
-        self.compacted_below(hosted, op.target).await?;
+        if hosted.compacted.get() > Some(op.target) {
+            // Records that come after a truncation were never compacted.
+            hosted.note_compacted(op.target).await?;
+        }
         let recovery_point = hosted.state.borrow().recovery_point();
         loop {
             let (directory, truncate) = (hosted.directory().to_owned(), truncate.clone());
@@ -129,9 +133,7 @@ impl Partitions {
             }
         }
     }
-}
 
-impl Partitions {
     /// Creates the files of an empty log that begins at `start`. Without them, a restart would begin at offset 0.
     async fn found_at(self: &Rc<Self>, hosted: &Rc<Hosted>, start: Offset) -> io::Result<()> {
         loop {
@@ -142,14 +144,6 @@ impl Partitions {
                 done => return done.map(drop),
             }
         }
-    }
-
-    /// Records that come after a truncation were never compacted.
-    async fn compacted_below(&self, hosted: &Hosted, target: Offset) -> io::Result<()> {
-        if hosted.compacted.get() <= Some(target) {
-            return Ok(());
-        }
-        self.note_compacted(hosted, target).await
     }
 }
 

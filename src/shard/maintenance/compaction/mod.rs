@@ -13,9 +13,9 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::defects::{Defect, has};
-use crate::base::{MonoMs, Offset, ShardId, TopicPartition};
+use crate::base::{MonoMs, Offset, TopicPartition};
 use crate::io::blocking;
+use crate::io::clock;
 use crate::io::clock::mono_us;
 use crate::io::executor::yield_to_io;
 use crate::io::files::is_shortage;
@@ -27,9 +27,9 @@ use crate::limits::{
     COMPACTION_TURN_POLL_MS,
 };
 use crate::log::compaction::{Compacted, CompactionRules, Dirt, SwapStep, swap_steps};
-use crate::partition::Effects;
+use crate::shard::hosted::Compaction;
 use crate::shard::hosted::Hosted;
-use crate::shard::partitions::Partitions;
+use crate::shard::maintenance::Maintenance;
 use crate::shard::storage::apply::SPACE_RETRY;
 use pass::{Pass, PassError, Step, Task, remove_drafts, swap};
 
@@ -37,25 +37,11 @@ use pass::{Pass, PassError, Step, Task, remove_drafts, swap};
 const LOOKS_PER_TURN: usize = 64;
 
 /// The compactions of a shard.
+#[derive(Default)]
 pub struct Compactions {
-    shard: ShardId,
-    /// The partition whose compaction is under way.
-    runs: Cell<Option<TopicPartition>>,
-    /// The shard stops.
-    ends: Cell<bool>,
+    pub(super) runs: Cell<bool>,
     /// The last one found no disk space or no descriptor.
     lacks_space: Cell<bool>,
-}
-
-impl Compactions {
-    pub fn new(shard: ShardId) -> Compactions {
-        Compactions {
-            shard,
-            runs: Cell::default(),
-            ends: Cell::default(),
-            lacks_space: Cell::default(),
-        }
-    }
 }
 
 /// The reasons why a compaction ends early.
@@ -77,15 +63,15 @@ impl From<io::Error> for Halt {
     }
 }
 
-impl Partitions {
+impl Maintenance {
     /// Runs for as long as the shard does.
     pub async fn run_compactions(self: Rc<Self>) {
-        let (turns, shard) = (&self.log_dirs.compactions, self.compactions.shard);
+        let (turns, shard) = (&self.hub.partitions.log_dirs.compactions, self.hub.id);
         // A log that could not be compacted waits for the others. It may lack space that they do not need.
         let mut failed = BTreeSet::new();
         let mut retry = MonoMs::default();
-        while !self.compactions.ends.get() {
-            if self.now().mono >= retry {
+        while !self.ends.get() {
+            if clock::now().mono >= retry {
                 failed.clear();
             }
             let found = self.dirtiest(&failed).await.is_some();
@@ -96,52 +82,35 @@ impl Partitions {
             } else if !turns.is_next(shard) {
                 sleep(Duration::from_millis(COMPACTION_TURN_POLL_MS)).await;
             } else if let Some((hosted, dirt)) = self.dirtiest(&failed).await {
-                self.compactions.runs.set(Some(hosted.id));
+                self.compactions.runs.set(true);
+                hosted.compaction.set(Compaction::Running);
                 let is_done = self.compact(&hosted, dirt).await;
-                self.compactions.runs.set(None);
-                self.catch_up_with_retention(&hosted);
+                if hosted.is_compacting() {
+                    hosted.compaction.set(Compaction::Idle);
+                }
+                self.compactions.runs.set(false);
+                self.progress.notify();
+                if !self.ends.get() {
+                    self.storage
+                        .change(&hosted, |state, out| state.retention(clock::now(), out));
+                }
                 turns.leave(shard);
                 if !is_done {
                     failed.insert(hosted.id);
-                    retry = self.now().mono.plus_ms(COMPACTION_RETRY_MS_MAX);
+                    retry = clock::now().mono.plus_ms(COMPACTION_RETRY_MS_MAX);
                 }
             }
         }
         turns.leave(shard);
     }
 
-    /// Ends the compaction that is under way. It needs a moment; true once it has ended.
-    pub fn end_compactions(&self) -> bool {
-        self.compactions.ends.set(true);
-        self.compactions.runs.get().is_none()
-    }
-
-    /// True while the partition is compacted. As in Kafka, retention leaves it alone then. A compaction that loses a
-    /// segment has to begin again, so a long one would never end.
-    pub fn is_compacting(&self, hosted: &Hosted) -> bool {
-        self.compactions.runs.get() == Some(hosted.id)
-    }
-
-    fn catch_up_with_retention(self: &Rc<Self>, hosted: &Rc<Hosted>) {
-        if self.compactions.ends.get() {
-            return;
-        }
-        let mut effects = Effects::new();
-        hosted
-            .state
-            .borrow_mut()
-            .retention(self.now(), &mut effects);
-        self.apply(hosted, &mut effects);
-        self.apply_acks();
-    }
-
     /// Waits for `log.cleaner.backoff.ms`, which may change meanwhile.
     async fn pause_compactions(&self) {
-        let begun = self.now().mono;
+        let begun = clock::now().mono;
         loop {
-            let pause_ms = self.config().log_cleaner_backoff_ms;
+            let pause_ms = self.hub.config().log_cleaner_backoff_ms;
             let until = begun.plus_ms(pause_ms.max(COMPACTION_PAUSE_MS_MIN));
-            if self.compactions.ends.get() || !self.wait_towards(until).await {
+            if self.ends.get() || !self.wait_towards(until).await {
                 return;
             }
         }
@@ -149,7 +118,7 @@ impl Partitions {
 
     /// Waits until a time, but not for long, because settings may change. False if the time has come.
     async fn wait_towards(&self, until: MonoMs) -> bool {
-        let left_ms = until.0.saturating_sub(self.now().mono.0);
+        let left_ms = until.0.saturating_sub(clock::now().mono.0);
         if left_ms > 0 {
             sleep(Duration::from_millis(left_ms.min(COMPACTION_CHECK_MS_MAX))).await;
         }
@@ -160,19 +129,20 @@ impl Partitions {
     async fn dirtiest(&self, except: &BTreeSet<TopicPartition>) -> Option<(Rc<Hosted>, Dirt)> {
         let mut dirtiest: Option<(Rc<Hosted>, Dirt)> = None;
         let (mut ratio_max, mut uncleanable) = (0.0_f64, 0);
-        for (index, hosted) in self.all().into_iter().enumerate() {
+        for (index, hosted) in self.hub.partitions.all().into_iter().enumerate() {
             if index % LOOKS_PER_TURN == LOOKS_PER_TURN - 1 {
                 yield_to_io().await;
             }
-            uncleanable += u64::from(hosted.is_uncleanable.get());
-            if hosted.is_uncleanable.get() || !self.may_compact(&hosted) {
+            let is_uncleanable = hosted.compaction.get() == Compaction::Uncleanable;
+            uncleanable += u64::from(is_uncleanable);
+            if is_uncleanable || !self.may_compact(&hosted) {
                 continue;
             }
             let rules = rules(&hosted);
             let dirt = hosted
                 .state
                 .borrow()
-                .dirt(self.now(), hosted.compacted.get(), &rules);
+                .dirt(clock::now(), hosted.compacted.get(), &rules);
             ratio_max = ratio_max.max(dirt.ratio());
             let is_dirtier = |(_, other): &(_, Dirt)| dirt.ratio() > other.ratio();
             let is_due = dirt.is_due(&rules) && !except.contains(&hosted.id);
@@ -180,21 +150,22 @@ impl Partitions {
                 dirtiest = Some((hosted, dirt));
             }
         }
-        self.metrics
+        self.hub
+            .metrics
             .dirty_percent_max
             .set((ratio_max * 100.0) as u64);
-        self.metrics.uncleanable_partitions.set(uncleanable);
+        self.hub.metrics.uncleanable_partitions.set(uncleanable);
         dirtiest
     }
 
     /// False if a compaction of the partition must not begin, or has to end.
     fn may_compact(&self, hosted: &Hosted) -> bool {
-        self.config().log_cleaner_enable
-            && !self.compactions.ends.get()
+        self.hub.config().log_cleaner_enable
+            && !self.ends.get()
             && hosted.topic.borrow().config.cleanup_compact
             && !hosted.is_closed()
-            && hosted.moving.borrow().is_none()
-            && !hosted.repair.is_reading()
+            && !hosted.is_moving()
+            && !hosted.health.is_repairing()
             && !hosted.state.borrow().is_truncating()
     }
 
@@ -220,8 +191,8 @@ impl Partitions {
         let bytes = hosted.state.borrow().log().size_bytes();
         tracing::info!(partition = %hosted.name(), %from, %end, bytes_before, bytes, "compacted a log");
         self.compactions.lacks_space.set(false);
-        self.metrics.compactions.increment();
-        if let Err(error) = self.note_compacted(hosted, end).await {
+        self.hub.metrics.compactions.increment();
+        if let Err(error) = hosted.note_compacted(end).await {
             tracing::warn!(
                 partition = %hosted.name(), %error,
                 "cannot write the checkpoint of a compaction: after a restart, the log is compacted again"
@@ -230,23 +201,15 @@ impl Partitions {
         true
     }
 
-    /// Notes, and writes down, the end of a partition's last compaction.
-    pub(crate) async fn note_compacted(&self, hosted: &Hosted, end: Offset) -> io::Result<()> {
-        hosted.compacted.set(Some(end));
-        let (log_dir, topic) = (hosted.log_dir(), hosted.topic.borrow().name.clone());
-        let partition = hosted.id.partition;
-        blocking::run(move || log_dir.checkpoints.note_compacted(&topic, partition, end)).await
-    }
-
     fn compaction_failed(self: &Rc<Self>, hosted: &Rc<Hosted>, error: &PassError) {
         let is_passing = matches!(error, PassError::Io(error) if is_shortage(error));
         if !is_passing {
-            hosted.is_uncleanable.set(true);
+            hosted.compaction.set(Compaction::Uncleanable);
             tracing::error!(
                 partition = %hosted.name(), %error,
                 "cannot compact a log: it keeps growing until the damaged records are repaired or deleted, or the broker restarts"
             );
-            self.suspect(hosted, Offset::ZERO, u64::MAX);
+            self.storage.suspect(hosted, Offset::ZERO, u64::MAX);
         } else if !self.compactions.lacks_space.replace(true) {
             tracing::warn!(
                 partition = %hosted.name(), %error,
@@ -269,8 +232,8 @@ impl Partitions {
             pass = same;
             let gone_on = match step {
                 Ok(Step::Part { read, written }) => {
-                    self.metrics.compaction_read_bytes.add(read);
-                    self.metrics.compaction_written_bytes.add(written);
+                    self.hub.metrics.compaction_read_bytes.add(read);
+                    self.hub.metrics.compaction_written_bytes.add(written);
                     let next = self.keep_pace(hosted, begun_us, read + written).await;
                     next.map(|bytes| step_bytes = bytes)
                 }
@@ -293,7 +256,8 @@ impl Partitions {
 
     fn pass(&self, hosted: &Hosted, dirt: Dirt) -> Pass {
         let state = hosted.state.borrow();
-        let keys_bytes = usize::try_from(self.config().log_cleaner_dedupe_buffer_size).unwrap_or(0);
+        let keys_bytes =
+            usize::try_from(self.hub.config().log_cleaner_dedupe_buffer_size).unwrap_or(0);
         Pass::new(Task {
             directory: hosted.directory().to_owned(),
             config: state.log().config().clone(),
@@ -302,7 +266,7 @@ impl Partitions {
             aborted: state.transactions().aborted.clone(),
             producers: state.last_of_producers(),
             keys_bytes: keys_bytes.max(COMPACTION_KEYS_BYTES_MIN),
-            now: self.now().wall,
+            now: clock::now().wall,
             delete_retention_ms: hosted.topic.borrow().config.delete_retention_ms,
         })
     }
@@ -311,9 +275,15 @@ impl Partitions {
     /// pace. Returns the size of the next step, which is large only if the compaction had no time to wait.
     async fn keep_pace(&self, hosted: &Hosted, begun_us: u64, bytes: u64) -> Result<u64, Halt> {
         let mut next_bytes = COMPACTION_STEP_BYTES;
-        if self.config().log_cleaner_io_max_bytes_per_second == f64::MAX {
+        if self.hub.config().log_cleaner_io_max_bytes_per_second == f64::MAX {
             let took = Duration::from_micros(mono_us().saturating_sub(begun_us));
-            let rest = self.log_dirs.inflows.total().rest_after(bytes, took);
+            let rest = self
+                .hub
+                .partitions
+                .log_dirs
+                .inflows
+                .total()
+                .rest_after(bytes, took);
             if !rest.is_zero() {
                 sleep(rest).await;
                 next_bytes = COMPACTION_SMALL_STEP_BYTES;
@@ -323,7 +293,7 @@ impl Partitions {
             if !self.may_compact(hosted) {
                 return Err(Halt::Interrupted);
             }
-            let rate = self.config().log_cleaner_io_max_bytes_per_second;
+            let rate = self.hub.config().log_cleaner_io_max_bytes_per_second;
             let takes_us = (bytes as f64 * 1e6 / rate.max(1.0)) as u64;
             let until = MonoMs(begun_us.saturating_add(takes_us) / 1_000);
             if !self.wait_towards(until).await {
@@ -347,7 +317,7 @@ impl Partitions {
         }
         hosted.damages.forget_segments(&new.replaces);
         for old in &new.replaces {
-            self.files.forget((hosted.id, *old));
+            self.storage.files.forget((hosted.id, *old));
         }
         let steps = swap_steps(&new.replaces, !new.aborted.is_empty());
         let retired = steps.iter().filter_map(|step| match step {
@@ -359,12 +329,13 @@ impl Partitions {
         if let Err(error) = &swapped
             && !hosted.is_closed()
         {
-            self.io_failed(hosted, "put a compacted segment in place", error);
+            self.storage
+                .io_failed(hosted, "put a compacted segment in place", error);
         }
         hosted.end_swap();
-        self.mark_dirty(hosted); // Something may have waited for it.
+        self.storage.mark_dirty(hosted); // Something may have waited for it.
         swapped.map_err(|_| Halt::Interrupted)?;
-        self.remove_later(hosted, retired);
+        self.storage.remove_later(hosted, retired);
         Ok(())
     }
 
@@ -385,15 +356,6 @@ impl Partitions {
                 }
                 done => return done,
             }
-        }
-    }
-}
-
-impl Hosted {
-    /// Records that may have stopped its compaction are repaired or gone.
-    pub fn compact_again(&self) {
-        if !has(Defect::RepairedStaysUncleanable) {
-            self.is_uncleanable.set(false);
         }
     }
 }

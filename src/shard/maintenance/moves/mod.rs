@@ -15,10 +15,8 @@ pub mod copy;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
-use std::future::Future;
 use std::io;
 use std::path::Path;
-use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,21 +25,18 @@ use crate::base::TopicPartition;
 use crate::io::timer::{TaskBell, sleep};
 use crate::io::{blocking, files};
 use crate::limits::{MOVE_REST_MS_MAX, MOVE_STEP_BYTES};
-use crate::log::Segment;
 use crate::log::files::partition_directory;
 use crate::node::calls::control::MovedReplicas;
-use crate::node::calls::shard::{MoveReplica, Reply, SizeAnswer};
+use crate::node::calls::shard::{MoveReplica, Reply};
 use crate::node::log_dirs::LogDir;
 use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::quota::Copies;
-use crate::shard::Shard;
 use crate::shard::hosted::Hosted;
-use crate::shard::partitions::Partitions;
-use copy::Copy;
-
-/// The interval at which a move checks if the files are at rest.
-const REST_POLL: Duration = Duration::from_millis(1);
+use crate::shard::hosted::moving::Move;
+use crate::shard::maintenance::Maintenance;
+use crate::shard::storage::removal::remove_copy;
+use copy::{Copy, Written};
 
 /// The moves of a shard.
 #[derive(Default)]
@@ -49,9 +44,7 @@ pub struct Moves {
     with_files: Waiting,
     without_files: Waiting,
     /// The partitions whose move is under way.
-    running: RefCell<BTreeSet<TopicPartition>>,
-    /// The shard stops.
-    ends: Cell<bool>,
+    pub(super) running: RefCell<BTreeSet<TopicPartition>>,
 }
 
 /// Partitions that move one after the other.
@@ -59,15 +52,6 @@ pub struct Moves {
 struct Waiting {
     partitions: RefCell<BTreeSet<TopicPartition>>,
     bell: TaskBell,
-}
-
-/// The move of a partition to another data directory.
-pub struct Move {
-    pub to: Arc<LogDir>,
-    /// The size of the copy so far.
-    pub bytes: Cell<u64>,
-    /// False while it waits for others.
-    has_begun: Cell<bool>,
 }
 
 /// The reasons why a move ends early.
@@ -83,113 +67,71 @@ impl From<io::Error> for Halt {
     }
 }
 
-/// Begins to move partitions.
-pub fn begin(
-    partitions: &Rc<Partitions>,
-    asked: Vec<MoveReplica>,
-) -> Pin<Box<dyn Future<Output = Reply>>> {
-    let partitions = partitions.clone();
-    Box::pin(async move {
+impl Maintenance {
+    /// Begins to move partitions.
+    pub async fn accept_moves(self: Rc<Self>, asked: Vec<MoveReplica>) -> Reply {
         let mut errors = Vec::with_capacity(asked.len());
         for asked in asked {
-            errors.push(partitions.accept_move(&asked).await);
+            errors.push(self.accept_move(&asked).await);
         }
         Reply::Moves(errors)
-    })
-}
+    }
 
-/// Runs for as long as the shard does.
-pub async fn run_moves(shard: Rc<Shard>) {
-    let moves = &shard.partitions.moves;
-    let copies = run_waiting(&shard, &moves.with_files);
-    futures_lite::future::zip(copies, run_waiting(&shard, &moves.without_files)).await;
-}
+    /// Runs for as long as the shard does.
+    pub(super) async fn run_moves(self: Rc<Self>) {
+        let copies = self.run_waiting(&self.moves.with_files);
+        futures_lite::future::zip(copies, self.run_waiting(&self.moves.without_files)).await;
+    }
 
-async fn run_waiting(shard: &Rc<Shard>, waiting: &Waiting) {
-    let (partitions, moves) = (&shard.partitions, &shard.partitions.moves);
-    loop {
-        waiting.bell.rung().await;
-        while let Some(id) = moves.next(waiting) {
-            let Some(hosted) = partitions.get(id) else {
-                continue;
-            };
-            let Some(this) = hosted.moving.borrow().clone() else {
-                continue;
-            };
-            // It may wait in both places, if it got its files meanwhile.
-            if this.has_begun.replace(true) {
-                continue;
-            }
-            while !moves.running.borrow_mut().insert(id) {
-                sleep(REST_POLL).await;
-            }
-            let is_done = partitions.move_files(&hosted, &this).await;
-            moves.running.borrow_mut().remove(&id);
-            if is_done {
-                let directory = this.to.id;
-                let moved = MovedReplicas {
-                    partitions: vec![id],
-                    directory,
+    async fn run_waiting(self: &Rc<Self>, waiting: &Waiting) {
+        let (next, running) = (
+            || waiting.partitions.borrow_mut().pop_first(),
+            &self.moves.running,
+        );
+        loop {
+            waiting.bell.rung().await;
+            while let Some(id) = next().filter(|_| !self.ends.get()) {
+                let Some(hosted) = self.hub.partitions.get(id) else {
+                    continue;
                 };
-                // Without an answer, the next start corrects the metadata.
-                let _ = shard.ask_control(moved).await;
+                let Some(this) = hosted.moving.borrow().clone() else {
+                    continue;
+                };
+                // It may wait in both places, if it got its files meanwhile.
+                if this.has_begun.replace(true) {
+                    continue;
+                }
+                self.progress
+                    .until(|| running.borrow_mut().insert(id))
+                    .await;
+                let is_done = self.move_files(&hosted, &this).await;
+                running.borrow_mut().remove(&id);
+                self.progress.notify();
+                if is_done {
+                    let moved = MovedReplicas {
+                        partitions: vec![id],
+                        directory: this.to.id,
+                    };
+                    // Without an answer, the next start corrects the metadata.
+                    let _ = self.hub.ask_control(moved).await;
+                }
             }
         }
     }
-}
 
-impl Move {
-    /// The copy, for DescribeLogDirs.
-    pub fn size(&self, hosted: &Hosted) -> SizeAnswer {
-        let state = hosted.state.borrow();
-        let (log, bytes) = (state.log(), self.bytes.get());
-        // The segments are copied in order, so the copy ends where the log had this size.
-        let mut before = 0;
-        let mut has_it = |segment: &&Segment| {
-            before += u64::from(segment.size_bytes);
-            before <= bytes
-        };
-        let missing = log.segments().find(|segment| !has_it(segment));
-        let end = missing.map_or(log.log_end_offset(), |segment| segment.base_offset);
-        SizeAnswer {
-            log_dir: self.to.id,
-            bytes,
-            is_future: true,
-            offset_lag: log.log_end_offset().get() - end.get(),
-        }
-    }
-}
-
-impl Hosted {
-    /// True while its files are copied to another data directory, or wait for that.
-    pub(crate) fn is_moving(&self) -> bool {
-        self.moving.borrow().is_some()
-    }
-}
-
-impl Moves {
-    fn next(&self, waiting: &Waiting) -> Option<TopicPartition> {
-        match self.ends.get() {
-            true => None,
-            false => waiting.partitions.borrow_mut().pop_first(),
-        }
-    }
-}
-
-impl Partitions {
     /// Creates the directory for the copy, and begins the move.
     async fn accept_move(&self, asked: &MoveReplica) -> ErrorCode {
-        let Some(hosted) = self.get(asked.partition) else {
-            return self.not_hosted(asked.partition);
+        let Some(hosted) = self.hub.partitions.get(asked.partition) else {
+            return self.hub.partitions.not_hosted(asked.partition);
         };
         if hosted.is_closed() {
             return ErrorCode::KafkaStorageError;
         }
         // The partition keeps its place meanwhile, and no copy begins.
         let Some(_job) = hosted.job().await else {
-            return self.not_hosted(asked.partition);
+            return self.hub.partitions.not_hosted(asked.partition);
         };
-        let to = self.log_dirs.get(asked.to);
+        let to = self.hub.partitions.log_dirs.get(asked.to);
         let (topic, id) = (hosted.topic.borrow().name.clone(), hosted.id);
         if !hosted.is_moving_to(to) && !Arc::ptr_eq(&hosted.log_dir(), to) {
             let copy = to.future_directory(&topic, id);
@@ -205,7 +147,7 @@ impl Partitions {
                 // Its topic was deleted meanwhile.
                 let copy = to.future_directory(&topic, id);
                 remove_copy(move || files::remove_directory(&copy)).await;
-                return self.not_hosted(id);
+                return self.hub.partitions.not_hosted(id);
             }
         }
         let given_up = self.move_to(&hosted, to).filter(|it| !it.has_begun.get());
@@ -238,25 +180,8 @@ impl Partitions {
             waiting.partitions.borrow_mut().insert(hosted.id);
             waiting.bell.ring();
         }
+        hosted.progress.notify();
         hosted.moving.replace(new)
-    }
-
-    /// Forgets the waiting move of a deleted partition. Its directory would move the next partition with that name at the
-    /// next start.
-    pub(crate) async fn forget_move(&self, hosted: &Hosted) {
-        let waits = |it: &mut Rc<Move>| !it.has_begun.get();
-        let forgotten = hosted.moving.borrow_mut().take_if(waits);
-        if let Some(forgotten) = forgotten {
-            let topic = hosted.topic.borrow().name.clone();
-            let copy = forgotten.to.future_directory(&topic, hosted.id);
-            remove_copy(move || files::remove_directory(&copy)).await;
-        }
-    }
-
-    /// Ends the move that is under way. It needs a moment; true once it has ended.
-    pub fn end_moves(&self) -> bool {
-        self.moves.ends.set(true);
-        self.moves.running.borrow().is_empty()
     }
 
     /// Moves a partition. Returns false if it stays where it is.
@@ -265,7 +190,7 @@ impl Partitions {
         let copy = this.to.future_directory(&topic, hosted.id);
         let moved = self.moved(hosted, this, &copy).await;
         // After a shutdown, an empty copy makes the next start continue.
-        let goes_on = moved.is_err() && self.moves.ends.get();
+        let goes_on = moved.is_err() && self.ends.get();
         remove_copy(move || {
             files::remove_directory(&copy)?;
             match goes_on {
@@ -314,10 +239,7 @@ impl Partitions {
         }
         loop {
             // A request may still be removing an earlier copy.
-            while hosted.has_jobs() {
-                self.check(hosted, this)?;
-                sleep(REST_POLL).await;
-            }
+            self.until(hosted, this, || !hosted.has_jobs()).await?;
             let changes = hosted.changes();
             let (from, empty) = (hosted.directory().to_owned(), to.to_owned());
             let copy = blocking::run(move || Copy::begin(&from, &empty));
@@ -349,7 +271,9 @@ impl Partitions {
             let (same, bytes) = blocking::read(work).await?;
             copy = same;
             this.bytes.set(copy.bytes());
-            self.count_copied(hosted, Copies::BetweenDirectories, bytes);
+            self.hub
+                .partitions
+                .count_copied(hosted, Copies::BetweenDirectories, bytes);
             self.rest(hosted, this).await?;
             if bytes == MOVE_STEP_BYTES {
                 continue; // More remains to copy.
@@ -372,7 +296,8 @@ impl Partitions {
             result?;
             // On a full disk this may take long.
             let topic = hosted.topic.borrow().clone();
-            self.remove_directory(hosted.id, &topic, &old, old_directory)
+            self.storage
+                .remove_directory(hosted.id, &topic, &old, old_directory)
                 .await;
             return Ok(true);
         }
@@ -381,7 +306,7 @@ impl Partitions {
     /// Waits while the broker moves more than it may.
     async fn rest(&self, hosted: &Rc<Hosted>, this: &Rc<Move>) -> Result<(), Halt> {
         loop {
-            let ms = self.move_rest_ms(hosted);
+            let ms = self.hub.partitions.move_rest_ms(hosted);
             if ms == 0 {
                 return Ok(());
             }
@@ -411,51 +336,62 @@ impl Partitions {
         };
         blocking::run(work).await?;
         hosted.take_place(&this.to);
-        self.files.forget_partition(hosted.id);
+        self.storage.files.forget_partition(hosted.id);
         Ok(())
     }
 
     /// Waits until only readers use the files. Nobody else does then until [`release`](Self::release), and no request can
     /// replace the move.
     async fn hold(self: &Rc<Self>, hosted: &Rc<Hosted>, this: &Rc<Move>) -> Result<(), Halt> {
-        while !hosted.begin_change_of_place() {
-            self.check(hosted, this)?;
-            sleep(REST_POLL).await;
-        }
-        loop {
-            if let Err(halt) = self.check(hosted, this) {
-                self.release(hosted);
-                return Err(halt);
-            }
-            if hosted.state.borrow().is_still() {
-                return Ok(());
-            }
-            sleep(REST_POLL).await;
-        }
+        self.until(hosted, this, || hosted.begin_change_of_place())
+            .await?;
+        let still = self.until(hosted, this, || hosted.state.borrow().is_still());
+        still.await.inspect_err(|_| self.release(hosted))
+    }
+
+    /// Waits for a state of the partition, unless the move has to end.
+    async fn until(
+        &self,
+        hosted: &Hosted,
+        this: &Rc<Move>,
+        holds: impl Fn() -> bool,
+    ) -> Result<(), Halt> {
+        let is_over = || self.check(hosted, this).is_err() || holds();
+        hosted.progress.until(is_over).await;
+        self.check(hosted, this)
     }
 
     fn release(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         let mut effects = Effects::new();
         hosted.end_change_of_place(&mut effects);
-        self.apply(hosted, &mut effects);
-        self.apply_acks();
-        self.recovery_point_moved(hosted);
+        self.storage.apply(hosted, &mut effects);
+        self.storage.recovery_point_moved(hosted);
     }
 
     /// Fails if the move has to end.
     fn check(&self, hosted: &Hosted, this: &Rc<Move>) -> Result<(), Halt> {
         let moving = hosted.moving.borrow();
         let is_wanted = moving.as_ref().is_some_and(|it| Rc::ptr_eq(it, this));
-        match is_wanted && !hosted.is_closed() && !self.moves.ends.get() {
+        match is_wanted && !hosted.is_closed() && !self.ends.get() {
             true => Ok(()),
             false => Err(Halt::Interrupted),
         }
     }
 }
 
-/// Removes the incomplete copy of a partition.
-async fn remove_copy(remove: impl FnOnce() -> io::Result<()> + Send + 'static) {
-    if let Err(error) = blocking::run(remove).await {
-        tracing::warn!(%error, "cannot remove an incomplete copy of a partition: the next start does it");
+impl Hosted {
+    /// The segments with their written bytes.
+    fn written(&self) -> Vec<Written> {
+        let state = self.state.borrow();
+        let segments = state.log().segments();
+        let written = segments.map(|segment| Written {
+            base: segment.base_offset,
+            bytes: self
+                .written_end(segment.base_offset, segment.size_bytes)
+                .into(),
+            is_sealed: !state.writes().is_unsealed(segment.base_offset),
+            last_modified: segment.last_modified,
+        });
+        written.collect()
     }
 }

@@ -6,9 +6,9 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::Redo;
 use crate::base::{LeaderEpoch, Offset};
 use crate::io::blocking;
+use crate::io::clock;
 use crate::io::executor::yield_to_io;
 use crate::io::files::remove_file;
 use crate::io::fs::WriteFile;
@@ -25,6 +25,7 @@ use crate::protocol::records::{BatchView, Batches, HEADER_BYTES};
 use crate::quota::Copies;
 use crate::shard::calls::link::{Answer, Link};
 use crate::shard::hosted::Hosted;
+use crate::shard::hosted::health::Redo;
 use crate::shard::partitions::Partitions;
 use crate::shard::replicas::fetcher::{follower_request, wanted_from};
 use crate::shard::replicas::offsets::{LATEST, leaders_offsets};
@@ -84,7 +85,7 @@ impl Source<'_> {
         self.read(from.offset..to.offset, take).await?;
         let fits = bytes.len() == len && end <= to.offset && hosted.changes() == changes;
         // A move that begins later waits for the job, and a compaction for the end of the reading.
-        let is_alone = !hosted.is_moving() && !self.partitions.is_compacting(hosted);
+        let is_alone = !hosted.is_moving() && !hosted.is_compacting();
         let Some(job) = hosted.begin_job().filter(|_| fits && is_alone) else {
             return Ok(());
         };
@@ -108,6 +109,7 @@ impl Source<'_> {
             "replaced damaged records with those of the leader"
         );
         self.partitions
+            .storage
             .check_records(hosted, from.offset, len as u64)
             .await;
         Ok(())
@@ -160,7 +162,7 @@ impl Source<'_> {
                 continue;
             }
             // A response without records comes from a quota.
-            let now = partitions.now().mono;
+            let now = clock::now().mono;
             if !records.is_empty() && now > stuck.get_or_insert(now).plus_ms(REPAIR_STUCK_MS) {
                 return Err(io::Error::other(format!(
                     "its batch at offset {at} is damaged"

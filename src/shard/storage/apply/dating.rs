@@ -3,28 +3,26 @@
 use std::rc::Rc;
 
 use crate::io::blocking;
+use crate::io::clock;
 use crate::io::segment_file::SegmentFile;
 use crate::log::Dating;
 use crate::log::files::FileKind;
-use crate::partition::Effects;
+use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
-use crate::shard::partitions::Partitions;
+use crate::shard::storage::Storage;
 use crate::shard::storage::open_files::segment_path;
 
-impl Partitions {
+impl Storage {
     /// Carries out a search, and lets retention go on.
     pub(crate) fn date(self: &Rc<Self>, hosted: &Rc<Hosted>, dating: Dating) {
-        let (partitions, hosted) = (self.clone(), hosted.clone());
+        let (storage, hosted) = (self.clone(), hosted.clone());
         let changes = hosted.changes();
-        self.spawn(async move {
+        spawn(async move {
             let result = read(&hosted, dating, changes).await;
             hosted.state.borrow_mut().on_dated(result.unwrap_or(dating));
-            let (now, mut effects) = (partitions.now(), Effects::new());
-            if !partitions.is_compacting(&hosted) {
-                hosted.state.borrow_mut().retention(now, &mut effects);
+            if !hosted.is_compacting() {
+                storage.change(&hosted, |state, out| state.retention(clock::now(), out));
             }
-            partitions.apply(&hosted, &mut effects);
-            partitions.apply_acks();
         });
     }
 }

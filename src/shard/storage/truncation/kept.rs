@@ -16,7 +16,6 @@ use crate::log::locate::{Extent, ReadAt, Scan};
 use crate::log::{LeaderEpochs, Truncation};
 use crate::protocol::records::BatchHeader;
 use crate::shard::hosted::Hosted;
-use crate::shard::partitions::Partitions;
 use crate::shard::storage::open_files::segment_path;
 
 /// The history of a log that was copied again.
@@ -54,25 +53,21 @@ impl Copied {
     }
 }
 
-impl Partitions {
-    /// Deletes the kept segments, once the retention time of their topic has passed since their truncation.
-    pub async fn expire_removed(self: Rc<Self>) {
-        for hosted in self.all() {
-            let state = || hosted.state.borrow();
-            let deletes = state().log().config().cleanup_delete && hosted.may_have_removed.get();
-            let keep_ms = state().log().config().retention_ms.filter(|_| deletes);
-            let Some((keep_ms, _job)) = keep_ms.zip(hosted.begin_job()) else {
-                continue;
-            };
-            let directory = hosted.directory().to_owned();
-            let before = TimestampMs(self.now().wall.0.saturating_sub(keep_ms));
-            let are_left = blocking::run(move || delete_removed(&directory, before)).await;
-            hosted.may_have_removed.set(are_left.unwrap_or(true));
-        }
-    }
-}
-
 impl Hosted {
+    /// Deletes the kept segments, once the retention time of their topic has passed since their truncation.
+    pub async fn expire_removed(self: &Rc<Self>, now: TimestampMs) {
+        let state = || self.state.borrow();
+        let deletes = state().log().config().cleanup_delete && self.may_have_removed.get();
+        let keep_ms = state().log().config().retention_ms.filter(|_| deletes);
+        let Some((keep_ms, _job)) = keep_ms.zip(self.begin_job()) else {
+            return;
+        };
+        let directory = self.directory().to_owned();
+        let before = TimestampMs(now.0.saturating_sub(keep_ms));
+        let are_left = blocking::run(move || delete_removed(&directory, before)).await;
+        self.may_have_removed.set(are_left.unwrap_or(true));
+    }
+
     /// Deletes the kept segments whose records this replica has copied again.
     pub(crate) async fn delete_copied(self: Rc<Self>, now: TimestampMs) {
         if let Err(error) = self.try_to_delete_copied(now).await {

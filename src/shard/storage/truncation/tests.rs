@@ -7,6 +7,7 @@ use crate::base::{
     TopicPartition,
 };
 use crate::boot::recover::Recovery;
+use crate::io::clock;
 use crate::io::executor;
 use crate::io::executor::testing::run_on_shard;
 use crate::io::send_queue::Piece;
@@ -24,10 +25,13 @@ use crate::partition::Partition;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchBuilder, BatchView, EndTxnMarker, HEADER_BYTES};
 use crate::replication::{FollowerFetch, Replica, Replicas};
+use crate::shard::hosted::EpochFile;
 use crate::shard::metrics::Metrics;
+use crate::shard::partitions::Partitions;
 use crate::shard::partitions::append::produce;
 use crate::shard::partitions::read::fetch;
 use crate::shard::start::{Descriptors, ShardStart};
+use std::time::Duration;
 
 const ID: TopicPartition = TopicPartition {
     topic: TopicId([1; 16]),
@@ -98,7 +102,7 @@ impl Bench {
         let start = shard_start(data_dir);
         let metrics = Metrics::new(start.metrics.clone(), start.id);
         let partitions = Partitions::new(&start, metrics);
-        partitions.start();
+        partitions.storage.start();
         let topic = start.image.topic("t").unwrap();
         let hosted = partitions.create(ID, topic, topic.partitions[0].leader_epoch);
         let bench = Bench {
@@ -120,8 +124,7 @@ impl Bench {
     fn change<T>(&self, event: impl FnOnce(&mut Partition, &mut Effects) -> T) -> T {
         let mut effects = Effects::new();
         let result = event(&mut self.hosted.state.borrow_mut(), &mut effects);
-        self.partitions.apply(&self.hosted, &mut effects);
-        self.partitions.apply_acks();
+        self.partitions.storage.apply(&self.hosted, &mut effects);
         result
     }
 
@@ -138,7 +141,7 @@ impl Bench {
             let records = 1 + self.random.below(3) as i32;
             let mut builder = BatchBuilder::new();
             for delta in 0..records {
-                builder.push_at(delta, self.partitions.now().wall, None, Some(&value), &[]);
+                builder.push_at(delta, clock::now().wall, None, Some(&value), &[]);
             }
             let bytes = builder.build().unwrap();
             let base = self.end();
@@ -195,7 +198,7 @@ impl Bench {
     }
 
     fn lead(&self) {
-        let (epoch, now) = (self.next_epoch(), self.partitions.now());
+        let (epoch, now) = (self.next_epoch(), clock::now());
         self.change(|state, out| state.lead(now, epoch, out));
     }
 
@@ -313,7 +316,7 @@ fn a_replica_that_returns_waits_until_the_old_one_has_left() {
         bench.hosted = partitions.create(ID, &topic, LeaderEpoch(5));
         let ack = bench.hosted.append_own(&partitions, &bench.batch());
         sleep(Duration::from_millis(100)).await;
-        partitions.remove_all_files(vec![old]).await;
+        partitions.storage.remove_all_files(vec![old]).await;
         assert_eq!(ack.unwrap().await, Some(Ok(())));
         assert_eq!(bench.recovered_end().await, 1);
     });
@@ -352,7 +355,7 @@ fn a_sealed_segment_leaves_its_leader_epochs() {
         executor::spawn(timer::start()).detach();
         let mut bench = Bench::new(&data_dir, 5);
         bench.append().await;
-        bench.hosted.epochs_queued.set(true);
+        bench.hosted.epoch_file.set(EpochFile::Queued);
         for _ in 0..20 {
             bench.lead();
             bench.append().await;
@@ -391,7 +394,12 @@ fn readers_keep_what_a_truncation_removes() {
                 .flat_map(|slice| slice.to_vec())
                 .collect::<Vec<u8>>()
         };
-        let file = hosted.file(&bench.partitions, segment).await.unwrap();
+        let file = bench
+            .partitions
+            .storage
+            .file(&hosted, segment)
+            .await
+            .unwrap();
         let in_file = || {
             let mut bytes = vec![0; size];
             assert_eq!(file.read_at(&mut bytes, 0).unwrap(), size);
@@ -426,7 +434,7 @@ fn removed_segments_stay_for_the_retention_time() {
         let directory = data_dir.join("t-0");
         let old = directory.join(format!("{:020}-1000{REMOVED_SUFFIX}", 0));
         fs::write(&old, "records").unwrap();
-        bench.partitions.clone().expire_removed().await;
+        bench.hosted.expire_removed(clock::now().wall).await;
         assert!(!kept::kept(&directory).unwrap().is_empty() && !old.exists());
         assert!(bench.hosted.may_have_removed.get());
     });
@@ -458,13 +466,13 @@ impl Bench {
             is_in_sync: true,
             others: vec![follower],
         };
-        let now = self.partitions.now();
+        let now = clock::now();
         self.change(|state, out| state.set_replicas(now, replicas, out));
     }
 
     fn batch(&self) -> Vec<u8> {
         let mut batch = BatchBuilder::new();
-        batch.push(self.partitions.now().wall, None, Some(b"value"), &[]);
+        batch.push(clock::now().wall, None, Some(b"value"), &[]);
         batch.build().unwrap().to_vec()
     }
 }
@@ -560,13 +568,12 @@ fn a_former_leader_commits_nothing_with_the_isr_of_a_later_epoch() {
             synced_end: None,
             log_start: Offset(0),
         };
-        let fetched = bench.change(|state, out| state.fetched(partitions.now(), &fetch, None, out));
+        let fetched = bench.change(|state, out| state.fetched(clock::now(), &fetch, None, out));
         assert!(fetched.is_ok());
         (info.leader, info.leader_epoch) = (NodeId(2), LeaderEpoch(2));
         (info.isr, info.partition_epoch) = ([1, 2].map(NodeId).into(), 2);
         partitions.configure(hosted, &topic, &info);
         partitions.follow(hosted, info.leader_epoch);
-        partitions.apply_acks();
         assert_eq!(ack.await, Some(Err(ErrorCode::NotLeaderOrFollower)));
     });
 }

@@ -1,0 +1,35 @@
+//! Renews the [certificates](crate::shard::certificates) of listeners while the broker runs.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::time::Duration;
+
+use crate::io::blocking;
+use crate::limits::CERTIFICATE_CHECK_MS;
+use crate::shard::Shard;
+pub use crate::shard::certificates::{Certificates, Loaded, check_renewal, load, reload};
+
+/// Reads changed files, and those of changed settings. Connections that are open keep the old certificate.
+pub async fn run_reload(shard: Rc<Shard>) {
+    let certificates: &RefCell<Certificates> = &shard.clients.certificates;
+    if certificates.borrow().is_empty() {
+        return;
+    }
+    loop {
+        let interval = Duration::from_millis(CERTIFICATE_CHECK_MS);
+        shard
+            .clients
+            .settings_bell
+            .rung_within(Some(interval))
+            .await;
+        let (before, config) = (
+            certificates.borrow().clone(),
+            shard.image().settings().clone(),
+        );
+        // Every core reads the files, but one line in the log is enough.
+        let logs = shard.id.index() == 0;
+        if let Ok(after) = blocking::visit(move || Ok(reload(before, &config, logs))).await {
+            certificates.replace(after);
+        }
+    }
+}

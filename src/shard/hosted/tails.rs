@@ -1,0 +1,148 @@
+//! The newest records of a partition in memory. Appends copy to them, and writes and reads take from them.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use crate::base::{MonoMs, Offset};
+use crate::io::chunk::{ChunkPool, ChunkSlice, WritePiece};
+use crate::io::tail_buffer::TailBuffer;
+use crate::limits::QUIET_MS;
+use crate::log::Segment;
+use crate::log::write_plan::WriteOp;
+use crate::shard::hosted::Hosted;
+
+pub(super) struct Tail {
+    segment: Offset,
+    buffer: TailBuffer,
+}
+
+impl Tail {
+    /// Continues a segment. `tail_page` is its last, partial page.
+    pub(super) fn resume(pool: &Arc<ChunkPool>, active: &Segment, tail_page: &[u8]) -> Tail {
+        Tail {
+            segment: active.base_offset,
+            buffer: TailBuffer::resume(pool, u64::from(active.size_bytes), tail_page),
+        }
+    }
+}
+
+impl Hosted {
+    /// Copies an appended batch to its place in the tail.
+    pub fn copy_in(&self, segment: Offset, position: u32, pieces: &[&[u8]]) {
+        let mut tails = self.tails.borrow_mut();
+        if tails.back().is_none_or(|tail| tail.segment != segment) {
+            tails.push_back(Tail {
+                segment,
+                buffer: TailBuffer::empty(&self.pool),
+            });
+        }
+        let Some(tail) = tails.back_mut() else {
+            unreachable!("a tail was just added")
+        };
+        let at = tail.buffer.append(pieces);
+        assert_eq!(at, u64::from(position), "the tail mirrors the segment");
+        let bytes: usize = pieces.iter().map(|piece| piece.len()).sum();
+        self.new_bytes.update(|before| before + bytes);
+    }
+
+    /// The pages to write.
+    pub fn pages(&self, op: &WriteOp) -> Option<Vec<WritePiece>> {
+        let tails = self.tails.borrow();
+        let tail = tails.iter().find(|tail| tail.segment == op.segment)?;
+        tail.buffer.pages(op.file_from, op.file_to)
+    }
+
+    /// Bytes of a segment from memory, or `None` if some of them are no longer there.
+    pub fn slices(&self, segment: Offset, from: u64, to: u64) -> Option<Vec<ChunkSlice>> {
+        let tails = self.tails.borrow();
+        let tail = tails.iter().find(|tail| tail.segment == segment)?;
+        tail.buffer.slices(from, to)
+    }
+
+    /// Frees written chunks, oldest first, while the shard uses too much memory.
+    pub fn release(&self) {
+        if !self.pool.is_over() {
+            return;
+        }
+        let mut state = self.state.borrow_mut();
+        let (segment, written) = state.writes().position();
+        let mut tails = self.tails.borrow_mut();
+        let Some(tail) = tails.iter_mut().find(|tail| tail.segment == segment) else {
+            return;
+        };
+        tail.buffer.release_below(u64::from(written));
+        let start = u32::try_from(tail.buffer.start()).unwrap_or(u32::MAX);
+        state.evict_recent(segment, start);
+    }
+
+    /// True if no batch was appended for a while.
+    pub fn is_quiet(&self, now: MonoMs) -> bool {
+        now >= self.last_append.get().plus_ms(QUIET_MS)
+    }
+
+    /// Frees everything but the last page of an idle partition.
+    pub fn shrink(&self) {
+        let mut state = self.state.borrow_mut();
+        if state.writes().unwritten_bytes() > 0 || !state.writes().is_idle() {
+            return;
+        }
+        let mut tails = self.tails.borrow_mut();
+        let Some(tail) = tails.back_mut() else { return };
+        tail.buffer.shrink_to_tail_page();
+        let start = u32::try_from(tail.buffer.start()).unwrap_or(u32::MAX);
+        state.evict_recent(tail.segment, start);
+    }
+
+    /// Frees the memory of a partition that has ended.
+    pub fn free_if_ended(&self) {
+        if self.has_ended() {
+            self.tails.borrow_mut().clear();
+        }
+    }
+
+    /// True if it is closed, and has no I/O.
+    pub fn has_ended(&self) -> bool {
+        self.is_closed() && self.state.borrow().writes().is_idle()
+    }
+
+    /// The memory of all tails.
+    pub fn tail_bytes(&self) -> usize {
+        self.tails
+            .borrow()
+            .iter()
+            .map(|tail| tail.buffer.held_bytes())
+            .sum()
+    }
+
+    /// Frees the tail of a sealed segment. Readers can still use their slices.
+    pub fn drop_tail(&self, segment: Offset) {
+        let active = self.state.borrow().log().active().segment.base_offset;
+        let mut tails = self.tails.borrow_mut();
+        tails.retain(|tail| tail.segment != segment);
+        if tails.is_empty() {
+            // Retention has closed the segment, and no batch was appended since.
+            tails.push_back(Tail {
+                segment: active,
+                buffer: TailBuffer::empty(&self.pool),
+            });
+        }
+        drop(tails);
+        let mut state = self.state.borrow_mut();
+        let oldest = self
+            .tails
+            .borrow()
+            .front()
+            .map(|tail| (tail.segment, tail.buffer.start()));
+        if let Some((segment, start)) = oldest {
+            state.evict_recent(segment, u32::try_from(start).unwrap_or(u32::MAX));
+        }
+    }
+
+    /// The log was truncated and continues in this segment. `tail_page` is its last, partial page. Readers can still
+    /// use slices of the old tails.
+    pub fn restart_tail(&self, active: &Segment, tail_page: &[u8]) {
+        let tail = Tail::resume(&self.pool, active, tail_page);
+        *self.tails.borrow_mut() = VecDeque::from([tail]);
+        self.changes.set(self.changes.get() + 1);
+    }
+}

@@ -1,0 +1,47 @@
+//! Fetches that wait for new records.
+
+use std::cell::{Cell, RefCell};
+use std::collections::HashMap;
+use std::rc::Rc;
+
+use crate::io::timer::TaskBell;
+
+/// The waiting fetches of a shard.
+#[derive(Default)]
+pub struct Watchers {
+    next: Cell<u64>,
+    waiting: RefCell<HashMap<u64, Rc<TaskBell>>>,
+    /// True during a shutdown: fetches return the available records without waiting.
+    are_over: Cell<bool>,
+}
+
+impl Watchers {
+    /// Registers a fetch. Returns its token, and the bell that rings for it.
+    pub fn open(&self) -> (u64, Rc<TaskBell>) {
+        let (token, bell) = (self.next.get(), Rc::<TaskBell>::default());
+        self.next.set(token + 1);
+        self.waiting.borrow_mut().insert(token, bell.clone());
+        (token, bell)
+    }
+
+    pub fn forget(&self, token: u64) {
+        self.waiting.borrow_mut().remove(&token);
+    }
+
+    /// A partition has new records for this fetch.
+    pub fn wake(&self, token: u64) {
+        if let Some(bell) = self.waiting.borrow().get(&token) {
+            bell.ring();
+        }
+    }
+
+    /// Ends the waits of all fetches. Later ones do not wait either.
+    pub fn end(&self) {
+        self.are_over.set(true);
+        self.waiting.borrow().values().for_each(|bell| bell.ring());
+    }
+
+    pub fn are_over(&self) -> bool {
+        self.are_over.get()
+    }
+}
