@@ -81,7 +81,7 @@ impl Hosted {
         }
         let now = clock::now();
         let retention_ms = self.topic.borrow().config.delete_retention_ms;
-        if log.log_start_offset() == log.log_end_offset() {
+        if log.is_blank() {
             self.health.copying_whole.set(Some(now.mono));
         }
         let kept_since = TimestampMs(now.wall.0.saturating_sub(retention_ms));

@@ -8,6 +8,14 @@ use crate::log::Log;
 use crate::protocol::records::Batches;
 
 impl Log {
+    /// True if a copy to this log begins from nothing. A transaction stays open when retention deletes its records, and still
+    /// needs its marker.
+    #[doc(hidden)]
+    pub fn is_blank(&self) -> bool {
+        self.log_start_offset == self.log_end_offset
+            && self.producers.first_open_transaction().is_none()
+    }
+
     /// True if `records`, which continue this log, may have lost a tombstone or a marker. The leader has committed the records
     /// below `committed`, and has removed no deletion that was written after `kept_since`.
     ///
@@ -21,7 +29,7 @@ impl Log {
         kept_since: TimestampMs,
     ) -> bool {
         let mut next = self.log_end_offset;
-        if next >= committed || next == self.log_start_offset {
+        if next >= committed || self.is_blank() {
             return false;
         }
         let mut newest_first = [&self.active.segment]
@@ -30,7 +38,7 @@ impl Log {
         let newest = newest_first.find(|segment| segment.size_bytes > 0);
         // A producer's clock may be ahead.
         let written = newest.map(|it| it.largest_timestamp().min(it.last_modified));
-        if written.is_none_or(|written| written > kept_since) {
+        if written.is_some_and(|written| written > kept_since) {
             return false;
         }
         let compacted = Batches::new(records).flatten().find(|batch| {
@@ -45,7 +53,7 @@ impl Log {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::{MonoMs, Now};
+    use crate::base::{MonoMs, Now, ProducerEpoch, ProducerId};
     use crate::log::LogConfig;
     use crate::protocol::records::{BatchBuilder, BatchView};
 
@@ -89,5 +97,23 @@ mod tests {
             let found = log.may_miss_deletions(records, committed, kept_since);
             assert_eq!(found, expected, "{records:?} {committed} {kept_since:?}");
         }
+    }
+
+    #[test]
+    fn a_log_without_records_can_miss_the_marker_of_an_open_transaction() {
+        let (gap, kept_since) = (batch(3, &[0], 0), TimestampMs(1_500));
+        let now = Now {
+            wall: TimestampMs(2_000),
+            mono: MonoMs(0),
+        };
+        let mut log = Log::new(now, LogConfig::default(), Offset(1));
+        assert!(!log.may_miss_deletions(&gap, Offset(9), kept_since));
+        let open = BatchBuilder::new().producer(ProducerId(7), ProducerEpoch(0), 0);
+        let mut open = open.transactional();
+        open.push(TimestampMs(0), Some(b"key"), None, &[]);
+        let open = open.build().unwrap();
+        (log.producers).replay_batch(BatchView::first(&open).unwrap().header(), &[]);
+        assert!(log.may_miss_deletions(&gap, Offset(9), kept_since));
+        assert!(!log.may_miss_deletions(&batch(1, &[0], 0), Offset(9), kept_since));
     }
 }
