@@ -176,8 +176,7 @@ async fn look_after_partitions(shard: &Shard, tasks: Tasks) {
             look_after(partitions, hosted, tasks);
             partitions.storage.count_unwritten(hosted); // The partition may be offline after a disk error.
             hosted.free_if_ended();
-            let log_start = hosted.state.borrow().log().log_start_offset();
-            if hosted.damages.forget_below(log_start) {
+            if hosted.damages.forget_below(hosted.read_from()) {
                 hosted.compact_again();
             }
             census.count(hosted);

@@ -42,7 +42,7 @@ impl Damages {
         all.retain(|it| !replaced.contains(&it.segment));
     }
 
-    /// Forgets damage below the log's start. True if it forgot any.
+    /// Forgets damage below an offset. True if it forgot any.
     pub fn forget_below(&self, start: Offset) -> bool {
         self.forget(|it| it.to.offset <= start)
     }

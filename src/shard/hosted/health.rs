@@ -81,6 +81,15 @@ impl Hosted {
         self.state.borrow().log().config().cleanup_compact || self.compacted.get().is_some()
     }
 
+    /// The first offset that is still read. A compaction reads whole segments, also their deleted records.
+    pub fn read_from(&self) -> Offset {
+        let state = self.state.borrow();
+        if state.log().config().cleanup_compact {
+            return state.log().first_base();
+        }
+        state.log().log_start_offset()
+    }
+
     pub fn is_outdated(&self) -> bool {
         self.health.outdated_in.get() == Some(self.state.borrow().leader_epoch())
     }
