@@ -1,6 +1,7 @@
 #!/bin/bash
 # Checks Python files with ruff, those that are no tests with mypy, and shell scripts with shellcheck. scripts/unlinted.txt
-# lists the exempt files. Run scripts/test.sh once before: it installs the tools.
+# lists the exempt files. Each Python script, exempt or not, must show its --help, which tries its imports.
+# Run scripts/test.sh once before: it installs the tools.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
@@ -13,4 +14,6 @@ checked '*.py' | xargs -r $tools/ruff check --quiet --no-cache --line-length 130
 checked '*.py' ':!tests' | xargs -r $tools/mypy --strict --allow-untyped-calls --follow-imports silent \
     --ignore-missing-imports --cache-dir /dev/null --no-error-summary || status=1
 checked '*.sh' .ci/run 'packaging/deb/*' | xargs -r shellcheck || status=1
+git grep -l argparse 'scripts/*.py' ':!scripts/*/*' | xargs -I{} $tools/python -B {} --help > /dev/null || status=1
+PYTHONPATH=scripts $tools/python -B -m vs_kafka --help > /dev/null || status=1
 exit $status
