@@ -20,8 +20,8 @@ from confluent_kafka import KafkaException, Producer, ShareConsumer, TopicCollec
 from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
 
 from brokers import call
-from clusters import HEAL_LIMIT, PORT, Cluster
-from namespaces import run
+from clusters import HEAL_LIMIT, Cluster
+from namespaces import PORT, run
 from trials import CLIENT_LIMIT, PARTITIONS, ROOT, quick, wait_for
 
 TOPIC, GROUP = "jobs", "workers"

@@ -16,7 +16,9 @@ import re
 import subprocess
 import tempfile
 
-from clusters import HEAL_LIMIT, PORT, SMALL_JVM, Cluster, PatientWriter
+from clusters import HEAL_LIMIT, Cluster, PatientWriter
+from lab import SMALL_JVM
+from namespaces import PORT
 from trials import CLIENT_LIMIT, PARTITIONS, ROOT, read_all, wait_for
 
 TOPIC = "orders"

@@ -21,84 +21,11 @@ die() { echo "$*" >&2; exit 1; }
 runs() { [[ -f $1/pid ]] && kill -0 "$(< "$1/pid")" 2> /dev/null; }
 # node KIND NUMBER: the directory of a controller or broker.
 node() { echo "$dir/$1-$2"; }
-controller_port() { echo $((port + 1000 + $1)); }
 
-# Kafka's ids are 16 bytes in base64. They must not look like an option.
-new_id() { head -c 16 /dev/urandom | base64 | tr -d = | tr +/ ab; }
-kafka() { java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "$(class_path)" "$@"; }
-class_path() {
-    [[ -f $dir/class-path ]] || PYTHONPATH=$here python3 -B -c '
-import sys
-from pathlib import Path
-from vs_kafka.kafka_jars import classpath
-print(classpath(Path(sys.argv[1])))' "$dir/kafka" > "$dir/class-path"
-    cat "$dir/class-path"
-}
-
-# servers: the addresses of all controllers.
-servers() { for ((i = 1; i <= controllers; i++)); do printf '%s127.0.0.1:%s' "${sep-}" "$(controller_port "$i")"; sep=,; done; }
-
-common() {
-    echo "controller.listener.names=CONTROLLER"
-    echo "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT"
-    [[ -z ${SETTINGS:-} ]] || cat "$SETTINGS"
-}
-
-format_controllers() {
-    local i voters='' id config
-    for ((i = 1; i <= controllers; i++)); do
-        id=$(new_id)
-        voters+="${voters:+,}$((1000 + i))@127.0.0.1:$(controller_port "$i"):$id"
-    done
-    id=$(new_id)
-    for ((i = 1; i <= controllers; i++)); do
-        config=$(node controller "$i")/server.properties
-        mkdir -p "$(dirname "$config")"
-        {
-            echo "process.roles=controller"
-            echo "node.id=$((1000 + i))"
-            echo "controller.quorum.bootstrap.servers=$(servers)"
-            echo "listeners=CONTROLLER://127.0.0.1:$(controller_port "$i")"
-            echo "log.dirs=$(dirname "$config")/data"
-            common
-        } > "$config"
-        kafka kafka.tools.StorageTool format -t "$id" --initial-controllers "$voters" -c "$config" > "$(dirname "$config")/format.log" 2>&1 ||
-            die "cannot format a controller: $(tail -n 3 "$(dirname "$config")/format.log")"
-    done
-}
-
-start_controller() {
-    local home; home=$(node controller "$1")
-    runs "$home" && return
-    java -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "$(class_path)" kafka.Kafka "$home/server.properties" > "$home/log" 2>&1 &
-    echo $! > "$home/pid"
-}
-
-start_broker() {
-    local home log; home=$(node broker "$1"); log=$home/log
-    runs "$home" && return
-    mkdir -p "$home"
-    : > "$log" # Otherwise the ready line of the last start counts.
-    [[ -f $home/server.properties ]] || {
-        echo "process.roles=broker"
-        echo "node.id=$1"
-        echo "controller.quorum.bootstrap.servers=$(servers)"
-        echo "listeners=PLAINTEXT://127.0.0.1:$((port + $1 - 1))"
-        echo "log.dirs=$home/data"
-        echo "offsets.topic.replication.factor=$replicas"
-        echo "transaction.state.log.replication.factor=$replicas"
-        # Each broker has a rack of its own, so that client.rack=rack-2 reads from broker 2.
-        echo "broker.rack=rack-$1"
-        echo "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector"
-        common
-    } > "$home/server.properties"
-    "$(ringlog)" serve --config "$home/server.properties" --admin 127.0.0.1:0 ${CORES:+--cores "$CORES"} > "$log" 2>&1 &
-    echo $! > "$home/pid"
-    until grep -as '^ringlog ready' "$log"; do
-        runs "$home" || die "broker $1 has ended: $(tail -n 1 "$log")"
-        sleep 0.1
-    done
-}
+# lab ACTION [NUMBER]: formats the controllers, or starts a controller or broker.
+lab() { PYTHONPATH=$here python3 -B -m lab "$1" "$dir" "$port" "$controllers" "$replicas" "${@:2}"; }
+start_controller() { runs "$(node controller "$1")" || lab controller "$1"; }
+start_broker() { runs "$(node broker "$1")" || RINGLOG=$(ringlog) lab broker "$1"; }
 
 ringlog() {
     [[ -n ${RINGLOG:-} ]] || cargo build --quiet --release --manifest-path "$here/../Cargo.toml"
@@ -123,7 +50,7 @@ case ${1:-} in
     up)
         command -v java > /dev/null || die "the controllers need Java 17 or later"
         mkdir -p "$dir"
-        [[ -d $(node controller 1) ]] || format_controllers
+        [[ -d $(node controller 1) ]] || lab format
         for ((i = 1; i <= controllers; i++)); do start_controller "$i"; done
         ((${2:-3} >= replicas)) || replicas=$2
         for i in $(seq "${2:-3}") $(brokers); do start_broker "$i"; done ;;

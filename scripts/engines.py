@@ -37,10 +37,10 @@ from pathlib import Path
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from brokers import Node
+from lab import Node, java_command
 from namespaces import run
 from pipeline import LOG4J
-from trials import PARTITIONS, ROOT, Writer, java_command, quick, read_all, wait_for
+from trials import PARTITIONS, ROOT, Writer, quick, read_all, wait_for
 
 # The time limit for an engine to start, or to copy what is new.
 LIMIT = 600
@@ -174,8 +174,6 @@ class Trial:
         self.copies = [copy for engine in engines.values() for copy in engine.copies]
 
     def begin(self):
-        if self.kind == "kafka":
-            self.node.format()
         self.node.start(self.kind)
         admin = AdminClient({"bootstrap.servers": self.node.address})
         for made in admin.create_topics([NewTopic(topic, PARTITIONS, 1) for topic in ["in", *self.copies]]).values():
@@ -235,9 +233,7 @@ class Trial:
         for engine in self.engines.values():
             for number in list(engine.processes):
                 engine.end(number)
-        if self.node.process and self.node.process.poll() is None:
-            self.node.process.kill()
-            self.node.process.wait()
+        self.node.kill()
         if self.disk:
             self.disk.unmount()
 
@@ -291,9 +287,7 @@ def main():
             os.makedirs(home)
         home = Path(home)
         (home / "engines.properties").write_text(LOG4J)
-        node = Node(home, options.ringlog, [ROOT / ".test-deps/kafka-4.4.0"])
-        with open(node.config, "a") as config:
-            config.write(GROUPS)
+        node = Node(home, options.ringlog, [ROOT / ".test-deps/kafka-4.4.0"], settings=GROUPS)
         engines = {name: engine_of(name, home, node.address) for name in options.engines}
         trial = Trial(node, engines, options.broker, Disk(home / "disk.img", home / "data") if options.power_cuts else None)
         try:

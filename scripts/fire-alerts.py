@@ -23,6 +23,8 @@ import urllib.parse
 import urllib.request
 from pathlib import Path
 
+from lab import Process, free_port, serve_command
+
 ROOT = Path(__file__).resolve().parent.parent
 PROMETHEUS = shutil.which("prometheus") or ROOT / ".test-deps/bin/prometheus"
 PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
@@ -44,11 +46,6 @@ ringlog.transactional.ids.max.bytes=10000
 """
 
 
-def free_address():
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return f"127.0.0.1:{probe.getsockname()[1]}"
-
-
 def wait_for(event, look):
     deadline = time.monotonic() + 120
     while time.monotonic() < deadline:
@@ -62,13 +59,13 @@ def wait_for(event, look):
 class Trial:
     def __init__(self, binary, home, cleanup):
         self.binary, self.home, self.cleanup = binary, home, cleanup
-        self.kafka, admin, self.web = free_address(), free_address(), free_address()
+        self.kafka, admin, self.web = (f"127.0.0.1:{free_port()}" for _ in range(3))
         self.disk = home / "disk"
         self.disk.mkdir()
         subprocess.run("truncate -s 256M image && mkfs.ext4 -q -m 0 image && mount -o loop image disk", shell=True, cwd=home, check=True)
         cleanup.callback(subprocess.run, ["umount", self.disk])
         (home / "server.properties").write_text(SETTINGS)
-        self.serve = binary, "--config", "server.properties", "--data-dir", self.disk / "data", "--listen", self.kafka, "--admin", admin
+        self.serve = serve_command(binary, "--config", "server.properties", "--data-dir", self.disk / "data", "--listen", self.kafka, admin=admin)
         self.broker = self.start("ringlog", *self.serve)
         rules = re.sub(r"for: \d+m", "for: 2s", self.ringlog("generate alerts")).replace("lag_seconds > 300", "lag_seconds > 10")
         (home / "rules.yml").write_text(rules)
@@ -77,11 +74,9 @@ class Trial:
         wait_for("the first scrape", lambda: self.query("ringlog_build_info"))
 
     def start(self, name, *command):
-        with open(self.home / f"{name}.log", "w") as log:
-            process = subprocess.Popen(command, cwd=self.home, stdout=log, stderr=log)
-        self.cleanup.callback(process.wait)
+        process = Process(name, self.home / f"{name}.log")
         self.cleanup.callback(process.kill)
-        return process
+        return process.launch(command, cwd=self.home)
 
     def restart(self):
         """Returns when Prometheus has seen the new process."""

@@ -28,9 +28,11 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from brokers import Node, call
-from clusters import PORT, SMALL_JVM, Cluster
+from clusters import Cluster
+from lab import SMALL_JVM, java_command
+from namespaces import PORT
 from pipeline import download
-from trials import PARTITIONS, ROOT, java_command, quick, wait_for
+from trials import PARTITIONS, ROOT, quick, wait_for
 
 LIMIT = 180
 CONSUMER_GROUP_DESCRIBE, STREAMS_GROUP_DESCRIBE = 69, 89
@@ -71,11 +73,8 @@ class Process:
     """A single node, whose process is killed and replaced."""
 
     def __init__(self, home, ringlog, cleanup):
-        self.node = Node(home, ringlog, JARS)
+        self.node = Node(home, ringlog, JARS, settings=SETTINGS)
         self.address = self.coordinator = self.node.address
-        with open(self.node.config, "a") as config:
-            config.write(SETTINGS)
-        self.node.format()
         cleanup.callback(self.node.end, "killed")
         self.node.start("kafka")
 

@@ -22,7 +22,8 @@ from pathlib import Path
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from trials import ROOT, free_port, java_command
+from lab import free_port, java_command
+from trials import ROOT
 
 AUTHORITY = ROOT / "tests/certificates/authority.pem"
 MODULES = ("virtio_net", "virtio_blk", "tls", "gcm", "ghash-generic", "chacha", "chacha20poly1305")

@@ -60,7 +60,6 @@ class Trial:
 
     def prepare(self):
         """Has both brokers write the directory that each attempt begins with."""
-        self.node.format()
         self.node.start("kafka")
         admin = AdminClient(quick(self.node.address))
         topics = [NewTopic(name, PARTITIONS, 1, config={"segment.bytes": str(1 << 20)}) for name in ("kept", "gone", "compacted")]
@@ -103,8 +102,7 @@ class Trial:
             return None
         self.node.start(next_one)
         faults = self.faults(change)
-        self.node.process.kill()
-        self.node.process.wait()
+        self.node.kill()
         self.written = before
         return steps[-1].replace(str(self.data), ""), faults
 
@@ -236,9 +234,7 @@ def main():
                     print(f"{change}, killed before step {step} ({place}): {result}", flush=True)
                     step += options.every
         finally:
-            if trial.node.process and trial.node.process.poll() is None:
-                trial.node.process.kill()
-                trial.node.process.wait()
+            trial.node.kill()
     print(f"{faulty} attempts with faults")
     sys.exit(bool(faulty))
 

@@ -11,16 +11,15 @@ Each commit has one offset for each partition of a topic. `--commits` counts the
 
 import argparse
 import os
-import re
-import signal
 import socket
 import struct
-import subprocess
 import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+
+from lab import Ringlog
 
 ROOT = Path(__file__).resolve().parent.parent
 TOPIC = "orders"
@@ -55,32 +54,10 @@ class Connection:
         return self.answers.read(size)[4:]
 
 
-class Broker:
-    def __init__(self, home, ringlog, settings):
-        self.home, self.starts = Path(home), 0
-        (self.home / "broker.properties").write_text(settings)
-        self.command = [ringlog, "serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data-dir", f"{home}/data",
-                        "--config", f"{home}/broker.properties"]
-
-    def start(self):
-        """Returns once the broker accepts connections."""
-        self.starts += 1
-        log = self.home / f"{self.starts}.log"
-        with open(log, "w") as out:
-            self.process = subprocess.Popen(self.command, stdout=out, stderr=subprocess.STDOUT)
-        while not (ready := re.search(r"ringlog ready.*", log.read_text())):
-            if self.process.poll() is not None:
-                raise SystemExit(f"the broker has ended by itself:\n{log.read_text()[-3000:]}")
-            time.sleep(0.001)
-        self.port = int(re.search(r"127\.0\.0\.1:(\d+)", ready[0])[1])
-
+class Broker(Ringlog):
     def cpu_seconds(self):
         times = Path(f"/proc/{self.process.pid}/stat").read_text().rsplit(")", 1)[1].split()[11:13]
         return sum(map(int, times)) / os.sysconf("SC_CLK_TCK")
-
-    def stop(self):
-        self.process.send_signal(signal.SIGTERM)
-        self.process.wait(LIMIT)
 
     def log_files(self):
         return sorted((self.home / "data").glob("__consumer_offsets-*/*.log"))
@@ -180,8 +157,8 @@ def main():
         home = options.keep or temporary
         os.makedirs(home, exist_ok=True)
         is_new = not os.path.exists(f"{home}/data")
-        broker = Broker(home, options.ringlog, f"offsets.topic.num.partitions={options.offsets_partitions}\n")
-        broker.start()
+        broker = Broker(home, options.ringlog, settings=f"offsets.topic.num.partitions={options.offsets_partitions}\n")
+        broker.start(LIMIT)
         try:
             if is_new:
                 create_topic(broker.port, options.partitions)
@@ -192,12 +169,12 @@ def main():
                 print(f"{rounds * options.groups * options.partitions} offsets committed in {time.monotonic() - begun:.0f} s")
             wait_for_compaction(broker)
             for is_cold in [False, True] * options.restarts:
-                broker.stop()
+                broker.stop(seconds=LIMIT)
                 files = broker.log_files()
                 if is_cold:
                     forget_cache(files)
                 begun = time.monotonic()
-                broker.start()
+                broker.start(LIMIT)
                 ready = time.monotonic()
                 # They are in all partitions of __consumer_offsets.
                 wait_for_groups(broker.port, groups[:1_000], options.partitions, rounds - 1)
@@ -206,8 +183,7 @@ def main():
                       f"{'from the disk' if is_cold else 'cached'}: ready after {ready - begun:.2f} s, "
                       f"all groups after {loaded - ready:.2f} s more, {broker.cpu_seconds():.2f} s of CPU time", flush=True)
         finally:
-            broker.process.kill()
-            broker.process.wait()
+            broker.kill()
 
 
 if __name__ == "__main__":

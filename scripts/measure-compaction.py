@@ -21,7 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 
-from brokers import Node
+from lab import Node
 from trials import CLIENT_LIMIT, ROOT, bench, quick, wait_for
 
 WARM_UP, SECONDS = 2, 3
@@ -84,8 +84,7 @@ def main():
     parser.add_argument("--set", nargs="+", default=[], metavar="NAME=VALUE", help="settings of the broker")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as home:
-        node = Node(home, options.ringlog, [None])
-        node.config.write_text("\n".join([node.config.read_text(), *options.set]))
+        node = Node(home, options.ringlog, [None], settings="\n".join(options.set))
         node.start("ringlog")
         try:
             fill(node, options.records)

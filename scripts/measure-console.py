@@ -6,14 +6,14 @@
 
 import argparse
 import json
-import re
 import statistics
-import subprocess
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from urllib.request import Request, urlopen
+
+from lab import Ringlog
 
 ROOT = Path(__file__).resolve().parent.parent
 PATHS = ["overview", "topics", "topics?sort=-size", "topics?sort=-records", "topic?name=t0", "records?topic=t0", "groups", "letters"]
@@ -49,13 +49,12 @@ def main():
     parser.add_argument("--ringlog", default=ROOT / "target/release/ringlog")
     args = parser.parse_args()
     with tempfile.TemporaryDirectory() as data:
-        command = [args.ringlog, "--data-dir", data, "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--log-level", "warn"]
-        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as broker:
-            try:
-                admin = re.search(r"admin=(\S+)", broker.stdout.readline())[1]
-                measure(f"http://{admin}", args.topics, args.partitions)
-            finally:
-                broker.kill()
+        broker = Ringlog(data, args.ringlog, "--log-level", "warn")
+        try:
+            broker.start(stderr=None)
+            measure(f"http://{broker.admin}", args.topics, args.partitions)
+        finally:
+            broker.kill()
 
 
 main()

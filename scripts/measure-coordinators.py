@@ -27,7 +27,7 @@ from pathlib import Path
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from brokers import Node, call, text
-from trials import CLIENT_LIMIT, ROOT, java_command, quick
+from trials import CLIENT_LIMIT, ROOT, quick
 from vs_kafka.process import cpu_clock, parse_named
 
 FIND_COORDINATOR = 10
@@ -46,10 +46,8 @@ group.consumer.session.timeout.ms=600000
 
 
 class Broker(Node):
-    def java(self, *words):
-        """With the heap and the collector of Kafka's own start script."""
-        return java_command(self.home, self.jars, "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
-                            "-XX:InitiatingHeapOccupancyPercent=35", *words)
+    # The heap and the collector of Kafka's own start script.
+    jvm = ("-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35")
 
     def create(self, topic, partitions):
         """Also waits for the work that follows the answer."""
@@ -96,12 +94,9 @@ def figures(broker, client, seconds):
 def measure(kind, home, client, options):
     print(f"{time.strftime('%H:%M:%S')} {TITLES[kind]}", file=sys.stderr)
     home.mkdir()
-    broker = Broker(home, options.ringlog, [ROOT / ".test-deps/kafka-4.4.0"])
-    with open(broker.config, "a") as config:
-        config.write(SETTINGS + ("ringlog.durability=write\n" if kind == "write" else ""))
+    broker = Broker(home, options.ringlog, [ROOT / ".test-deps/kafka-4.4.0"],
+                    settings=SETTINGS + ("ringlog.durability=write\n" if kind == "write" else ""))
     try:
-        if kind == "kafka":
-            broker.format()
         broker.start("kafka" if kind == "kafka" else "ringlog")
         return dict(figures(broker, client, options.seconds))
     finally:

@@ -15,7 +15,6 @@ import argparse
 import collections
 import json
 import os
-import re
 import statistics
 import struct
 import subprocess
@@ -26,28 +25,24 @@ import urllib.request
 from pathlib import Path
 
 from brokers import call, text
+from lab import Ringlog
 from trials import ROOT, wait_for
 
 PARTITIONS_PER_TOPIC = 20
 GOAL = 0.01
 
 
-class Broker:
+class Broker(Ringlog):
     def __init__(self, home, options):
-        self.ringlog, log = options.ringlog, Path(home) / "log"
+        self.ringlog = options.ringlog
         allowed = sorted(os.sched_getaffinity(0))
         half = max(1, len(allowed) // 2)
         self.cores, self.other_cores = allowed[:half], allowed[half:] or allowed
         # One core would be read as a count, so each is a range.
         cores = ",".join(f"{core}-{core}" for core in self.cores)
-        command = [self.ringlog, "--data-dir", f"{home}/data", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--cores", cores]
+        super().__init__(home, self.ringlog, "--cores", cores)
         # The admin thread shares the cores of the shards, as it does in a broker that has the whole machine.
-        with open(log, "w") as out:
-            self.process = subprocess.Popen(command, stdout=out, stderr=out, env={**os.environ, "RINGLOG_DURABILITY": "write"},
-                                            preexec_fn=lambda: os.sched_setaffinity(0, self.cores))
-        ready = lambda: re.search(r"ready kafka=(\S+) admin=(\S+)", log.read_text())
-        wait_for("the broker to start", 30, ready)
-        self.address, self.admin = ready().groups()
+        self.start(30, env={**os.environ, "RINGLOG_DURABILITY": "write"}, preexec_fn=lambda: os.sched_setaffinity(0, self.cores))
 
     def scrape(self):
         with urllib.request.urlopen(f"http://{self.admin}/metrics") as page:
@@ -150,8 +145,7 @@ def main():
             share = idle(broker)
             saturated(broker, options.rounds)
         finally:
-            broker.process.kill()
-            broker.process.wait()
+            broker.kill()
     raise SystemExit(0 if share <= GOAL else f"a scrape each second costs more than {GOAL:.0%}")
 
 

@@ -12,7 +12,6 @@ import argparse
 import os
 import re
 import shutil
-import signal
 import statistics
 import subprocess
 import tempfile
@@ -20,29 +19,27 @@ import time
 import urllib.request
 from pathlib import Path
 
+from lab import Ringlog
+
 ROOT = Path(__file__).resolve().parent.parent
 JARS = Path(os.environ.get("KAFKA_JARS", ROOT / ".test-deps" / "kafka-4.4.0"))
 PARTITIONS = 8
 SMALL, BULK = 20_000, 150_000
 
 
-class Broker:
+class Broker(Ringlog):
     """One broker process on an empty directory."""
 
     def __init__(self, binary, home, per_core):
-        command = [binary, "serve", "--data-dir", f"{home}/data", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0",
-                   "--config", f"{home}/server.properties", "--log-level", "error"]
-        Path(home, "server.properties").write_text(f"num.partitions={PARTITIONS}\n")
-        self.process = subprocess.Popen(command + per_core * ["--advertise", "per-core"], stdout=subprocess.PIPE, text=True)
-        ready = self.process.stdout.readline()
-        self.address, self.admin = re.search(r"kafka=(\S+) admin=(\S+)", ready).groups()
+        flags = per_core * ["--advertise", "per-core"]
+        super().__init__(home, binary, "--log-level", "error", *flags, settings=f"num.partitions={PARTITIONS}\n")
+        self.start(stderr=None)
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
-        self.process.send_signal(signal.SIGTERM)
-        self.process.wait(60)
+        self.stop(seconds=60)
 
     def reading(self):
         """The broker's CPU seconds, hops, and produce and fetch requests."""

@@ -29,8 +29,8 @@ import time
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from brokers import Node
-from trials import CLIENT_LIMIT, ROOT, bench, free_port, java_command, quick
+from lab import Node, free_port
+from trials import CLIENT_LIMIT, ROOT, bench, quick
 
 RECORD_BYTES = 16_000
 # The connections that a flood keeps open, and the time between its turns.
@@ -39,6 +39,8 @@ FLOOD_OPEN, FLOOD_TURN = 3000, 0.02
 
 class Broker(Node):
     """A node with a second listener for TLS. Its certificate has an RSA key, as most have, which is slow to sign with."""
+
+    jvm = ("-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20")
 
     def __init__(self, home, options):
         super().__init__(home, options.ringlog, [ROOT / ".test-deps/kafka-4.4.0"])
@@ -49,9 +51,6 @@ class Broker(Node):
         settings = self.config.read_text().replace("\nlisteners=", f"\nlisteners=SSL://127.0.0.1:{self.tls_port},")
         protocols = "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL"
         self.config.write_text(f"{settings}{protocols}\nssl.keystore.type=PEM\nssl.keystore.location={key}\n")
-
-    def java(self, *words):
-        return java_command(self.home, self.jars, "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", *words)
 
     def client(self, protocol, **settings):
         if protocol == "plaintext":
@@ -70,8 +69,6 @@ def running(kind, options, prepare=lambda broker: None):
     with tempfile.TemporaryDirectory() as home:
         broker = Broker(home, options)
         prepare(broker)
-        if kind == "kafka":
-            broker.format()
         try:
             broker.start(kind)
             yield broker

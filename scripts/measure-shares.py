@@ -24,8 +24,8 @@ from pathlib import Path
 
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
 
-from brokers import Node
-from trials import CLIENT_LIMIT, ROOT, bench, java_command, quick
+from lab import Node
+from trials import CLIENT_LIMIT, ROOT, bench, quick
 from vs_kafka.process import cpu_clock, parse_named
 
 JARS = ROOT / ".test-deps/kafka-4.4.0"
@@ -47,10 +47,8 @@ log.cleaner.backoff.ms=15000
 
 
 class Broker(Node):
-    def java(self, *words):
-        """With the heap and the collector of Kafka's own start script."""
-        return java_command(self.home, self.jars, "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
-                            "-XX:InitiatingHeapOccupancyPercent=35", *words)
+    # The heap and the collector of Kafka's own start script.
+    jvm = ("-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35")
 
     def client(self, group, *words):
         """Runs a program with a new group. Returns the last line of its output, and the CPU seconds of the broker."""
@@ -98,12 +96,8 @@ def measure(name, home, options):
     title, kind, setting = BROKERS[name]
     print(f"{time.strftime('%H:%M:%S')} {title}", file=sys.stderr)
     home.mkdir()
-    broker = Broker(home, options.ringlog, [JARS])
-    with open(broker.config, "a") as config:
-        config.write(f"{SETTINGS}{setting}\n")
+    broker = Broker(home, options.ringlog, [JARS], settings=f"{SETTINGS}{setting}\n")
     try:
-        if kind == "kafka":
-            broker.format()
         broker.start(kind)
         return dict(figures(broker, options))
     finally:

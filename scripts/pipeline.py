@@ -27,7 +27,8 @@ from pathlib import Path
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from trials import PARTITIONS, ROOT, free_port
+from lab import Process, free_port, serve_command
+from trials import PARTITIONS, ROOT
 
 WORDS = 500
 # The time limit for a start, and for the applications to catch up.
@@ -105,8 +106,8 @@ class Pipeline:
         java = ["java", "-Xmx512m", "-XX:+UseSerialGC", f"-Dlog4j2.configurationFile={home}/log4j2.properties",
                 "-cp", f"{jars}/*:{home}"]
         self.commands = {
-            "broker": [ringlog, "serve", "--listen", self.address, "--admin", "127.0.0.1:0",
-                       "--data-dir", f"{home}/data", "--config", f"{home}/broker.properties"],
+            "broker": serve_command(ringlog, "--listen", self.address, "--data-dir", f"{home}/data",
+                                    "--config", f"{home}/broker.properties"),
             "streams": [*java, str(ROOT / "tests/clients/java/WordCount.java"), self.address, f"{home}/state", guarantee,
                         protocol],
             "connect": [*java, "org.apache.kafka.connect.cli.ConnectStandalone",
@@ -115,24 +116,20 @@ class Pipeline:
         self.processes = {}
 
     def start(self, name):
-        log = open(self.home / f"{name}.log", "a")
-        self.processes[name] = subprocess.Popen(self.commands[name], stdout=log, stderr=subprocess.STDOUT)
-        log.close()
+        self.processes[name] = Process(name, self.home / f"{name}.log")
+        self.processes[name].launch(self.commands[name])
 
     def kill(self, name):
         self.check()
-        self.processes[name].kill()
-        self.processes.pop(name).wait()
+        self.processes.pop(name).kill()
 
     def check(self):
-        for name, process in self.processes.items():
-            if process.poll() is not None:
-                raise SystemExit(f"{name} has ended by itself:\n{(self.home / f'{name}.log').read_text()[-3000:]}")
+        for process in self.processes.values():
+            process.check_alive()
 
     def end(self):
         for process in self.processes.values():
             process.kill()
-            process.wait()
 
     def create_topics(self):
         admin = AdminClient({"bootstrap.servers": self.address})

@@ -195,8 +195,7 @@ def main():
             # Clients could not connect while the last one is at its limit.
             rows += measure_together(node, options.seconds, [CONNECTIONS])
         finally:
-            node.process.kill()
-            node.process.wait()
+            node.kill()
     print("| quota | limit | measured | difference |\n| --- | --- | --- | --- |")
     for quota, limit, measured in rows:
         print(f"| `{quota}` | {limit:,} | {measured:,.2f} | {measured / limit - 1:+.1%} |")

@@ -32,11 +32,11 @@ from pathlib import Path
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
 
-from brokers import Node
-from clusters import HEAL_LIMIT, SMALL_JVM, Cluster
+from clusters import HEAL_LIMIT, Cluster
 from engines import Disk
+from lab import SMALL_JVM, Node, java_command
 from share_history import DELIVERY_LIMIT, LOCK_SECONDS, History, Letter, blind_rules, doubled
-from trials import CLIENT_LIMIT, PARTITIONS, ROOT, java_command, quick, wait_for
+from trials import CLIENT_LIMIT, PARTITIONS, ROOT, quick, wait_for
 
 JARS = ROOT / ".test-deps/kafka-4.4.0"
 TOPIC = "jobs"
@@ -64,12 +64,8 @@ class Alone:
     moves, replicas = (), 1
 
     def __init__(self, home, options, settings):
-        self.node, self.kind = Node(home, options.ringlog, [JARS]), options.brokers
+        self.node, self.kind = Node(home, options.ringlog, [JARS], settings=settings), options.brokers
         self.address, self.nodes = self.node.address, [self.node]
-        with open(self.node.config, "a") as config:
-            config.write(settings)
-        if self.kind == "kafka":
-            self.node.format()
         self.start(self.nodes)
 
     def victim(self):
@@ -255,8 +251,7 @@ class Trial:
 
     def kill_broker(self):
         node = self.brokers.victim()
-        node.process.kill()
-        node.process.wait()
+        node.kill()
         self.brokers.start([node])
 
     def cut_power(self):
@@ -270,8 +265,7 @@ class Trial:
 
     def end_brokers(self):
         for node in self.brokers.nodes if self.brokers else ():
-            node.process.kill()
-            node.process.wait()
+            node.kill()
         if self.disk:
             self.disk.unmount()
 

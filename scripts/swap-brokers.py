@@ -213,7 +213,6 @@ class Trial:
         self.writers, self.groups = [], []
 
     def begin(self):
-        self.node.format()
         self.node.start("kafka")
         small = {"segment_bytes": 1024 * 1024}
         self.cluster.create("idempotent", retention_ms=86_400_000, **small)
@@ -370,9 +369,7 @@ def main():
             for client in [*trial.writers, *trial.groups]:
                 if isinstance(client, (JavaWriter, JavaGroup)) and client.process:
                     client.process.kill()
-            if trial.node.process and trial.node.process.poll() is None:
-                trial.node.process.kill()
-                trial.node.process.wait()
+            trial.node.kill()
     for change, pauses in trial.pauses.items():
         print(f"{change}: median pause {statistics.median(pauses):.2f} s of {len(pauses)}")
     print(f"{len(trial.faults)} faults" if trial.faults else "nothing was lost")

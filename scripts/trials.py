@@ -4,7 +4,6 @@ import collections
 import itertools
 import json
 import random
-import socket
 import subprocess
 import threading
 import time
@@ -19,41 +18,6 @@ ROOT = Path(__file__).resolve().parent.parent
 PARTITIONS = 3
 # The time limit for clients to catch up after the last change.
 CLIENT_LIMIT = 120
-
-LOG4J = """\
-rootLogger.level=INFO
-rootLogger.appenderRef.out.ref=out
-appender.out.type=Console
-appender.out.name=out
-appender.out.layout.type=PatternLayout
-appender.out.layout.pattern=%d{HH:mm:ss,SSS} %p %m (%c{1})%n
-"""
-
-# For Kafka 3.
-LOG4J_1 = """\
-log4j.rootLogger=INFO, out
-log4j.appender.out=org.apache.log4j.ConsoleAppender
-log4j.appender.out.layout=org.apache.log4j.PatternLayout
-log4j.appender.out.layout.ConversionPattern=%d{HH:mm:ss,SSS} %p %m (%c{1})%n
-"""
-
-
-def java_command(home, jars, *words):
-    """The command for a class of Kafka, which logs to its standard output. The settings for that are put into `home`."""
-    for name, settings in (("log4j2.properties", LOG4J), ("log4j.properties", LOG4J_1)):
-        if not (home / name).exists():
-            (home / name).write_text(settings)
-    return ["java", f"-Dlog4j2.configurationFile={home}/log4j2.properties", f"-Dlog4j.configuration=file:{home}/log4j.properties",
-            "-cp", f"{jars}/*", *words]
-
-
-def free_port():
-    """A free port below the range for outgoing connections, which a client that retries could use."""
-    while True:
-        port = random.randrange(11_000, 30_000)
-        with socket.socket() as probe:
-            if probe.connect_ex(("127.0.0.1", port)):
-                return port
 
 
 def wait_for(event, seconds, has_happened):

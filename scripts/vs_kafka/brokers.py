@@ -2,16 +2,14 @@
 
 import os
 import shutil
-import signal
 import socket
 import struct
-import subprocess
 import tempfile
 import time
 from pathlib import Path
 
-START_SECONDS_MAX = 120
-STOP_SECONDS_MAX = 120
+from lab import Process, format_storage, free_port, serve_command, single_node_settings
+
 POLL_SECONDS = 0.002
 ANSWER_SECONDS_MAX = 1
 
@@ -31,16 +29,6 @@ appender.out.layout.pattern = %d %p %m%n
 """
 
 
-class BrokerFailed(Exception):
-    """A broker did not start or stop."""
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
-
-
 def answers(port):
     """True if a broker answers ApiVersions on this port."""
     try:
@@ -51,7 +39,7 @@ def answers(port):
         return False
 
 
-class Broker:
+class Broker(Process):
     """A broker process with its own directory. Entering the context starts it."""
     title = ""
 
@@ -60,7 +48,7 @@ class Broker:
         self.data = self.home / "data"
         self.port = free_port()
         self.address = f"127.0.0.1:{self.port}"
-        self.process = None
+        super().__init__(self.title, self.home / "log")
         # The time from the start of the process to its first answer.
         self.start_s = None
 
@@ -87,23 +75,10 @@ class Broker:
         raise NotImplementedError
 
     def start(self):
-        with open(self.home / "log", "a") as log:
-            begin = time.perf_counter()
-            self.process = subprocess.Popen(self.command(), stdout=log, stderr=log, cwd=self.home)
-        while not answers(self.port):
-            if self.process.poll() is not None or time.perf_counter() - begin > START_SECONDS_MAX:
-                raise BrokerFailed(f"{self.title} did not start:\n{self.last_words()}")
-            time.sleep(POLL_SECONDS)
+        begin = time.perf_counter()
+        self.launch(self.command(), cwd=self.home)
+        self.wait_until(lambda: answers(self.port), POLL_SECONDS)
         self.start_s = time.perf_counter() - begin
-
-    def stop(self):
-        self.process.send_signal(signal.SIGTERM)
-        try:
-            self.process.wait(STOP_SECONDS_MAX)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
-            raise BrokerFailed(f"{self.title} did not stop within {STOP_SECONDS_MAX} s") from None
 
     def renew(self):
         """Starts the broker again on an empty directory."""
@@ -113,9 +88,7 @@ class Broker:
         self.start()
 
     def remove(self):
-        if self.process is not None and self.process.poll() is None:
-            self.process.kill()
-            self.process.wait()
+        self.kill()
         shutil.rmtree(self.home, ignore_errors=True)
 
     def settle(self):
@@ -134,9 +107,6 @@ class Broker:
                 os.posix_fadvise(file, 0, 0, os.POSIX_FADV_DONTNEED)
                 os.close(file)
 
-    def last_words(self):
-        return (self.home / "log").read_text(errors="replace")[-2000:]
-
 
 class Ringlog(Broker):
     """Ringlog with its defaults: it answers acks=all after an fdatasync."""
@@ -144,8 +114,7 @@ class Ringlog(Broker):
     binary = None
 
     def command(self):
-        return [self.binary, "serve", "--data-dir", self.data, "--listen", self.address, "--admin", "127.0.0.1:0",
-                "--log-level", "warn"]
+        return serve_command(self.binary, "--data-dir", self.data, "--listen", self.address, "--log-level", "warn")
 
 
 class Kafka(Broker):
@@ -155,30 +124,12 @@ class Kafka(Broker):
     settings = ()
 
     def prepare(self):
-        controller = f"127.0.0.1:{free_port()}"
         self.properties = self.home / "server.properties"
-        self.properties.write_text("\n".join([
-            "process.roles=broker,controller", "node.id=1",
-            f"controller.quorum.bootstrap.servers={controller}",
-            f"listeners=PLAINTEXT://{self.address},CONTROLLER://{controller}",
+        self.properties.write_text(single_node_settings(self.address, f"127.0.0.1:{free_port()}", self.data) + "\n".join([
             f"advertised.listeners=PLAINTEXT://{self.address}",
-            "controller.listener.names=CONTROLLER",
-            "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
-            f"log.dirs={self.data}",
-            # The default of these settings is three replicas, which one node cannot have.
-            "offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1",
-            "transaction.state.log.min.isr=1", "share.coordinator.state.topic.replication.factor=1",
-            "share.coordinator.state.topic.min.isr=1", *self.settings, ""]))
+            "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT", *self.settings, ""]))
         (self.home / "log4j2.properties").write_text(LOG4J)
-        cluster = self.storage_tool("random-uuid").strip()
-        self.storage_tool("format", "--standalone", "-t", cluster, "-c", str(self.properties))
-
-    def storage_tool(self, *words):
-        command = ["java", "-cp", self.classpath, "kafka.tools.StorageTool", *words]
-        done = subprocess.run(command, capture_output=True, text=True)
-        if done.returncode != 0:
-            raise BrokerFailed(f"{' '.join(command)}:\n{done.stdout}{done.stderr}")
-        return done.stdout
+        format_storage(["java", "-cp", self.classpath], self.properties, "--standalone")
 
     def command(self):
         return ["java", *KAFKA_JVM, f"-Dlog4j2.configurationFile={self.home}/log4j2.properties", "-cp", self.classpath,

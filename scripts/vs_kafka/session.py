@@ -4,8 +4,10 @@ import itertools
 import sys
 from dataclasses import dataclass, replace
 
+from lab import Failed
+
 from . import machine, rounds, summary, unloaded
-from .brokers import CONTESTANTS, BrokerFailed
+from .brokers import CONTESTANTS
 from .loads import Length, LoadFailed, Partitions, Produce
 from .rounds import Run
 from .scenarios import BENCH, FLOOR, NONE, SATURATION
@@ -59,7 +61,7 @@ class Session:
                 noise = watch.noise()
                 broker.settle()
                 after = machine.probe(self.folder)
-        except (LoadFailed, BrokerFailed) as failure:
+        except (LoadFailed, Failed) as failure:
             run.failed = str(failure)
             return run
         run.busy = machine.why_busy(before, noise, after, self.limits)

@@ -1,0 +1,69 @@
+"""Kafka's commands, and the settings that both Kafka and Ringlog read."""
+
+from pathlib import Path
+
+from .process import Failed, Process
+
+CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"
+# Many small JVMs start sooner without the optimizing compiler.
+SMALL_JVM = ("-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
+
+LOG4J = """\
+rootLogger.level=INFO
+rootLogger.appenderRef.out.ref=out
+appender.out.type=Console
+appender.out.name=out
+appender.out.layout.type=PatternLayout
+appender.out.layout.pattern=%d{HH:mm:ss,SSS} %p %m (%c{1})%n
+"""
+# For Kafka 3.
+LOG4J_1 = """\
+log4j.rootLogger=INFO, out
+log4j.appender.out=org.apache.log4j.ConsoleAppender
+log4j.appender.out.layout=org.apache.log4j.PatternLayout
+log4j.appender.out.layout.ConversionPattern=%d{HH:mm:ss,SSS} %p %m (%c{1})%n
+"""
+
+
+def java_command(home: Path, jars: Path, *words: str) -> list[str]:
+    """The command for a class of Kafka, which logs to its standard output. The settings for that are put into `home`."""
+    for name, settings in (("log4j2.properties", LOG4J), ("log4j.properties", LOG4J_1)):
+        if not (home / name).exists():
+            (home / name).write_text(settings)
+    return ["java", f"-Dlog4j2.configurationFile={home}/log4j2.properties",
+            f"-Dlog4j.configuration=file:{home}/log4j.properties", "-cp", f"{jars}/*", *words]
+
+
+def format_storage(java: list[str], config: Path, *options: str, cluster_id: str = CLUSTER_ID) -> None:
+    tool = Process("StorageTool", config.with_name("format.log"))
+    if tool.launch([*java, "kafka.tools.StorageTool", "format", "-t", cluster_id, "-c", config, *options]).wait():
+        raise Failed(f"cannot format the storage of {config}:\n{tool.output()[-2000:]}")
+
+
+def single_node_settings(address: str, controller: str, data: Path, has_static_voters: bool = False) -> str:
+    """Internal topics have three replicas by default, which one node cannot have."""
+    return f"""\
+process.roles=broker,controller
+node.id=1
+controller.quorum.{"voters=1@" if has_static_voters else "bootstrap.servers="}{controller}
+listeners=PLAINTEXT://{address},CONTROLLER://{controller}
+controller.listener.names=CONTROLLER
+log.dirs={data}
+offsets.topic.replication.factor=1
+share.coordinator.state.topic.replication.factor=1
+share.coordinator.state.topic.min.isr=1
+transaction.state.log.replication.factor=1
+transaction.state.log.min.isr=1
+"""
+
+
+def member_settings(role: str, number: int, address: str, controllers: str, log_dirs: str) -> str:
+    return f"""\
+process.roles={role}
+node.id={number}
+controller.quorum.bootstrap.servers={controllers}
+controller.listener.names=CONTROLLER
+listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT
+listeners={"CONTROLLER" if role == "controller" else "PLAINTEXT"}://{address}
+log.dirs={log_dirs}
+"""
