@@ -1,7 +1,7 @@
 //! Dead letters across kills, delayed delivery, and resets. The members of share groups here send no heartbeats.
 
 use std::collections::BTreeMap;
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::leave_group_request::MemberIdentity;
@@ -41,7 +41,11 @@ struct Member {
 
 impl Queue {
     fn start(of_letters: (&str, &str)) -> Queue {
-        let options = Options::quick_groups()
+        Queue::start_with(Options::quick_groups(), of_letters)
+    }
+
+    fn start_with(options: Options, of_letters: (&str, &str)) -> Queue {
+        let options = options
             .set("log.cleaner.backoff.ms", 100)
             .set("offsets.topic.num.partitions", 2)
             .set("share.coordinator.state.topic.num.partitions", 1);
@@ -337,7 +341,12 @@ fn a_group_that_has_seen_no_record_keeps_its_start_across_a_kill() {
 /// Such a fetch may also have partitions whose coordinators are available.
 #[test]
 fn an_unavailable_share_coordinator_does_not_delay_each_fetch() {
-    let mut queue = Queue::start(SMALL_BATCHES);
+    // One shard takes the requests of two connections in the order of their arrival.
+    let options = Options {
+        shards: 1,
+        ..Options::quick_groups()
+    };
+    let mut queue = Queue::start_with(options, SMALL_BATCHES);
     queue.reset(0);
     queue.broker.terminate("TERM");
     let segment = format!("__share_group_state-0/{:020}.log", 0);
@@ -347,13 +356,24 @@ fn an_unavailable_share_coordinator_does_not_delay_each_fetch() {
     await_unreadable(&queue.broker, 1);
     let mut member = queue.member("a");
     member.request.max_records = 500;
+    // A response has the lock duration from the time at which its fetch ends. A fetch that waits for the load therefore
+    // sees a change that is made after it was sent. The first fetch of each load may wait.
+    let mut lock_ms = 20_000;
+    let mut ends_before_a_later_change = || {
+        let connection = &mut member.connection;
+        connection.send_raw(&connection.frame(1, &member.request));
+        member.request.share_session_epoch += 1;
+        lock_ms += 1;
+        queue.set("share.record.lock.duration.ms", &lock_ms.to_string());
+        let Heard::Frame(frame) = connection.hear(LIMIT) else {
+            panic!("no response")
+        };
+        let answer = decode_answer::<ShareFetchRequest>(1, &frame);
+        assert_eq!(answer.error_code, 0);
+        answer.acquisition_lock_timeout_ms != lock_ms
+    };
     wait_for("fetches that do not wait for the load", LIMIT, || {
-        let begun = Instant::now();
-        for _ in 0..3 {
-            assert_eq!(member.connection.call(1, &member.request).error_code, 0);
-            member.request.share_session_epoch += 1;
-        }
-        (begun.elapsed() < Duration::from_millis(900)).then_some(())
+        (0..3).all(|_| ends_before_a_later_change()).then_some(())
     });
 }
 

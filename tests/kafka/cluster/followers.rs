@@ -1,11 +1,11 @@
 //! Followers that serve consumers, are away, or lose their disk. All cases share one cluster, in which broker 1 leads.
 
-use std::time::Instant;
-
 use bytes::BytesMut;
-use kafka_protocol::messages::FetchRequest;
 use kafka_protocol::messages::create_topics_request::CreatableReplicaAssignment;
+use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
+use kafka_protocol::messages::{FetchRequest, ListOffsetsRequest};
+use kafka_protocol::protocol::Request;
 use kafka_protocol::records::{Compression, RecordBatchEncoder, RecordEncodeOptions};
 
 use super::*;
@@ -84,27 +84,32 @@ fn a_fetch_with_a_backlog_does_not_wait(cluster: &Cluster) {
     }
 }
 
+/// The high watermark moves after the leader has received the requests. A request that waited for it would see that.
 fn nobody_waits_for_a_high_watermark_that_stands_still(cluster: &Cluster) {
     create(cluster, "few", 1, 3, &[("min.insync.replicas", "2")]);
     cluster.script(&["stop", "3"]);
     wait_for_isr(cluster, "few", 1);
     append(cluster, "few", 0, 1, value(10));
-    let requests: [fn(&mut Connection); 3] = [
-        |leader| assert_eq!(leader.list_offset("few", 0, LATEST), 0),
-        |leader| {
-            let request = fetch_request("few", 0, 0, 1000).with_max_wait_ms(0);
-            let response = leader.call(11, &request);
-            assert_eq!(response.responses[0].partitions[0].high_watermark, 0);
-        },
-        |leader| assert_eq!(delete_all(leader, "few"), 0),
-    ];
-    for request in requests {
-        wait_for("an answer before the limit for a sync", LIMIT, || {
-            let begun = Instant::now();
-            request(&mut cluster.connect(1));
-            (begun.elapsed() < Duration::from_secs(4)).then_some(())
-        });
-    }
+    let latest = ListOffsetsTopic::default()
+        .with_name(TopicName(text("few")))
+        .with_partitions(vec![ListOffsetsPartition::default().with_timestamp(LATEST)]);
+    let listing = ListOffsetsRequest::default().with_replica_id(BrokerId(-1));
+    let listed = send(cluster, 4, listing.with_topics(vec![latest]));
+    let fetched = send(
+        cluster,
+        11,
+        fetch_request("few", 0, 0, 1000).with_max_wait_ms(0),
+    );
+    let deleted = send(cluster, 2, deletion_of_all("few"));
+    // The leader has one core, which passes this on to the controller after it has read those requests.
+    let mut leader = cluster.connect(1);
+    leader.configure(2, "few", "min.insync.replicas", Some("1"));
+    wait_for("the high watermark to move", LIMIT, || {
+        (leader.list_offset("few", 0, LATEST) == 1).then_some(())
+    });
+    assert_eq!(listed().topics[0].partitions[0].offset, 0);
+    assert_eq!(fetched().responses[0].partitions[0].high_watermark, 0);
+    assert_eq!(deleted().topics[0].partitions[0].low_watermark, 0);
     cluster.script(&["start", "3"]);
 }
 
@@ -185,7 +190,8 @@ fn deleted_records_free_a_full_follower(cluster: &Cluster) {
     mount::fill(&cluster.data_dir(2));
     (0..10).for_each(|_| append(cluster, "full", 0, 1, value(LARGE)));
     wait_for_isr(cluster, "full", 1);
-    assert_eq!(delete_all(&mut cluster.connect(1), "full"), 40);
+    let deleted = cluster.connect(1).call(2, &deletion_of_all("full"));
+    assert_eq!(deleted.topics[0].partitions[0].low_watermark, 40);
     wait_for_isr(cluster, "full", 2);
 }
 
@@ -247,15 +253,24 @@ fn append(cluster: &Cluster, topic: &str, index: i32, acks: i16, batch: Bytes) {
     assert_eq!(error, 0);
 }
 
-/// Returns the new start of the log.
-fn delete_all(leader: &mut Connection, topic: &str) -> i64 {
+/// Sends a request to the leader, on a connection that it has accepted. The result waits for the response.
+fn send<R: Request>(cluster: &Cluster, version: i16, request: R) -> impl FnOnce() -> R::Response {
+    let mut leader = cluster.connect(1);
+    leader.call(1, &MetadataRequest::default());
+    leader.send_raw(&leader.frame(version, &request));
+    move || match leader.hear(LIMIT) {
+        Heard::Frame(frame) => decode_answer::<R>(version, &frame),
+        other => panic!("no response: {other:?}"),
+    }
+}
+
+fn deletion_of_all(topic: &str) -> DeleteRecordsRequest {
     let topic = DeleteRecordsTopic::default()
         .with_name(TopicName(text(topic)))
         .with_partitions(vec![DeleteRecordsPartition::default().with_offset(-1)]);
-    let request = DeleteRecordsRequest::default()
+    DeleteRecordsRequest::default()
         .with_topics(vec![topic])
-        .with_timeout_ms(30_000);
-    leader.call(2, &request).topics[0].partitions[0].low_watermark
+        .with_timeout_ms(30_000)
 }
 
 /// A fetch that waits for longer than the test does.
