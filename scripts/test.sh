@@ -137,6 +137,7 @@ browser_tools() {
 go_toolchain() {
     [[ -x $deps/go/bin/go ]] && PATH=$deps/go/bin:$PATH
     have go && [[ $(go env GOVERSION) =~ ^go1\.([0-9]+) ]] && ((BASH_REMATCH[1] >= 21)) && return
+    have curl || return 1
     local machine archive
     case $(uname -m) in x86_64) machine=amd64 ;; aarch64) machine=arm64 ;; *) return 1 ;; esac
     archive=go$go_version.linux-$machine.tar.gz

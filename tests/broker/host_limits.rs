@@ -11,7 +11,7 @@ use crate::common::refusal::{
     REFUSAL_LIMIT, assert_nothing_created, finish, one_line_and_exit_one,
 };
 use crate::common::wire::{Connection, Heard, LATEST, batch, produce_request};
-use crate::common::{Broker, Options, announce, proc, wait_for};
+use crate::common::{Broker, Options, announce, deps, proc, wait_for};
 
 /// A Python program that starts another program in which io_uring_setup(2) fails. Its arguments are the error and the
 /// command. It calls prctl(PR_SET_NO_NEW_PRIVS), and then prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER) with a filter of
@@ -60,6 +60,9 @@ fn what_the_host_refuses_is_said_with_what_to_do() {
         ),
     ];
     for (starter, expected) in table {
+        if starter[0] == "python3" && !deps::on_path("python3") {
+            return deps::skip("host_limits: a host without io_uring", "Python");
+        }
         let home = tempfile::tempdir().expect("a temporary directory");
         let options = Options::default().started_by(starter);
         let any = SocketAddr::from(([127, 0, 0, 1], 0));

@@ -16,11 +16,11 @@ use ringlog::protocol::records::{BatchBuilder, Batches};
 
 use crate::common::broker::Kind;
 use crate::common::history::{Producer, judge, now_ms, read_all};
-use crate::common::mount::{self, broker_on};
+use crate::common::mount::{self, Mount, broker_on};
 use crate::common::wire::{
     Connection, Heard, batch, decode_answer, decode_records, fetch_request, produce_request,
 };
-use crate::common::{Options, announce, topics};
+use crate::common::{Broker, Options, announce, deps, topics};
 
 const ROUNDS: u64 = 6;
 
@@ -31,7 +31,7 @@ fn a_power_cut_loses_nothing_acknowledged() {
     }
     let test = "a_power_cut_loses_nothing_acknowledged";
     let disk = mount::Kind::Ext4(512);
-    let Some((mut broker, mount)) = broker_on(test, disk, Options::default()) else {
+    let Some((mut broker, mount)) = start(test, disk) else {
         return;
     };
     let mut connection = Connection::open(broker.address());
@@ -95,7 +95,7 @@ fn reads_survive_power_cuts(test: &str, disk: mount::Kind) {
     if Kind::under_test() != Kind::Ringlog {
         return;
     }
-    let Some((mut broker, mount)) = broker_on(test, disk, Options::default()) else {
+    let Some((mut broker, mount)) = start(test, disk) else {
         return;
     };
     let cuts = std::env::var("RINGLOG_POWER_CUTS").map_or(3, |n| n.parse().expect("a number"));
@@ -258,7 +258,7 @@ fn a_retry_after_a_kill_is_durable_once_answered() {
     }
     let test = "a_retry_after_a_kill_is_durable_once_answered";
     let disk = mount::Kind::Ext4(512);
-    let Some((mut broker, mount)) = broker_on(test, disk, Options::default()) else {
+    let Some((mut broker, mount)) = start(test, disk) else {
         return;
     };
     let mut connection = Connection::open(broker.address());
@@ -291,4 +291,13 @@ fn a_retry_after_a_kill_is_durable_once_answered() {
     let mut connection = Connection::open(broker.address());
     let (error, records) = connection.fetch("kept", 0, 0);
     assert_eq!((error, records.len()), (0, 2));
+}
+
+/// `None` if `test` must be skipped. A Python program cuts the power.
+fn start(test: &str, disk: mount::Kind) -> Option<(Broker, Mount)> {
+    if !deps::on_path("python3") {
+        deps::skip(test, "Python");
+        return None;
+    }
+    broker_on(test, disk, Options::default())
 }

@@ -326,8 +326,9 @@ pub fn free_address() -> SocketAddr {
 
 /// Sends a signal by name (`TERM`, `INT`, `STOP`) to one process.
 pub fn send_signal(pid: u32, signal: &str) {
-    let sent = Command::new("kill")
-        .args([&format!("-{signal}"), &pid.to_string()])
+    // Small systems have only the shell's `kill`.
+    let sent = Command::new("sh")
+        .args(["-c", &format!("kill -{signal} {pid}")])
         .status();
     assert!(
         sent.is_ok_and(|status| status.success()),
