@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::source::{self, Source};
+use super::source::{self, Named, Source};
 
 #[test]
 fn no_files_import_each_other_in_a_loop() {
@@ -62,7 +62,9 @@ fn loops_in(parent: &[&str], files: &[&Source]) -> Vec<Vec<String>> {
     let modules: BTreeSet<&str> = files.iter().map(|(module, _)| &**module).collect();
     let mut imports: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (module, file) in &files {
-        let paths = file.paths().into_iter().filter(|path| path.parts.len() > 1);
+        // The parent alone comes from `pub(super)`.
+        let is_import = |path: &Named| path.parts.len() > 1 && path.parts != parent;
+        let paths = file.paths().into_iter().filter(is_import);
         let named = paths.filter_map(|path| match inside(&path.parts) {
             Some(name) => modules.get(&*name).or(modules.get(OWN)).copied(),
             None => modules
@@ -151,7 +153,7 @@ fn a_loop_through_the_parent_is_found() {
     let files = [
         ("src/a/mod.rs", "mod x; mod y; use x::X;"),
         ("src/a/x/z.rs", "use crate::a::A;"),
-        ("src/a/y.rs", "use crate::a::A;"),
+        ("src/a/y.rs", "pub(super) use crate::a::A;"),
     ]
     .map(|(path, text)| Source::new(path, text));
     assert_eq!(
