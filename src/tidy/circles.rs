@@ -56,12 +56,15 @@ fn imports<'a>(files: &[&'a Source]) -> BTreeMap<&'a str, BTreeSet<&'a str>> {
         file.path.ends_with("/mod.rs") || files.iter().any(|it| it.path.starts_with(&folder))
     };
     let ours = files.iter().copied().filter(|file| !is_folder(file));
+    // `io` re-exports the modules of its back end, so each has two paths.
+    let short = |path: Vec<String>| Vec::from_iter(path.into_iter().filter(|it| it != "uring"));
     let modules: BTreeMap<Vec<String>, &Source> =
-        ours.map(|file| (file.module_path(), file)).collect();
+        ours.map(|file| (short(file.module_path()), file)).collect();
     let imported = |file: &&Source| {
         let named = file.paths().into_iter().filter_map(|named| {
-            let prefixes = (2..=named.parts.len()).rev();
-            let found = prefixes.filter_map(|len| modules.get(&named.parts[..len]));
+            let parts = short(named.parts);
+            let prefixes = (2..=parts.len()).rev();
+            let found = prefixes.filter_map(|len| modules.get(&parts[..len]));
             found.map(|other| &*other.path).next()
         });
         named.filter(|path| *path != file.path).collect()

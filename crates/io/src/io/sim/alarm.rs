@@ -5,7 +5,7 @@ use std::rc::{Rc, Weak};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use crate::io::{clock, executor};
+use super::{clock, executor};
 
 /// An alarm for one task.
 #[derive(Default, Debug)]

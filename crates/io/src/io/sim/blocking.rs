@@ -7,7 +7,7 @@ use std::io;
 use std::rc::Rc;
 use std::task::{Poll, Waker};
 
-use crate::io::{executor, fs};
+use super::{executor, fs};
 
 struct Job<R> {
     result: RefCell<Option<io::Result<R>>>,

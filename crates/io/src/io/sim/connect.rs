@@ -3,9 +3,9 @@
 use std::io;
 use std::time::Duration;
 
-use crate::io::alarm::sleep;
-use crate::io::listener::{self, RawConnection};
-use crate::io::{executor, wire};
+use super::alarm::sleep;
+use super::listener::{self, RawConnection};
+use super::{executor, wire};
 
 /// Connects to a port, if the network allows that in time.
 pub async fn connect(_host: &str, port: u16, timeout: Duration) -> io::Result<RawConnection> {

@@ -7,9 +7,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
+use super::{executor, fs, random};
 use crate::io::chunk::{PAGE, WritePiece};
 use crate::io::segment_file::SegmentFile;
-use crate::io::{executor, fs, random};
 
 pub use crate::io::disk_op::{Completion, OpId};
 

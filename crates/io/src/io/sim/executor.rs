@@ -14,7 +14,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 
-use crate::io::{clock, random};
+use super::{clock, random};
 
 /// The longest time that one run of a task takes.
 const RUN_US_MAX: u64 = 20;

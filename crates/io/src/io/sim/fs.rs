@@ -16,9 +16,9 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
+use super::medium::{Change, Contents, Directory, Entry, SECTOR};
+use super::{clock, executor, random};
 use crate::base::TimestampMs;
-use crate::io::medium::{Change, Contents, Directory, Entry, SECTOR};
-use crate::io::{clock, executor, random};
 
 /// The number of the directory in which the simulated files live.
 const ROOT: u64 = 0;

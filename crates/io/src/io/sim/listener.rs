@@ -7,8 +7,8 @@ use std::io;
 use std::net::{SocketAddr, TcpStream};
 use std::task::{Poll, Waker};
 
-use crate::io::wire::{self, End};
-use crate::io::{executor, random};
+use super::wire::{self, End};
+use super::{executor, random};
 
 /// Options of listening sockets. The simulation ignores them.
 #[derive(Clone, Copy, Default, Debug)]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::io::random;
+use super::random;
 
 /// The size of a sector. A disk writes a sector completely or not at all.
 pub(super) const SECTOR: u64 = 512;

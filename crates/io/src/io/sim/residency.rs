@@ -2,7 +2,7 @@
 
 use std::io;
 
-use crate::io::random;
+use super::random;
 use crate::io::segment_file::SegmentFile;
 
 /// True for most ranges.

@@ -6,11 +6,11 @@ use std::net::SocketAddr;
 use std::os::fd::RawFd;
 use std::task::{Context, Poll, ready};
 
+use super::listener::RawConnection;
+use super::wire::End;
 use crate::base::ReadAt;
-use crate::io::listener::RawConnection;
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Head, SendQueue};
-use crate::io::wire::End;
 
 pub use crate::io::traffic::SocketCounters;
 
@@ -79,7 +79,7 @@ impl Socket {
     }
 
     /// Fails, because a simulated connection has no descriptor.
-    pub(super) fn poll_call(
+    pub(in crate::io) fn poll_call(
         &mut self,
         _: &mut Context<'_>,
         _: impl Fn(RawFd) -> io::Result<()>,

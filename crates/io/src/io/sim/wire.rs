@@ -9,8 +9,8 @@ use std::task::{Context, Poll, Waker};
 
 use bytes::{Bytes, BytesMut};
 
-use crate::io::executor::{self, OUTSIDE};
-use crate::io::{clock, random};
+use super::executor::{self, OUTSIDE};
+use super::{clock, random};
 
 /// The maximum number of bytes that are in transit or unread.
 const WINDOW_BYTES: usize = 64 * 1024;

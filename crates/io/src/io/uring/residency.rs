@@ -8,7 +8,7 @@ use std::os::fd::{AsRawFd, RawFd};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::segment_file::SegmentFile;
+use crate::io::segment_file::SegmentFile;
 use crate::limits::PAGE_BYTES;
 
 /// cachestat(2) of Linux 6.5. Not every libc has it.

@@ -14,10 +14,10 @@ use std::task::{Context, Poll, Waker};
 use io_uring::types::{Fd, FsyncFlags};
 use io_uring::{opcode, squeue};
 
-use super::chunk::{PAGE, WritePiece};
-pub use super::disk_op::{Completion, OpId};
 use super::ring::{self, Ring, Sink, Wait};
-use super::segment_file::SegmentFile;
+use crate::io::chunk::{PAGE, WritePiece};
+pub use crate::io::disk_op::{Completion, OpId};
+use crate::io::segment_file::SegmentFile;
 
 /// Short writes without progress after which a write fails. A full disk returns its error on the second attempt.
 const STALLS_MAX: u32 = 3;

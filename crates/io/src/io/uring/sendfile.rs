@@ -6,9 +6,9 @@
 use std::io;
 use std::os::fd::RawFd;
 
-use super::segment_file::SegmentFile;
-use super::send_queue::{Head, SendQueue};
-use super::traffic::SocketCounters;
+use crate::io::segment_file::SegmentFile;
+use crate::io::send_queue::{Head, SendQueue};
+use crate::io::traffic::SocketCounters;
 
 /// The maximum number of pieces in one sendmsg.
 const GATHER_MAX: usize = 64;

@@ -13,10 +13,10 @@ use std::task::{Context, Poll, ready};
 use super::executor::give_way;
 use super::listener::RawConnection;
 use super::readiness::Readiness;
-use super::recv_buffer::RecvBuffer;
-use super::send_queue::SendQueue;
 use super::sendfile::{Attempt, send_front};
-pub use super::traffic::SocketCounters;
+use crate::io::recv_buffer::RecvBuffer;
+use crate::io::send_queue::SendQueue;
+pub use crate::io::traffic::SocketCounters;
 
 /// The maximum number of bytes of one receive while the length of the frame is unknown.
 const LANDING_BYTES: usize = 64 * 1024;
@@ -160,7 +160,7 @@ impl Socket {
     }
 
     /// Makes another system call on the sending side. If that finds the socket full, it is repeated when there is room.
-    pub(super) fn poll_call(
+    pub(in crate::io) fn poll_call(
         &mut self,
         cx: &mut Context<'_>,
         call: impl Fn(RawFd) -> io::Result<()>,

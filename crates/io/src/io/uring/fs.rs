@@ -1,7 +1,7 @@
 //! The system calls that change files and directories. Every write of Ringlog goes through this module or through
 //! [`disk`](super::disk), so a simulated disk can take their place.
 //!
-//! None of these calls makes anything durable, unless its name says so. [`files`](super::files) combines them with the
+//! None of these calls makes anything durable, unless its name says so. [`files`](crate::io::files) combines them with the
 //! necessary syncs. Reading needs no such module: use `std::fs`.
 
 use std::fs::{File, OpenOptions};
