@@ -77,3 +77,6 @@ pub use backend::{
 };
 #[cfg(feature = "sim")]
 pub use sim::wire;
+
+#[cfg(test)]
+mod tests;

@@ -448,3 +448,21 @@ where
 fn no_threads() -> io::Error {
     io::Error::other("this program only simulates: build it without --features sim")
 }
+
+#[cfg(test)]
+pub(crate) mod testing {
+    use super::*;
+
+    /// Runs a future in a new lane, and returns its result.
+    pub(crate) fn run_on_shard<F: Future + 'static>(factory: impl FnOnce() -> F) -> F::Output {
+        let (future, result) = (factory(), Rc::new(RefCell::new(None)));
+        let ended = result.clone();
+        start(
+            OUTSIDE,
+            async move { drop(ended.replace(Some(future.await))) },
+        );
+        run(|| result.borrow().is_some());
+        forget();
+        result.take().expect("the future has ended")
+    }
+}

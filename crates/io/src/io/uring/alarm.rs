@@ -102,6 +102,3 @@ pub async fn sleep(span: Duration) {
     alarm.set(Some(span));
     alarm.rung().await;
 }
-
-#[cfg(test)]
-mod tests;

@@ -2,36 +2,7 @@ use std::sync::Arc;
 use std::sync::mpsc;
 
 use super::*;
-use crate::io::executor::testing::{on_core, run_on_shard};
-
-#[test]
-fn rings_before_the_wait_merge_into_one() {
-    run_on_shard(|| async {
-        let event = EventFd::new().unwrap();
-        event.ring();
-        event.ring();
-        let waiter = EventWaiter::new(&event).unwrap();
-        waiter.rung().await;
-        let again = futures_lite::future::poll_once(waiter.rung()).await;
-        assert_eq!(again, None);
-    });
-}
-
-#[test]
-fn a_dropped_wait_loses_no_ring() {
-    run_on_shard(|| async {
-        let event = EventFd::new().unwrap();
-        let waiter = EventWaiter::new(&event).unwrap();
-        for _ in 0..200 {
-            // Starts to wait and stops again, sometimes while the bell is being rung.
-            let _ = futures_lite::future::poll_once(waiter.rung()).await;
-            event.ring();
-            let _ = futures_lite::future::poll_once(waiter.rung()).await;
-            event.ring();
-            waiter.rung().await;
-        }
-    });
-}
+use crate::io::executor::testing::on_core;
 
 /// A lost wake-up would hang this test.
 #[test]

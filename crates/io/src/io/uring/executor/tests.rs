@@ -2,7 +2,6 @@ use std::sync::{Arc, Mutex};
 
 use super::testing::run_on_shard;
 use super::*;
-use crate::limits::BLOCKING_JOBS_MAX;
 
 #[test]
 fn a_shard_runs_on_its_core_and_returns_its_result() {
@@ -20,26 +19,6 @@ fn a_core_that_does_not_exist_is_an_error() {
 }
 
 #[test]
-fn yielding_lets_other_io_happen() {
-    let turns = run_on_shard(|| async {
-        let event = crate::io::event::EventFd::new().unwrap();
-        let waiter = crate::io::event::EventWaiter::new(&event).unwrap();
-        event.ring();
-        let mut turns = 0u32;
-        let mut rung = std::pin::pin!(waiter.rung());
-        while futures_lite::future::poll_once(rung.as_mut())
-            .await
-            .is_none()
-        {
-            turns += 1;
-            yield_to_io().await;
-        }
-        turns
-    });
-    assert!(turns < 10_000, "{turns}");
-}
-
-#[test]
 fn a_blocking_job_runs_elsewhere_and_its_panic_stays_there() {
     let (here, there, panicked) = run_on_shard(|| async {
         let id = || Ok(std::thread::current().id());
@@ -49,22 +28,6 @@ fn a_blocking_job_runs_elsewhere_and_its_panic_stays_there() {
     });
     assert_ne!(here, there);
     assert!(panicked);
-}
-
-#[test]
-fn more_blocking_jobs_than_are_allowed_all_run() {
-    let done = run_on_shard(|| async {
-        let jobs: Vec<_> = (0..BLOCKING_JOBS_MAX * 3)
-            .map(|n| spawn(crate::io::blocking::run(move || Ok(n))))
-            .collect();
-        let mut sum = 0;
-        for job in jobs {
-            sum += job.await.unwrap();
-        }
-        sum
-    });
-    let count = BLOCKING_JOBS_MAX * 3;
-    assert_eq!(done, count * (count - 1) / 2);
 }
 
 #[test]
@@ -85,27 +48,5 @@ fn clients_reads_and_searches_leave_threads_for_the_log() {
         for job in reads.into_iter().chain(searches) {
             assert!(job.await.unwrap());
         }
-    });
-}
-
-#[test]
-fn tasks_that_are_always_ready_do_not_starve_what_waits() {
-    run_on_shard(|| async {
-        let busy = spawn(async {
-            loop {
-                let mut polled = false;
-                poll_fn(|cx| {
-                    cx.waker().wake_by_ref();
-                    match std::mem::replace(&mut polled, true) {
-                        true => Poll::Ready(()),
-                        false => Poll::Pending,
-                    }
-                })
-                .await;
-            }
-        });
-        crate::io::alarm::sleep(Duration::from_millis(1)).await;
-        crate::io::blocking::run(|| Ok(())).await.unwrap();
-        drop(busy);
     });
 }
