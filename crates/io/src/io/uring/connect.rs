@@ -71,7 +71,6 @@ mod tests {
     use futures_lite::future::poll_once;
 
     use super::*;
-    use crate::io::executor::spawn;
     use crate::io::executor::testing::run_on_shard;
     use crate::io::listener::tests::ANY_PORT;
 
@@ -122,13 +121,15 @@ mod tests {
         run_on_shard(|| async {
             let (finish, wait) = channel::<()>();
             let wait = Arc::new(Mutex::new(wait));
-            let lookups = [(); 4].map(|()| {
+            let mut lookups = [(); 4].map(|()| {
                 let wait = wait.clone();
-                spawn(blocking::look_up(move || {
+                Box::pin(blocking::look_up(move || {
                     Ok(wait.lock().unwrap().recv().is_err())
                 }))
             });
-            sleep(Duration::from_millis(1)).await;
+            for lookup in &mut lookups {
+                assert!(poll_once(lookup).await.is_none());
+            }
             blocking::run(|| Ok(())).await.unwrap();
             blocking::read(|| Ok(())).await.unwrap();
             let (listener, port) = bound();
