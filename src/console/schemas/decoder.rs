@@ -4,39 +4,7 @@ use serde::Serialize;
 use serde::de::IgnoredAny;
 
 use crate::limits::CONSOLE_NESTING_MAX;
-
-/// Bytes that are read from the front.
-pub struct Input<'a>(pub &'a [u8]);
-
-impl<'a> Input<'a> {
-    pub fn take(&mut self, len: u64) -> Option<&'a [u8]> {
-        self.0.split_off(..usize::try_from(len).ok()?)
-    }
-
-    pub fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
-        self.take(N as u64)?.try_into().ok()
-    }
-
-    pub fn varint(&mut self) -> Option<u64> {
-        let mut value = 0;
-        for shift in (0..64).step_by(7) {
-            let [byte] = self.array()?;
-            value |= u64::from(byte & 0x7f) << shift;
-            if byte < 0x80 {
-                return Some(value);
-            }
-        }
-        None
-    }
-
-    pub fn signed(&mut self) -> Option<i64> {
-        self.varint().map(zigzag)
-    }
-}
-
-pub fn zigzag(value: u64) -> i64 {
-    (value >> 1) as i64 ^ -((value & 1) as i64)
-}
+use crate::telemetry::protobuf::Input;
 
 /// Each method returns `None` if the record does not fit its schema or a bound.
 pub struct Decoder<'a> {

@@ -2,46 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use super::decoder::{Decoder, Input, zigzag};
+use super::decoder::Decoder;
 use super::proto_file::{Field, File};
-
-/// A value as the wire has it.
-#[derive(Clone, Copy)]
-enum Wire<'a> {
-    Varint(u64),
-    Fixed64([u8; 8]),
-    Bytes(&'a [u8]),
-    Fixed32([u8; 4]),
-}
+use crate::telemetry::protobuf::{FIXED_32, FIXED_64, Fields, Input, VARINT, Wire, zigzag};
 
 /// The name of a type, and its scope if the file has it.
 type Kind<'f> = (&'f str, Option<usize>);
 
-const VARINT: u64 = 0;
-const FIXED_64: u64 = 1;
-const BYTES: u64 = 2;
-const FIXED_32: u64 = 5;
-
-fn read<'a>(input: &mut Input<'a>, wire_type: u64) -> Option<Wire<'a>> {
-    match wire_type {
-        VARINT => input.varint().map(Wire::Varint),
-        FIXED_64 => input.array().map(Wire::Fixed64),
-        BYTES => input
-            .varint()
-            .and_then(|len| input.take(len))
-            .map(Wire::Bytes),
-        FIXED_32 => input.array().map(Wire::Fixed32),
-        _ => None,
-    }
-}
-
 /// The values of a message, by the numbers of their fields.
 fn fields(bytes: &[u8]) -> Option<BTreeMap<u64, Vec<Wire<'_>>>> {
-    let (mut input, mut fields) = (Input(bytes), BTreeMap::<_, Vec<_>>::new());
-    while !input.0.is_empty() {
-        let tag = input.varint().filter(|tag| tag >> 3 > 0)?;
-        let value = read(&mut input, tag & 7)?;
-        fields.entry(tag >> 3).or_default().push(value);
+    let mut fields = BTreeMap::<_, Vec<_>>::new();
+    for field in Fields(bytes) {
+        let (number, value) = field.ok().filter(|(number, _)| *number > 0)?;
+        fields.entry(number).or_default().push(value);
     }
     Some(fields)
 }
@@ -149,7 +122,7 @@ impl Message<'_> {
         let mut input = Input(bytes);
         while !input.0.is_empty() {
             d.element()?;
-            self.value(kind, read(&mut input, wire_type)?, d)?;
+            self.value(kind, input.wire(wire_type)?, d)?;
         }
         Some(())
     }

@@ -5,6 +5,8 @@
 
 mod instances;
 mod otlp;
+#[doc(hidden)]
+pub mod protobuf;
 mod series;
 mod subscriptions;
 

@@ -5,9 +5,7 @@
 
 use std::borrow::Cow;
 
-/// The payload is no `MetricsData`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Malformed;
+use super::protobuf::{Fields, Malformed, Wire};
 
 /// A part of the payload.
 #[derive(Clone, PartialEq, Debug)]
@@ -93,9 +91,9 @@ fn read_points<'a>(
         let mut value = None;
         for field in Fields(point?) {
             match field? {
-                (4, Value::Number(bits)) => value = Some(f64::from_bits(bits)),
-                (6, Value::Number(bits)) => value = Some(bits.cast_signed() as f64),
-                (7, Value::Bytes(attribute)) => labels.push(label(attribute)?),
+                (4, it) => value = it.number().map(f64::from_bits).or(value),
+                (6, it) => value = it.number().map(|bits| bits.cast_signed() as f64).or(value),
+                (7, Wire::Bytes(attribute)) => labels.push(label(attribute)?),
                 _ => {}
             }
         }
@@ -116,14 +114,15 @@ fn label(attribute: &[u8]) -> Result<Label<'_>, Malformed> {
     let (mut name, mut text) = ("", Cow::Borrowed(""));
     for field in Fields(attribute) {
         match field? {
-            (1, Value::Bytes(key)) => name = utf8(key)?,
-            (2, Value::Bytes(value)) => {
+            (1, Wire::Bytes(key)) => name = utf8(key)?,
+            (2, Wire::Bytes(value)) => {
                 for field in Fields(value) {
-                    text = match field? {
-                        (1, Value::Bytes(value)) => utf8(value)?.into(),
-                        (2, Value::Number(value)) => (value != 0).to_string().into(),
-                        (3, Value::Number(value)) => value.cast_signed().to_string().into(),
-                        (4, Value::Number(bits)) => f64::from_bits(bits).to_string().into(),
+                    let (field, value) = field?;
+                    text = match (field, value, value.number()) {
+                        (1, Wire::Bytes(value), _) => utf8(value)?.into(),
+                        (2, _, Some(value)) => (value != 0).to_string().into(),
+                        (3, _, Some(value)) => value.cast_signed().to_string().into(),
+                        (4, _, Some(bits)) => f64::from_bits(bits).to_string().into(),
                         _ => continue,
                     };
                 }
@@ -142,10 +141,9 @@ fn utf8(bytes: &[u8]) -> Result<&str, Malformed> {
 fn number(message: &[u8], wanted: u64) -> Result<u64, Malformed> {
     let mut last = 0;
     for field in Fields(message) {
-        if let (found, Value::Number(number)) = field?
-            && found == wanted
-        {
-            last = number;
+        let (found, value) = field?;
+        if found == wanted {
+            last = value.number().unwrap_or(last);
         }
     }
     Ok(last)
@@ -154,69 +152,10 @@ fn number(message: &[u8], wanted: u64) -> Result<u64, Malformed> {
 /// The bytes of all fields of a message with this number.
 fn parts(message: &[u8], wanted: u64) -> impl Iterator<Item = Result<&[u8], Malformed>> {
     Fields(message).filter_map(move |field| match field {
-        Ok((number, Value::Bytes(bytes))) => (number == wanted).then_some(Ok(bytes)),
+        Ok((number, Wire::Bytes(bytes))) => (number == wanted).then_some(Ok(bytes)),
         Ok(_) => None,
         Err(malformed) => Some(Err(malformed)),
     })
-}
-
-/// The value of a field. All types of numbers have 64 bits here.
-enum Value<'a> {
-    Number(u64),
-    Bytes(&'a [u8]),
-}
-
-/// The fields of a message: their numbers and values. It ends after the first malformed one.
-struct Fields<'a>(&'a [u8]);
-
-impl<'a> Iterator for Fields<'a> {
-    type Item = Result<(u64, Value<'a>), Malformed>;
-
-    fn next(&mut self) -> Option<Self::Item> {
-        if self.0.is_empty() {
-            return None;
-        }
-        let field = self.field();
-        if field.is_none() {
-            self.0 = &[];
-        }
-        Some(field.ok_or(Malformed))
-    }
-}
-
-impl<'a> Fields<'a> {
-    fn field(&mut self) -> Option<(u64, Value<'a>)> {
-        let tag = self.varint()?;
-        let value = match tag & 7 {
-            0 => Value::Number(self.varint()?),
-            1 => Value::Number(u64::from_le_bytes(self.take(8)?.try_into().ok()?)),
-            2 => {
-                let len = self.varint()?;
-                Value::Bytes(self.take(usize::try_from(len).ok()?)?)
-            }
-            5 => Value::Number(u32::from_le_bytes(self.take(4)?.try_into().ok()?).into()),
-            _ => return None,
-        };
-        Some((tag >> 3, value))
-    }
-
-    fn varint(&mut self) -> Option<u64> {
-        let mut value = 0;
-        for shift in (0..64).step_by(7) {
-            let [byte] = self.take(1)? else { return None };
-            value |= u64::from(byte & 0x7f) << shift;
-            if byte & 0x80 == 0 {
-                return Some(value);
-            }
-        }
-        None
-    }
-
-    fn take(&mut self, len: usize) -> Option<&'a [u8]> {
-        let (taken, rest) = self.0.split_at_checked(len)?;
-        self.0 = rest;
-        Some(taken)
-    }
 }
 
 #[cfg(test)]
