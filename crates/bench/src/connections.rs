@@ -3,7 +3,6 @@
 use std::rc::Rc;
 use std::sync::{Arc, Mutex};
 
-use crate::CLIENT_ID;
 use crate::crew::{self, Crew, Hands, Length, Open, Schedule, Start, deal};
 use crate::dialer::Dialer;
 use crate::error::BenchError;
@@ -11,13 +10,13 @@ use crate::io::clock;
 use crate::io::send_queue::Piece;
 use crate::lane::{self, Bounds, Next, Work};
 use crate::meter::Meter;
-use crate::net::client::Client;
-use crate::net::client::error_name;
+use crate::net::client::session::{Answer, Fault, Session};
+use crate::net::client::{Client, error_name};
 use crate::options::{ConnectionsArgs, What, seconds};
 use crate::outcome::{Flow, Kind, Outcome, Progress, Watch};
 use crate::pacing::{Cutter, Cutting, Pace, Turn};
+use crate::protocol::ErrorCode;
 use crate::protocol::messages::{ApiVersionsRequest, ApiVersionsResponse};
-use crate::protocol::{ApiKey, ErrorCode, Message, encode_request};
 use crate::site::outcome;
 
 /// Every broker supports version 0.
@@ -150,11 +149,7 @@ impl Pinger {
 }
 
 impl Work for Pinger {
-    fn api(&self) -> (ApiKey, i16) {
-        (ApiKey::ApiVersions, VERSION)
-    }
-
-    fn next(&mut self, now_us: u64, correlation_id: i32) -> Result<Next, String> {
+    fn next(&mut self, now_us: u64, session: &mut Session) -> Result<Next, Fault> {
         let cut = match self.cutter.next(now_us, |_| true) {
             Turn::Cut(cut) => cut,
             Turn::Wait(until_us) => return Ok(Next::Wait(until_us)),
@@ -164,17 +159,15 @@ impl Work for Pinger {
             }
         };
         self.due_us = self.pace.due_us(cut.first, now_us);
-        let request = ApiVersionsRequest::default();
-        let encoded = encode_request(correlation_id, Some(CLIENT_ID), VERSION, &request);
+        let frame = session.request(VERSION, &ApiVersionsRequest::default())?;
         Ok(Next::Send {
-            pieces: vec![Piece::Vec(encoded.map_err(|why| why.to_string())?.buf)],
+            pieces: vec![Piece::Vec(frame)],
             is_answered: true,
         })
     }
 
-    fn answered(&mut self, body: &[u8], _sent_us: u64, now_us: u64) -> Result<(), String> {
-        let response =
-            ApiVersionsResponse::from_bytes(body, VERSION).map_err(|why| why.to_string())?;
+    fn answered(&mut self, answer: &Answer, _sent_us: u64, now_us: u64) -> Result<(), Fault> {
+        let response: ApiVersionsResponse<'_> = answer.decode()?;
         self.meter
             .count(Kind::Request, now_us, |flow| flow.requests += 1);
         match response.error_code == ErrorCode::None.code() {

@@ -9,7 +9,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
-use crate::CLIENT_ID;
 use crate::cluster::{EARLIEST, LATEST, Place, Topic, offsets};
 use crate::crew::{Hands, Open, Schedule, Start};
 use crate::dialer::Dialer;
@@ -19,12 +18,13 @@ use crate::lane::{self, Bounds, Next, Work};
 use crate::limits::INFLATED_BATCH_BYTES_MAX;
 use crate::meter::Meter;
 use crate::net::client::error_name;
+use crate::net::client::session::{Answer, Fault, Session};
 use crate::outcome::{Flow, Kind};
 use crate::payload::Stamp;
 use crate::protocol::messages::fetch::{FetchPartition, FetchTopic, PartitionData};
 use crate::protocol::messages::{FetchRequest, FetchResponse};
 use crate::protocol::records::{BatchView, Batches};
-use crate::protocol::{ApiKey, ErrorCode, Message, encode_request};
+use crate::protocol::{ApiKey, ErrorCode};
 
 /// The maximum number of bytes that a fetch returns for one partition: the default of Kafka's consumers.
 const PARTITION_BYTES: i32 = 1 << 20;
@@ -175,25 +175,24 @@ struct Fetcher {
     start_us: u64,
     end_us: u64,
     meter: Rc<Meter>,
-    session: Session,
+    session: FetchSession,
     /// True if all records were produced before the current fetch was sent.
     was_produced: bool,
     is_awaiting: bool,
     is_over: bool,
 }
 
-/// A fetch session with the broker.
 #[derive(Debug)]
-struct Session {
+struct FetchSession {
     id: i32,
     epoch: i32,
     /// Partitions whose offset the session does not have yet.
     changed: BTreeSet<usize>,
 }
 
-impl Session {
-    fn new(slots: usize) -> Session {
-        Session {
+impl FetchSession {
+    fn new(slots: usize) -> FetchSession {
+        FetchSession {
             id: 0,
             epoch: 0,
             changed: (0..slots).collect(),
@@ -203,7 +202,7 @@ impl Session {
     /// Handles the answer to the last fetch. Without a session, the next fetch must name all partitions again.
     fn advance(&mut self, id: i32, slots: usize) {
         match id {
-            0 => *self = Session::new(slots),
+            0 => *self = FetchSession::new(slots),
             id => {
                 self.id = id;
                 self.epoch = self.epoch.checked_add(1).unwrap_or(1);
@@ -228,7 +227,7 @@ impl Fetcher {
         let after = |us: u64| schedule.measure_us.saturating_add(us);
         Fetcher {
             by_place: places.map(|(index, slot)| (slot.place, index)).collect(),
-            session: Session::new(slots.len()),
+            session: FetchSession::new(slots.len()),
             start_us: match counting.starts_after_us {
                 0 => schedule.start_us,
                 later => after(later),
@@ -258,10 +257,10 @@ impl Fetcher {
         }
     }
 
-    fn request(&mut self, correlation_id: i32) -> Result<Vec<Piece>, String> {
+    fn request(&mut self, session: &mut Session) -> Result<Vec<u8>, Fault> {
         // Versions below 7 have no sessions.
         if self.version < 7 {
-            self.session = Session::new(self.slots.len());
+            self.session = FetchSession::new(self.slots.len());
         }
         let mut topics: Vec<FetchTopic<'_>> = Vec::new();
         let mut last = None;
@@ -296,10 +295,7 @@ impl Fetcher {
             topics,
             ..FetchRequest::default()
         };
-        let encoded = encode_request(correlation_id, Some(CLIENT_ID), self.version, &request);
-        Ok(vec![Piece::Vec(
-            encoded.map_err(|why| why.to_string())?.buf,
-        )])
+        session.request(self.version, &request)
     }
 
     /// Handles the records of one partition, and returns their number.
@@ -416,11 +412,7 @@ fn note_latencies(flow: &mut Flow, stamp: &Stamp, count: u64, now_us: u64) {
 }
 
 impl Work for Fetcher {
-    fn api(&self) -> (ApiKey, i16) {
-        (ApiKey::Fetch, self.version)
-    }
-
-    fn next(&mut self, now_us: u64, correlation_id: i32) -> Result<Next, String> {
+    fn next(&mut self, now_us: u64, session: &mut Session) -> Result<Next, Fault> {
         if self.is_awaiting {
             return Ok(Next::Await);
         }
@@ -437,21 +429,20 @@ impl Work for Fetcher {
         }
         self.is_awaiting = true;
         Ok(Next::Send {
-            pieces: self.request(correlation_id)?,
+            pieces: vec![Piece::Vec(self.request(session)?)],
             is_answered: true,
         })
     }
 
-    fn answered(&mut self, body: &[u8], sent_us: u64, now_us: u64) -> Result<(), String> {
+    fn answered(&mut self, answer: &Answer, sent_us: u64, now_us: u64) -> Result<(), Fault> {
         self.is_awaiting = false;
-        let response =
-            FetchResponse::from_bytes(body, self.version).map_err(|why| why.to_string())?;
+        let response: FetchResponse<'_> = answer.decode()?;
         let kind = self.kind();
         if response.error_code != ErrorCode::None.code() {
             // The broker has dropped the session, or the whole request has failed.
             self.meter
                 .fail(kind, now_us, error_name(response.error_code), 1);
-            self.session = Session::new(self.slots.len());
+            self.session = FetchSession::new(self.slots.len());
             return Ok(());
         }
         self.session.changed.clear();
@@ -468,11 +459,7 @@ impl Work for Fetcher {
                     partition: data.partition_index,
                 });
                 let index = place.and_then(|place| self.by_place.get(&place).copied());
-                records += self.take(
-                    index.ok_or("a partition that was not asked for")?,
-                    data,
-                    now_us,
-                );
+                records += self.take(index.ok_or_else(lane::unasked_partition)?, data, now_us);
             }
         }
         self.session.advance(response.session_id, self.slots.len());

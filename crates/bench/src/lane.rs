@@ -1,5 +1,4 @@
-//! A connection under load: one task and one descriptor. It keeps several requests in flight, and responses arrive in
-//! their order.
+//! A connection under load: one task and one descriptor. It drives a [`Session`] with several requests in flight.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -8,17 +7,18 @@ use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 
+use crate::base::MonoMs;
 use crate::error::BenchError;
 use crate::io::clock;
 use crate::io::executor::give_way;
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Piece, SendQueue};
 use crate::io::tls::Channel;
+use crate::net::client::session::{Answer, Fault, Session};
 use crate::net::client::{ANSWER_BYTES_MAX, Client, ClientError};
 use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES, frame_len};
-use crate::protocol::{ApiKey, Reader, decode_response_header};
 use crate::timers::Timers;
 
 /// The number of steps of a connection before others on its core get their turn.
@@ -29,15 +29,15 @@ const UNSENT_BYTES_MAX: u64 = 1 << 20;
 
 /// The work of a connection.
 pub trait Work {
-    /// The API and the version of its requests.
-    fn api(&self) -> (ApiKey, i16);
+    /// The next step. The lane has room for a request, which `session` must encode.
+    fn next(&mut self, now_us: u64, session: &mut Session) -> Result<Next, Fault>;
 
-    /// The next step. The lane has room for a request, which must have this correlation id.
-    fn next(&mut self, now_us: u64, correlation_id: i32) -> Result<Next, String>;
+    /// Handles the response to the oldest request in flight, which was sent at `sent_us`. Fails if it is malformed.
+    fn answered(&mut self, answer: &Answer, sent_us: u64, now_us: u64) -> Result<(), Fault>;
+}
 
-    /// Handles the body of the response to the oldest request in flight, which was sent at `sent_us`. Fails if the
-    /// response is malformed.
-    fn answered(&mut self, body: &[u8], sent_us: u64, now_us: u64) -> Result<(), String>;
+pub fn unasked_partition() -> Fault {
+    Fault::Protocol("a partition that was not asked for".to_owned())
 }
 
 /// The next step of a connection.
@@ -73,34 +73,38 @@ pub async fn run<W: Work>(
     timers: Rc<Timers>,
 ) -> Result<(), BenchError> {
     let address = client.address().to_owned();
+    let (socket, session) = client.into_channel()?;
     let mut lane = Lane {
-        socket: client.into_channel()?,
+        socket,
+        session,
         work,
         bounds,
         timers,
-        address,
         received: RecvBuffer::new(),
         unsent: SendQueue::new(),
         in_flight: VecDeque::new(),
-        correlation_id: 0,
+        is_logging_in: false,
         sent_some_us: 0,
         wait_until_us: None,
         woken_at_us: None,
         is_done: false,
     };
-    poll_fn(|cx| lane.poll(cx)).await
+    let ended = poll_fn(|cx| lane.poll(cx)).await;
+    Ok(ended.map_err(|fault| ClientError::of(fault, &address, &lane.session, bounds.timeout))?)
 }
 
 struct Lane<W> {
     work: W,
     bounds: Bounds,
     timers: Rc<Timers>,
-    address: String,
     socket: Channel,
+    session: Session,
     received: RecvBuffer,
     unsent: SendQueue,
-    in_flight: VecDeque<InFlight>,
-    correlation_id: i32,
+    /// The times at which the requests in flight were sent.
+    in_flight: VecDeque<u64>,
+    /// True if the request in flight is a step of a login.
+    is_logging_in: bool,
     /// The last time that the socket accepted bytes, or had none to send.
     sent_some_us: u64,
     wait_until_us: Option<u64>,
@@ -109,13 +113,8 @@ struct Lane<W> {
     is_done: bool,
 }
 
-struct InFlight {
-    correlation_id: i32,
-    sent_us: u64,
-}
-
 impl<W: Work> Lane<W> {
-    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), BenchError>> {
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Fault>> {
         for _ in 0..TURNS_PER_POLL {
             let mut progress = self.poll_receive(cx)?;
             progress |= self.make_requests()?;
@@ -131,44 +130,45 @@ impl<W: Work> Lane<W> {
         Poll::Pending
     }
 
-    fn poll_receive(&mut self, cx: &mut Context<'_>) -> Result<bool, BenchError> {
-        if let Some(frame) = self
-            .received
-            .next_frame(|bytes| frame_len(FrameSplitter::new(ANSWER_BYTES_MAX), bytes))
-            .map_err(|why| self.wrong(why))?
-        {
-            self.take_answer(&frame)?;
+    fn poll_receive(&mut self, cx: &mut Context<'_>) -> Result<bool, Fault> {
+        let splitter = FrameSplitter::new(ANSWER_BYTES_MAX);
+        let frame = self.received.next_frame(|bytes| frame_len(splitter, bytes));
+        if let Some(frame) = frame.map_err(|why| Fault::Protocol(why.to_string()))? {
+            self.take_answer(frame)?;
             return Ok(true);
         }
-        match self.socket.poll_recv(cx, &mut self.received) {
-            Poll::Pending => Ok(false),
-            Poll::Ready(Ok(0)) => Err(self.lost(io::Error::other("the broker closed it"))),
-            Poll::Ready(Ok(_)) => Ok(true),
-            Poll::Ready(Err(why)) => Err(self.lost(why)),
+        match self.socket.poll_recv(cx, &mut self.received)? {
+            Poll::Ready(0) => Err(Fault::Io(io::ErrorKind::UnexpectedEof.into())),
+            received => Ok(received.is_ready()),
         }
     }
 
-    fn take_answer(&mut self, frame: &Bytes) -> Result<(), BenchError> {
+    fn take_answer(&mut self, mut frame: Bytes) -> Result<(), Fault> {
         let now_us = clock::mono_us();
-        let (api, version) = self.work.api();
-        let mut reader = Reader::new(frame.get(LENGTH_BYTES..).unwrap_or_default());
-        let id =
-            decode_response_header(&mut reader, api, version).map_err(|why| self.wrong(why))?;
-        match self.in_flight.pop_front() {
-            Some(request) if request.correlation_id == id => {
-                let answered = self.work.answered(reader.rest(), request.sent_us, now_us);
-                answered.map_err(|why| self.wrong(why))
-            }
-            Some(request) => {
-                let expected = request.correlation_id;
-                Err(self.wrong(format!("correlation id {id}, not {expected}")))
-            }
-            None => Err(self.wrong("nothing was asked")),
+        frame.advance(LENGTH_BYTES);
+        let answer = self.session.answer(frame)?;
+        let sent_us = self
+            .in_flight
+            .pop_front()
+            .expect("the session had a request open");
+        if self.is_logging_in {
+            return self.log_in(Some(&answer), now_us);
         }
+        self.work.answered(&answer, sent_us, now_us)
+    }
+
+    /// Takes the next step to renew the login.
+    fn log_in(&mut self, answer: Option<&Answer>, now_us: u64) -> Result<(), Fault> {
+        let frame = self.session.prepare(answer, MonoMs(now_us / 1000))?;
+        self.is_logging_in = frame.is_some();
+        if let Some(frame) = frame {
+            self.queue(vec![Piece::Vec(frame)], true, now_us);
+        }
+        Ok(())
     }
 
     /// Sends requests as long as they are due and the lane has room for them.
-    fn make_requests(&mut self) -> Result<bool, BenchError> {
+    fn make_requests(&mut self) -> Result<bool, Fault> {
         let mut progress = false;
         while !self.is_done
             && self.in_flight.len() < self.bounds.window
@@ -176,24 +176,19 @@ impl<W: Work> Lane<W> {
         {
             let now_us = clock::mono_us();
             self.wait_until_us = None;
-            let next = self.work.next(now_us, self.correlation_id);
-            match next.map_err(|why| self.wrong(why))? {
+            if !self.session.is_ready(MonoMs(now_us / 1000)) {
+                // A login has the connection to itself.
+                if self.in_flight.is_empty() {
+                    self.log_in(None, now_us)?;
+                    progress = true;
+                }
+                break;
+            }
+            match self.work.next(now_us, &mut self.session)? {
                 Next::Send {
                     pieces,
                     is_answered,
-                } => {
-                    if self.unsent.is_empty() {
-                        self.sent_some_us = now_us;
-                    }
-                    pieces.into_iter().for_each(|piece| self.unsent.push(piece));
-                    if is_answered {
-                        self.in_flight.push_back(InFlight {
-                            correlation_id: self.correlation_id,
-                            sent_us: now_us,
-                        });
-                    }
-                    self.correlation_id = self.correlation_id.wrapping_add(1);
-                }
+                } => self.queue(pieces, is_answered, now_us),
                 Next::Wait(until_us) => {
                     self.wait_until_us = Some(until_us);
                     break;
@@ -206,11 +201,21 @@ impl<W: Work> Lane<W> {
         Ok(progress)
     }
 
+    fn queue(&mut self, pieces: Vec<Piece>, is_answered: bool, now_us: u64) {
+        if self.unsent.is_empty() {
+            self.sent_some_us = now_us;
+        }
+        self.unsent.push_all(pieces);
+        if is_answered {
+            self.in_flight.push_back(now_us);
+        }
+    }
+
     fn has_sent_all(&self) -> bool {
         self.unsent.is_empty() && !self.socket.has_unsent()
     }
 
-    fn poll_send(&mut self, cx: &mut Context<'_>) -> Result<bool, BenchError> {
+    fn poll_send(&mut self, cx: &mut Context<'_>) -> Result<bool, Fault> {
         let before = self.unsent.len_bytes();
         if self.has_sent_all() {
             return Ok(false);
@@ -219,18 +224,14 @@ impl<W: Work> Lane<W> {
         if self.unsent.len_bytes() < before {
             self.sent_some_us = clock::mono_us();
         }
-        match sent {
-            Poll::Pending => Ok(false),
-            Poll::Ready(Ok(())) => Ok(true),
-            Poll::Ready(Err(why)) => Err(self.lost(why)),
-        }
+        Ok(sent?.is_ready())
     }
 
     /// Waits until bytes arrive or a deadline passes. Ready if the broker takes too long.
-    fn wait(&mut self, cx: &mut Context<'_>) -> Poll<BenchError> {
+    fn wait(&mut self, cx: &mut Context<'_>) -> Poll<Fault> {
         let now_us = clock::mono_us();
         let timeout_us = self.bounds.timeout.as_micros() as u64;
-        let oldest_us = self.in_flight.front().map(|request| request.sent_us);
+        let oldest_us = self.in_flight.front().copied();
         let unsent_us = (!self.has_sent_all()).then_some(self.sent_some_us);
         let too_late = oldest_us
             .into_iter()
@@ -238,12 +239,7 @@ impl<W: Work> Lane<W> {
             .min()
             .map(|since| since + timeout_us);
         if too_late.is_some_and(|at_us| at_us <= now_us) {
-            let slow = ClientError::Slow {
-                address: self.address.clone(),
-                what: self.work.api().0.spec().name,
-                seconds: self.bounds.timeout.as_secs(),
-            };
-            return Poll::Ready(slow.into());
+            return Poll::Ready(Fault::Io(io::ErrorKind::TimedOut.into()));
         }
         let Some(deadline) = self.wait_until_us.into_iter().chain(too_late).min() else {
             return Poll::Pending;
@@ -258,23 +254,5 @@ impl<W: Work> Lane<W> {
             self.timers.wake_at(deadline, cx.waker().clone());
         }
         Poll::Pending
-    }
-
-    fn wrong(&self, why: impl ToString) -> BenchError {
-        ClientError::Protocol {
-            address: self.address.clone(),
-            what: self.work.api().0.spec().name,
-            why: why.to_string(),
-        }
-        .into()
-    }
-
-    fn lost(&self, why: io::Error) -> BenchError {
-        ClientError::Lost {
-            address: self.address.clone(),
-            what: self.work.api().0.spec().name,
-            why,
-        }
-        .into()
     }
 }

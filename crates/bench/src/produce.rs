@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 
-use crate::CLIENT_ID;
 use crate::base::{ProducerEpoch, ProducerId};
 use crate::cluster::{Cluster, Place, Topic};
 use crate::crew::{Crew, Hands, Open, Schedule, Start, deal};
@@ -22,8 +21,8 @@ use crate::io::clock;
 use crate::io::send_queue::Piece;
 use crate::lane::{self, Bounds, Next, Work};
 use crate::meter::Meter;
-use crate::net::client::error_name;
-use crate::net::client::{Client, check};
+use crate::net::client::session::{Answer, Fault, Session};
+use crate::net::client::{Client, check, error_name};
 use crate::options::{Acks, ProduceArgs, RecordArgs, What};
 use crate::outcome::{Kind, Outcome, Watch};
 use crate::pacing::{Cut, Cutter, Cutting, Pace, Turn};
@@ -33,7 +32,7 @@ use crate::protocol::messages::{
     InitProducerIdRequest, InitProducerIdResponse, ProduceRequest, ProduceResponse,
 };
 use crate::protocol::records::{NO_SEQUENCE, increment_sequence};
-use crate::protocol::{ApiKey, Encoded, ErrorCode, Message, Records, encode_request};
+use crate::protocol::{ApiKey, Encoded, ErrorCode, Records};
 use crate::site::Site;
 use crate::values::Values;
 
@@ -332,7 +331,7 @@ impl Producer {
         Ok(cuts)
     }
 
-    fn batch(&mut self, cut: &Cut, now_us: u64) -> Result<Batch, String> {
+    fn batch(&mut self, cut: &Cut, now_us: u64) -> Result<Batch, Fault> {
         let sequence = &mut self.sequences[cut.slot as usize];
         let base_sequence = match self.producing.idempotent {
             true => std::mem::replace(sequence, increment_sequence(*sequence, cut.count as i32)),
@@ -348,10 +347,15 @@ impl Producer {
             },
         };
         let batch = self.payloads.borrow_mut().cut(cut.count, &identity);
-        batch.map_err(|why| why.to_string())
+        batch.map_err(|why| Fault::Protocol(why.to_string()))
     }
 
-    fn request(&mut self, cuts: &[Cut], now_us: u64, id: i32) -> Result<Vec<Piece>, String> {
+    fn request(
+        &mut self,
+        cuts: &[Cut],
+        now_us: u64,
+        session: &mut Session,
+    ) -> Result<Vec<Piece>, Fault> {
         let batches: Vec<Batch> = cuts
             .iter()
             .map(|cut| self.batch(cut, now_us))
@@ -389,8 +393,8 @@ impl Producer {
             timeout_ms: self.producing.bounds.timeout.as_millis() as i32,
             topic_data,
         };
-        let encoded = encode_request(id, Some(CLIENT_ID), self.version, &request);
-        Ok(interleave(encoded.map_err(|why| why.to_string())?, batches))
+        let encoded = session.encode(self.version, &request, request.acks != 0)?;
+        Ok(interleave(encoded, batches))
     }
 
     /// Counts a batch that was acknowledged.
@@ -426,11 +430,7 @@ impl Producer {
 }
 
 impl Work for Producer {
-    fn api(&self) -> (ApiKey, i16) {
-        (ApiKey::Produce, self.version)
-    }
-
-    fn next(&mut self, now_us: u64, correlation_id: i32) -> Result<Next, String> {
+    fn next(&mut self, now_us: u64, session: &mut Session) -> Result<Next, Fault> {
         let cuts = match self.cut_some(now_us) {
             Ok(cuts) => cuts,
             Err(Turn::Wait(until_us)) => return Ok(Next::Wait(until_us)),
@@ -439,7 +439,7 @@ impl Work for Producer {
                 return Ok(Next::Done);
             }
         };
-        let pieces = self.request(&cuts, now_us, correlation_id)?;
+        let pieces = self.request(&cuts, now_us, session)?;
         let is_answered = self.producing.acks != 0;
         match is_answered {
             true => self.sent.push_back(cuts),
@@ -456,10 +456,9 @@ impl Work for Producer {
         })
     }
 
-    fn answered(&mut self, body: &[u8], sent_us: u64, now_us: u64) -> Result<(), String> {
-        let response =
-            ProduceResponse::from_bytes(body, self.version).map_err(|why| why.to_string())?;
-        let cuts = self.sent.pop_front().ok_or("nothing was asked")?;
+    fn answered(&mut self, answer: &Answer, sent_us: u64, now_us: u64) -> Result<(), Fault> {
+        let response: ProduceResponse<'_> = answer.decode()?;
+        let cuts = self.sent.pop_front().expect("the request was sent");
         self.meter
             .count(Kind::Produce, now_us, |flow| flow.requests += 1);
         let mut told = 0;
@@ -480,7 +479,7 @@ impl Work for Producer {
                     .get(told)
                     .filter(is_it)
                     .or_else(|| cuts.iter().find(is_it));
-                let cut = cut.ok_or("a partition that was not asked for")?;
+                let cut = cut.ok_or_else(lane::unasked_partition)?;
                 told += 1;
                 if partition.error_code == ErrorCode::None.code() {
                     self.acknowledged(cut, sent_us, now_us, true);
@@ -492,7 +491,10 @@ impl Work for Producer {
         }
         match told == cuts.len() {
             true => Ok(()),
-            false => Err(format!("{told} partitions, not {}", cuts.len())),
+            false => Err(Fault::Protocol(format!(
+                "{told} partitions, not {}",
+                cuts.len()
+            ))),
         }
     }
 }

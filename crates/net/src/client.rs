@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use thiserror::Error;
 
+use crate::io::dial::dial;
 use crate::io::listener::RawConnection;
 use crate::io::socket::Socket;
 use crate::io::tls::Channel;
@@ -79,6 +80,31 @@ pub enum ClientError {
         /// Kafka's name of the error, and the broker's message if it sent one.
         why: String,
     },
+}
+
+impl ClientError {
+    /// Explains a fault of the session with this broker.
+    pub fn of(fault: Fault, address: &str, session: &Session, timeout: Duration) -> ClientError {
+        let (address, what) = (address.to_owned(), session.last_api());
+        match fault {
+            Fault::Io(why) => match why.kind() {
+                io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => ClientError::Slow {
+                    address,
+                    what,
+                    seconds: timeout.as_secs(),
+                },
+                io::ErrorKind::UnexpectedEof => ClientError::Lost {
+                    address,
+                    what,
+                    why: io::Error::other("the broker closed it"),
+                },
+                _ => ClientError::Lost { address, what, why },
+            },
+            Fault::Protocol(why) => ClientError::Protocol { address, what, why },
+            Fault::Unsupported(api) => ClientError::Unsupported { address, api },
+            Fault::Refused { what, why } => ClientError::Refused { what, why },
+        }
+    }
 }
 
 /// Errors that end when the cluster has chosen a leader or coordinator, and that one has loaded its data.
@@ -188,40 +214,23 @@ impl Client {
     }
 
     fn failed(&self, fault: Fault) -> ClientError {
-        let (address, what) = (self.address.clone(), self.connection.session.last_api());
-        match fault {
-            Fault::Io(why) => match why.kind() {
-                io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => ClientError::Slow {
-                    address,
-                    what,
-                    seconds: self.timeout.as_secs(),
-                },
-                io::ErrorKind::UnexpectedEof => ClientError::Lost {
-                    address,
-                    what,
-                    why: io::Error::other("the broker closed it"),
-                },
-                _ => ClientError::Lost { address, what, why },
-            },
-            Fault::Protocol(why) => ClientError::Protocol { address, what, why },
-            Fault::Unsupported(api) => ClientError::Unsupported { address, api },
-            Fault::Refused { what, why } => ClientError::Refused { what, why },
-        }
+        ClientError::of(fault, &self.address, &self.connection.session, self.timeout)
     }
 
-    /// Returns the connection, for use on the current executor.
-    pub fn into_channel(self) -> io::Result<Channel> {
-        let (socket, session) = match self.connection.stream {
+    /// Returns the connection, for a driver on the current executor.
+    pub fn into_channel(self) -> io::Result<(Channel, Session)> {
+        let (socket, tls) = match self.connection.stream {
             Stream::Plain(socket) => (socket, None),
             Stream::Tls(tls) => (tls.sock, Some(tls.conn)),
         };
         socket.set_read_timeout(None)?;
         socket.set_write_timeout(None)?;
         let socket = Socket::adopt(RawConnection::new(socket)?);
-        Ok(match session {
-            Some(session) => Channel::of_client(socket, session),
+        let channel = match tls {
+            Some(tls) => Channel::of_client(socket, tls),
             None => Channel::Plain(socket),
-        })
+        };
+        Ok((channel, self.connection.session))
     }
 }
 
@@ -236,16 +245,10 @@ pub fn open(address: &str, timeout: Duration) -> Result<TcpStream, ClientError> 
             _ => why,
         },
     };
-    let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
-    for found in address.to_socket_addrs().map_err(unresolved)? {
-        match TcpStream::connect_timeout(&found, timeout) {
-            Ok(stream) => return Ok(stream),
-            Err(why) => last = why,
-        }
-    }
-    Err(ClientError::Connect {
+    let found = Vec::from_iter(address.to_socket_addrs().map_err(unresolved)?);
+    dial(&found[..], timeout).map_err(|why| ClientError::Connect {
         address: address.to_owned(),
-        why: last,
+        why,
     })
 }
 

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::{fmt, io, mem};
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use thiserror::Error;
 
 use super::explained;
@@ -15,7 +15,7 @@ use crate::protocol::messages::{
     ApiVersionsRequest, ApiVersionsResponse, SaslAuthenticateRequest, SaslAuthenticateResponse,
     SaslHandshakeRequest, SaslHandshakeResponse,
 };
-use crate::protocol::{DecodeError, Message, Reader, decode_header_for, encode_request};
+use crate::protocol::{DecodeError, Encoded, Message, Reader, decode_header_for, encode_request};
 use crate::provider;
 use crate::sasl::client::{Account, Visit, renewal_ms};
 
@@ -64,7 +64,7 @@ impl Answer {
         self.decode().map_err(io::Error::other)
     }
 
-    pub(super) fn decode<'a, R: Message<'a>>(&'a self) -> Result<R, DecodeError> {
+    pub fn decode<'a, R: Message<'a>>(&'a self) -> Result<R, DecodeError> {
         R::from_bytes(&self.body, self.version)
     }
 }
@@ -237,13 +237,7 @@ impl Session {
         version: i16,
         request: &Q,
     ) -> Result<Vec<u8>, Fault> {
-        let frame = self.unanswered(version, request)?;
-        self.open.push_back(Open {
-            id: self.last_id,
-            version,
-            read_header: decode_header_for::<Q>,
-        });
-        Ok(frame)
+        Ok(self.encode(version, request, true)?.buf)
     }
 
     /// The frame of a request without a response, as a produce with `acks=0`.
@@ -252,26 +246,45 @@ impl Session {
         version: i16,
         request: &Q,
     ) -> Result<Vec<u8>, Fault> {
+        Ok(self.encode(version, request, false)?.buf)
+    }
+
+    /// The frame of either kind of request, with gaps for external records.
+    pub fn encode<'m, Q: Message<'m>>(
+        &mut self,
+        version: i16,
+        request: &Q,
+        is_answered: bool,
+    ) -> Result<Encoded, Fault> {
         (self.last_id, self.last_api) = (self.last_id.wrapping_add(1), api_of::<Q>());
         let encoded = encode_request(self.last_id, Some(&self.client_id), version, request);
-        Ok(encoded.map_err(|why| Fault::Protocol(why.to_string()))?.buf)
+        let encoded = encoded.map_err(|why| Fault::Protocol(why.to_string()))?;
+        if is_answered {
+            self.open.push_back(Open {
+                id: self.last_id,
+                version,
+                read_header: decode_header_for::<Q>,
+            });
+        }
+        Ok(encoded)
     }
 
     /// Takes a frame without its length, which must answer the oldest open request.
-    pub fn answer(&mut self, frame: Bytes) -> Result<Answer, Fault> {
+    pub fn answer(&mut self, mut frame: Bytes) -> Result<Answer, Fault> {
         let unasked = || Fault::Protocol("no request is open".to_owned());
         let open = self.open.pop_front().ok_or_else(unasked)?;
         let mut reader = Reader::new(&frame);
-        match (open.read_header)(&mut reader, open.version)? {
-            id if id == open.id => Ok(Answer {
-                body: frame.slice(reader.position()..),
-                version: open.version,
-            }),
-            id => Err(Fault::Protocol(format!(
-                "correlation id {id}, not {}",
-                open.id
-            ))),
+        let id = (open.read_header)(&mut reader, open.version)?;
+        if id != open.id {
+            let why = format!("correlation id {id}, not {}", open.id);
+            return Err(Fault::Protocol(why));
         }
+        let header_len = reader.position();
+        frame.advance(header_len);
+        Ok(Answer {
+            body: frame,
+            version: open.version,
+        })
     }
 }
 
@@ -282,7 +295,7 @@ impl fmt::Debug for Session {
 }
 
 fn api_of<'m, Q: Message<'m>>() -> &'static str {
-    Q::NAME.trim_end_matches("Request")
+    Q::NAME.strip_suffix("Request").unwrap_or(Q::NAME)
 }
 
 fn login_as(account: &Account) -> String {
