@@ -9,7 +9,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
-use crate::cluster::{EARLIEST, LATEST, Place, Topic, offsets};
+use crate::cluster::{Place, Topic, offsets};
 use crate::crew::{Hands, Open, Schedule, Start};
 use crate::dialer::Dialer;
 use crate::error::BenchError;
@@ -19,6 +19,7 @@ use crate::limits::INFLATED_BATCH_BYTES_MAX;
 use crate::meter::Meter;
 use crate::net::client::error_name;
 use crate::net::client::session::{Answer, Fault, Session};
+use crate::net::leaders::{EARLIEST, LATEST};
 use crate::outcome::{Flow, Kind};
 use crate::payload::Stamp;
 use crate::protocol::messages::fetch::{FetchPartition, FetchTopic, PartitionData};

@@ -9,6 +9,7 @@ use crate::crew::{Crew, deal};
 use crate::error::BenchError;
 use crate::io::clock;
 use crate::net::client::Client;
+use crate::net::leaders;
 use crate::options::{PartitionsArgs, What};
 use crate::outcome::{Flow, Kind, Outcome, Progress, Watch};
 use crate::produce;
@@ -68,10 +69,11 @@ fn create(client: &mut Client, args: &PartitionsArgs) -> Result<(Vec<String>, Fl
 }
 
 fn ask(client: &mut Client, names: &[String]) -> Result<Flow, BenchError> {
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let mut flow = Flow::new(Kind::Metadata);
     for _ in 0..METADATA_REQUESTS {
         let before_us = clock::mono_us();
-        let answer = cluster::ask(client, names)?;
+        let answer = leaders::ask(client, Some(&names))?;
         let took_us = clock::mono_us() - before_us;
         let response: MetadataResponse<'_> = answer.read()?;
         flow.requests += 1;

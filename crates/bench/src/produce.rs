@@ -23,6 +23,7 @@ use crate::lane::{self, Bounds, Next, Work};
 use crate::meter::Meter;
 use crate::net::client::session::{Answer, Fault, Session};
 use crate::net::client::{Client, check, error_name};
+use crate::net::leaders::patiently;
 use crate::options::{Acks, ProduceArgs, RecordArgs, What};
 use crate::outcome::{Kind, Outcome, Watch};
 use crate::pacing::{Cut, Cutter, Cutting, Pace, Turn};
@@ -35,13 +36,6 @@ use crate::protocol::records::{NO_SEQUENCE, increment_sequence};
 use crate::protocol::{ApiKey, Encoded, ErrorCode, Records};
 use crate::site::Site;
 use crate::values::Values;
-
-/// The errors of brokers that cannot assign producer ids yet, and the pause before the next attempt.
-const NOT_READY: [ErrorCode; 2] = [
-    ErrorCode::CoordinatorLoadInProgress,
-    ErrorCode::CoordinatorNotAvailable,
-];
-const NOT_READY_PAUSE: Duration = Duration::from_millis(50);
 
 pub fn run(args: &ProduceArgs, watch: &mut Watch<'_>) -> Result<Outcome, BenchError> {
     args.records.shape(false)?;
@@ -228,19 +222,13 @@ fn init_producer(
         transaction_timeout_ms: i32::MAX,
         ..InitProducerIdRequest::default()
     };
-    let deadline = Instant::now() + patience;
-    loop {
+    Ok(patiently(Instant::now() + patience, || {
         let answer = client.call(ApiKey::InitProducerId, &request)?;
         let response: InitProducerIdResponse = answer.read()?;
-        let code = response.error_code;
-        if NOT_READY.iter().any(|not| not.code() == code) && Instant::now() < deadline {
-            std::thread::sleep(NOT_READY_PAUSE);
-            continue;
-        }
-        check(code, || "a producer id".to_owned())?;
+        check(response.error_code, || "a producer id".to_owned())?;
         let (id, epoch) = (response.producer_id, response.producer_epoch);
-        return Ok((ProducerId(id), ProducerEpoch(epoch)));
-    }
+        Ok((ProducerId(id), ProducerEpoch(epoch)))
+    })?)
 }
 
 /// The batches of this thread's connections.

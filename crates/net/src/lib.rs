@@ -3,6 +3,7 @@
 
 pub mod client;
 pub mod kerberos;
+pub mod leaders;
 pub mod provider;
 pub mod tls;
 pub mod users;

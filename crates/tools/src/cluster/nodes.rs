@@ -1,54 +1,17 @@
 //! The nodes of a cluster, its topics, and the offsets and sizes of their partitions.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::metadata::config::PeerSecurity;
-use crate::net::client::{Answer, Client, ClientError, check, check_with};
+use crate::net::client::{Client, ClientError, check_with};
+use crate::net::leaders::{self, unknown_topic};
+pub use crate::net::leaders::{EARLIEST, LATEST, Partition, Place, Topic};
 use crate::protocol::messages::describe_log_dirs::DescribableLogDirTopic;
-use crate::protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
-use crate::protocol::messages::metadata::MetadataRequestTopic;
-use crate::protocol::messages::{
-    DescribeLogDirsRequest, DescribeLogDirsResponse, ListOffsetsRequest, ListOffsetsResponse,
-    MetadataRequest, MetadataResponse,
-};
+use crate::protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use crate::protocol::{ApiKey, ErrorCode};
 
 const CLIENT_ID: &str = "ringlog-cli";
-
-/// The time between attempts.
-const PAUSE: Duration = Duration::from_millis(50);
-
-/// Timestamps with a meaning of their own in ListOffsets.
-pub const LATEST: i64 = -1;
-pub const EARLIEST: i64 = -2;
-
-/// The name of a topic, and the number of a partition.
-pub type Place = (String, i32);
-
-#[derive(Clone, Debug)]
-pub struct Topic {
-    pub name: String,
-    pub is_internal: bool,
-    pub partitions: Vec<Partition>,
-}
-
-#[derive(Clone, Debug)]
-pub struct Partition {
-    pub index: i32,
-    /// The leader's node id, or -1.
-    pub leader: i32,
-    pub replicas: Vec<i32>,
-    pub isr: Vec<i32>,
-}
-
-impl Topic {
-    pub fn partition(&self, index: i32) -> Option<&Partition> {
-        let at = self.partitions.binary_search_by_key(&index, |it| it.index);
-        Some(&self.partitions[at.ok()?])
-    }
-}
 
 /// The space of a node's data directories.
 #[derive(Clone, Debug)]
@@ -128,14 +91,7 @@ impl Cluster {
     ) -> Result<T, ClientError> {
         let deadline = Instant::now() + self.timeout;
         let deadline = self.deadline.map_or(deadline, |end| end.min(deadline));
-        loop {
-            match request(self) {
-                Err(ClientError::NotYet { .. }) if Instant::now() < deadline => {
-                    thread::sleep(PAUSE);
-                }
-                result => return result,
-            }
-        }
+        leaders::patiently(deadline, || request(self))
     }
 
     pub fn timeout_ms(&self) -> i32 {
@@ -207,45 +163,9 @@ impl Cluster {
     }
 
     fn ask_metadata(&mut self, names: Option<&[&str]>) -> Result<Vec<Topic>, ClientError> {
-        let topic = |name| MetadataRequestTopic {
-            name: Some(name),
-            ..MetadataRequestTopic::default()
-        };
-        let request = MetadataRequest {
-            topics: names.map(|names| names.iter().copied().map(topic).collect()),
-            allow_auto_topic_creation: false,
-            ..MetadataRequest::default()
-        };
-        let answer = self.first.call(ApiKey::Metadata, &request)?;
-        let response: MetadataResponse<'_> = answer.read()?;
-        self.id = response.cluster_id.unwrap_or_default().to_owned();
-        let nodes = response.brokers.iter();
-        self.nodes = nodes
-            .map(|node| (node.node_id, format!("{}:{}", node.host, node.port)))
-            .collect();
-        let mut topics = Vec::with_capacity(response.topics.len());
-        for topic in &response.topics {
-            let name = topic.name.unwrap_or_default();
-            if topic.error_code == ErrorCode::UnknownTopicOrPartition.code() {
-                return Err(unknown_topic(name));
-            }
-            check(topic.error_code, || format!("describing the topic {name}"))?;
-            let partitions = topic.partitions.iter().map(|partition| Partition {
-                index: partition.partition_index,
-                leader: partition.leader_id,
-                replicas: partition.replica_nodes.clone(),
-                isr: partition.isr_nodes.clone(),
-            });
-            let mut partitions: Vec<_> = partitions.collect();
-            partitions.sort_unstable_by_key(|partition| partition.index);
-            topics.push(Topic {
-                name: name.to_owned(),
-                is_internal: topic.is_internal,
-                partitions,
-            });
-        }
-        topics.sort_unstable_by(|a, b| a.name.cmp(&b.name));
-        Ok(topics)
+        let metadata = leaders::describe(&mut self.first, names)?;
+        (self.id, self.nodes) = (metadata.cluster_id, metadata.nodes);
+        Ok(metadata.topics)
     }
 
     /// The first offsets with this timestamp or a later one. Partitions without a leader are missing, and the offset is
@@ -288,39 +208,26 @@ impl Cluster {
         timestamp: i64,
         mut offline: Option<&mut BTreeSet<Place>>,
     ) -> Result<BTreeMap<Place, i64>, ClientError> {
-        let mut by_leader: BTreeMap<i32, Vec<ListOffsetsTopic<'_>>> = BTreeMap::new();
+        let mut by_leader: BTreeMap<i32, Vec<(&str, i32)>> = BTreeMap::new();
         for topic in topics {
             for partition in topic.partitions.iter().filter(|it| it.leader >= 0) {
-                let asked = by_leader.entry(partition.leader).or_default();
-                if asked.last().is_none_or(|last| last.name != topic.name) {
-                    asked.push(ListOffsetsTopic {
-                        name: &topic.name,
-                        partitions: Vec::new(),
-                    });
-                }
-                let asked = asked.last_mut().expect("just added");
-                asked.partitions.push(ListOffsetsPartition {
-                    partition_index: partition.index,
-                    timestamp,
-                    ..ListOffsetsPartition::default()
-                });
+                let led = by_leader.entry(partition.leader).or_default();
+                led.push((&topic.name, partition.index));
             }
         }
+        let mut is_left_out = |place: &Place, error| match (&mut offline, error) {
+            (Some(offline), ErrorCode::KafkaStorageError) => {
+                offline.insert(place.clone());
+                true
+            }
+            (Some(_), ErrorCode::UnknownTopicOrPartition) => true,
+            _ => false,
+        };
         let mut found = BTreeMap::new();
-        for (leader, topics) in by_leader {
-            let request = ListOffsetsRequest {
-                replica_id: -1,
-                topics,
-                ..ListOffsetsRequest::default()
-            };
-            let answered = self.patiently(|cluster| {
-                let client = cluster.node(leader)?;
-                offsets_of(
-                    &client.call(ApiKey::ListOffsets, &request)?,
-                    offline.as_deref_mut(),
-                )
-            });
-            found.extend(answered?);
+        for (leader, led) in by_leader {
+            found.extend(self.patiently(|cluster| {
+                leaders::offsets(cluster.node(leader)?, &led, timestamp, &mut is_left_out)
+            })?);
         }
         Ok(found)
     }
@@ -377,37 +284,4 @@ impl Cluster {
         }
         Ok((sizes, disks))
     }
-}
-
-fn unknown_topic(name: &str) -> ClientError {
-    ClientError::Unknown {
-        kind: "topic",
-        name: name.to_owned(),
-        hint: ": `ringlog topic` lists all topics, and `ringlog topic create` adds one",
-    }
-}
-
-fn offsets_of(
-    answer: &Answer,
-    mut offline: Option<&mut BTreeSet<Place>>,
-) -> Result<Vec<(Place, i64)>, ClientError> {
-    let response: ListOffsetsResponse<'_> = answer.read()?;
-    let mut found = Vec::new();
-    for topic in &response.topics {
-        for partition in &topic.partitions {
-            let place = (topic.name.to_owned(), partition.partition_index);
-            if let Some(offline) = &mut offline {
-                if partition.error_code == ErrorCode::KafkaStorageError.code() {
-                    offline.insert(place);
-                    continue;
-                } else if partition.error_code == ErrorCode::UnknownTopicOrPartition.code() {
-                    continue;
-                }
-            }
-            let what = || format!("asking for the offsets of {}-{}", place.0, place.1);
-            check(partition.error_code, what)?;
-            found.push((place, partition.offset));
-        }
-    }
-    Ok(found)
 }

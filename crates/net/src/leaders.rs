@@ -1,0 +1,169 @@
+//! Finds the leaders of partitions, and asks them for offsets.
+
+use std::collections::BTreeMap;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use crate::base::TopicId;
+use crate::client::{Answer, Client, ClientError, check};
+use crate::protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
+use crate::protocol::messages::metadata::MetadataRequestTopic;
+use crate::protocol::messages::{
+    ListOffsetsRequest, ListOffsetsResponse, MetadataRequest, MetadataResponse,
+};
+use crate::protocol::{ApiKey, ErrorCode};
+
+/// The time between attempts.
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// Timestamps with a meaning of their own in ListOffsets.
+pub const LATEST: i64 = -1;
+pub const EARLIEST: i64 = -2;
+
+/// The name of a topic, and the number of a partition.
+pub type Place = (String, i32);
+
+#[derive(Clone, Debug)]
+pub struct Topic {
+    pub name: String,
+    pub id: TopicId,
+    pub is_internal: bool,
+    pub partitions: Vec<Partition>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Partition {
+    pub index: i32,
+    /// The leader's node id, or -1.
+    pub leader: i32,
+    pub replicas: Vec<i32>,
+    pub isr: Vec<i32>,
+}
+
+impl Topic {
+    pub fn partition(&self, index: i32) -> Option<&Partition> {
+        let at = self.partitions.binary_search_by_key(&index, |it| it.index);
+        Some(&self.partitions[at.ok()?])
+    }
+}
+
+#[derive(Debug)]
+pub struct Metadata {
+    pub cluster_id: String,
+    /// The address of each node.
+    pub nodes: BTreeMap<i32, String>,
+    /// Sorted by name.
+    pub topics: Vec<Topic>,
+}
+
+/// Repeats a request while the cluster chooses leaders and coordinators, as it does for new topics.
+pub fn patiently<T>(
+    deadline: Instant,
+    mut request: impl FnMut() -> Result<T, ClientError>,
+) -> Result<T, ClientError> {
+    loop {
+        match request() {
+            Err(ClientError::NotYet { .. }) if Instant::now() < deadline => thread::sleep(PAUSE),
+            result => return result,
+        }
+    }
+}
+
+/// Requests the metadata of these topics, or of all, without creating any.
+pub fn ask(client: &mut Client, names: Option<&[&str]>) -> Result<Answer, ClientError> {
+    let topic = |name| MetadataRequestTopic {
+        name: Some(name),
+        ..MetadataRequestTopic::default()
+    };
+    let request = MetadataRequest {
+        topics: names.map(|names| names.iter().copied().map(topic).collect()),
+        allow_auto_topic_creation: false,
+        ..MetadataRequest::default()
+    };
+    client.call(ApiKey::Metadata, &request)
+}
+
+/// The answer to [`ask`]. A missing topic is [`ClientError::Unknown`].
+pub fn describe(client: &mut Client, names: Option<&[&str]>) -> Result<Metadata, ClientError> {
+    let answer = ask(client, names)?;
+    let response: MetadataResponse<'_> = answer.read()?;
+    let mut topics = Vec::with_capacity(response.topics.len());
+    for topic in &response.topics {
+        let name = topic.name.unwrap_or_default();
+        if topic.error_code == ErrorCode::UnknownTopicOrPartition.code() {
+            return Err(unknown_topic(name));
+        }
+        check(topic.error_code, || format!("describing the topic {name}"))?;
+        let partitions = topic.partitions.iter().map(|partition| Partition {
+            index: partition.partition_index,
+            leader: partition.leader_id,
+            replicas: partition.replica_nodes.clone(),
+            isr: partition.isr_nodes.clone(),
+        });
+        let mut partitions: Vec<_> = partitions.collect();
+        partitions.sort_unstable_by_key(|partition| partition.index);
+        topics.push(Topic {
+            name: name.to_owned(),
+            id: topic.topic_id,
+            is_internal: topic.is_internal,
+            partitions,
+        });
+    }
+    topics.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+    let nodes = response.brokers.iter();
+    let nodes = nodes.map(|node| (node.node_id, format!("{}:{}", node.host, node.port)));
+    Ok(Metadata {
+        cluster_id: response.cluster_id.unwrap_or_default().to_owned(),
+        nodes: nodes.collect(),
+        topics,
+    })
+}
+
+pub fn unknown_topic(name: &str) -> ClientError {
+    ClientError::Unknown {
+        kind: "topic",
+        name: name.to_owned(),
+        hint: ": `ringlog topic` lists all topics, and `ringlog topic create` adds one",
+    }
+}
+
+/// Asks the leader of these partitions for their first offsets with this timestamp or a later one. The error of one partition
+/// is the error of all, unless `is_left_out` accepts it.
+pub fn offsets(
+    leader: &mut Client,
+    partitions: &[(&str, i32)],
+    timestamp: i64,
+    is_left_out: &mut dyn FnMut(&Place, ErrorCode) -> bool,
+) -> Result<BTreeMap<Place, i64>, ClientError> {
+    let partition = |(_, index): &(&str, i32)| ListOffsetsPartition {
+        partition_index: *index,
+        timestamp,
+        ..ListOffsetsPartition::default()
+    };
+    let topics = partitions.chunk_by(|a, b| a.0 == b.0);
+    let topics = topics.map(|of_topic| ListOffsetsTopic {
+        name: of_topic[0].0,
+        partitions: of_topic.iter().map(partition).collect(),
+    });
+    let request = ListOffsetsRequest {
+        replica_id: -1,
+        topics: topics.collect(),
+        ..ListOffsetsRequest::default()
+    };
+    let answer = leader.call(ApiKey::ListOffsets, &request)?;
+    let response: ListOffsetsResponse<'_> = answer.read()?;
+    let mut found = BTreeMap::new();
+    for topic in &response.topics {
+        for partition in &topic.partitions {
+            let place = (topic.name.to_owned(), partition.partition_index);
+            let error = ErrorCode::from_code(partition.error_code);
+            if error.is_some_and(|error| is_left_out(&place, error)) {
+                continue;
+            }
+            let what = || format!("asking for the offsets of {}-{}", place.0, place.1);
+            check(partition.error_code, what)?;
+            found.insert(place, partition.offset);
+        }
+    }
+    Ok(found)
+}
