@@ -14,7 +14,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 
-use crate::io::{clock, random};
+use super::{clock, random};
 
 /// The longest time that one run of a task takes.
 const RUN_US_MAX: u64 = 20;
@@ -447,4 +447,22 @@ where
 
 fn no_threads() -> io::Error {
     io::Error::other("this program only simulates: build it without --features sim")
+}
+
+#[cfg(test)]
+pub(crate) mod testing {
+    use super::*;
+
+    /// Runs a future in a new lane, and returns its result.
+    pub(crate) fn run_on_shard<F: Future + 'static>(factory: impl FnOnce() -> F) -> F::Output {
+        let (future, result) = (factory(), Rc::new(RefCell::new(None)));
+        let ended = result.clone();
+        start(
+            OUTSIDE,
+            async move { drop(ended.replace(Some(future.await))) },
+        );
+        run(|| result.borrow().is_some());
+        forget();
+        result.take().expect("the future has ended")
+    }
 }
