@@ -7,8 +7,8 @@ use bytes::Bytes;
 
 use super::classic::requests::Protocol;
 use super::consumer::group::ConsumerGroup;
-use super::consumer::key::Key;
 use super::groups::Group;
+use super::modern::Key;
 use super::offset_fetch::OffsetFetch;
 use super::records::CommittedOffset;
 use super::{Effects, Response};

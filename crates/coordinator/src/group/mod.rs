@@ -18,6 +18,7 @@ mod describe_groups;
 mod groups;
 mod list_groups;
 mod memory;
+mod modern;
 mod offset_commit;
 mod offset_delete;
 mod offset_fetch;
@@ -48,7 +49,7 @@ pub use commit::{CommitPartition, CommitTopic, OffsetCommit};
 pub use config::GroupConfig;
 pub use consumer::requests::{
     ConsumerHeartbeat, ConsumerHeartbeatResponse, DescribeConsumerGroups, DescribedConsumer,
-    DescribedConsumerGroup, Heard, Refusal,
+    DescribedConsumerGroup, Heard,
 };
 pub use coordinator::{Coordinator, partition_for};
 pub use delete_groups::{DeleteGroups, HAS_SHARE_PARTITIONS};
@@ -56,6 +57,7 @@ pub use describe_groups::DescribeGroups;
 pub use groups::{DescribedGroup, DescribedMember, ListedGroup};
 pub use list_groups::ListGroups;
 pub use memory::Memory;
+pub use modern::Refusal;
 pub use offset_delete::{OffsetDelete, OffsetDeleteResponse, PartitionErrors};
 pub use offset_fetch::{FetchTopic, FetchedOffset, FetchedTopic, OffsetFetch};
 pub use records::ReplayError;

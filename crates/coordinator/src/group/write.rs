@@ -13,9 +13,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::appends::{InFlight, Then};
-use super::consumer::key::Key;
 use super::coordinator::Coordinator;
 use super::groups::Group;
+use super::modern::Key;
 use super::sizes::records_bytes_per_append;
 use super::{Effects, Response};
 use crate::coordinator::{CoordinatorRecord, Effect, ReplyToken};

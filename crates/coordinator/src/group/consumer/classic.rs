@@ -11,7 +11,7 @@ use bytes::Bytes;
 
 use super::group::ConsumerGroup;
 use super::heartbeat::Sender;
-use super::member::{Classic, Details, Member, MemberState, Owned};
+use super::member::{Classic, Details, Member, Owned};
 use crate::base::{GenerationId, Now, PartitionIndex, TopicId};
 use crate::coordinator::{Effect, ReplyToken};
 use crate::group::classic::group::CONSUMER_PROTOCOL_TYPE;
@@ -19,6 +19,7 @@ use crate::group::classic::member::{dedup_protocols, new_member_id};
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::modern::MemberState;
 use crate::group::story::Reason;
 use crate::group::{
     Effects, Heartbeat, JoinGroup, JoinGroupResponse, LeavingMember, Protocol, Response, SyncGroup,

@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::key::{Key, Resolved};
 use super::member::{Assignment, Current, Details, Member, Owned};
 use super::search::Search;
 use crate::base::{PartitionIndex, TimestampMs, TopicId};
 use crate::coordinator::AppendId;
 use crate::group::memory::{CountedBytes, Memory};
+use crate::group::modern::Key;
 use crate::group::subscriptions::{Subscriptions, Topics};
 use crate::group::timers::{Timer, Timers};
 use crate::metadata::ConsumerGroupSettings;
@@ -47,6 +47,15 @@ impl State {
             State::Stable => "Stable",
         }
     }
+}
+
+/// The topics that match a pattern.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Resolved {
+    pub(crate) topics: Topics,
+    /// The version of the cluster's metadata that was searched.
+    pub(crate) version: i64,
+    pub(crate) at: TimestampMs,
 }
 
 #[derive(Debug)]

@@ -5,15 +5,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::group::ConsumerGroup;
-use super::member::{
-    Assignment, Current, Details, EPOCH_LEFT, EPOCH_LEFT_FOR_A_MOMENT, Member, MemberState, Owned,
-};
-use super::requests::{ConsumerHeartbeat, Heard, Refusal, check_instance, unknown_instance};
+use super::member::{Assignment, Current, Details, Member, Owned};
+use super::requests::{ConsumerHeartbeat, Heard};
 use crate::base::{Now, PartitionIndex, TopicId};
 use crate::coordinator::{Effect, ReplyToken};
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::modern::{
+    EPOCH_LEFT, EPOCH_LEFT_FOR_A_MOMENT, Key, MemberState, Refusal, check_instance,
+    unknown_instance,
+};
 use crate::group::story::Reason;
 use crate::group::{Effects, Response};
 use crate::metadata::ClusterImage;
@@ -86,7 +88,7 @@ impl Coordinator {
             None => Err(unknown_group(id)),
             Some(Group::Classic(classic)) if is_joining && classic.members.is_empty() => {
                 let mut group = new();
-                group.unwritten.insert(super::key::Key::Classic);
+                group.unwritten.insert(Key::Classic);
                 Ok(Some(group))
             }
             Some(Group::Classic(classic)) if is_joining => {

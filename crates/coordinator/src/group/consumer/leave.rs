@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use super::group::ConsumerGroup;
 use super::heartbeat::other_type;
-use super::member::{Current, EPOCH_LEFT_FOR_A_MOMENT, Owned};
-use super::requests::{ConsumerHeartbeat, Heard, Refusal, check_instance, unknown_instance};
+use super::member::{Current, Owned};
+use super::requests::{ConsumerHeartbeat, Heard};
 use crate::base::{Now, TimestampMs};
 use crate::group::Effects;
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::modern::{EPOCH_LEFT_FOR_A_MOMENT, Refusal, check_instance, unknown_instance};
 use crate::group::story::Reason;
 use crate::protocol::ErrorCode;
 

@@ -8,10 +8,8 @@ use std::sync::Arc;
 
 use super::classic::{encode_assignment, read_subscription};
 use super::group::{ConsumerGroup, FIRST_EPOCH, State as ConsumerState};
-use super::key::Key;
 use super::member::{Assignment, Classic, Current, Details, Owned};
 use super::records::details_value;
-use super::requests::Refusal;
 use crate::base::{GenerationId, Now, PartitionIndex, TimestampMs};
 use crate::coordinator::ReplyToken;
 use crate::group::appends::{InFlight, Then};
@@ -20,6 +18,7 @@ use crate::group::classic::member::Member;
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::modern::{Key, Refusal};
 use crate::group::records::group_record;
 use crate::group::story::Reason;
 use crate::group::{Effects, JoinGroup, Response};

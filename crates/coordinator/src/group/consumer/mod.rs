@@ -12,7 +12,6 @@ pub(super) mod describe;
 pub(super) mod group;
 pub(super) mod hash;
 pub(super) mod heartbeat;
-pub(super) mod key;
 mod leave;
 pub(super) mod member;
 mod migrate;

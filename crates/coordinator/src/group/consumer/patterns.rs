@@ -8,8 +8,7 @@
 
 use std::sync::Arc;
 
-use super::group::ConsumerGroup;
-use super::key::Resolved;
+use super::group::{ConsumerGroup, Resolved};
 use super::search::Search;
 use crate::access::Access;
 use crate::base::MonoMs;

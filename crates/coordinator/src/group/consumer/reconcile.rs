@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::group::ConsumerGroup;
-use super::member::{Current, Member, MemberState, Owned};
+use super::member::{Current, Member, Owned};
 use crate::base::{PartitionIndex, TopicId};
 use crate::group::context::Context;
+use crate::group::modern::MemberState;
 use crate::metadata::ClusterImage;
 
 /// The partitions that a member reports to have. `None` if it does not report them.

@@ -5,14 +5,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::group::ConsumerGroup;
-use super::key::{Key, Resolved};
-use super::member::{Assignment, Classic, Current, Details, Member, MemberState, Owned};
-use super::requests::Refusal;
+use super::group::{ConsumerGroup, Resolved};
+use super::member::{Assignment, Classic, Current, Details, Member, Owned};
 use crate::base::{PartitionIndex, TimestampMs};
 use crate::coordinator::CoordinatorRecord;
 use crate::group::Protocol;
 use crate::group::memory::Memory;
+use crate::group::modern::{EPOCH_LEFT, Key, MemberState, Refusal};
 use crate::group::records::ReplayError;
 use crate::group::records::{read, write_as};
 use crate::group::sizes::record_bytes_max;
@@ -270,8 +269,8 @@ impl Current {
     /// A member whose record with its partitions was deleted.
     pub(crate) fn gone() -> Current {
         Current {
-            epoch: super::member::EPOCH_LEFT,
-            previous_epoch: super::member::EPOCH_LEFT,
+            epoch: EPOCH_LEFT,
+            previous_epoch: EPOCH_LEFT,
             ..Current::joining()
         }
     }

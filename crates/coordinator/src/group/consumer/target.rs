@@ -8,6 +8,7 @@ use super::group::ConsumerGroup;
 use super::member::Details;
 use crate::base::{PartitionIndex, TopicId};
 use crate::group::context::Context;
+use crate::group::modern::Key;
 use crate::group::story::{Cause, Reason};
 use crate::metadata::{ClusterImage, ConsumerGroupSettings};
 
@@ -40,7 +41,7 @@ impl ConsumerGroup {
             self.set_epoch(self.epoch.saturating_add(1), hash);
         }
         if std::mem::take(&mut self.has_topics_record) {
-            self.unwritten.insert(super::key::Key::Topics);
+            self.unwritten.insert(Key::Topics);
         }
     }
 

@@ -8,10 +8,10 @@ use super::partitions::{ShareWork, Size};
 use crate::base::{Now, Offset, PartitionIndex, TopicId};
 use crate::coordinator::{Effect, ReplyToken};
 use crate::group::consumer::member::Assignment;
-use crate::group::consumer::requests::Refusal;
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::modern::Refusal;
 use crate::group::{Effects, Response};
 use crate::protocol::ErrorCode;
 

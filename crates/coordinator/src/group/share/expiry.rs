@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::group::ShareGroup;
 use crate::base::{MonoMs, TimestampMs};
 use crate::group::consumer::hash::hash_topics;
-use crate::group::consumer::key::Key;
 use crate::group::context::Context;
+use crate::group::modern::Key;
 
 impl ShareGroup {
     /// Removes a member. The others get its partitions in the next epoch.

@@ -9,9 +9,9 @@ use super::group::ShareGroup;
 use super::partitions::Partitions;
 use crate::base::{PartitionIndex, TimestampMs, TopicId};
 use crate::coordinator::CoordinatorRecord;
-use crate::group::consumer::key::Key;
-use crate::group::consumer::member::{Assignment, Current, Details, Member, MemberState};
+use crate::group::consumer::member::{Assignment, Current, Details, Member};
 use crate::group::consumer::records::{in_order, read_target, target_value, write};
+use crate::group::modern::{Key, MemberState};
 use crate::group::records::ReplayError;
 use crate::group::records::read;
 use crate::protocol::messages::consumer_group_records::{

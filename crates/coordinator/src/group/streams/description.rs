@@ -5,8 +5,8 @@
 use bytes::Bytes;
 
 use crate::base::MonoMs;
-use crate::group::consumer::requests::Refusal;
 use crate::group::memory::{CountedBytes, Memory};
+use crate::group::modern::Refusal;
 use crate::limits::TOPOLOGY_DESCRIPTION_RETRY_MS;
 use crate::protocol::ErrorCode;
 

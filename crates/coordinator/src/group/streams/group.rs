@@ -10,8 +10,8 @@ use super::member::{Current, Details, Member, Owned, Target, Task};
 use super::topology::{Configured, Topology};
 use crate::base::TimestampMs;
 use crate::coordinator::AppendId;
-use crate::group::consumer::key::Key;
 use crate::group::memory::{CountedBytes, Memory};
+use crate::group::modern::Key;
 use crate::group::timers::{Timer, Timers};
 use crate::metadata::StreamsGroupSettings;
 

@@ -11,12 +11,13 @@ use super::requests::{Endpoint, StreamsHeard, StreamsHeartbeat};
 use super::topology::{SHUTDOWN_APPLICATION, STALE_TOPOLOGY, Status, Topology};
 use crate::base::Now;
 use crate::coordinator::{Effect, ReplyToken};
-use crate::group::consumer::key::Key;
-use crate::group::consumer::member::{EPOCH_LEFT, EPOCH_LEFT_FOR_A_MOMENT, MemberState};
-use crate::group::consumer::requests::{Refusal, check_instance, unknown_instance};
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::modern::{
+    EPOCH_LEFT, EPOCH_LEFT_FOR_A_MOMENT, Key, MemberState, Refusal, check_instance,
+    unknown_instance,
+};
 use crate::group::sizes::record_bytes_max;
 use crate::group::story::Reason;
 use crate::group::timers::Timer;

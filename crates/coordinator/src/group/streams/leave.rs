@@ -8,11 +8,10 @@ use super::member::{Current, Owned};
 use super::requests::{StreamsHeard, StreamsHeartbeat};
 use crate::base::{Now, TimestampMs};
 use crate::group::Effects;
-use crate::group::consumer::member::EPOCH_LEFT_FOR_A_MOMENT;
-use crate::group::consumer::requests::{Refusal, check_instance, unknown_instance};
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::modern::{EPOCH_LEFT_FOR_A_MOMENT, Refusal, check_instance, unknown_instance};
 use crate::group::story::Reason;
 use crate::protocol::ErrorCode;
 

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::group::consumer::member::MemberState;
 use crate::group::memory::{CountedBytes, Memory};
+use crate::group::modern::MemberState;
 use crate::group::repeat::Repeat;
 
 /// The memory of a member, without its texts and tasks.

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use super::group::StreamsGroup;
 use super::member::{Current, Member, Owned, Target, Task};
-use crate::group::consumer::member::MemberState;
 use crate::group::context::Context;
+use crate::group::modern::MemberState;
 
 /// The active tasks and the standby tasks that a member reports to have. `None` if it does not report them.
 pub(super) type Reported<'a> = Option<&'a [Vec<Task>; 2]>;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::member::Task;
 use super::topology::{InternalTopic, MISSING_INTERNAL_TOPICS, Status, Topology};
-use crate::group::consumer::requests::Refusal;
+use crate::group::modern::Refusal;
 
 /// A StreamsGroupHeartbeat request. A field that is `None` has not changed since the last one.
 #[derive(Clone, Debug, Default)]

@@ -1,9 +1,6 @@
-//! The keys of a consumer group's records.
+//! The keys of a modern group's records.
 
 use std::sync::Arc;
-
-use crate::base::TimestampMs;
-use crate::group::subscriptions::Topics;
 
 /// The key of a group's record, without the group. Kafka replays tombstones only in the opposite of this order.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -24,13 +21,4 @@ pub(crate) enum Key {
     Current(Arc<str>),
     /// The classic group that had this id before.
     Classic,
-}
-
-/// The topics that match a pattern.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Resolved {
-    pub(crate) topics: Topics,
-    /// The version of the cluster's metadata that was searched.
-    pub(crate) version: i64,
-    pub(crate) at: TimestampMs,
 }
