@@ -117,7 +117,7 @@ impl Coordinator {
         // As in Kafka, a share group never expires.
         if let Some(Group::Share(group)) = groups.get_mut(group_id) {
             group.forget_past(&cx);
-            let topics = group.partitions.names.len();
+            let topics = group.own.partitions.names.len();
             self.write_group(group_id, None, out);
             return topics;
         }

@@ -277,20 +277,13 @@ impl Coordinator {
         match timer {
             Timer::Session { group, member } | Timer::Rebalance { group, member } => {
                 match groups.get_mut(&group) {
-                    Some(Group::Classic(group)) => group.on_session_timer(&member, &mut cx),
-                    Some(Group::Consumer(_)) => {
-                        self.on_consumer_timer(now, &group, &member, reason, out)
-                    }
-                    Some(Group::Streams(streams)) => {
-                        streams.expel(&member, reason, &mut cx);
-                        self.write_group(&group, None, out);
-                    }
-                    Some(Group::Share(share)) => {
-                        share.expel(&member, &mut cx);
-                        self.write_group(&group, None, out);
-                    }
-                    None => {}
+                    Some(Group::Classic(group)) => return group.on_session_timer(&member, &mut cx),
+                    Some(Group::Consumer(group)) => group.expel(&member, reason, &mut cx),
+                    Some(Group::Streams(group)) => group.expel(&member, reason, &mut cx),
+                    Some(Group::Share(group)) => group.expel(&member, reason, &mut cx),
+                    None => return,
                 }
+                self.write_or_downgrade(now, &group, None, out);
             }
             Timer::Patterns(group) => {
                 if let Some(Group::Consumer(group)) = groups.get_mut(&group) {

@@ -52,7 +52,7 @@ impl Coordinator {
         if !group.is_empty() {
             return Err(ErrorCode::NonEmptyGroup);
         }
-        if matches!(group, Group::Share(it) if !it.partitions.is_empty()) {
+        if matches!(group, Group::Share(it) if !it.own.partitions.is_empty()) {
             return Err(HAS_SHARE_PARTITIONS);
         }
         let offsets = self.offsets_of(group_id);

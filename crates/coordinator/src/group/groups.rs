@@ -139,9 +139,9 @@ impl Group {
     pub(super) fn list(&self) -> ListedGroup {
         match self {
             Group::Classic(group) => group.list(),
-            Group::Consumer(group) => group.list(),
-            Group::Streams(group) => group.list(),
-            Group::Share(group) => group.list(),
+            Group::Consumer(group) => group.list(group.state()),
+            Group::Streams(group) => group.list(group.state()),
+            Group::Share(group) => group.list(group.state()),
         }
     }
 
@@ -191,7 +191,7 @@ impl Group {
             Group::Classic(group) => group.liveness_invariants(timers),
             Group::Consumer(group) => group.liveness_invariants(timers),
             Group::Streams(group) => group.liveness_invariants(timers),
-            Group::Share(group) => group.liveness_invariants(timers),
+            Group::Share(group) => group.session_invariants(timers),
         }
     }
 }

@@ -2,13 +2,12 @@
 
 use super::classic::describe::TYPE_CLASSIC;
 use super::classic::group::State;
-use super::consumer::describe::TYPE_CONSUMER;
-use super::consumer::group::State as ConsumerState;
+use super::consumer::group::Consumer;
 use super::coordinator::Coordinator;
 use super::groups::{Group, ListedGroup};
-use super::share::describe::TYPE_SHARE;
-use super::streams::describe::TYPE_STREAMS;
-use super::streams::group::State as StreamsState;
+use super::modern::{self, Kind};
+use super::share::group::Share;
+use super::streams::group::Streams;
 use super::{Effects, Response};
 use crate::base::Now;
 use crate::coordinator::{Effect, ReplyToken};
@@ -17,9 +16,9 @@ use crate::coordinator::{Effect, ReplyToken};
 #[derive(Clone, Debug)]
 pub struct ListGroups {
     classic: Vec<State>,
-    consumer: Vec<ConsumerState>,
-    streams: Vec<StreamsState>,
-    share: Vec<ConsumerState>,
+    consumer: Vec<modern::State>,
+    streams: Vec<modern::State>,
+    share: Vec<modern::State>,
 }
 
 impl ListGroups {
@@ -31,22 +30,18 @@ impl ListGroups {
             names.is_empty() || names.iter().any(is_it)
         };
         let classic = State::ALL.into_iter();
-        let consumer = ConsumerState::ALL.into_iter();
-        let streams = StreamsState::ALL.into_iter();
+        let modern = |kind: &str| {
+            let all = modern::State::ALL.into_iter();
+            all.filter(|it| passes(types, kind) && passes(states, it.name()))
+                .collect()
+        };
         ListGroups {
             classic: classic
                 .filter(|it| passes(types, TYPE_CLASSIC) && passes(states, it.name()))
                 .collect(),
-            consumer: consumer
-                .filter(|it| passes(types, TYPE_CONSUMER) && passes(states, it.name()))
-                .collect(),
-            share: ConsumerState::ALL
-                .into_iter()
-                .filter(|it| passes(types, TYPE_SHARE) && passes(states, it.name()))
-                .collect(),
-            streams: streams
-                .filter(|it| passes(types, TYPE_STREAMS) && passes(states, it.name()))
-                .collect(),
+            consumer: modern(Consumer::NAME),
+            streams: modern(Streams::NAME),
+            share: modern(Share::NAME),
         }
     }
 

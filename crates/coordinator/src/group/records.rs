@@ -20,7 +20,7 @@ use crate::protocol::{DecodeError, DecodeFault, EncodeError, Message, Reader, Wr
 
 const KEY_OFFSET_COMMIT_LEGACY: i16 = 0;
 const KEY_OFFSET_COMMIT: i16 = 1;
-const KEY_GROUP_METADATA: i16 = 2;
+pub(super) const KEY_GROUP_METADATA: i16 = 2;
 
 /// The only value version with its own expiry time.
 const OFFSET_VALUE_VERSION_EXPIRING: i16 = 1;

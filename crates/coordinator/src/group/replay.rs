@@ -5,15 +5,13 @@ use std::sync::Arc;
 use super::Effects;
 use super::appends::OffsetChange;
 use super::classic::group::ClassicGroup;
-use super::consumer::group::ConsumerGroup;
-use super::consumer::records::decode_key;
+use super::consumer::group::Consumer;
 use super::coordinator::Coordinator;
 use super::groups::Group;
-use super::modern::Key;
+use super::modern::{Key, Kind, ModernGroup, Records};
 use super::records::{CommittedOffset, GroupValue, RecordKey, ReplayError};
-use super::share::{self, group::ShareGroup};
-use super::streams;
-use super::streams::group::StreamsGroup;
+use super::share::group::Share;
+use super::streams::group::Streams;
 use crate::base::defects::{Defect, has};
 use crate::base::{Now, ProducerId, TopicId};
 use crate::coordinator::{AppendId, TopicIds};
@@ -35,13 +33,9 @@ impl Coordinator {
     ) -> Result<(), ReplayError> {
         match (RecordKey::decode(key)?, value) {
             (RecordKey::Other(_), _) => {
-                if let Some((group, key)) = decode_key(key)? {
-                    self.replay_consumer_group(group, key, value)?;
-                } else if let Some((group, key)) = streams::records::decode_key(key)? {
-                    self.replay_streams_group(group, key, value)?;
-                } else if let Some((group, key)) = share::records::decode_key(key)? {
-                    self.replay_share_group(group, key, value)?;
-                }
+                self.replay_modern::<Consumer>(key, value)?;
+                self.replay_modern::<Streams>(key, value)?;
+                self.replay_modern::<Share>(key, value)?;
             }
             (RecordKey::GroupMetadata { group }, None) => {
                 if let Some(Group::Classic(_)) = self.groups.get(group) {
@@ -84,69 +78,27 @@ impl Coordinator {
         Ok(())
     }
 
-    fn replay_consumer_group(
+    /// Replays a record if it belongs to this type of group. Its value replaces a group of another type.
+    fn replay_modern<K: Kind>(
         &mut self,
-        group_id: &str,
-        key: Key,
+        key: &[u8],
         value: Option<&[u8]>,
-    ) -> Result<(), ReplayError> {
-        let group = self.groups.get_mut(group_id);
-        match (group, value) {
-            (Some(Group::Consumer(_)), None) if key == Key::Group => self.forget_group(group_id),
-            (Some(Group::Consumer(group)), None) => group.replay_tombstone(key),
-            (Some(Group::Consumer(group)), Some(value)) => group.replay(key, value)?,
-            (Some(Group::Classic(_) | Group::Streams(_) | Group::Share(_)) | None, None) => {}
-            (Some(Group::Classic(_) | Group::Streams(_) | Group::Share(_)) | None, Some(value)) => {
-                let mut group = ConsumerGroup::new(Arc::from(group_id), &self.memory);
-                group.replay(key, value)?;
-                let id = Arc::clone(&group.id);
-                self.groups.insert(id, Group::Consumer(group));
-            }
-        }
-        Ok(())
-    }
-
-    fn replay_streams_group(
-        &mut self,
-        group_id: &str,
-        key: Key,
-        value: Option<&[u8]>,
-    ) -> Result<(), ReplayError> {
-        let group = self.groups.get_mut(group_id);
-        match (group, value) {
-            (Some(Group::Streams(_)), None) if key == Key::Group => self.forget_group(group_id),
-            (Some(Group::Streams(group)), None) => group.replay_tombstone(key),
-            (Some(Group::Streams(group)), Some(value)) => group.replay(key, value)?,
-            (Some(Group::Classic(_) | Group::Consumer(_) | Group::Share(_)) | None, None) => {}
-            (
-                Some(Group::Classic(_) | Group::Consumer(_) | Group::Share(_)) | None,
-                Some(value),
-            ) => {
-                let mut group = StreamsGroup::new(Arc::from(group_id), &self.memory);
-                group.replay(key, value)?;
-                let id = Arc::clone(&group.id);
-                self.groups.insert(id, Group::Streams(group));
-            }
-        }
-        Ok(())
-    }
-
-    fn replay_share_group(
-        &mut self,
-        group_id: &str,
-        key: Key,
-        value: Option<&[u8]>,
-    ) -> Result<(), ReplayError> {
-        match (self.groups.get_mut(group_id), value) {
-            (Some(Group::Share(_)), None) if key == Key::Group => self.forget_group(group_id),
-            (Some(Group::Share(group)), None) => group.replay_tombstone(key),
-            (Some(Group::Share(group)), Some(value)) => group.replay(key, value)?,
-            (_, None) => {}
-            (_, Some(value)) => {
-                let mut group = ShareGroup::new(Arc::from(group_id), &self.memory);
+    ) -> Result<(), ReplayError>
+    where
+        ModernGroup<K>: Records,
+    {
+        let Some((id, key)) = ModernGroup::<K>::TYPES.decode(key)? else {
+            return Ok(());
+        };
+        match (self.groups.get_mut(id).and_then(K::of), value) {
+            (Some(_), None) if key == Key::Group => self.forget_group(id),
+            (Some(group), _) => group.replay(key, value)?,
+            (None, None) => {}
+            (None, Some(_)) => {
+                let mut group = ModernGroup::<K>::new(Arc::from(id), &self.memory);
                 group.replay(key, value)?;
                 self.groups
-                    .insert(Arc::clone(&group.id), Group::Share(group));
+                    .insert(Arc::clone(&group.id), K::into_group(group));
             }
         }
         Ok(())
@@ -210,7 +162,7 @@ impl Coordinator {
             match group {
                 Group::Classic(group) => group.on_loaded(&mut cx),
                 Group::Consumer(group) => group.on_loaded(&mut cx),
-                Group::Streams(group) => group.on_loaded(&mut cx),
+                Group::Streams(group) => group.resume(&mut cx),
                 Group::Share(group) => group.on_loaded(&mut cx),
             }
         }

@@ -106,6 +106,14 @@ impl Subscriptions {
         new.map(|name| name_bytes(name)).sum()
     }
 
+    pub(super) fn index(&mut self, topics: &mut Topics, is_added: bool) {
+        if is_added {
+            self.add(topics);
+        } else {
+            self.remove(topics);
+        }
+    }
+
     /// Counts a subscription, and makes it share its memory with the others.
     pub(super) fn add(&mut self, topics: &mut Topics) {
         if topics.is_empty() {

@@ -24,7 +24,7 @@ impl Coordinator {
         let (members, epoch) = match group {
             Group::Classic(group) => (group.members.len(), group.generation_id.get()),
             Group::Consumer(group) => (group.members.len(), group.epoch),
-            Group::Streams(group) => (group.members.len(), group.edition.epoch),
+            Group::Streams(group) => (group.members.len(), group.epoch),
             Group::Share(group) => (group.members.len(), group.epoch),
         };
         Some(GroupFigures {

@@ -15,10 +15,10 @@ use bytes::Bytes;
 use super::appends::{InFlight, Then};
 use super::coordinator::Coordinator;
 use super::groups::Group;
-use super::modern::Key;
+use super::modern::{Key, Kind, ModernGroup, Records};
 use super::sizes::records_bytes_per_append;
 use super::{Effects, Response};
-use crate::coordinator::{CoordinatorRecord, Effect, ReplyToken};
+use crate::coordinator::{AppendId, CoordinatorRecord, Effect, ReplyToken};
 use crate::metadata::ClusterImage;
 
 impl Coordinator {
@@ -30,32 +30,10 @@ impl Coordinator {
         reply: Option<(ReplyToken, Response)>,
         out: &mut Effects,
     ) {
-        let (id, (records, keys), last_append) = match self.groups.get_mut(group_id) {
-            Some(Group::Consumer(group)) => {
-                let mut unwritten = group.take_unwritten(&self.image);
-                if needs_epoch(&unwritten, &self.image) {
-                    group.unwritten = unwritten.1;
-                    group.set_epoch(group.epoch.saturating_add(1), group.metadata_hash);
-                    unwritten = group.take_unwritten(&self.image);
-                }
-                (Arc::clone(&group.id), unwritten, &mut group.last_append)
-            }
-            Some(Group::Streams(group)) => {
-                let mut unwritten = group.take_unwritten();
-                if needs_epoch(&unwritten, &self.image) {
-                    group.unwritten = unwritten.1;
-                    let mut edition = group.edition.clone();
-                    edition.epoch = edition.epoch.saturating_add(1);
-                    group.set_edition(edition);
-                    unwritten = group.take_unwritten();
-                }
-                (Arc::clone(&group.id), unwritten, &mut group.last_append)
-            }
-            Some(Group::Share(group)) => (
-                Arc::clone(&group.id),
-                group.take_unwritten(),
-                &mut group.last_append,
-            ),
+        let (id, records, keys, last_append) = match self.groups.get_mut(group_id) {
+            Some(Group::Consumer(group)) => take_unwritten(group, &self.image),
+            Some(Group::Streams(group)) => take_unwritten(group, &self.image),
+            Some(Group::Share(group)) => take_unwritten(group, &self.image),
             Some(Group::Classic(_)) | None => {
                 out.extend(reply.map(|(token, response)| Effect::reply(token, response)));
                 return;
@@ -81,16 +59,34 @@ impl Coordinator {
     }
 }
 
+/// The id of a group, the records that the log lacks, their keys, and the place for the last append.
+type Unwritten<'a> = (
+    Arc<str>,
+    Vec<CoordinatorRecord>,
+    BTreeSet<Key>,
+    &'a mut Option<AppendId>,
+);
+
+fn take_unwritten<'a, K: Kind>(group: &'a mut ModernGroup<K>, image: &ClusterImage) -> Unwritten<'a>
+where
+    ModernGroup<K>: Records,
+{
+    let mut records = group.unwritten_records(image);
+    if needs_epoch(&records, &group.unwritten, image) {
+        group.begin_epoch(group.metadata_hash);
+        records = group.unwritten_records(image);
+    }
+    let keys = std::mem::take(&mut group.unwritten);
+    (Arc::clone(&group.id), records, keys, &mut group.last_append)
+}
+
 /// True if a crash between two appends could lose a target for good, as when a large static member replaces another one. After
 /// a new epoch, which is in the first append, the next coordinator computes the targets again.
-fn needs_epoch(
-    (records, keys): &(Vec<CoordinatorRecord>, BTreeSet<Key>),
-    image: &ClusterImage,
-) -> bool {
-    records.iter().map(size).sum::<usize>() > records_bytes_per_append(image)
-        && keys.iter().any(|key| matches!(key, Key::Target(_)))
+fn needs_epoch(records: &[CoordinatorRecord], keys: &BTreeSet<Key>, image: &ClusterImage) -> bool {
+    keys.iter().any(|key| matches!(key, Key::Target(_)))
         && !keys.contains(&Key::Group)
         && !keys.contains(&Key::Targets)
+        && records.iter().map(size).sum::<usize>() > records_bytes_per_append(image)
 }
 
 fn size(record: &CoordinatorRecord) -> usize {

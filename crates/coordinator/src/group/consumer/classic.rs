@@ -10,7 +10,6 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::group::ConsumerGroup;
-use super::heartbeat::Sender;
 use super::member::{Classic, Details, Member, Owned};
 use crate::base::{GenerationId, Now, PartitionIndex, TopicId};
 use crate::coordinator::{Effect, ReplyToken};
@@ -19,7 +18,7 @@ use crate::group::classic::member::{dedup_protocols, new_member_id};
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
-use crate::group::modern::MemberState;
+use crate::group::modern::{MemberState, Sender};
 use crate::group::story::Reason;
 use crate::group::{
     Effects, Heartbeat, JoinGroup, JoinGroupResponse, LeavingMember, Protocol, Response, SyncGroup,
@@ -132,7 +131,7 @@ impl ConsumerGroup {
         let known = self.members.get(replaces.as_ref().unwrap_or(&id));
         let details = classic_details(request, &subscription, known);
         let before = known.map(|member| &member.details);
-        let checked = details.check(before, &self.subscriptions, &self.memory, cx.image);
+        let checked = details.check(before, &self.own.subscriptions, &self.memory, cx.image);
         checked.map_err(|refusal| refuse(refusal.error))?;
         let details = Some(details).filter(|new| known.is_none_or(|it| it.details != *new));
         let reported = reported(&subscription, cx.image);
@@ -158,11 +157,8 @@ impl ConsumerGroup {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
         let instance_id = request.group_instance_id.as_deref();
-        let is_known = instance_id.is_some_and(|id| self.static_members.contains_key(id))
-            || self.members.contains_key(request.member_id.as_str());
-        if !is_known && self.members.len() >= settings.members_max {
-            return Err(ErrorCode::GroupMaxSizeReached);
-        }
+        let has_room = self.check_size(&request.member_id, instance_id, settings.members_max);
+        has_room.map_err(|refusal| refusal.error)?;
         // One of the protocols must be known to all members that use the classic protocol.
         let names = |protocols: &[Protocol]| -> BTreeSet<Arc<str>> {
             protocols.iter().map(|it| Arc::clone(&it.name)).collect()
@@ -258,7 +254,7 @@ impl ConsumerGroup {
         let sender = self.find_classic(&request.member_id, instance_id, request.generation_id)?;
         let id = Arc::clone(&sender.id);
         self.follow(cx.image);
-        if self.has_old_hash {
+        if self.own.has_old_hash {
             self.update_epoch(None, cx);
         }
         self.update_targets(cx);

@@ -1,21 +1,20 @@
-//! ConsumerGroupDescribe (key 69), and the consumer groups in ListGroups.
+//! ConsumerGroupDescribe (key 69).
 
 use std::sync::Arc;
 
-use super::group::ConsumerGroup;
+use super::group::{Consumer, ConsumerGroup};
 use super::member::{Assignment, Member};
 use super::requests::{DescribeConsumerGroups, DescribedConsumer, DescribedConsumerGroup};
 use crate::base::Now;
 use crate::coordinator::{Effect, ReplyToken};
 use crate::group::coordinator::Coordinator;
-use crate::group::groups::{Group, ListedGroup};
+use crate::group::groups::Group;
+use crate::group::modern::{Kind, no_group};
 use crate::group::{Effects, Response};
 use crate::metadata::ClusterImage;
 
-pub(crate) const TYPE_CONSUMER: &str = "consumer";
-
 impl Coordinator {
-    /// Handles ConsumerGroupDescribe. `None` stands for an unknown group, and for one of another type.
+    /// Handles ConsumerGroupDescribe. A group that is not described has a message instead.
     pub(crate) fn describe_consumer_groups(
         &mut self,
         _now: Now,
@@ -26,10 +25,7 @@ impl Coordinator {
         let described = group_ids.into_iter().map(|id| {
             let described = match self.groups.get(id.as_str()) {
                 Some(Group::Consumer(group)) => Ok(group.describe(&self.image)),
-                Some(Group::Classic(_) | Group::Streams(_) | Group::Share(_)) => {
-                    Err(format!("Group {id} is not a consumer group."))
-                }
-                None => Err(format!("Group {id} not found.")),
+                other => Err(no_group(Consumer::NAME, &id, other.is_some()).message),
             };
             (id, described)
         });
@@ -50,15 +46,6 @@ impl ConsumerGroup {
                 .values()
                 .map(|it| it.describe(self.targets.get(&it.id).cloned().unwrap_or_default()))
                 .collect(),
-        }
-    }
-
-    pub(crate) fn list(&self) -> ListedGroup {
-        ListedGroup {
-            group_id: Arc::clone(&self.id),
-            protocol_type: Arc::from(TYPE_CONSUMER),
-            state: self.state().name(),
-            group_type: TYPE_CONSUMER,
         }
     }
 }

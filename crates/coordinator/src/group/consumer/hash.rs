@@ -14,7 +14,7 @@ const MAGIC: u8 = 0;
 impl ConsumerGroup {
     /// The hash of the subscribed topics that exist.
     pub(crate) fn hash_topics(&self, image: &ClusterImage) -> i64 {
-        hash_topics(image, self.subscriptions.names())
+        hash_topics(image, self.own.subscriptions.names())
     }
 }
 

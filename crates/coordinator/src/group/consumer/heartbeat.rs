@@ -1,28 +1,21 @@
 //! ConsumerGroupHeartbeat (key 68): a member joins, reports its subscription and its partitions, and learns which partitions
 //! it should have (KIP-848). The checks are in Kafka's order.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::group::ConsumerGroup;
-use super::member::{Assignment, Current, Details, Member, Owned};
+use super::member::{Details, Member, Owned, count, without_epochs};
 use super::requests::{ConsumerHeartbeat, Heard};
 use crate::base::{Now, PartitionIndex, TopicId};
-use crate::coordinator::{Effect, ReplyToken};
+use crate::coordinator::ReplyToken;
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
-use crate::group::groups::Group;
-use crate::group::modern::{
-    EPOCH_LEFT, EPOCH_LEFT_FOR_A_MOMENT, Key, MemberState, Refusal, check_instance,
-    unknown_instance,
-};
+use crate::group::modern::{Claim, Refusal, Sender};
 use crate::group::story::Reason;
 use crate::group::{Effects, Response};
 use crate::metadata::ClusterImage;
 use crate::pattern::Pattern;
 use crate::protocol::ErrorCode;
-
-const REJOIN: &str = "The member must abandon all its partitions and rejoin.";
 
 impl Coordinator {
     /// Handles ConsumerGroupHeartbeat. The reply waits until all changes of the group are durable.
@@ -33,87 +26,24 @@ impl Coordinator {
         token: ReplyToken,
         out: &mut Effects,
     ) {
-        let group_id = request.group_id.clone();
-        let has_left = [EPOCH_LEFT, EPOCH_LEFT_FOR_A_MOMENT].contains(&request.member_epoch);
-        let heard = match has_left {
-            true => self.consumer_leave(now, &request, out),
-            false => self.consumer_beat(now, &request, out),
+        let claim = claim(&request);
+        let beat = |group: &mut ConsumerGroup, cx: &mut Context<'_>| {
+            if !claim.is_leaving() {
+                return group.beat(&request, cx);
+            }
+            Ok(Heard::left(group.leave(claim, cx)?, claim.epoch))
         };
-        let is_heard = heard.is_ok();
-        let response = Response::ConsumerHeartbeat(heard);
-        match is_heard {
-            true if has_left => {
-                self.write_or_downgrade(now, &group_id, Some((token, response)), out)
-            }
-            true => self.write_group(&group_id, Some((token, response)), out),
-            false => out.push(Effect::reply(token, response)),
-        }
-    }
-
-    fn consumer_beat(
-        &mut self,
-        now: Now,
-        request: &ConsumerHeartbeat,
-        out: &mut Effects,
-    ) -> Result<Heard, Refusal> {
-        let new = self.new_consumer_group(request)?;
-        let (groups, mut cx) = self.split(now, out);
-        let Some(mut group) = new else {
-            return match groups.get_mut(request.group_id.as_str()) {
-                Some(Group::Consumer(group)) => group.beat(request, &mut cx),
-                _ => Err(unknown_group(&request.group_id)),
-            };
-        };
-        let heard = group.beat(request, &mut cx)?;
-        if let Some(mut replaced) = groups.remove(&group.id) {
-            replaced.fail_parked(ErrorCode::RebalanceInProgress, cx.out);
-            replaced.cancel_timers(cx.timers);
-            group.begin_sessions(&mut cx);
-        }
-        groups.insert(Arc::clone(&group.id), Group::Consumer(group));
-        Ok(heard)
-    }
-
-    /// The new group for a member that joins, if no consumer group exists yet.
-    fn new_consumer_group(
-        &self,
-        request: &ConsumerHeartbeat,
-    ) -> Result<Option<ConsumerGroup>, Refusal> {
-        let id = request.group_id.as_str();
-        let is_joining = request.member_epoch == 0;
-        let new = || ConsumerGroup::new(Arc::from(id), &self.memory);
-        match self.groups.get(id) {
-            Some(Group::Consumer(_)) => Ok(None),
-            None if is_joining => Ok(Some(new())),
-            None => Err(unknown_group(id)),
-            Some(Group::Classic(classic)) if is_joining && classic.members.is_empty() => {
-                let mut group = new();
-                group.unwritten.insert(Key::Classic);
-                Ok(Some(group))
-            }
-            Some(Group::Classic(classic)) if is_joining => {
-                new().upgraded(classic, &self.image).map(Some)
-            }
-            Some(Group::Classic(_) | Group::Streams(_) | Group::Share(_)) => Err(other_type(id)),
-        }
+        self.modern_heartbeat(now, claim, beat, Response::ConsumerHeartbeat, token, out);
     }
 }
 
-fn unknown_group(id: &str) -> Refusal {
-    let message = format!("Consumer group {id} not found.");
-    Refusal::new(ErrorCode::GroupIdNotFound, message)
-}
-
-pub(super) fn other_type(id: &str) -> Refusal {
-    let message = format!("Group {id} is not a consumer group.");
-    Refusal::new(ErrorCode::GroupIdNotFound, message)
-}
-
-/// The sender of a heartbeat.
-pub(super) struct Sender {
-    pub(super) id: Arc<str>,
-    /// The static member that it replaces.
-    pub(super) replaces: Option<Arc<str>>,
+fn claim(request: &ConsumerHeartbeat) -> Claim<'_> {
+    Claim {
+        group_id: &request.group_id,
+        member_id: &request.member_id,
+        instance_id: request.instance_id.as_deref(),
+        epoch: request.member_epoch,
+    }
 }
 
 impl ConsumerGroup {
@@ -123,16 +53,20 @@ impl ConsumerGroup {
         cx: &mut Context<'_>,
     ) -> Result<Heard, Refusal> {
         self.follow(cx.image);
-        self.check_size(request, cx)?;
-        let sender = self.identify(request)?;
+        let (settings, mut claim) = (self.settings(cx.image), claim(request));
+        self.check_size(claim.member_id, claim.instance_id, settings.members_max)?;
+        if claim.member_id.is_empty() {
+            claim.member_id = &request.new_member_id;
+        }
+        let reported = request.owned.as_deref();
+        let owns_nothing = reported.is_some_and(<[_]>::is_empty);
+        let sender = self.identify(claim, owns_nothing, |it| has_only(reported, it))?;
         let known = sender.replaces.as_ref().unwrap_or(&sender.id);
         let known = self.members.get(known);
         let details = updated(known.map(|member| &member.details), request);
         self.check_details(known, details.as_ref(), cx.image)?;
-        let reported = request.owned.as_deref();
         let has_changed = self.advance(&sender, details, reported, cx);
         self.refresh_patterns(request.access.as_ref(), cx);
-        let settings = self.settings(cx.image);
         cx.schedule(self.session_timer(&sender.id), settings.session_timeout_ms);
         let is_full = request.rebalance_timeout_ms.is_some()
             && (request.topics.is_some() || request.pattern.is_some())
@@ -166,11 +100,10 @@ impl ConsumerGroup {
         cx: &mut Context<'_>,
     ) -> bool {
         if let Some(replaced) = &sender.replaces {
-            self.cancel_timers_of(replaced, cx.timers);
-            self.replace(replaced, &sender.id);
+            self.replace(replaced, &sender.id, cx.timers);
         }
         let change = self.change_details(&sender.id, details, cx);
-        if change.needs_epoch || self.has_old_hash {
+        if change.needs_epoch || self.own.has_old_hash {
             let member = self.members.get(&sender.id);
             let reason = match member.is_some_and(|it| it.current.epoch == 0) {
                 true => Reason::Joined,
@@ -186,73 +119,6 @@ impl ConsumerGroup {
         self.reconcile(&sender.id, reported, change.is_of_topics, cx)
     }
 
-    fn check_size(&self, request: &ConsumerHeartbeat, cx: &Context<'_>) -> Result<(), Refusal> {
-        let instance_id = request.instance_id.as_deref();
-        let members_max = self.settings(cx.image).members_max;
-        let is_known = instance_id.is_some_and(|id| self.static_members.contains_key(id))
-            || self.members.contains_key(request.member_id.as_str());
-        if is_known || self.members.len() < members_max {
-            return Ok(());
-        }
-        let message = format!(
-            "The consumer group has reached its maximum capacity of {members_max} members."
-        );
-        Err(Refusal::new(ErrorCode::GroupMaxSizeReached, message))
-    }
-
-    /// Finds the member that sent the heartbeat, and checks its epoch.
-    fn identify(&self, request: &ConsumerHeartbeat) -> Result<Sender, Refusal> {
-        let is_joining = request.member_epoch == 0;
-        let id = match request.member_id.as_str() {
-            "" => request.new_member_id.as_str(),
-            id => id,
-        };
-        let sender = |replaces| Sender {
-            id: Arc::from(id),
-            replaces,
-        };
-        let Some(instance_id) = request.instance_id.as_deref() else {
-            match self.members.get(id) {
-                Some(member) => check_epoch(member, request)?,
-                None if is_joining => {}
-                None => return Err(self.unknown_member(id)),
-            }
-            return Ok(sender(None));
-        };
-        let member = self.static_members.get(instance_id);
-        let member = member.and_then(|id| self.members.get(id));
-        match member {
-            None if is_joining => Ok(sender(None)),
-            None => Err(unknown_instance(instance_id)),
-            // It repeats its join, because the response was lost or the append has failed.
-            Some(member) if is_joining && member.current.epoch >= 0 && *member.id == *id => {
-                Ok(sender(None))
-            }
-            Some(member) if is_joining => {
-                let has_left = member.current.epoch == EPOCH_LEFT_FOR_A_MOMENT;
-                if !has_left && !member.uses_classic_protocol() {
-                    let message = format!(
-                        "Static member {id} with instance id {instance_id} cannot join the group because the instance id \
-                         is owned by {} member.",
-                        member.id
-                    );
-                    return Err(Refusal::new(ErrorCode::UnreleasedInstanceId, message));
-                }
-                Ok(sender(Some(Arc::clone(&member.id))))
-            }
-            Some(member) => {
-                check_instance(&member.id, id, instance_id)?;
-                check_epoch(member, request)?;
-                Ok(sender(None))
-            }
-        }
-    }
-
-    pub(super) fn unknown_member(&self, id: &str) -> Refusal {
-        let message = format!("Member {id} is not a member of group {}.", self.id);
-        Refusal::new(ErrorCode::UnknownMemberId, message)
-    }
-
     /// Checks a new pattern, and the memory that the member needs.
     fn check_details(
         &self,
@@ -264,7 +130,7 @@ impl ConsumerGroup {
             return Ok(());
         };
         let pattern = new.pattern.as_ref();
-        if let Some(pattern) = pattern.filter(|pattern| !self.patterns.contains_key(*pattern))
+        if let Some(pattern) = pattern.filter(|pattern| !self.own.patterns.contains_key(*pattern))
             && let Err(reason) = Pattern::parse(pattern)
         {
             let message = format!(
@@ -273,28 +139,7 @@ impl ConsumerGroup {
             return Err(Refusal::new(ErrorCode::InvalidRegularExpression, message));
         }
         let known = known.map(|member| &member.details);
-        new.check(known, &self.subscriptions, &self.memory, image)
-    }
-
-    /// Gives the place of a static member to its successor, with its partitions.
-    fn replace(&mut self, old_id: &Arc<str>, new_id: &Arc<str>) {
-        let target = self.targets.get(old_id).cloned();
-        let Some(old) = self.members.get(old_id) else {
-            return;
-        };
-        let (details, current) = (old.details.clone(), old.current.clone());
-        self.remove(old_id);
-        self.set_details(new_id, details);
-        self.set_target(new_id, target);
-        let (epoch, previous_epoch) = (0, 0);
-        self.set_current(
-            new_id,
-            Current {
-                epoch,
-                previous_epoch,
-                ..current
-            },
-        );
+        new.check(known, &self.own.subscriptions, &self.memory, image)
     }
 
     fn change_details(
@@ -315,7 +160,7 @@ impl ConsumerGroup {
         // The topics of a new pattern are not known yet. The group gets a new epoch when they are, unless partitions
         // of the old pattern need another member now.
         let is_resolved = match &details.pattern {
-            Some(pattern) => self.resolved.contains_key(pattern),
+            Some(pattern) => self.own.resolved.contains_key(pattern),
             None => true,
         };
         self.set_details(member_id, details);
@@ -390,37 +235,6 @@ fn updated(known: Option<&Details>, request: &ConsumerHeartbeat) -> Option<Detai
     (known != Some(&new)).then_some(new)
 }
 
-/// Checks the epoch of a member. A member that missed the last response sends the epoch before, with no other partitions
-/// than it got.
-fn check_epoch(member: &Member, request: &ConsumerHeartbeat) -> Result<(), Refusal> {
-    let (theirs, current) = (request.member_epoch, &member.current);
-    let fenced = |message| Err(Refusal::new(ErrorCode::FencedMemberEpoch, message));
-    let differs = |how: &str| {
-        fenced(format!(
-            "The consumer group member has a {how} member epoch ({theirs}) than the one known by the group coordinator \
-             ({}). {REJOIN}",
-            current.epoch
-        ))
-    };
-    let reported = request.owned.as_deref();
-    if current.state == MemberState::Unknown && reported.is_none_or(|it| !it.is_empty()) {
-        return fenced(format!(
-            "The consumer group member is in a unknown state. {REJOIN}"
-        ));
-    }
-    if theirs == 0 || theirs == current.epoch {
-        return Ok(());
-    }
-    if theirs > current.epoch {
-        return differs("greater");
-    }
-    let missed_response = theirs == current.previous_epoch && has_only(reported, &current.assigned);
-    match missed_response {
-        true => Ok(()),
-        false => differs("smaller"),
-    }
-}
-
 fn has_only(reported: Option<&[(TopicId, Vec<PartitionIndex>)]>, assigned: &Owned) -> bool {
     reported.is_some_and(|reported| {
         reported.iter().all(|(topic, partitions)| {
@@ -436,13 +250,5 @@ fn has_only(reported: Option<&[(TopicId, Vec<PartitionIndex>)]>, assigned: &Owne
 
 fn has_exactly(reported: Option<&[(TopicId, Vec<PartitionIndex>)]>, assigned: &Owned) -> bool {
     let counts = reported.into_iter().flatten().map(|(_, it)| it.len());
-    has_only(reported, assigned)
-        && counts.sum::<usize>() == assigned.values().map(BTreeMap::len).sum::<usize>()
-}
-
-fn without_epochs(owned: &Owned) -> Assignment {
-    let topics = owned.iter();
-    topics
-        .map(|(topic, partitions)| (*topic, partitions.keys().copied().collect()))
-        .collect()
+    has_only(reported, assigned) && counts.sum::<usize>() == count(assigned)
 }

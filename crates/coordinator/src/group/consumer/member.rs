@@ -5,9 +5,7 @@ use std::sync::Arc;
 
 use crate::base::{PartitionIndex, TopicId};
 use crate::group::Protocol;
-use crate::group::memory::{CountedBytes, Memory};
-use crate::group::modern::MemberState;
-use crate::group::repeat::Repeat;
+use crate::group::modern::{self, MemberDetails};
 use crate::group::subscriptions::Topics;
 
 /// The memory of a member, without its texts and partitions.
@@ -22,6 +20,9 @@ pub(crate) type Owned = BTreeMap<TopicId, BTreeMap<PartitionIndex, i32>>;
 
 /// The partitions that a member should have.
 pub(crate) type Assignment = BTreeMap<TopicId, BTreeSet<PartitionIndex>>;
+
+pub(crate) type Member = modern::Member<Details>;
+pub(crate) type Current = modern::Current<Owned>;
 
 /// The metadata that a member has sent. This is the content of its first record.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -46,27 +47,6 @@ pub(crate) struct Details {
 pub(crate) struct Classic {
     pub(crate) session_timeout_ms: i32,
     pub(crate) protocols: Vec<Protocol>,
-}
-
-/// A member's epoch and partitions. This is the content of its second record.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Current {
-    pub epoch: i32,
-    /// The epoch before. A member that missed a response still sends it.
-    pub(crate) previous_epoch: i32,
-    pub(crate) state: MemberState,
-    pub assigned: Owned,
-    /// The partitions that the member must revoke.
-    pub(crate) revoking: Owned,
-}
-
-#[derive(Debug)]
-pub(crate) struct Member {
-    pub(crate) id: Arc<str>,
-    pub(crate) details: Details,
-    pub(crate) current: Current,
-    pub(crate) repeat: Repeat,
-    held: CountedBytes,
 }
 
 impl Default for Details {
@@ -97,60 +77,45 @@ impl Details {
     }
 }
 
-impl Current {
-    /// A member that has just joined.
-    pub(crate) fn joining() -> Current {
-        Current {
-            epoch: 0,
-            previous_epoch: -1,
-            state: MemberState::Stable,
-            assigned: Owned::new(),
-            revoking: Owned::new(),
-        }
+impl MemberDetails for Details {
+    type Owned = Owned;
+    type Offsets = ();
+    const NO_EPOCH: i32 = -1;
+
+    fn instance_id(&self) -> Option<&Arc<str>> {
+        self.instance_id.as_ref()
     }
 
-    /// The epoch at which the member got a partition that it has or must revoke.
-    pub(crate) fn epoch_of(&self, topic: TopicId, partition: PartitionIndex) -> Option<i32> {
-        let of = |owned: &Owned| owned.get(&topic)?.get(&partition).copied();
-        of(&self.assigned).or_else(|| of(&self.revoking))
+    fn client_id(&self) -> &Arc<str> {
+        &self.client_id
     }
 
-    /// True if the member has all that this target gives it.
-    pub(crate) fn is_reconciled_to(&self, target_epoch: i32) -> bool {
-        self.state == MemberState::Stable && self.epoch == target_epoch
+    fn rebalance_timeout_ms(&self) -> i32 {
+        self.rebalance_timeout_ms
+    }
+
+    fn classic_session_timeout_ms(&self) -> Option<i32> {
+        self.classic.as_ref().map(|it| it.session_timeout_ms)
+    }
+
+    fn member_bytes(member: &Member) -> usize {
+        let partitions = count(&member.current.assigned) + count(&member.current.revoking);
+        member.id.len() + member.details.bytes() + partitions * PARTITION_BYTES
+    }
+
+    fn reset_epochs(owned: &mut Owned) {
+        let epochs = owned.values_mut().flat_map(BTreeMap::values_mut);
+        epochs.for_each(|epoch| *epoch = 0);
     }
 }
 
-impl Member {
-    pub(crate) fn new(id: Arc<str>, memory: &Memory) -> Member {
-        let mut member = Member {
-            id,
-            details: Details::default(),
-            current: Current::joining(),
-            repeat: Repeat::default(),
-            held: memory.hold(0),
-        };
-        member.count_memory();
-        member
-    }
+pub(super) fn count(owned: &Owned) -> usize {
+    owned.values().map(BTreeMap::len).sum()
+}
 
-    pub(crate) fn uses_classic_protocol(&self) -> bool {
-        self.details.classic.is_some()
-    }
-
-    pub(crate) fn bytes(&self) -> usize {
-        let owned = self.current.assigned.values();
-        let partitions = owned.chain(self.current.revoking.values());
-        let partitions: usize = partitions.map(BTreeMap::len).sum();
-        self.id.len() + self.details.bytes() + partitions * PARTITION_BYTES
-    }
-
-    /// Updates the counted memory. Call it when the member has changed.
-    pub(crate) fn count_memory(&mut self) {
-        self.held.set(self.bytes());
-    }
-
-    pub(crate) fn is_memory_counted(&self) -> bool {
-        self.held.bytes() == self.bytes()
-    }
+pub(crate) fn without_epochs(owned: &Owned) -> Assignment {
+    let topics = owned.iter();
+    topics
+        .map(|(topic, partitions)| (*topic, partitions.keys().copied().collect()))
+        .collect()
 }

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::classic::{encode_assignment, read_subscription};
-use super::group::{ConsumerGroup, FIRST_EPOCH, State as ConsumerState};
-use super::member::{Assignment, Classic, Current, Details, Owned};
+use super::group::ConsumerGroup;
+use super::member::{Classic, Current, Details, Owned, without_epochs};
 use super::records::details_value;
 use crate::base::{GenerationId, Now, PartitionIndex, TimestampMs};
 use crate::coordinator::ReplyToken;
@@ -18,7 +18,7 @@ use crate::group::classic::member::Member;
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
-use crate::group::modern::{Key, Refusal};
+use crate::group::modern::{FIRST_EPOCH, Key, Refusal, State as ConsumerState};
 use crate::group::records::group_record;
 use crate::group::story::Reason;
 use crate::group::{Effects, JoinGroup, Response};
@@ -93,13 +93,7 @@ impl ConsumerGroup {
             }
             group.set_details(&member.id, details);
             group.set_target(&member.id, Some(without_epochs(&assigned)));
-            let current = Current {
-                epoch,
-                previous_epoch: epoch,
-                assigned,
-                ..Current::joining()
-            };
-            group.set_current(&member.id, current);
+            group.set_current(&member.id, Current::stable(epoch, epoch, assigned));
         }
         group.set_assigned(epoch, TimestampMs(0));
         // The assignments are incomplete during a rebalance, and until the leader notices new partitions. Without the hash,
@@ -107,13 +101,12 @@ impl ConsumerGroup {
         let is_complete = classic.state == State::Stable && group.owns_all_partitions(image);
         let hash = is_complete.then(|| group.hash_topics(image));
         group.set_epoch(epoch, hash.unwrap_or(0));
-        group.unwritten.insert(Key::Classic);
         Ok(group)
     }
 
     /// True if each partition of the subscribed topics has a member.
     fn owns_all_partitions(&self, image: &ClusterImage) -> bool {
-        let names = self.subscriptions.names();
+        let names = self.own.subscriptions.names();
         names.filter_map(|name| image.topic(name)).all(|topic| {
             let mut indexes = (0..).map(PartitionIndex).take(topic.partitions.len());
             indexes.all(|index| self.is_owned(topic.id, index))
@@ -249,11 +242,4 @@ fn read_assignment(bytes: &[u8], epoch: i32, image: &ClusterImage) -> Option<(Ow
     });
     let has_user_data = it.user_data.is_some_and(|data| !data.is_empty());
     Some((topics.collect(), has_user_data))
-}
-
-fn without_epochs(owned: &Owned) -> Assignment {
-    let topics = owned.iter();
-    topics
-        .map(|(topic, partitions)| (*topic, partitions.keys().copied().collect()))
-        .collect()
 }

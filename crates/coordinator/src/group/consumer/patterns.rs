@@ -22,22 +22,22 @@ const SEARCH_INTERVAL_MS: i64 = 10_000;
 impl ConsumerGroup {
     /// Begins a search if a pattern is new, topics were created since the last search, or that was long ago.
     pub(crate) fn refresh_patterns(&mut self, access: Option<&Access>, cx: &mut Context<'_>) {
-        if self.patterns.is_empty() || self.search.is_some() {
+        if self.own.patterns.is_empty() || self.own.search.is_some() {
             return;
         }
-        let last = self.resolved.values().next();
+        let last = self.own.resolved.values().next();
         let is_due = last.is_none_or(|last| {
             let age_ms = cx.now.wall.0.saturating_sub(last.at.0);
-            let is_stale = self.resolved.len() != self.patterns.len()
+            let is_stale = self.own.resolved.len() != self.own.patterns.len()
                 || last.version < cx.image.newest_topic()
                 || age_ms > i64::from(self.settings(cx.image).pattern_refresh_ms);
             is_stale && !(0..=SEARCH_INTERVAL_MS).contains(&age_ms)
         });
         if is_due {
-            let patterns = self.patterns.keys().cloned().collect();
+            let patterns = self.own.patterns.keys().cloned().collect();
             let (version, access) = (cx.image.version(), access.cloned());
             let search = Search::new(patterns, version, cx.now.wall, access, &self.memory);
-            self.search = Some(search);
+            self.own.search = Some(search);
             self.schedule_search(cx.now.mono, cx);
         }
     }
@@ -49,13 +49,13 @@ impl ConsumerGroup {
 
     /// Compares some topics.
     pub(crate) fn on_search_timer(&mut self, cx: &mut Context<'_>) {
-        let Some(mut search) = self.search.take() else {
+        let Some(mut search) = self.own.search.take() else {
             return;
         };
         if search.step(cx.image, &self.memory) {
             self.take_found(search, cx);
         } else {
-            self.search = Some(search);
+            self.own.search = Some(search);
             self.schedule_search(cx.now.mono, cx);
         }
     }
@@ -70,15 +70,15 @@ impl ConsumerGroup {
             );
         }
         for pattern in search.too_wide {
-            let before = self.resolved.get(&pattern).map(|it| it.topics.clone());
+            let before = self.own.resolved.get(&pattern).map(|it| it.topics.clone());
             search.done.push((pattern, before.unwrap_or_default()));
         }
         let mut has_changed = false;
         for (pattern, topics) in search.done {
-            if !self.patterns.contains_key(&pattern) {
+            if !self.own.patterns.contains_key(&pattern) {
                 continue;
             }
-            let before = self.resolved.get(&pattern);
+            let before = self.own.resolved.get(&pattern);
             let is_same = before.map_or(topics.is_empty(), |before| before.topics == topics);
             has_changed |= !is_same;
             let resolved = Resolved {

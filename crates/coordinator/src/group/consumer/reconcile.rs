@@ -25,24 +25,10 @@ impl ConsumerGroup {
         has_new_subscription: bool,
         cx: &mut Context<'_>,
     ) -> bool {
-        let Some(member) = self.members.get(member_id) else {
-            return false;
-        };
-        let next = self.next(member, reported, has_new_subscription, cx.image);
-        let Some(next) = next.filter(|next| *next != member.current) else {
-            return false;
-        };
-        let has_changed = next.assigned != member.current.assigned;
-        let timer = self.rebalance_timer(member_id);
-        match next.state {
-            _ if member.uses_classic_protocol() => {}
-            MemberState::UnrevokedPartitions => {
-                cx.schedule(timer, member.details.rebalance_timeout_ms);
-            }
-            _ => cx.timers.cancel(&timer),
-        }
-        self.set_current(member_id, next);
-        has_changed
+        let image = cx.image;
+        let next =
+            |it: &Self, member: &Member| it.next(member, reported, has_new_subscription, image);
+        self.take_step(member_id, next, cx)
     }
 
     fn next(

@@ -8,79 +8,41 @@ use bytes::Bytes;
 use super::group::{ConsumerGroup, Resolved};
 use super::member::{Assignment, Classic, Current, Details, Member, Owned};
 use crate::base::{PartitionIndex, TimestampMs};
-use crate::coordinator::CoordinatorRecord;
 use crate::group::Protocol;
 use crate::group::memory::Memory;
-use crate::group::modern::{EPOCH_LEFT, Key, MemberState, Refusal};
-use crate::group::records::ReplayError;
-use crate::group::records::{read, write_as};
+use crate::group::modern::{Key, MemberState, RecordTypes, Records, Refusal, write};
+use crate::group::records::{ReplayError, read};
 use crate::group::sizes::record_bytes_max;
 use crate::group::subscriptions::Subscriptions;
 use crate::metadata::ClusterImage;
 use crate::protocol::messages::consumer_group_records::{
     ClassicMemberMetadata, ClassicProtocol, ConsumerGroupCurrentMemberAssignmentValue,
-    ConsumerGroupKey, ConsumerGroupMemberKey, ConsumerGroupMemberMetadataValue,
-    ConsumerGroupMetadataValue, ConsumerGroupRegularExpressionKey,
+    ConsumerGroupMemberMetadataValue, ConsumerGroupMetadataValue,
     ConsumerGroupRegularExpressionValue, ConsumerGroupTargetAssignmentMemberValue,
     ConsumerGroupTargetAssignmentMetadataValue, TopicPartition, TopicPartitions,
 };
-use crate::protocol::{DecodeError, EncodeError, Message, Reader, Writer};
+use crate::protocol::{DecodeError, EncodeError};
 
-/// The type of the record of a classic group.
-const TYPE_CLASSIC: i16 = 2;
-const TYPE_GROUP: i16 = 3;
-const TYPE_TOPICS: i16 = 4;
-const TYPE_DETAILS: i16 = 5;
-const TYPE_TARGETS: i16 = 6;
-const TYPE_TARGET: i16 = 7;
-const TYPE_CURRENT: i16 = 8;
-const TYPE_PATTERN: i16 = 16;
-
-/// The only version of all values.
-const VERSION: i16 = 0;
-
-/// Reads a key: the group, and the record within it. `None` for a record that does not belong to consumer groups.
-pub(crate) fn decode_key(key: &[u8]) -> Result<Option<(&str, Key)>, ReplayError> {
-    let mut r = Reader::new(key);
-    let kind = r.i16()?;
-    let decoded = match kind {
-        TYPE_GROUP | TYPE_TOPICS | TYPE_TARGETS => {
-            let key = match kind {
-                TYPE_GROUP => Key::Group,
-                TYPE_TOPICS => Key::Topics,
-                _ => Key::Targets,
-            };
-            (ConsumerGroupKey::decode(&mut r, 0)?.group_id, key)
-        }
-        TYPE_DETAILS | TYPE_TARGET | TYPE_CURRENT => {
-            let it = ConsumerGroupMemberKey::decode(&mut r, 0)?;
-            let member = Arc::from(it.member_id);
-            let key = match kind {
-                TYPE_DETAILS => Key::Details(member),
-                TYPE_TARGET => Key::Target(member),
-                _ => Key::Current(member),
-            };
-            (it.group_id, key)
-        }
-        TYPE_PATTERN => {
-            let it = ConsumerGroupRegularExpressionKey::decode(&mut r, 0)?;
-            (it.group_id, Key::Pattern(Arc::from(it.regular_expression)))
-        }
-        _ => return Ok(None),
+impl Records for ConsumerGroup {
+    const TYPES: RecordTypes = RecordTypes {
+        group: 3,
+        topics: 4,
+        pattern: Some(16),
+        details: 5,
+        targets: 6,
+        target: 7,
+        current: 8,
     };
-    Ok(Some(decoded))
-}
 
-impl ConsumerGroup {
-    /// Replays the value of a record.
-    pub(crate) fn replay(&mut self, key: Key, value: &[u8]) -> Result<(), ReplayError> {
-        match key {
-            Key::Group => {
+    fn replay(&mut self, key: Key, value: Option<&[u8]>) -> Result<(), ReplayError> {
+        match (key, value) {
+            (Key::Group, Some(value)) => {
                 let it: ConsumerGroupMetadataValue = read(value)?;
                 self.set_epoch(it.epoch, it.metadata_hash);
             }
-            Key::Topics => self.has_topics_record = true,
-            Key::Pattern(pattern) => {
+            (Key::Topics, _) => self.own.has_topics_record = value.is_some(),
+            (Key::Pattern(pattern), None) => self.set_resolved(&pattern, None),
+            (Key::Pattern(pattern), Some(value)) => {
                 let it: ConsumerGroupRegularExpressionValue<'_> = read(value)?;
                 let resolved = Resolved {
                     topics: it.topics.iter().copied().collect(),
@@ -89,152 +51,44 @@ impl ConsumerGroup {
                 };
                 self.set_resolved(&pattern, Some(resolved));
             }
-            Key::Details(member) => self.set_details(&member, details(read(value)?)),
-            Key::Targets => {
+            (Key::Details(id), Some(value)) => self.set_details(&id, details(read(value)?)),
+            (Key::Targets, Some(value)) => {
                 let it: ConsumerGroupTargetAssignmentMetadataValue = read(value)?;
                 self.set_assigned(it.assignment_epoch, TimestampMs(it.assignment_timestamp));
             }
-            Key::Target(member) => self.set_target(&member, Some(read_target(value)?)),
-            Key::Current(member) => self.set_current(&member, current(read(value)?)),
-            Key::Classic => {}
+            (Key::Target(id), Some(value)) => self.set_target(&id, Some(read_target(value)?)),
+            (Key::Current(id), Some(value)) => self.set_current(&id, current(read(value)?)),
+            (key, None) => self.replay_tombstone(key),
+            (Key::Classic, Some(_)) => {}
         }
         Ok(())
     }
 
-    /// Replays the deletion of a record. The group itself goes with [`Key::Group`], which is not handled here.
-    pub(crate) fn replay_tombstone(&mut self, key: Key) {
+    fn value(&self, key: &Key, image: &ClusterImage) -> Option<Result<Bytes, EncodeError>> {
         match key {
-            Key::Topics => self.has_topics_record = false,
-            Key::Pattern(pattern) => self.set_resolved(&pattern, None),
-            Key::Details(member) => self.remove(&member),
-            Key::Targets => self.forget_assigned(),
-            Key::Target(member) => self.set_target(&member, None),
-            Key::Current(member) if self.members.contains_key(&member) => {
-                self.set_current(&member, Current::gone());
-            }
-            Key::Current(_) | Key::Group | Key::Classic => {}
-        }
-    }
-
-    /// The records that the log lacks, which it has from now on.
-    pub(crate) fn take_unwritten(
-        &mut self,
-        image: &ClusterImage,
-    ) -> (Vec<CoordinatorRecord>, BTreeSet<Key>) {
-        let keys = std::mem::take(&mut self.unwritten);
-        (in_order(&keys, |key| self.record(key, image)), keys)
-    }
-
-    /// The keys of all records of the group. Those of members that have just left may not be deleted yet.
-    pub(super) fn keys(&self) -> BTreeSet<Key> {
-        let members = self.members.keys();
-        let of_members = members.flat_map(|id| {
-            let id = || Arc::clone(id);
-            [Key::Details(id()), Key::Target(id()), Key::Current(id())]
-        });
-        let patterns = self.resolved.keys().map(|it| Key::Pattern(Arc::clone(it)));
-        let of_group = [Key::Group, Key::Topics, Key::Targets];
-        let mut keys: BTreeSet<Key> = of_members.chain(patterns).chain(of_group).collect();
-        keys.extend(self.unwritten.iter().cloned());
-        keys
-    }
-
-    /// The records that delete the group.
-    pub(crate) fn tombstones(&self) -> Vec<CoordinatorRecord> {
-        let keys = self.keys();
-        let keys = keys.iter().rev().filter_map(|key| self.key(key).ok());
-        let tombstone = |key| CoordinatorRecord { key, value: None };
-        keys.map(tombstone).collect()
-    }
-
-    fn key(&self, key: &Key) -> Result<Bytes, EncodeError> {
-        let group_id = &*self.id;
-        let mut w = Writer::new();
-        let kind = match key {
-            Key::Classic => TYPE_CLASSIC,
-            Key::Group => TYPE_GROUP,
-            Key::Topics => TYPE_TOPICS,
-            Key::Targets => TYPE_TARGETS,
-            Key::Pattern(_) => TYPE_PATTERN,
-            Key::Details(_) => TYPE_DETAILS,
-            Key::Target(_) => TYPE_TARGET,
-            Key::Current(_) => TYPE_CURRENT,
-        };
-        w.i16(kind);
-        match key {
-            Key::Classic | Key::Group | Key::Topics | Key::Targets => {
-                ConsumerGroupKey { group_id }.encode(&mut w, 0)?;
-            }
-            Key::Pattern(pattern) => ConsumerGroupRegularExpressionKey {
-                group_id,
-                regular_expression: pattern,
-            }
-            .encode(&mut w, 0)?,
-            Key::Details(member_id) | Key::Target(member_id) | Key::Current(member_id) => {
-                ConsumerGroupMemberKey {
-                    group_id,
-                    member_id,
-                }
-                .encode(&mut w, 0)?;
-            }
-        }
-        Ok(w.into_bytes().into())
-    }
-
-    /// The present record with this key.
-    fn record(&self, key: &Key, image: &ClusterImage) -> Result<CoordinatorRecord, EncodeError> {
-        let value = match key {
             Key::Classic | Key::Topics => None,
             Key::Group => Some(write(&ConsumerGroupMetadataValue {
                 epoch: self.epoch,
                 metadata_hash: self.metadata_hash,
-            })?),
+            })),
             Key::Targets => Some(write(&ConsumerGroupTargetAssignmentMetadataValue {
                 assignment_epoch: self.assignment_epoch,
                 assignment_timestamp: self.assigned_at.0,
-            })?),
-            Key::Pattern(pattern) => {
-                // A record that is larger than a batch is left out. After a restart, the group searches again.
-                let value = self.resolved.get(pattern).map(pattern_value).transpose()?;
-                value.filter(|it| it.len() <= record_bytes_max(image))
-            }
-            Key::Details(member) => {
-                let member = self.members.get(member);
-                member.map(|it| details_value(&it.details)).transpose()?
-            }
-            Key::Target(member) => self.targets.get(member).map(target_value).transpose()?,
-            Key::Current(member) => {
-                let member = self.members.get(member);
-                member.map(current_value).transpose()?
-            }
-        };
-        let key = self.key(key)?;
-        Ok(CoordinatorRecord { key, value })
-    }
-}
-
-/// The records with these keys: first the deletions, then the values.
-///
-/// They may need several appends, of which a crash keeps only the first ones. So the epoch of the targets follows the targets:
-/// without it, the next coordinator computes them again.
-pub(crate) fn in_order(
-    keys: &BTreeSet<Key>,
-    record: impl Fn(&Key) -> Result<CoordinatorRecord, EncodeError>,
-) -> Vec<CoordinatorRecord> {
-    let (mut records, mut values) = (Vec::with_capacity(keys.len()), Vec::new());
-    for key in keys.iter().rev() {
-        let Ok(record) = record(key) else {
-            debug_assert!(false, "the record {key:?} cannot be encoded");
-            continue;
-        };
-        match record.value {
-            None => records.push(record),
-            Some(_) => values.push((key, record)),
+            })),
+            // A record that is larger than a batch is left out. After a restart, the group searches again.
+            Key::Pattern(pattern) => match pattern_value(self.own.resolved.get(pattern)?) {
+                Ok(value) if value.len() > record_bytes_max(image) => None,
+                value => Some(value),
+            },
+            Key::Details(id) => self.members.get(id).map(|it| details_value(&it.details)),
+            Key::Target(id) => self.targets.get(id).map(target_value),
+            Key::Current(id) => self.members.get(id).map(current_value),
         }
     }
-    values.sort_by_key(|(key, _)| (matches!(key, Key::Targets | Key::Current(_)), *key));
-    records.extend(values.into_iter().map(|(_, record)| record));
-    records
+
+    fn add_keys(&self, keys: &mut BTreeSet<Key>) {
+        keys.extend(self.own.resolved.keys().cloned().map(Key::Pattern));
+    }
 }
 
 impl Details {
@@ -263,21 +117,6 @@ impl Details {
         let checked = memory.check_beside(before, self.bytes(), names);
         checked.map_err(Refusal::no_memory)
     }
-}
-
-impl Current {
-    /// A member whose record with its partitions was deleted.
-    pub(crate) fn gone() -> Current {
-        Current {
-            epoch: EPOCH_LEFT,
-            previous_epoch: EPOCH_LEFT,
-            ..Current::joining()
-        }
-    }
-}
-
-pub(crate) fn write<'a>(value: &impl Message<'a>) -> Result<Bytes, EncodeError> {
-    write_as(VERSION, VERSION, value, 0)
 }
 
 fn indexes(partitions: &[i32]) -> impl Iterator<Item = PartitionIndex> {

@@ -47,6 +47,18 @@ pub struct Heard {
     pub assignment: Option<Assignment>,
 }
 
+impl Heard {
+    /// The response to a member that has left.
+    pub(crate) fn left(member_id: Arc<str>, member_epoch: i32) -> Heard {
+        Heard {
+            member_id,
+            member_epoch,
+            heartbeat_interval_ms: 0,
+            assignment: None,
+        }
+    }
+}
+
 /// The groups to describe that belong to one coordinator.
 #[derive(Clone, Debug)]
 pub struct DescribeConsumerGroups(pub Vec<String>);

@@ -13,9 +13,9 @@ use crate::group::story::{Cause, Reason};
 use crate::metadata::{ClusterImage, ConsumerGroupSettings};
 
 impl ConsumerGroup {
-    /// The group's settings. [`follow`](Self::follow) must have read them.
+    /// The group's settings. `follow` must have read them.
     pub(crate) fn settings(&self, image: &ClusterImage) -> ConsumerGroupSettings {
-        match &self.settings {
+        match &self.own.settings {
             Some((_, settings)) => settings.clone(),
             None => image.consumer_group(&self.id),
         }
@@ -25,29 +25,33 @@ impl ConsumerGroup {
     pub(crate) fn follow(&mut self, image: &ClusterImage) {
         let version = image.version();
         let is_known = |(known, _): &(i64, _)| *known == version;
-        if !self.settings.as_ref().is_some_and(is_known) {
-            self.settings = Some((version, image.consumer_group(&self.id)));
-            self.has_old_hash = true;
+        if !self.own.settings.as_ref().is_some_and(is_known) {
+            self.own.settings = Some((version, image.consumer_group(&self.id)));
+            self.own.has_old_hash = true;
         }
     }
 
     /// Begins a new epoch if the subscribed topics have changed, or if it has another cause.
     pub(crate) fn update_epoch(&mut self, cause: Option<Cause<'_>>, cx: &mut Context<'_>) {
         let hash = self.hash_topics(cx.image);
-        self.has_old_hash = false;
+        self.own.has_old_hash = false;
         if cause.is_some() || hash != self.metadata_hash {
             let cause = cause.unwrap_or(Reason::Topics.into());
             cx.log_rebalance(&self.id, self.members.len(), cause);
-            self.set_epoch(self.epoch.saturating_add(1), hash);
+            self.begin_epoch(hash);
         }
-        if std::mem::take(&mut self.has_topics_record) {
+        if std::mem::take(&mut self.own.has_topics_record) {
             self.unwritten.insert(Key::Topics);
         }
     }
 
     /// The name of the assignor that most members prefer.
     pub(crate) fn assignor(&self, image: &ClusterImage) -> Arc<str> {
-        let preferred = self.assignors.iter().max_by_key(|(_, members)| **members);
+        let preferred = self
+            .own
+            .assignors
+            .iter()
+            .max_by_key(|(_, members)| **members);
         match preferred {
             Some((name, _)) => Arc::clone(name),
             None => {
@@ -60,22 +64,11 @@ impl ConsumerGroup {
     /// Computes new targets if they are older than the group, but not more often than the settings allow. The next
     /// heartbeat then tries again.
     pub(crate) fn update_targets(&mut self, cx: &Context<'_>) {
-        let interval_ms = i64::from(self.settings(cx.image).assignment_interval_ms);
-        // The clock may have been set back since then.
-        let age_ms = cx.now.wall.0.saturating_sub(self.assigned_at.0);
-        let is_early = (0..interval_ms).contains(&age_ms);
-        if self.assignment_epoch >= self.epoch || (is_early && self.assigned_at.0 != 0) {
-            return;
+        let interval_ms = self.settings(cx.image).assignment_interval_ms;
+        if self.assignment_epoch < self.epoch && !self.is_too_early(interval_ms, cx.now.wall) {
+            let targets = assign(&self.assignor(cx.image), &self.spec(cx.image));
+            self.set_targets(targets, cx.now.wall);
         }
-        let assignor = self.assignor(cx.image);
-        let targets = assign(&assignor, &self.spec(cx.image));
-        let members: Vec<Arc<str>> = self.members.keys().cloned().collect();
-        for (member, target) in members.iter().zip(targets) {
-            if self.targets.get(member) != Some(&target) {
-                self.set_target(member, Some(target));
-            }
-        }
-        self.set_assigned(self.epoch, cx.now.wall);
     }
 
     fn spec<'a>(&'a self, image: &'a ClusterImage) -> Spec<'a> {
@@ -123,7 +116,7 @@ impl ConsumerGroup {
             return false;
         };
         let pattern = details.pattern.as_ref();
-        let resolved = pattern.and_then(|pattern| self.resolved.get(pattern));
+        let resolved = pattern.and_then(|pattern| self.own.resolved.get(pattern));
         details.topics.contains(&topic.name)
             || resolved.is_some_and(|it| it.topics.contains(&topic.name))
     }

@@ -23,16 +23,36 @@ impl Refusal {
                        ringlog.group.members.max.bytes.";
         Refusal::new(error, message)
     }
+
+    /// The refusal of a member that sends another epoch than it has. `and` continues the first sentence.
+    pub(crate) fn fenced(kind: &str, theirs: i32, ours: i32, and: &str) -> Refusal {
+        let how = if theirs > ours { "greater" } else { "smaller" };
+        let message = format!(
+            "The {kind} group member has a {how} member epoch ({theirs}) than the one known by the group coordinator \
+             ({ours}){and}. The member must abandon all its partitions and rejoin."
+        );
+        Refusal::new(ErrorCode::FencedMemberEpoch, message)
+    }
+}
+
+/// The refusal for an id without a group of this kind.
+pub(crate) fn no_group(kind: &str, id: &str, is_of_other_group: bool) -> Refusal {
+    let message = if is_of_other_group {
+        format!("Group {id} is not a {kind} group.")
+    } else {
+        format!("Group {id} not found.")
+    };
+    Refusal::new(ErrorCode::GroupIdNotFound, message)
 }
 
 /// The refusal of a static member that the group does not know.
-pub(crate) fn unknown_instance(instance_id: &str) -> Refusal {
+pub(super) fn unknown_instance(instance_id: &str) -> Refusal {
     let message = format!("Instance id {instance_id} is unknown.");
     Refusal::new(ErrorCode::UnknownMemberId, message)
 }
 
 /// Checks that the sender is the member that has the instance id now.
-pub(crate) fn check_instance(owner: &str, sender: &str, instance_id: &str) -> Result<(), Refusal> {
+pub(super) fn check_instance(owner: &str, sender: &str, instance_id: &str) -> Result<(), Refusal> {
     if owner == sender {
         return Ok(());
     }

@@ -62,7 +62,7 @@ impl Coordinator {
         out: &mut Effects,
     ) {
         if let Some(Group::Share(group)) = self.groups.get_mut(done.group_id.as_str()) {
-            group.partitions.finish(&done.work, &done.succeeded);
+            group.own.partitions.finish(&done.work, &done.succeeded);
             group.partitions_changed();
         }
         self.write_group(
@@ -80,7 +80,7 @@ impl Coordinator {
         out: &mut Effects,
     ) {
         let partitions = match self.groups.get(group_id.as_str()) {
-            Some(Group::Share(group)) => group.partitions.initialized.clone(),
+            Some(Group::Share(group)) => group.own.partitions.initialized.clone(),
             _ => Assignment::new(),
         };
         out.push(Effect::reply(token, Response::ListShares(partitions)));
@@ -101,7 +101,7 @@ impl ShareGroup {
         }
         self.forget_past(cx);
         // Clients retry this error.
-        if !self.partitions.busy.is_empty() {
+        if !self.own.partitions.busy.is_empty() {
             let message = "An earlier change of the group's share-partitions has not ended yet.";
             return Err(Refusal::new(ErrorCode::CoordinatorLoadInProgress, message));
         }
@@ -109,7 +109,7 @@ impl ShareGroup {
             ShareChange::Start(starts) => self.begin_start(&starts, cx)?,
             ShareChange::Delete(topics) => self.begin_delete(&topics, cx),
             ShareChange::DeleteAll => {
-                let topics: Vec<TopicId> = self.partitions.names.keys().copied().collect();
+                let topics: Vec<TopicId> = self.own.partitions.names.keys().copied().collect();
                 self.begin_delete(&topics, cx)
             }
         };
@@ -130,7 +130,7 @@ impl ShareGroup {
             .clone()
             .map(|(topic, it)| Size::of(&topic.name, it.len()));
         let more = sizes.fold(Size::default(), Size::plus);
-        if !self.has_room(self.partitions.size(), more, cx.image) {
+        if !self.has_room(self.own.partitions.size(), more, cx.image) {
             let message = "The group's share-partitions would exceed max.message.bytes of __consumer_offsets, or \
                            ringlog.group.members.max.bytes.";
             return Err(Refusal::new(ErrorCode::PolicyViolation, message));
@@ -141,7 +141,8 @@ impl ShareGroup {
                 .iter()
                 .map(|(index, start)| (*index, *start))
                 .collect();
-            self.partitions
+            self.own
+                .partitions
                 .initialize(topic, &starts, self.epoch, until, &mut work);
         }
         Ok(work)
@@ -150,7 +151,7 @@ impl ShareGroup {
     fn begin_delete(&mut self, topics: &[TopicId], cx: &Context<'_>) -> ShareWork {
         let (mut work, until) = (ShareWork::new(), self.busy_until(cx));
         for topic in topics.iter().filter_map(|id| cx.image.topic_by_id(*id)) {
-            let it = &mut self.partitions;
+            let it = &mut self.own.partitions;
             if it.names.contains_key(&topic.id) && !it.busy.contains_key(&topic.id) {
                 it.delete(topic, until, &mut work);
             }

@@ -1,20 +1,17 @@
-//! ShareGroupDescribe (key 77), and the share groups in ListGroups.
+//! ShareGroupDescribe (key 77).
 
 use std::sync::Arc;
 
 use super::assignor::SIMPLE;
-use super::group::ShareGroup;
-use super::heartbeat::not_found;
+use super::group::{Share, ShareGroup};
 use crate::base::Now;
 use crate::coordinator::{Effect, ReplyToken};
-use crate::group::consumer::group::State;
 use crate::group::consumer::member::Assignment;
 use crate::group::consumer::requests::DescribedConsumerGroup;
 use crate::group::coordinator::Coordinator;
-use crate::group::groups::{Group, ListedGroup};
+use crate::group::groups::Group;
+use crate::group::modern::{Kind, State, no_group};
 use crate::group::{Effects, Response};
-
-pub(crate) const TYPE_SHARE: &str = "share";
 
 /// The groups to describe that belong to one coordinator.
 pub struct DescribeShareGroups(pub Vec<String>);
@@ -30,7 +27,7 @@ impl Coordinator {
         let described = group_ids.into_iter().map(|id| {
             let described = match self.groups.get(id.as_str()) {
                 Some(Group::Share(group)) => Ok(group.describe()),
-                other => Err(not_found(&id, other.is_some())),
+                other => Err(no_group(Share::NAME, &id, other.is_some()).message),
             };
             (id, described)
         });
@@ -56,15 +53,6 @@ impl ShareGroup {
             assignment_epoch: self.assignment_epoch,
             assignor: Arc::from(SIMPLE),
             members: members.map(|it| it.describe(Assignment::new())).collect(),
-        }
-    }
-
-    pub(crate) fn list(&self) -> ListedGroup {
-        ListedGroup {
-            group_id: Arc::clone(&self.id),
-            protocol_type: Arc::from(TYPE_SHARE),
-            state: self.state().name(),
-            group_type: TYPE_SHARE,
         }
     }
 }

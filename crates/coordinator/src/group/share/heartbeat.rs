@@ -6,17 +6,18 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use super::assignor::{Subject, assign};
-use super::group::{GROUP_BYTES, ShareGroup};
+use super::group::{GROUP_BYTES, Share, ShareGroup};
 use super::partitions::{ShareWork, Size};
 use crate::base::{Now, TopicId};
 use crate::coordinator::ReplyToken;
 use crate::group::consumer::hash::hash_topics;
-use crate::group::consumer::member::{Current, Details, Member, Owned};
+use crate::group::consumer::member::{Assignment, Current, Details, Member, Owned, without_epochs};
 use crate::group::consumer::requests::Heard;
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
-use crate::group::modern::{EPOCH_LEFT, Key, Refusal};
+use crate::group::modern::{EPOCH_LEFT, Kind, Refusal, no_group};
+use crate::group::story::Reason;
 use crate::group::{Effects, Response};
 use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
@@ -49,9 +50,11 @@ impl Coordinator {
     ) {
         let id = request.group_id.as_str();
         let heard = match request.member_epoch {
-            EPOCH_LEFT => {
-                self.with_share_group(now, id, false, out, |it, cx| it.leave(&request, cx))
-            }
+            EPOCH_LEFT => self.with_share_group(now, id, false, out, |group, cx| {
+                let member_id = Arc::clone(&group.member(&request.member_id)?.id);
+                group.expel(&member_id, Reason::Left, cx);
+                Ok((Heard::left(member_id, EPOCH_LEFT), ShareWork::new()))
+            }),
             1.. if !self.groups.contains_key(id) => {
                 let message = format!("Share group {id} not found.");
                 Err(Refusal::new(ErrorCode::GroupIdNotFound, message))
@@ -87,50 +90,25 @@ impl Coordinator {
                 }
                 Ok(changed)
             }
-            group => {
-                let message = not_found(id, group.is_some() || gets_offsets);
-                Err(Refusal::new(ErrorCode::GroupIdNotFound, message))
-            }
+            other => Err(no_group(Share::NAME, id, other.is_some() || gets_offsets)),
         }
     }
 }
 
-/// The message for an id without a share group.
-pub(super) fn not_found(id: &str, is_of_other_group: bool) -> String {
-    match is_of_other_group {
-        true => format!("Group {id} is not a share group."),
-        false => format!("Group {id} not found."),
-    }
-}
-
 impl ShareGroup {
-    fn leave(&mut self, request: &ShareHeartbeat, cx: &mut Context<'_>) -> ShareHeartbeatResponse {
-        let member_id = Arc::clone(&self.member(&request.member_id)?.id);
-        self.expel(&member_id, cx);
-        let heard = Heard {
-            member_id,
-            member_epoch: EPOCH_LEFT,
-            heartbeat_interval_ms: 0,
-            assignment: None,
-        };
-        Ok((heard, ShareWork::new()))
-    }
-
     fn beat(&mut self, request: &ShareHeartbeat, cx: &mut Context<'_>) -> ShareHeartbeatResponse {
         let settings = self.follow(cx.image).clone();
         self.check_member(request, settings.members_max)?;
         let id: Arc<str> = Arc::from(request.member_id.as_str());
         let has_new_topics = self.update_details(&id, request, cx.image)?;
-        let work = match has_new_topics || self.is_stale {
+        let work = match has_new_topics || self.own.is_stale {
             true => self.refresh(has_new_topics, cx),
             false => ShareWork::new(),
         };
-        // The clock may have been set back since the last assignment.
-        let age_ms = cx.now.wall.0.saturating_sub(self.assigned_at.0);
-        let is_early = (0..settings.assignment_interval_ms.into()).contains(&age_ms);
-        if self.assignment_epoch < self.epoch && (!is_early || self.assigned_at.0 == 0) {
-            self.update_targets(cx.image);
-            self.set_assigned(cx.now.wall);
+        if self.assignment_epoch < self.epoch
+            && !self.is_too_early(settings.assignment_interval_ms, cx.now.wall)
+        {
+            self.set_targets(self.assign(cx.image), cx.now.wall);
         }
         // A member with an old epoch has missed the last response, which may have had its partitions.
         let is_behind = self.member(&id)?.current.epoch != request.member_epoch;
@@ -138,50 +116,31 @@ impl ShareGroup {
         cx.schedule(self.session_timer(&id), settings.session_timeout_ms);
         let current = &self.member(&id)?.current;
         let wants_assignment = has_changed || is_behind || request.topics.is_some();
-        let assigned = current.assigned.iter();
-        let assigned = assigned.map(|(topic, it)| (*topic, it.keys().copied().collect()));
         let heard = Heard {
             member_epoch: current.epoch,
             heartbeat_interval_ms: settings.heartbeat_interval_ms,
-            assignment: wants_assignment.then(|| assigned.collect()),
+            assignment: wants_assignment.then(|| without_epochs(&current.assigned)),
             member_id: id,
         };
         Ok((heard, work))
     }
 
-    fn member(&self, id: &str) -> Result<&Member, Refusal> {
-        self.members.get(id).ok_or_else(|| {
-            let message = format!("Member {id} is not a member of group {}.", self.id);
-            Refusal::new(ErrorCode::UnknownMemberId, message)
-        })
-    }
-
     fn check_member(&self, request: &ShareHeartbeat, members_max: usize) -> Result<(), Refusal> {
         let (id, theirs) = (request.member_id.as_str(), request.member_epoch);
-        if self.members.len() >= members_max && !self.members.contains_key(id) {
-            let message = format!(
-                "The share group has reached its maximum capacity of {members_max} members."
-            );
-            return Err(Refusal::new(ErrorCode::GroupMaxSizeReached, message));
-        }
+        self.check_size(id, None, members_max)?;
         if theirs == 0 {
             return Ok(());
         }
         let current = &self.member(id)?.current;
         let (epoch, previous) = (current.epoch, current.previous_epoch);
-        let (how, and) = if theirs > epoch {
-            ("greater", String::new())
+        let and = if theirs > epoch {
+            String::new()
         } else if theirs < epoch && theirs != previous {
-            let and = format!(", and it does not match the previous member epoch ({previous})");
-            ("smaller", and)
+            format!(", and it does not match the previous member epoch ({previous})")
         } else {
             return Ok(());
         };
-        let message = format!(
-            "The share group member has a {how} member epoch ({theirs}) than the one known by the group coordinator \
-             ({epoch}){and}. The member must abandon all its partitions and rejoin."
-        );
-        Err(Refusal::new(ErrorCode::FencedMemberEpoch, message))
+        Err(Refusal::fenced(Share::NAME, theirs, epoch, &and))
     }
 
     /// Takes over what a member says about itself. Returns true if it has another subscription.
@@ -211,10 +170,9 @@ impl ShareGroup {
         if known == Some(&new) {
             return Ok(false);
         }
-        new.check(known, &self.subscriptions, &self.memory, image)?;
+        new.check(known, &self.own.subscriptions, &self.memory, image)?;
         let has_new_topics = known.is_none_or(|it| it.topics != new.topics);
         self.set_details(id, new);
-        self.unwritten.insert(Key::Details(Arc::clone(id)));
         Ok(has_new_topics)
     }
 
@@ -222,26 +180,28 @@ impl ShareGroup {
     fn refresh(&mut self, has_new_topics: bool, cx: &mut Context<'_>) -> ShareWork {
         self.forget_past(cx);
         let image = cx.image;
-        let hash = hash_topics(image, self.subscriptions.names());
+        let hash = hash_topics(image, self.own.subscriptions.names());
         if has_new_topics || hash != self.metadata_hash || self.has_unassigned() {
             self.begin_epoch(hash);
         }
         let (mut work, until) = (ShareWork::new(), self.busy_until(cx));
-        let (present, mut added) = (self.partitions.size(), Size::default());
+        let (present, mut added) = (self.own.partitions.size(), Size::default());
         let mut left_out = Vec::new();
         for topic in self
+            .own
             .subscriptions
             .names()
             .filter_map(|name| image.topic(name))
         {
-            let starts = self.partitions.missing(topic);
-            if starts.is_empty() || self.partitions.busy.contains_key(&topic.id) {
+            let starts = self.own.partitions.missing(topic);
+            if starts.is_empty() || self.own.partitions.busy.contains_key(&topic.id) {
                 continue;
             }
             let more = added.plus(Size::of(&topic.name, starts.len()));
             if self.has_room(present, more, image) {
                 added = more;
-                self.partitions
+                self.own
+                    .partitions
                     .initialize(topic, &starts, self.epoch, until, &mut work);
             } else {
                 left_out.push(&*topic.name);
@@ -251,7 +211,7 @@ impl ShareGroup {
         if !work.is_empty() {
             self.partitions_changed();
         }
-        self.is_stale = !self.partitions.busy.is_empty();
+        self.own.is_stale = !self.own.partitions.busy.is_empty();
         work
     }
 
@@ -268,16 +228,17 @@ impl ShareGroup {
                 .extend(partitions.iter().copied());
         }
         let is_subscribed = |topic| {
-            self.partitions
+            self.own
+                .partitions
                 .names
                 .get(topic)
-                .is_some_and(|it| self.subscriptions.contains(it))
+                .is_some_and(|it| self.own.subscriptions.contains(it))
         };
-        let mut initialized = self.partitions.initialized.iter();
+        let mut initialized = self.own.partitions.initialized.iter();
         initialized.any(|(topic, all)| is_subscribed(topic) && assigned.get(topic) != Some(all))
     }
 
-    fn update_targets(&mut self, image: &ClusterImage) {
+    fn assign(&self, image: &ClusterImage) -> Vec<Assignment> {
         let mut ids: BTreeMap<_, Rc<BTreeSet<TopicId>>> = BTreeMap::new();
         let subjects = self.members.values().map(|member| {
             let names = &member.details.topics;
@@ -290,13 +251,10 @@ impl ShareGroup {
                 previous: self.targets.get(&member.id),
             }
         });
-        let targets = assign(&subjects.collect::<Vec<_>>(), &self.partitions.initialized);
-        for (id, target) in self.members.keys().zip(targets) {
-            if self.targets.get(id) != Some(&target) {
-                self.targets.insert(Arc::clone(id), target);
-                self.unwritten.insert(Key::Target(Arc::clone(id)));
-            }
-        }
+        assign(
+            &subjects.collect::<Vec<_>>(),
+            &self.own.partitions.initialized,
+        )
     }
 
     /// Gives a member its target, without topics that it no longer subscribes to. Returns true if its partitions have changed.
@@ -319,17 +277,12 @@ impl ShareGroup {
             .map(|(topic, partitions)| (*topic, partitions.iter().map(|it| (*it, 0)).collect()))
             .collect();
         let has_changed = assigned != current.assigned;
-        let new = Current {
-            epoch: self.assignment_epoch,
-            previous_epoch: match current.epoch == self.assignment_epoch {
-                true => current.previous_epoch,
-                false => current.epoch,
-            },
-            assigned,
-            ..Current::joining()
+        let previous_epoch = match current.epoch == self.assignment_epoch {
+            true => current.previous_epoch,
+            false => current.epoch,
         };
+        let new = Current::stable(self.assignment_epoch, previous_epoch, assigned);
         self.set_current(id, new);
-        self.unwritten.insert(Key::Current(Arc::clone(id)));
         has_changed
     }
 }

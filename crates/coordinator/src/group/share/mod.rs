@@ -1,5 +1,5 @@
 //! Share groups (KIP-932). The coordinator assigns partitions as in a consumer group, but several members may have the same
-//! one, so nobody revokes anything. Members, keys and most records are those of [`consumer`](super::consumer) groups.
+//! one, so nobody revokes anything. Members and most records are those of [`consumer`](super::consumer) groups.
 //!
 //! A group has no offsets here. Its progress is in [share-partitions](crate::share_state), and a partition is assigned only
 //! once it has one. [`partitions`] records which exist, and [`heartbeat`] and [`changes`] have the driver create and delete them.

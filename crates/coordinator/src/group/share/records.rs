@@ -1,6 +1,5 @@
 //! The records of share groups in `__consumer_offsets`, in Kafka's own format.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -8,149 +7,61 @@ use bytes::Bytes;
 use super::group::ShareGroup;
 use super::partitions::Partitions;
 use crate::base::{PartitionIndex, TimestampMs, TopicId};
-use crate::coordinator::CoordinatorRecord;
 use crate::group::consumer::member::{Assignment, Current, Details, Member};
-use crate::group::consumer::records::{in_order, read_target, target_value, write};
-use crate::group::modern::{Key, MemberState};
-use crate::group::records::ReplayError;
-use crate::group::records::read;
-use crate::protocol::messages::consumer_group_records::{
-    ConsumerGroupKey, ConsumerGroupMemberKey, ConsumerGroupTargetAssignmentMetadataValue,
-};
+use crate::group::consumer::records::{read_target, target_value};
+use crate::group::modern::{Key, MemberState, RecordTypes, Records, write};
+use crate::group::records::{ReplayError, read};
+use crate::metadata::ClusterImage;
+use crate::protocol::EncodeError;
+use crate::protocol::messages::consumer_group_records::ConsumerGroupTargetAssignmentMetadataValue;
 use crate::protocol::messages::share_group_records::{
     ShareGroupCurrentMemberAssignmentValue, ShareGroupMemberMetadataValue, ShareGroupMetadataValue,
     ShareGroupStatePartitionMetadataValue, TopicInfo, TopicPartitions, TopicPartitionsInfo,
 };
-use crate::protocol::{EncodeError, Message, Reader, Writer};
 
-const TYPE_DETAILS: i16 = 10;
-const TYPE_GROUP: i16 = 11;
-const TYPE_TARGETS: i16 = 12;
-const TYPE_TARGET: i16 = 13;
-const TYPE_CURRENT: i16 = 14;
-/// A group whose offsets were set before its first member came has only this record.
-const TYPE_PARTITIONS: i16 = 15;
-
-/// Reads a key: the group, and the record within it. `None` for a record that does not belong to share groups.
-pub(crate) fn decode_key(key: &[u8]) -> Result<Option<(&str, Key)>, ReplayError> {
-    let mut r = Reader::new(key);
-    let kind = r.i16()?;
-    let of_member = match kind {
-        TYPE_DETAILS => Key::Details,
-        TYPE_TARGET => Key::Target,
-        TYPE_CURRENT => Key::Current,
-        _ => {
-            let key = match kind {
-                TYPE_GROUP => Key::Group,
-                TYPE_TARGETS => Key::Targets,
-                TYPE_PARTITIONS => Key::Topics,
-                _ => return Ok(None),
-            };
-            return Ok(Some((ConsumerGroupKey::decode(&mut r, 0)?.group_id, key)));
-        }
+impl Records for ShareGroup {
+    /// A group whose offsets were set before its first member came has only the record of `topics`.
+    const TYPES: RecordTypes = RecordTypes {
+        group: 11,
+        topics: 15,
+        pattern: None,
+        details: 10,
+        targets: 12,
+        target: 13,
+        current: 14,
     };
-    let it = ConsumerGroupMemberKey::decode(&mut r, 0)?;
-    Ok(Some((it.group_id, of_member(Arc::from(it.member_id)))))
-}
 
-impl ShareGroup {
-    /// Replays the value of a record.
-    pub(crate) fn replay(&mut self, key: Key, value: &[u8]) -> Result<(), ReplayError> {
-        match key {
-            Key::Group => {
+    fn replay(&mut self, key: Key, value: Option<&[u8]>) -> Result<(), ReplayError> {
+        match (key, value) {
+            (Key::Group, Some(value)) => {
                 let it: ShareGroupMetadataValue = read(value)?;
-                (self.epoch, self.metadata_hash) = (it.epoch, it.metadata_hash);
+                self.set_epoch(it.epoch, it.metadata_hash);
             }
-            Key::Topics => {
-                self.partitions = partitions(&read(value)?);
+            (Key::Topics, _) => {
+                let value = value.map(read).transpose()?;
+                self.own.partitions = value.as_ref().map(partitions).unwrap_or_default();
                 self.partitions_changed();
             }
-            Key::Details(id) => {
-                self.set_details(&id, details(&read(value)?));
-            }
-            Key::Targets => {
+            (Key::Details(id), Some(value)) => self.set_details(&id, details(&read(value)?)),
+            (Key::Targets, Some(value)) => {
                 let it: ConsumerGroupTargetAssignmentMetadataValue = read(value)?;
-                self.assignment_epoch = it.assignment_epoch;
-                self.assigned_at = TimestampMs(it.assignment_timestamp);
+                self.set_assigned(it.assignment_epoch, TimestampMs(it.assignment_timestamp));
             }
-            Key::Target(id) => drop(self.targets.insert(id, read_target(value)?)),
-            Key::Current(id) => {
-                self.set_current(&id, current(&read(value)?));
-            }
-            Key::Pattern(_) | Key::Classic => {}
+            (Key::Target(id), Some(value)) => self.set_target(&id, Some(read_target(value)?)),
+            (Key::Current(id), Some(value)) => self.set_current(&id, current(&read(value)?)),
+            (key, None) => self.replay_tombstone(key),
+            (Key::Pattern(_) | Key::Classic, Some(_)) => {}
         }
         Ok(())
     }
 
-    /// Replays the deletion of a record. The group itself goes with [`Key::Group`], which is not handled here.
-    pub(crate) fn replay_tombstone(&mut self, key: Key) {
+    fn value(&self, key: &Key, _image: &ClusterImage) -> Option<Result<Bytes, EncodeError>> {
         match key {
-            Key::Topics => {
-                self.partitions = Partitions::default();
-                self.partitions_changed();
-            }
-            Key::Details(id) => {
-                self.remove(&id);
-            }
-            Key::Targets => (self.assignment_epoch, self.assigned_at) = (-1, TimestampMs(0)),
-            Key::Target(id) => drop(self.targets.remove(&id)),
-            Key::Current(id) if self.members.contains_key(&id) => {
-                self.set_current(&id, Current::gone());
-            }
-            Key::Current(_) | Key::Group | Key::Pattern(_) | Key::Classic => {}
-        }
-    }
-
-    /// The records that the log lacks, which it has from now on.
-    pub(crate) fn take_unwritten(&mut self) -> (Vec<CoordinatorRecord>, BTreeSet<Key>) {
-        let keys = std::mem::take(&mut self.unwritten);
-        let records = in_order(&keys, |key| {
-            let (key, value) = (self.key(key)?, self.value(key)?);
-            Ok(CoordinatorRecord { key, value })
-        });
-        (records, keys)
-    }
-
-    /// The records that delete the empty group. Those of members that have just left may not be written yet.
-    pub(crate) fn tombstones(&self) -> Vec<CoordinatorRecord> {
-        let mut keys = self.unwritten.clone();
-        keys.extend([Key::Group, Key::Topics, Key::Targets]);
-        let keys = keys.iter().rev().filter_map(|key| self.key(key).ok());
-        let tombstone = |key| CoordinatorRecord { key, value: None };
-        keys.map(tombstone).collect()
-    }
-
-    fn key(&self, key: &Key) -> Result<Bytes, EncodeError> {
-        let (kind, member_id) = match key {
-            Key::Group => (TYPE_GROUP, None),
-            Key::Topics => (TYPE_PARTITIONS, None),
-            Key::Targets => (TYPE_TARGETS, None),
-            Key::Details(id) => (TYPE_DETAILS, Some(id)),
-            Key::Target(id) => (TYPE_TARGET, Some(id)),
-            Key::Current(id) => (TYPE_CURRENT, Some(id)),
-            Key::Pattern(_) | Key::Classic => unreachable!("a share group has no record {key:?}"),
-        };
-        let (group_id, mut w) = (&*self.id, Writer::new());
-        w.i16(kind);
-        match member_id {
-            None => ConsumerGroupKey { group_id }.encode(&mut w, 0)?,
-            Some(member_id) => ConsumerGroupMemberKey {
-                group_id,
-                member_id,
-            }
-            .encode(&mut w, 0)?,
-        }
-        Ok(w.into_bytes().into())
-    }
-
-    /// The present value of the record with this key.
-    fn value(&self, key: &Key) -> Result<Option<Bytes>, EncodeError> {
-        let value = match key {
             Key::Group => Some(write(&ShareGroupMetadataValue {
                 epoch: self.epoch,
                 metadata_hash: self.metadata_hash,
             })),
-            Key::Topics => Some(partitions_value(&self.partitions)),
+            Key::Topics => Some(partitions_value(&self.own.partitions)),
             Key::Targets => Some(write(&ConsumerGroupTargetAssignmentMetadataValue {
                 assignment_epoch: self.assignment_epoch,
                 assignment_timestamp: self.assigned_at.0,
@@ -159,8 +70,7 @@ impl ShareGroup {
             Key::Target(id) => self.targets.get(id).map(target_value),
             Key::Current(id) => self.members.get(id).map(current_value),
             Key::Pattern(_) | Key::Classic => None,
-        };
-        value.transpose()
+        }
     }
 }
 
@@ -189,12 +99,11 @@ fn current(it: &ShareGroupCurrentMemberAssignmentValue) -> Current {
         let partitions = topic.partitions.iter().map(|it| (PartitionIndex(*it), 0));
         (topic.topic_id, partitions.collect())
     });
-    Current {
-        epoch: it.member_epoch,
-        previous_epoch: it.previous_member_epoch,
-        assigned: assigned.collect(),
-        ..Current::joining()
-    }
+    Current::stable(
+        it.member_epoch,
+        it.previous_member_epoch,
+        assigned.collect(),
+    )
 }
 
 fn current_value(member: &Member) -> Result<Bytes, EncodeError> {

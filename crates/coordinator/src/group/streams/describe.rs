@@ -1,23 +1,20 @@
-//! StreamsGroupDescribe (key 89), the descriptions of topologies that it shows (key 93), and the streams groups in ListGroups.
+//! StreamsGroupDescribe (key 89), and the descriptions of topologies that it shows (key 93).
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::group::StreamsGroup;
-use super::heartbeat::other_type;
+use super::group::{Streams, StreamsGroup};
 use super::member::{Current, Details, Target, TaskOffsets};
 use super::topology::Topology;
 use crate::base::Now;
 use crate::coordinator::{Effect, ReplyToken};
 use crate::group::coordinator::Coordinator;
-use crate::group::groups::{Group, ListedGroup};
-use crate::group::modern::Refusal;
+use crate::group::groups::Group;
+use crate::group::modern::{Kind, Refusal, no_group};
 use crate::group::{Effects, Response};
 use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
-
-pub(crate) const TYPE_STREAMS: &str = "streams";
 
 /// The groups to describe that belong to one coordinator.
 #[derive(Clone, Debug)]
@@ -66,11 +63,7 @@ impl Coordinator {
         let id = request.group_id.as_str();
         let stored = match self.groups.get_mut(id) {
             Some(Group::Streams(group)) => group.store_description(request),
-            Some(Group::Classic(_) | Group::Consumer(_) | Group::Share(_)) => Err(other_type(id)),
-            None => Err(Refusal::new(
-                ErrorCode::GroupIdNotFound,
-                format!("Group {id} not found."),
-            )),
+            other => Err(no_group(Streams::NAME, id, other.is_some())),
         };
         out.push(Effect::reply(token, Response::StoreDescription(stored)));
     }
@@ -86,10 +79,7 @@ impl Coordinator {
         let described = group_ids.into_iter().map(|id| {
             let described = match self.groups.get(id.as_str()) {
                 Some(Group::Streams(group)) => Ok(group.describe(&self.image)),
-                Some(Group::Classic(_) | Group::Consumer(_) | Group::Share(_)) => {
-                    Err(format!("Group {id} is not a streams group."))
-                }
-                None => Err(format!("Group {id} not found.")),
+                other => Err(no_group(Streams::NAME, &id, other.is_some()).message),
             };
             (id, described)
         });
@@ -100,23 +90,27 @@ impl Coordinator {
 
 impl StreamsGroup {
     fn store_description(&mut self, request: StoreDescription) -> Result<(), Refusal> {
-        if !self.members.contains_key(request.member_id.as_str()) {
-            return Err(self.unknown_member(&request.member_id));
-        }
+        self.member(&request.member_id)?;
         let epoch = request.topology_epoch;
-        if self.topology.as_ref().is_none_or(|it| it.epoch != epoch) {
+        if self
+            .own
+            .topology
+            .as_ref()
+            .is_none_or(|it| it.epoch != epoch)
+        {
             let message = format!("The group has no topology with the epoch {epoch}.");
             return Err(Refusal::new(ErrorCode::InvalidRequest, message));
         }
-        self.description.store(request.encoded, &self.memory)
+        self.own.description.store(request.encoded, &self.memory)
     }
 
     fn describe(&self, image: &ClusterImage) -> DescribedStreamsGroup {
         let is_counted = self
+            .own
             .configured
             .as_ref()
             .is_some_and(|it| !it.tasks.is_empty());
-        let topology = self.topology.as_ref().map(|topology| match is_counted {
+        let topology = self.own.topology.as_ref().map(|topology| match is_counted {
             true => topology.with_partitions(image),
             false => topology.clone(),
         });
@@ -129,20 +123,11 @@ impl StreamsGroup {
         });
         DescribedStreamsGroup {
             state: self.state().name(),
-            epoch: self.edition.epoch,
+            epoch: self.epoch,
             assignment_epoch: self.assignment_epoch,
             topology,
-            description: self.description.stored(),
+            description: self.own.description.stored(),
             members: members.collect(),
-        }
-    }
-
-    pub(crate) fn list(&self) -> ListedGroup {
-        ListedGroup {
-            group_id: Arc::clone(&self.id),
-            protocol_type: Arc::from(TYPE_STREAMS),
-            state: self.state().name(),
-            group_type: TYPE_STREAMS,
         }
     }
 }

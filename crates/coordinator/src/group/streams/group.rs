@@ -1,5 +1,4 @@
-//! The state of a streams group, with the indexes that keep a heartbeat fast. Every change also notes which record must be
-//! written.
+//! The state of a streams group, with the indexes that keep a heartbeat fast.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -8,59 +7,22 @@ use std::sync::Arc;
 use super::description::Description;
 use super::member::{Current, Details, Member, Owned, Target, Task};
 use super::topology::{Configured, Topology};
-use crate::base::TimestampMs;
-use crate::coordinator::AppendId;
+use crate::base::PartitionIndex;
+use crate::group::commit::CommitTopic;
+use crate::group::context::Context;
+use crate::group::groups::Group;
 use crate::group::memory::{CountedBytes, Memory};
-use crate::group::modern::Key;
+use crate::group::modern::{Key, Kind, ModernGroup, State};
+use crate::group::story::Cause;
 use crate::group::timers::{Timer, Timers};
-use crate::metadata::StreamsGroupSettings;
+use crate::metadata::{ClusterImage, StreamsGroupSettings};
 
-/// The epoch of a new group, and of its empty assignment.
-const FIRST_EPOCH: i32 = 1;
 /// No topology.
 pub(crate) const NO_TOPOLOGY: i32 = -1;
 
-/// The states of a streams group (Kafka's `StreamsGroupState`). A dead group does not exist.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum State {
-    Empty,
-    /// Topics are missing, or have the wrong number of partitions.
-    NotReady,
-    /// The target assignment is older than the group's members and topics.
-    Assigning,
-    /// Members are on the way to their target assignments.
-    Reconciling,
-    Stable,
-}
-
-impl State {
-    pub(crate) const ALL: [State; 5] = [
-        State::Empty,
-        State::NotReady,
-        State::Assigning,
-        State::Reconciling,
-        State::Stable,
-    ];
-
-    /// Kafka's name for the state.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            State::Empty => "Empty",
-            State::NotReady => "NotReady",
-            State::Assigning => "Assigning",
-            State::Reconciling => "Reconciling",
-            State::Stable => "Stable",
-        }
-    }
-}
-
-/// The epoch of a group with all that its first record has.
+/// The part of a group's first record that follows its epoch and its hash.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Edition {
-    /// Grows with each change of the members, the topology or the topics.
-    pub(crate) epoch: i32,
-    /// The hash of all topics of the application with their partitions.
-    pub(crate) metadata_hash: i64,
     /// The epoch of the topology if all its topics exist, otherwise -1.
     pub(crate) validated_topology: i32,
     /// The settings of the last assignment.
@@ -76,9 +38,10 @@ fn target_bytes(target: &Target) -> usize {
     (target.active.len() + target.standby.len()) * TARGET_TASK_BYTES
 }
 
+pub(crate) type StreamsGroup = ModernGroup<Streams>;
+
 #[derive(Debug)]
-pub(crate) struct StreamsGroup {
-    pub(crate) id: Arc<str>,
+pub(crate) struct Streams {
     pub(crate) edition: Edition,
     pub(crate) topology: Option<Topology>,
     topology_bytes: CountedBytes,
@@ -87,16 +50,7 @@ pub(crate) struct StreamsGroup {
     pub(super) description: Description,
     /// The topology with the topics that exist.
     pub(crate) configured: Option<Rc<Configured>>,
-    pub(crate) members: BTreeMap<Arc<str>, Member>,
-    /// The member id of each static member, by its instance id.
-    pub(crate) static_members: BTreeMap<Arc<str>, Arc<str>>,
-    /// The tasks that each member should have.
-    pub(crate) targets: BTreeMap<Arc<str>, Target>,
     pub(super) target_bytes: CountedBytes,
-    /// The group's epoch for which the targets were computed.
-    pub(crate) assignment_epoch: i32,
-    /// The time when they were computed; 0 if that does not delay the next computation.
-    pub(crate) assigned_at: TimestampMs,
     /// The members with each active task.
     active: BTreeMap<Task, BTreeSet<Arc<str>>>,
     /// The members with each standby task.
@@ -107,22 +61,18 @@ pub(crate) struct StreamsGroup {
     pub(crate) shut_down_by: Option<Arc<str>>,
     /// The settings, and the version of the cluster's metadata that they are from.
     pub(crate) settings: Option<(i64, StreamsGroupSettings)>,
-    /// The records that differ from the log.
-    pub(crate) unwritten: BTreeSet<Key>,
-    /// The last append of this group.
-    pub(crate) last_append: Option<AppendId>,
-    pub(crate) memory: Memory,
 }
 
-impl StreamsGroup {
-    /// A new group on the shard of this memory.
-    pub(crate) fn new(id: Arc<str>, memory: &Memory) -> StreamsGroup {
-        let memory = memory.of_new_group();
-        StreamsGroup {
-            id,
+impl Kind for Streams {
+    const NAME: &'static str = "streams";
+    const OWNS: &'static str = "tasks";
+
+    type Details = Details;
+    type Target = Target;
+
+    fn new(_id: &str, memory: &Memory) -> Streams {
+        Streams {
             edition: Edition {
-                epoch: FIRST_EPOCH,
-                metadata_hash: 0,
                 validated_topology: NO_TOPOLOGY,
                 configs: BTreeMap::new(),
                 descriptions: [NO_TOPOLOGY; 2],
@@ -132,118 +82,44 @@ impl StreamsGroup {
             readers: BTreeMap::new(),
             description: Description::Missing,
             configured: None,
-            members: BTreeMap::new(),
-            static_members: BTreeMap::new(),
-            targets: BTreeMap::new(),
             target_bytes: memory.hold(0),
-            assignment_epoch: FIRST_EPOCH,
-            assigned_at: TimestampMs(0),
             active: BTreeMap::new(),
             standby: BTreeMap::new(),
             endpoint_epoch: 0,
             shut_down_by: None,
             settings: None,
-            unwritten: BTreeSet::new(),
-            last_append: None,
-            memory,
         }
     }
 
-    pub(crate) fn state(&self) -> State {
-        let topology = self.topology.as_ref().map(|topology| topology.epoch);
-        let epoch = self.assignment_epoch;
-        let is_there = |member: &Member| member.current.is_reconciled_to(epoch);
-        if self.members.is_empty() {
-            State::Empty
-        } else if topology != Some(self.edition.validated_topology) {
-            State::NotReady
-        } else if self.edition.epoch > epoch {
-            State::Assigning
-        } else if self.members.values().all(is_there) {
-            State::Stable
-        } else {
-            State::Reconciling
+    fn of(group: &mut Group) -> Option<&mut StreamsGroup> {
+        match group {
+            Group::Streams(group) => Some(group),
+            _ => None,
         }
     }
 
-    pub(crate) fn set_edition(&mut self, edition: Edition) {
-        self.edition = edition;
-        self.unwritten.insert(Key::Group);
+    fn into_group(group: StreamsGroup) -> Group {
+        Group::Streams(group)
     }
 
-    pub(crate) fn set_topology(&mut self, topology: Option<Topology>) {
-        let new = topology.as_ref();
-        self.topology_bytes.set(new.map_or(0, Topology::bytes));
-        self.readers = new.map(Topology::readers).unwrap_or_default();
-        self.topology = topology;
-        self.description = Description::Missing;
-        self.configured = None;
-        self.unwritten.insert(Key::Topics);
+    fn session_timeout_ms(group: &mut StreamsGroup, image: &ClusterImage) -> i32 {
+        group.settings(image).session_timeout_ms
     }
 
-    /// Sets the time and the epoch of the targets.
-    pub(crate) fn set_assigned(&mut self, epoch: i32, at: TimestampMs) {
-        self.assignment_epoch = epoch;
-        self.assigned_at = at;
-        self.unwritten.insert(Key::Targets);
-    }
-
-    pub(crate) fn set_target(&mut self, member_id: &Arc<str>, target: Option<Target>) {
-        let bytes = self.target_bytes.bytes() + target.as_ref().map_or(0, target_bytes);
-        let before = match target {
-            Some(target) => self.targets.insert(Arc::clone(member_id), target),
-            None => self.targets.remove(member_id),
-        };
-        self.target_bytes
-            .set(bytes - before.as_ref().map_or(0, target_bytes));
-        self.unwritten.insert(Key::Target(Arc::clone(member_id)));
-    }
-
-    /// Sets what a member has said about itself. Adds the member if it is new.
-    pub(crate) fn set_details(&mut self, member_id: &Arc<str>, details: Details) {
-        let memory = &self.memory;
-        let member = self.members.entry(Arc::clone(member_id));
-        let member = member.or_insert_with_key(|id| Member::new(Arc::clone(id), memory));
-        let before = std::mem::replace(&mut member.details, details);
-        member.count_memory();
-        if let Some(instance_id) = &before.instance_id {
-            self.static_members.remove(instance_id);
+    fn on_expelled(group: &mut StreamsGroup, cause: Cause<'_>, cx: &mut Context<'_>) {
+        group.update_edition(Some(cause), cx);
+        if group.members.is_empty() {
+            group.own.shut_down_by = None;
         }
-        if let Some(instance_id) = &member.details.instance_id {
-            let id = Arc::clone(member_id);
-            self.static_members.insert(Arc::clone(instance_id), id);
-        }
-        self.unwritten.insert(Key::Details(Arc::clone(member_id)));
     }
 
-    /// Sets the epoch and the tasks of a member. Adds the member if it is new.
-    pub(crate) fn set_current(&mut self, member_id: &Arc<str>, current: Current) {
-        let memory = &self.memory;
-        let member = self.members.entry(Arc::clone(member_id));
-        let member = member.or_insert_with_key(|id| Member::new(Arc::clone(id), memory));
-        let before = std::mem::replace(&mut member.current, current.clone());
-        member.count_memory();
-        self.index(member_id, &before, false);
-        self.index(member_id, &current, true);
-        self.unwritten.insert(Key::Current(Arc::clone(member_id)));
+    /// Only active tasks read partitions.
+    fn epoch_of(&self, owned: &Owned, topic: &CommitTopic, index: PartitionIndex) -> Option<i32> {
+        let id = self.readers.get(&*topic.name)?;
+        owned.active.get(&(Arc::clone(id), index.get())).copied()
     }
 
-    /// Removes a member with its target.
-    pub(crate) fn remove(&mut self, member_id: &Arc<str>) {
-        let Some(member) = self.members.remove(member_id) else {
-            return;
-        };
-        if let Some(instance_id) = &member.details.instance_id {
-            self.static_members.remove(instance_id);
-        }
-        self.index(member_id, &member.current, false);
-        self.set_target(member_id, None);
-        let id = || Arc::clone(member_id);
-        self.unwritten
-            .extend([Key::Details(id()), Key::Current(id())]);
-    }
-
-    fn index(&mut self, member_id: &Arc<str>, current: &Current, is_added: bool) {
+    fn index_current(&mut self, member_id: &Arc<str>, current: &Current, is_added: bool) {
         let set = |index: &mut BTreeMap<Task, BTreeSet<Arc<str>>>, task: &Task| {
             let members = index.entry(task.clone()).or_default();
             match is_added {
@@ -254,21 +130,41 @@ impl StreamsGroup {
                 index.remove(task);
             }
         };
-        for owned in [&current.assigned, &current.revoking] {
-            owned
-                .active
-                .keys()
-                .for_each(|task| set(&mut self.active, task));
-            owned
-                .standby
-                .iter()
-                .for_each(|task| set(&mut self.standby, task));
+        for Owned { active, standby } in [&current.assigned, &current.revoking] {
+            active.keys().for_each(|task| set(&mut self.active, task));
+            standby.iter().for_each(|task| set(&mut self.standby, task));
         }
+    }
+
+    fn index_target(&mut self, target: &Target, is_added: bool) {
+        let (all, its) = (self.target_bytes.bytes(), target_bytes(target));
+        let all = if is_added { all + its } else { all - its };
+        self.target_bytes.set(all);
+    }
+}
+
+impl StreamsGroup {
+    pub(crate) fn state(&self) -> State {
+        let topology = self.own.topology.as_ref().map(|topology| topology.epoch);
+        if !self.members.is_empty() && topology != Some(self.own.edition.validated_topology) {
+            return State::NotReady;
+        }
+        self.progress()
+    }
+
+    pub(crate) fn set_topology(&mut self, topology: Option<Topology>) {
+        let new = topology.as_ref();
+        self.own.topology_bytes.set(new.map_or(0, Topology::bytes));
+        self.own.readers = new.map(Topology::readers).unwrap_or_default();
+        self.own.topology = topology;
+        self.own.description = Description::Missing;
+        self.own.configured = None;
+        self.unwritten.insert(Key::Topics);
     }
 
     /// True if a member runs this task, or has not let it go yet.
     pub(crate) fn is_active(&self, task: &Task) -> bool {
-        self.active.contains_key(task)
+        self.own.active.contains_key(task)
     }
 
     /// True if another member of this process has the task, in any role. Its state directory then has a lock on it.
@@ -280,44 +176,17 @@ impl StreamsGroup {
                 other.is_some_and(|it| it.details.process_id == member.details.process_id)
             })
         };
-        of(&self.active) || of(&self.standby)
+        of(&self.own.active) || of(&self.own.standby)
     }
 
     pub(crate) fn is_subscribed_to(&self, topic: &str) -> bool {
-        !self.members.is_empty() && self.readers.contains_key(topic)
-    }
-
-    /// The epoch at which a member got the task that reads this partition. Standby tasks read no partitions.
-    pub(crate) fn task_epoch(&self, owned: &Owned, topic: &str, partition: i32) -> Option<i32> {
-        let id = self.readers.get(topic)?;
-        owned.active.get(&(Arc::clone(id), partition)).copied()
-    }
-
-    pub(crate) fn session_timer(&self, member_id: &Arc<str>) -> Timer {
-        Timer::Session {
-            group: Arc::clone(&self.id),
-            member: Arc::clone(member_id),
-        }
-    }
-
-    pub(crate) fn rebalance_timer(&self, member_id: &Arc<str>) -> Timer {
-        Timer::Rebalance {
-            group: Arc::clone(&self.id),
-            member: Arc::clone(member_id),
-        }
-    }
-
-    pub(crate) fn cancel_timers_of(&self, member_id: &Arc<str>, timers: &mut Timers) {
-        timers.cancel(&self.session_timer(member_id));
-        timers.cancel(&self.rebalance_timer(member_id));
+        !self.members.is_empty() && self.own.readers.contains_key(topic)
     }
 
     /// Cancels all timers, because the group is being removed.
     pub(crate) fn cancel_timers(&self, timers: &mut Timers) {
         timers.cancel(&Timer::Join(Arc::clone(&self.id)));
-        for member_id in self.members.keys() {
-            self.cancel_timers_of(member_id, timers);
-        }
+        self.cancel_member_timers(timers);
     }
 
     /// Panics unless the indexes agree with the members.
@@ -330,18 +199,16 @@ impl StreamsGroup {
             again.set_current(id, member.current.clone());
         }
         assert_eq!(self.static_members, again.static_members);
-        assert_eq!(self.active, again.active);
-        assert_eq!(self.standby, again.standby);
+        assert_eq!(self.own.active, again.own.active);
+        assert_eq!(self.own.standby, again.own.standby);
         let targets: usize = self.targets.values().map(target_bytes).sum();
-        assert_eq!(self.target_bytes.bytes(), targets);
+        assert_eq!(self.own.target_bytes.bytes(), targets);
     }
 
     /// Panics if a task has two active members, or a member no timer that ends its session. This holds once the group is
     /// loaded.
     pub(crate) fn liveness_invariants(&self, timers: &Timers) {
-        assert!(self.active.values().all(|members| members.len() == 1));
-        for id in self.members.keys() {
-            assert!(timers.is_set(&self.session_timer(id)), "a member for ever");
-        }
+        assert!(self.own.active.values().all(|members| members.len() == 1));
+        self.session_invariants(timers);
     }
 }

@@ -5,27 +5,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::group::StreamsGroup;
-use super::member::{Current, Details, Member, Owned, Task, TaskOffsets};
+use super::member::{Details, Member, Owned, Task, TaskOffsets};
 use super::records::topology_value;
 use super::requests::{Endpoint, StreamsHeard, StreamsHeartbeat};
 use super::topology::{SHUTDOWN_APPLICATION, STALE_TOPOLOGY, Status, Topology};
 use crate::base::Now;
-use crate::coordinator::{Effect, ReplyToken};
+use crate::coordinator::ReplyToken;
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
-use crate::group::groups::Group;
-use crate::group::modern::{
-    EPOCH_LEFT, EPOCH_LEFT_FOR_A_MOMENT, Key, MemberState, Refusal, check_instance,
-    unknown_instance,
-};
+use crate::group::modern::{Claim, Refusal};
 use crate::group::sizes::record_bytes_max;
 use crate::group::story::Reason;
 use crate::group::timers::Timer;
 use crate::group::{Effects, Response};
 use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
-
-const REJOIN: &str = "The member must abandon all its partitions and rejoin.";
 
 impl Coordinator {
     /// Handles StreamsGroupHeartbeat. The reply waits until all changes of the group are durable.
@@ -36,80 +30,32 @@ impl Coordinator {
         token: ReplyToken,
         out: &mut Effects,
     ) {
-        let group_id = request.group_id.clone();
-        let has_left = [EPOCH_LEFT, EPOCH_LEFT_FOR_A_MOMENT].contains(&request.member_epoch);
-        let heard = match has_left {
-            true => self.streams_leave(now, &request, out),
-            false => self.streams_beat(now, &request, out),
-        };
-        let is_heard = heard.is_ok();
-        let response = Response::StreamsHeartbeat(heard);
-        match is_heard {
-            true => self.write_group(&group_id, Some((token, response)), out),
-            false => out.push(Effect::reply(token, response)),
-        }
-    }
-
-    fn streams_beat(
-        &mut self,
-        now: Now,
-        request: &StreamsHeartbeat,
-        out: &mut Effects,
-    ) -> Result<StreamsHeard, Refusal> {
-        let new = self.new_streams_group(request)?;
-        let (groups, mut cx) = self.split(now, out);
-        let Some(mut group) = new else {
-            return match groups.get_mut(request.group_id.as_str()) {
-                Some(Group::Streams(group)) => group.beat(request, &mut cx),
-                _ => Err(unknown_group(&request.group_id)),
-            };
-        };
-        let heard = group.beat(request, &mut cx)?;
-        if let Some(mut replaced) = groups.remove(&group.id) {
-            replaced.cancel_timers(cx.timers);
-            group.begin_sessions(&mut cx);
-        }
-        groups.insert(Arc::clone(&group.id), Group::Streams(group));
-        Ok(heard)
-    }
-
-    /// The new group for a member that joins, if no streams group exists yet.
-    fn new_streams_group(
-        &self,
-        request: &StreamsHeartbeat,
-    ) -> Result<Option<StreamsGroup>, Refusal> {
-        let id = request.group_id.as_str();
-        let is_joining = request.member_epoch == 0;
-        let new = || StreamsGroup::new(Arc::from(id), &self.memory);
-        match self.groups.get(id) {
-            Some(Group::Streams(_)) => Ok(None),
-            None if is_joining => Ok(Some(new())),
-            None => Err(unknown_group(id)),
-            Some(Group::Classic(classic)) if is_joining && classic.members.is_empty() => {
-                let mut group = new();
-                group.unwritten.insert(Key::Classic);
-                Ok(Some(group))
+        let claim = claim(&request);
+        let beat = |group: &mut StreamsGroup, cx: &mut Context<'_>| {
+            if !claim.is_leaving() {
+                return group.beat(&request, cx);
             }
-            Some(Group::Classic(_) | Group::Consumer(_) | Group::Share(_)) => Err(other_type(id)),
-        }
+            if request.shuts_down {
+                group.own.shut_down_by = Some(Arc::from(claim.member_id));
+            }
+            Ok(StreamsHeard {
+                member_id: group.leave(claim, cx)?,
+                member_epoch: claim.epoch,
+                acceptable_recovery_lag: -1,
+                ..StreamsHeard::default()
+            })
+        };
+        self.modern_heartbeat(now, claim, beat, Response::StreamsHeartbeat, token, out);
     }
 }
 
-fn unknown_group(id: &str) -> Refusal {
-    let message = format!("Streams group {id} not found.");
-    Refusal::new(ErrorCode::GroupIdNotFound, message)
-}
-
-pub(super) fn other_type(id: &str) -> Refusal {
-    let message = format!("Group {id} is not a streams group.");
-    Refusal::new(ErrorCode::GroupIdNotFound, message)
-}
-
-/// The sender of a heartbeat.
-struct Sender {
-    id: Arc<str>,
-    /// The static member that it replaces.
-    replaces: Option<Arc<str>>,
+fn claim(request: &StreamsHeartbeat) -> Claim<'_> {
+    Claim {
+        group_id: &request.group_id,
+        member_id: &request.member_id,
+        instance_id: request.instance_id.as_deref(),
+        epoch: request.member_epoch,
+    }
 }
 
 impl StreamsGroup {
@@ -119,8 +65,14 @@ impl StreamsGroup {
         cx: &mut Context<'_>,
     ) -> Result<StreamsHeard, Refusal> {
         self.follow(cx.image);
-        self.check_size(request, cx)?;
-        let sender = self.identify(request)?;
+        let (settings, claim) = (self.settings(cx.image), claim(request));
+        if claim.is_joining() {
+            self.check_size(claim.member_id, claim.instance_id, settings.members_max)?;
+        }
+        let reported = request.owned.as_ref();
+        let owns_nothing = reported.is_some_and(|it| it.iter().all(Vec::is_empty));
+        let owns_only = |owned: &Owned| reported.is_some_and(|it| owned.includes(it));
+        let sender = self.identify(claim, owns_nothing, owns_only)?;
         let known = self
             .members
             .get(sender.replaces.as_ref().unwrap_or(&sender.id));
@@ -136,8 +88,7 @@ impl StreamsGroup {
             self.delay_first_assignment(cx);
         }
         if let Some(replaced) = &sender.replaces {
-            self.cancel_timers_of(replaced, cx.timers);
-            self.replace(replaced, &sender.id);
+            self.replace(replaced, &sender.id, cx.timers);
         }
         let is_changed = before.as_ref() != Some(&details);
         let has_new_endpoint =
@@ -153,7 +104,7 @@ impl StreamsGroup {
         if new_topology {
             self.set_topology(request.topology.clone());
         }
-        let has_news = self.configured.is_none();
+        let has_news = self.own.configured.is_none();
         let configured = self.configure(cx.image);
         if needs_epoch || has_news {
             let reason = before.as_ref().map_or(Reason::Joined, |_| Reason::Changed);
@@ -161,18 +112,17 @@ impl StreamsGroup {
             self.update_edition(needs_epoch.then_some(cause), cx);
         }
         let delayed = self.update_targets(cx);
-        let has_changed = self.reconcile(&sender.id, request.owned.as_ref(), cx);
-        let settings = self.settings(cx.image);
+        let has_changed = self.take_step(&sender.id, |it, member| it.next(member, reported), cx);
         cx.schedule(self.session_timer(&sender.id), settings.session_timeout_ms);
         if request.shuts_down {
-            self.shut_down_by = Some(Arc::clone(&sender.id));
+            self.own.shut_down_by = Some(Arc::clone(&sender.id));
         }
         let member = self.members.get(&sender.id);
         let has_endpoint = member.is_some_and(|member| member.details.endpoint.is_some());
-        self.endpoint_epoch += i32::from(has_new_endpoint || (has_changed && has_endpoint));
+        self.own.endpoint_epoch += i32::from(has_new_endpoint || (has_changed && has_endpoint));
         let wants_tasks = self.members.get_mut(&sender.id).is_some_and(|member| {
             let assigned = &member.current.assigned;
-            let is_reported = request.owned.as_ref().map(|owned| {
+            let is_reported = reported.map(|owned| {
                 assigned.includes(owned) && owned[0].len() + owned[1].len() == assigned.len()
             });
             let has_missed = is_behind || is_reported == Some(false);
@@ -181,10 +131,7 @@ impl StreamsGroup {
                 .repeat
                 .is_due(has_changed || has_missed, is_reported, now, interval_ms)
         });
-        let member = self
-            .members
-            .get(&sender.id)
-            .ok_or_else(|| self.unknown_member(&sender.id))?;
+        let member = self.member(&sender.id)?;
         let mut status: Vec<Status> = self.stale_topology(&member.details).into_iter().collect();
         let can_describe = request.can_describe && self.stale_topology(&member.details).is_none();
         status.extend(delayed);
@@ -197,81 +144,18 @@ impl StreamsGroup {
             acceptable_recovery_lag: settings.acceptable_recovery_lag,
             status,
             tasks: wants_tasks.then(|| tasks(&member.current.assigned)),
-            endpoint_epoch: self.endpoint_epoch,
-            endpoints: (request.endpoint_epoch != self.endpoint_epoch)
+            endpoint_epoch: self.own.endpoint_epoch,
+            endpoints: (request.endpoint_epoch != self.own.endpoint_epoch)
                 .then(|| self.endpoints(cx.image)),
             missing: configured.missing.clone(),
-            wants_description: can_describe && self.description.ask(cx.now.mono),
+            wants_description: can_describe && self.own.description.ask(cx.now.mono),
             member_id: sender.id,
         })
     }
 
-    fn check_size(&self, request: &StreamsHeartbeat, cx: &Context<'_>) -> Result<(), Refusal> {
-        let instance_id = request.instance_id.as_deref();
-        let members_max = self.settings(cx.image).members_max;
-        let is_known = instance_id.is_some_and(|id| self.static_members.contains_key(id))
-            || self.members.contains_key(request.member_id.as_str());
-        if is_known || request.member_epoch != 0 || self.members.len() < members_max {
-            return Ok(());
-        }
-        let message =
-            format!("The streams group has reached its maximum capacity of {members_max} members.");
-        Err(Refusal::new(ErrorCode::GroupMaxSizeReached, message))
-    }
-
-    /// Finds the member that sent the heartbeat, and checks its epoch.
-    fn identify(&self, request: &StreamsHeartbeat) -> Result<Sender, Refusal> {
-        let (id, is_joining) = (request.member_id.as_str(), request.member_epoch == 0);
-        let sender = |replaces| Sender {
-            id: Arc::from(id),
-            replaces,
-        };
-        let Some(instance_id) = request.instance_id.as_deref() else {
-            match self.members.get(id) {
-                Some(member) => check_epoch(member, request)?,
-                None if is_joining => {}
-                None => return Err(self.unknown_member(id)),
-            }
-            return Ok(sender(None));
-        };
-        match self.find_static(instance_id) {
-            None if is_joining => Ok(sender(None)),
-            None => Err(unknown_instance(instance_id)),
-            // It repeats its join, because the response was lost or the append has failed.
-            Some(member) if is_joining && member.current.epoch >= 0 && *member.id == *id => {
-                Ok(sender(None))
-            }
-            Some(member) if is_joining => match member.current.epoch == EPOCH_LEFT_FOR_A_MOMENT {
-                true => Ok(sender(Some(Arc::clone(&member.id)))),
-                false => {
-                    let message = format!(
-                        "Static member {id} with instance id {instance_id} cannot join the group because the instance id \
-                         is owned by {} member.",
-                        member.id
-                    );
-                    Err(Refusal::new(ErrorCode::UnreleasedInstanceId, message))
-                }
-            },
-            Some(member) => {
-                check_instance(&member.id, id, instance_id)?;
-                check_epoch(member, request)?;
-                Ok(sender(None))
-            }
-        }
-    }
-
-    pub(super) fn find_static(&self, instance_id: &str) -> Option<&Member> {
-        self.members.get(self.static_members.get(instance_id)?)
-    }
-
-    pub(super) fn unknown_member(&self, id: &str) -> Refusal {
-        let message = format!("Member {id} is not a member of group {}.", self.id);
-        Refusal::new(ErrorCode::UnknownMemberId, message)
-    }
-
     /// Compares the topology of a member that joins with that of the group. Returns true if the group has none yet.
     fn check_topology(&self, theirs: Option<&Topology>) -> Result<bool, Refusal> {
-        match (&self.topology, theirs) {
+        match (&self.own.topology, theirs) {
             (Some(ours), Some(theirs)) if theirs.epoch >= ours.epoch && theirs != ours => {
                 let message = "Topology updates are not supported yet.";
                 Err(Refusal::new(ErrorCode::InvalidRequest, message))
@@ -311,7 +195,11 @@ impl StreamsGroup {
 
     /// Checks that the reported tasks exist.
     fn check_tasks(&self, request: &StreamsHeartbeat) -> Result<(), Refusal> {
-        let configured = self.configured.as_ref().filter(|it| it.problem.is_none());
+        let configured = self
+            .own
+            .configured
+            .as_ref()
+            .filter(|it| it.problem.is_none());
         let Some(configured) = configured else {
             return Ok(());
         };
@@ -337,27 +225,17 @@ impl StreamsGroup {
         }
     }
 
-    /// Gives the place of a static member to its successor, with its tasks.
-    fn replace(&mut self, old_id: &Arc<str>, new_id: &Arc<str>) {
-        let target = self.targets.get(old_id).cloned();
-        let Some(old) = self.members.get(old_id) else {
-            return;
-        };
-        let (details, current) = (old.details.clone(), old.current.clone());
-        self.remove(old_id);
-        self.set_details(new_id, details);
-        self.set_target(new_id, target);
-        let (epoch, previous_epoch) = (0, 0);
-        let current = Current {
-            epoch,
-            previous_epoch,
-            ..current
-        };
-        self.set_current(new_id, current);
+    /// The first assignment of the group no longer waits.
+    pub(crate) fn on_join_timer(&mut self, cx: &Context<'_>) {
+        if !self.members.is_empty() {
+            self.follow(cx.image);
+            self.configure(cx.image);
+            self.update_targets(cx);
+        }
     }
 
     fn stale_topology(&self, details: &Details) -> Option<Status> {
-        let (theirs, ours) = (details.topology_epoch, self.topology.as_ref()?.epoch);
+        let (theirs, ours) = (details.topology_epoch, self.own.topology.as_ref()?.epoch);
         (theirs < ours).then(|| Status {
             code: STALE_TOPOLOGY,
             detail: format!(
@@ -367,7 +245,7 @@ impl StreamsGroup {
     }
 
     fn shutdown(&self) -> Option<Status> {
-        let member = self.shut_down_by.as_ref()?;
+        let member = self.own.shut_down_by.as_ref()?;
         Some(Status {
             code: SHUTDOWN_APPLICATION,
             detail: format!(
@@ -398,7 +276,7 @@ impl StreamsGroup {
     ) -> BTreeMap<Arc<str>, Vec<i32>> {
         let mut partitions: BTreeMap<Arc<str>, Vec<i32>> = BTreeMap::new();
         for (subtopology, index) in tasks {
-            let subtopologies = self.topology.as_ref().map(|it| &it.subtopologies);
+            let subtopologies = self.own.topology.as_ref().map(|it| &it.subtopologies);
             let subtopology = subtopologies.and_then(|it| it.get(subtopology));
             for topic in subtopology.into_iter().flat_map(|it| it.inputs()) {
                 let count = image.topic(topic).map_or(0, |topic| topic.partitions.len());
@@ -479,34 +357,4 @@ fn updated(known: Option<Details>, request: &StreamsHeartbeat) -> Details {
         },
         tags: tags.unwrap_or(before.tags),
     }
-}
-
-/// Checks the epoch of a member. A member that missed the last response sends the epoch before, with no other tasks than it got.
-fn check_epoch(member: &Member, request: &StreamsHeartbeat) -> Result<(), Refusal> {
-    let (theirs, current) = (request.member_epoch, &member.current);
-    let fenced = |message| Err(Refusal::new(ErrorCode::FencedMemberEpoch, message));
-    let reported = request.owned.as_ref();
-    if current.state == MemberState::Unknown
-        && reported.is_none_or(|it| it.iter().any(|tasks| !tasks.is_empty()))
-    {
-        let message = "The streams group member is in a unknown state. The member must abandon all its tasks and rejoin.";
-        return fenced(message.to_owned());
-    }
-    let has_only = |reported| current.assigned.includes(reported);
-    let how = match theirs.cmp(&current.epoch) {
-        _ if theirs == 0 => return Ok(()),
-        std::cmp::Ordering::Equal => return Ok(()),
-        std::cmp::Ordering::Greater => "greater",
-        std::cmp::Ordering::Less
-            if theirs == current.previous_epoch && reported.is_some_and(has_only) =>
-        {
-            return Ok(());
-        }
-        std::cmp::Ordering::Less => "smaller",
-    };
-    fenced(format!(
-        "The streams group member has a {how} member epoch ({theirs}) than the one known by the group coordinator ({}). \
-         {REJOIN}",
-        current.epoch
-    ))
 }

@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::group::memory::{CountedBytes, Memory};
-use crate::group::modern::MemberState;
-use crate::group::repeat::Repeat;
+use crate::group::memory::Memory;
+use crate::group::modern::{self, MemberDetails};
 
 /// The memory of a member, without its texts and tasks.
 const MEMBER_BYTES: usize = 768;
@@ -51,6 +50,9 @@ impl Owned {
             && standby.iter().all(|task| self.standby.contains(task))
     }
 }
+
+pub(crate) type Member = modern::Member<Details>;
+pub type Current = modern::Current<Owned>;
 
 /// The metadata that a member has sent. This is the content of its first record.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -99,67 +101,36 @@ impl Details {
     }
 }
 
-/// A member's epoch and tasks. This is the content of its second record.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Current {
-    pub epoch: i32,
-    /// The epoch before. A member that missed a response still sends it.
-    pub(crate) previous_epoch: i32,
-    pub(crate) state: MemberState,
-    pub assigned: Owned,
-    /// The tasks that the member must revoke.
-    pub(crate) revoking: Owned,
-}
+impl MemberDetails for Details {
+    type Owned = Owned;
+    /// The offsets and the end offsets.
+    type Offsets = [TaskOffsets; 2];
+    const NO_EPOCH: i32 = 0;
 
-impl Current {
-    /// A member that has just joined.
-    pub(crate) fn joining() -> Current {
-        Current {
-            epoch: 0,
-            previous_epoch: 0,
-            state: MemberState::Stable,
-            assigned: Owned::default(),
-            revoking: Owned::default(),
-        }
+    fn instance_id(&self) -> Option<&Arc<str>> {
+        self.instance_id.as_ref()
     }
 
-    /// True if the member has all that this target gives it.
-    pub(crate) fn is_reconciled_to(&self, target_epoch: i32) -> bool {
-        self.state == MemberState::Stable && self.epoch == target_epoch
+    fn client_id(&self) -> &Arc<str> {
+        &self.client_id
     }
-}
 
-#[derive(Debug)]
-pub(crate) struct Member {
-    pub(crate) id: Arc<str>,
-    pub(crate) details: Details,
-    pub(crate) current: Current,
-    /// The offsets and the end offsets that it has reported last. No record has them.
-    pub(crate) offsets: [TaskOffsets; 2],
-    pub(crate) repeat: Repeat,
-    held: CountedBytes,
+    fn rebalance_timeout_ms(&self) -> i32 {
+        self.rebalance_timeout_ms
+    }
+
+    fn member_bytes(member: &Member) -> usize {
+        let tasks = member.current.assigned.len() + member.current.revoking.len();
+        let offsets: usize = member.offsets.iter().map(offsets_bytes).sum();
+        member.id.len() + member.details.bytes() + tasks * TASK_BYTES + offsets
+    }
+
+    fn reset_epochs(owned: &mut Owned) {
+        owned.active.values_mut().for_each(|epoch| *epoch = 0);
+    }
 }
 
 impl Member {
-    pub(crate) fn new(id: Arc<str>, memory: &Memory) -> Member {
-        let mut member = Member {
-            id,
-            details: Details::default(),
-            current: Current::joining(),
-            offsets: Default::default(),
-            repeat: Repeat::default(),
-            held: memory.hold(0),
-        };
-        member.count_memory();
-        member
-    }
-
-    pub(crate) fn bytes(&self) -> usize {
-        let tasks = self.current.assigned.len() + self.current.revoking.len();
-        let offsets: usize = self.offsets.iter().map(offsets_bytes).sum();
-        self.id.len() + self.details.bytes() + tasks * TASK_BYTES + offsets
-    }
-
     /// Keeps the reported offsets, if the group has memory to spare. They are only for tools.
     pub(crate) fn note_offsets(&mut self, reported: [Option<TaskOffsets>; 2], memory: &Memory) {
         for (kind, reported) in reported.into_iter().enumerate() {
@@ -172,14 +143,5 @@ impl Member {
                 }
             }
         }
-    }
-
-    /// Updates the counted memory. Call it when the member has changed.
-    pub(crate) fn count_memory(&mut self) {
-        self.held.set(self.bytes());
-    }
-
-    pub(crate) fn is_memory_counted(&self) -> bool {
-        self.held.bytes() == self.bytes()
     }
 }

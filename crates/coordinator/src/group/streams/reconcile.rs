@@ -3,44 +3,16 @@
 //! A member first revokes the tasks that it loses. Then it gets those of its new tasks that no other member runs, and that
 //! no other member of its process has. A standby task becomes an active one without a pause.
 
-use std::sync::Arc;
-
 use super::group::StreamsGroup;
 use super::member::{Current, Member, Owned, Target, Task};
-use crate::group::context::Context;
 use crate::group::modern::MemberState;
 
 /// The active tasks and the standby tasks that a member reports to have. `None` if it does not report them.
 pub(super) type Reported<'a> = Option<&'a [Vec<Task>; 2]>;
 
 impl StreamsGroup {
-    /// Takes the member's next step. Returns true if its tasks have changed.
-    pub(super) fn reconcile(
-        &mut self,
-        member_id: &Arc<str>,
-        reported: Reported<'_>,
-        cx: &mut Context<'_>,
-    ) -> bool {
-        let Some(member) = self.members.get(member_id) else {
-            return false;
-        };
-        let next = self.next(member, reported);
-        let Some(next) = next.filter(|next| *next != member.current) else {
-            return false;
-        };
-        let has_changed = next.assigned != member.current.assigned;
-        let timer = self.rebalance_timer(member_id);
-        match next.state {
-            MemberState::UnrevokedPartitions => {
-                cx.schedule(timer, member.details.rebalance_timeout_ms);
-            }
-            _ => cx.timers.cancel(&timer),
-        }
-        self.set_current(member_id, next);
-        has_changed
-    }
-
-    fn next(&self, member: &Member, reported: Reported<'_>) -> Option<Current> {
+    /// The member's next step, if it has one.
+    pub(super) fn next(&self, member: &Member, reported: Reported<'_>) -> Option<Current> {
         let now = &member.current;
         let epoch = match now.state {
             MemberState::Stable if now.epoch == self.assignment_epoch => return None,

@@ -9,165 +9,65 @@ use super::group::{Edition, StreamsGroup};
 use super::member::{Current, Details, Member, Owned, Target, Task};
 use super::topology::{InternalTopic, Subtopology, Topology};
 use crate::base::TimestampMs;
-use crate::coordinator::CoordinatorRecord;
-use crate::group::consumer::records::{in_order, write};
-use crate::group::modern::{EPOCH_LEFT, Key, MemberState};
-use crate::group::records::ReplayError;
-use crate::group::records::read;
-use crate::protocol::messages::consumer_group_records::{ConsumerGroupKey, ConsumerGroupMemberKey};
+use crate::group::modern::{Key, MemberState, RecordTypes, Records, write};
+use crate::group::records::{ReplayError, read};
+use crate::metadata::ClusterImage;
+use crate::protocol::EncodeError;
 use crate::protocol::messages::streams_group_records as wire;
-use crate::protocol::{EncodeError, Message, Reader, Writer};
 
-/// The type of the record of a classic group.
-const TYPE_CLASSIC: i16 = 2;
-const TYPE_GROUP: i16 = 17;
-const TYPE_DETAILS: i16 = 19;
-const TYPE_TARGETS: i16 = 20;
-const TYPE_TARGET: i16 = 21;
-const TYPE_CURRENT: i16 = 22;
-const TYPE_TOPOLOGY: i16 = 23;
-
-/// Reads a key: the group, and the record within it. `None` for a record that does not belong to streams groups.
-pub(crate) fn decode_key(key: &[u8]) -> Result<Option<(&str, Key)>, ReplayError> {
-    let mut r = Reader::new(key);
-    let kind = r.i16()?;
-    let decoded = match kind {
-        TYPE_GROUP | TYPE_TOPOLOGY | TYPE_TARGETS => {
-            let key = match kind {
-                TYPE_GROUP => Key::Group,
-                TYPE_TOPOLOGY => Key::Topics,
-                _ => Key::Targets,
-            };
-            (ConsumerGroupKey::decode(&mut r, 0)?.group_id, key)
-        }
-        TYPE_DETAILS | TYPE_TARGET | TYPE_CURRENT => {
-            let it = ConsumerGroupMemberKey::decode(&mut r, 0)?;
-            let member = Arc::from(it.member_id);
-            let key = match kind {
-                TYPE_DETAILS => Key::Details(member),
-                TYPE_TARGET => Key::Target(member),
-                _ => Key::Current(member),
-            };
-            (it.group_id, key)
-        }
-        _ => return Ok(None),
+impl Records for StreamsGroup {
+    const TYPES: RecordTypes = RecordTypes {
+        group: 17,
+        topics: 23,
+        pattern: None,
+        details: 19,
+        targets: 20,
+        target: 21,
+        current: 22,
     };
-    Ok(Some(decoded))
-}
 
-impl StreamsGroup {
-    /// Replays the value of a record.
-    pub(crate) fn replay(&mut self, key: Key, value: &[u8]) -> Result<(), ReplayError> {
-        match key {
-            Key::Group => self.set_edition(edition(read(value)?)),
-            Key::Topics => self.set_topology(Some(topology(&read(value)?))),
-            Key::Details(member) => self.set_details(&member, details(&read(value)?)),
-            Key::Targets => {
+    fn replay(&mut self, key: Key, value: Option<&[u8]>) -> Result<(), ReplayError> {
+        match (key, value) {
+            (Key::Group, Some(value)) => {
+                let it: wire::StreamsGroupMetadataValue<'_> = read(value)?;
+                self.set_epoch(it.epoch, it.metadata_hash);
+                self.own.edition = edition(it);
+            }
+            (Key::Topics, None) => self.set_topology(None),
+            (Key::Topics, Some(value)) => self.set_topology(Some(topology(&read(value)?))),
+            (Key::Details(id), Some(value)) => self.set_details(&id, details(&read(value)?)),
+            (Key::Targets, Some(value)) => {
                 let it: wire::StreamsGroupTargetAssignmentMetadataValue = read(value)?;
                 self.set_assigned(it.assignment_epoch, TimestampMs(it.assignment_timestamp));
             }
-            Key::Target(member) => {
+            (Key::Target(id), Some(value)) => {
                 let it: wire::StreamsGroupTargetAssignmentMemberValue<'_> = read(value)?;
                 let target = Target {
                     active: target_tasks(&it.active_tasks),
                     standby: target_tasks(&it.standby_tasks),
                 };
-                self.set_target(&member, Some(target));
+                self.set_target(&id, Some(target));
             }
-            Key::Current(member) => self.set_current(&member, current(&read(value)?)),
-            Key::Pattern(_) | Key::Classic => {}
+            (Key::Current(id), Some(value)) => self.set_current(&id, current(&read(value)?)),
+            (key, None) => self.replay_tombstone(key),
+            (Key::Pattern(_) | Key::Classic, Some(_)) => {}
         }
         Ok(())
     }
 
-    /// Replays the deletion of a record. The group itself goes with [`Key::Group`], which is not handled here.
-    pub(crate) fn replay_tombstone(&mut self, key: Key) {
+    fn value(&self, key: &Key, _image: &ClusterImage) -> Option<Result<Bytes, EncodeError>> {
         match key {
-            Key::Topics => self.set_topology(None),
-            Key::Details(member) => self.remove(&member),
-            Key::Targets => self.set_assigned(-1, TimestampMs(0)),
-            Key::Target(member) => self.set_target(&member, None),
-            Key::Current(member) if self.members.contains_key(&member) => {
-                let (epoch, previous_epoch) = (EPOCH_LEFT, EPOCH_LEFT);
-                let gone = Current {
-                    epoch,
-                    previous_epoch,
-                    ..Current::joining()
-                };
-                self.set_current(&member, gone);
-            }
-            Key::Current(_) | Key::Group | Key::Classic | Key::Pattern(_) => {}
-        }
-    }
-
-    /// The records that the log lacks, which it has from now on.
-    pub(crate) fn take_unwritten(&mut self) -> (Vec<CoordinatorRecord>, BTreeSet<Key>) {
-        let keys = std::mem::take(&mut self.unwritten);
-        (in_order(&keys, |key| self.record(key)), keys)
-    }
-
-    /// The records that delete the group.
-    pub(crate) fn tombstones(&self) -> Vec<CoordinatorRecord> {
-        let members = self.members.keys();
-        let of_members = members.flat_map(|id| {
-            let id = || Arc::clone(id);
-            [Key::Details(id()), Key::Target(id()), Key::Current(id())]
-        });
-        let of_group = [Key::Group, Key::Topics, Key::Targets];
-        let mut keys: BTreeSet<Key> = of_members.chain(of_group).collect();
-        keys.extend(self.unwritten.iter().cloned());
-        let keys = keys.iter().rev().filter_map(|key| self.key(key).ok());
-        let tombstone = |key| CoordinatorRecord { key, value: None };
-        keys.map(tombstone).collect()
-    }
-
-    fn key(&self, key: &Key) -> Result<Bytes, EncodeError> {
-        let group_id = &*self.id;
-        let mut w = Writer::new();
-        w.i16(match key {
-            Key::Classic | Key::Pattern(_) => TYPE_CLASSIC,
-            Key::Group => TYPE_GROUP,
-            Key::Topics => TYPE_TOPOLOGY,
-            Key::Targets => TYPE_TARGETS,
-            Key::Details(_) => TYPE_DETAILS,
-            Key::Target(_) => TYPE_TARGET,
-            Key::Current(_) => TYPE_CURRENT,
-        });
-        match key {
-            Key::Details(member_id) | Key::Target(member_id) | Key::Current(member_id) => {
-                ConsumerGroupMemberKey {
-                    group_id,
-                    member_id,
-                }
-                .encode(&mut w, 0)?;
-            }
-            _ => ConsumerGroupKey { group_id }.encode(&mut w, 0)?,
-        }
-        Ok(w.into_bytes().into())
-    }
-
-    /// The present record with this key.
-    fn record(&self, key: &Key) -> Result<CoordinatorRecord, EncodeError> {
-        let value = match key {
             Key::Classic | Key::Pattern(_) => None,
-            Key::Group => Some(edition_value(&self.edition)?),
-            Key::Topics => self.topology.as_ref().map(topology_value).transpose()?,
+            Key::Group => Some(group_value(self)),
+            Key::Topics => self.own.topology.as_ref().map(topology_value),
             Key::Targets => Some(write(&wire::StreamsGroupTargetAssignmentMetadataValue {
                 assignment_epoch: self.assignment_epoch,
                 assignment_timestamp: self.assigned_at.0,
-            })?),
-            Key::Details(member) => {
-                let member = self.members.get(member);
-                member.map(details_value).transpose()?
-            }
-            Key::Target(member) => self.targets.get(member).map(target_value).transpose()?,
-            Key::Current(member) => {
-                let member = self.members.get(member);
-                member.map(current_value).transpose()?
-            }
-        };
-        let key = self.key(key)?;
-        Ok(CoordinatorRecord { key, value })
+            })),
+            Key::Details(id) => self.members.get(id).map(details_value),
+            Key::Target(id) => self.targets.get(id).map(target_value),
+            Key::Current(id) => self.members.get(id).map(current_value),
+        }
     }
 }
 
@@ -177,8 +77,6 @@ fn edition(it: wire::StreamsGroupMetadataValue<'_>) -> Edition {
         .iter()
         .map(|it| (it.key.to_owned(), it.value.to_owned()));
     Edition {
-        epoch: it.epoch,
-        metadata_hash: it.metadata_hash,
         validated_topology: it.validated_topology_epoch,
         configs: configs.collect(),
         descriptions: [
@@ -188,13 +86,14 @@ fn edition(it: wire::StreamsGroupMetadataValue<'_>) -> Edition {
     }
 }
 
-fn edition_value(it: &Edition) -> Result<Bytes, EncodeError> {
+fn group_value(group: &StreamsGroup) -> Result<Bytes, EncodeError> {
+    let it = &group.own.edition;
     let configs = it.configs.iter();
     let configs = configs.map(|(key, value)| wire::LastAssignmentConfig { key, value });
     let [stored, failed] = it.descriptions;
     write(&wire::StreamsGroupMetadataValue {
-        epoch: it.epoch,
-        metadata_hash: it.metadata_hash,
+        epoch: group.epoch,
+        metadata_hash: group.metadata_hash,
         validated_topology_epoch: it.validated_topology,
         last_assignment_configs: Some(configs.collect()),
         stored_description_topology_epoch: stored,

@@ -15,9 +15,9 @@ use crate::limits::GROUP_MEMBER_ORDINARY_BYTES;
 use crate::metadata::{ClusterImage, StreamsGroupSettings};
 
 impl StreamsGroup {
-    /// The group's settings. [`follow`](Self::follow) must have read them.
+    /// The group's settings. `follow` must have read them.
     pub(super) fn settings(&self, image: &ClusterImage) -> StreamsGroupSettings {
-        match &self.settings {
+        match &self.own.settings {
             Some((_, settings)) => settings.clone(),
             None => image.streams_group(&self.id),
         }
@@ -27,19 +27,20 @@ impl StreamsGroup {
     pub(super) fn follow(&mut self, image: &ClusterImage) {
         let version = image.version();
         if self
+            .own
             .settings
             .as_ref()
             .is_none_or(|(known, _)| *known != version)
         {
-            self.settings = Some((version, image.streams_group(&self.id)));
-            self.configured = None;
+            self.own.settings = Some((version, image.streams_group(&self.id)));
+            self.own.configured = None;
         }
     }
 
     /// Compares the topology with the topics, if that is necessary.
     pub(super) fn configure(&mut self, image: &ClusterImage) -> Rc<Configured> {
-        let topology = self.topology.as_ref();
-        let configured = self.configured.get_or_insert_with(|| {
+        let topology = self.own.topology.as_ref();
+        let configured = self.own.configured.get_or_insert_with(|| {
             let configured = topology.map(|it| it.configure(image)).unwrap_or_default();
             // Members learn of too many tasks from the status, and operators from the metrics of this check.
             (self.memory.check_record(configured.record_bytes, image)).ok();
@@ -56,31 +57,29 @@ impl StreamsGroup {
 
     /// Begins a new epoch if topics or settings have changed, or if it has another cause.
     pub(super) fn update_edition(&mut self, cause: Option<Cause<'_>>, cx: &mut Context<'_>) {
-        let topology = self.topology.as_ref();
+        let topology = self.own.topology.as_ref();
         let topics = topology
             .map(|topology| topology.topics())
             .unwrap_or_default();
         let is_ready = self
+            .own
             .configured
             .as_ref()
             .is_some_and(|it| it.problem.is_none());
+        let hash = hash_topics(cx.image, topics.into_iter());
         let new = Edition {
-            epoch: self.edition.epoch,
-            metadata_hash: hash_topics(cx.image, topics.into_iter()),
             validated_topology: match topology {
                 Some(topology) if is_ready => topology.epoch,
                 _ => NO_TOPOLOGY,
             },
             configs: self.assignment_configs(cx.image),
-            descriptions: self.edition.descriptions,
+            descriptions: self.own.edition.descriptions,
         };
-        if cause.is_some() || new != self.edition {
+        if cause.is_some() || hash != self.metadata_hash || new != self.own.edition {
             let cause = cause.unwrap_or(Reason::Topics.into());
             cx.log_rebalance(&self.id, self.members.len(), cause);
-            self.set_edition(Edition {
-                epoch: self.edition.epoch.saturating_add(1),
-                ..new
-            });
+            self.own.edition = new;
+            self.begin_epoch(hash);
         }
     }
 
@@ -94,19 +93,19 @@ impl StreamsGroup {
         if cx.timers.is_set(&Timer::Join(Arc::clone(&self.id))) {
             return delayed("initial rebalance delay");
         }
-        if self.assignment_epoch >= self.edition.epoch {
+        if self.assignment_epoch >= self.epoch {
             return None;
         }
         let settings = self.settings(cx.image);
-        let interval_ms = i64::from(settings.assignment_interval_ms);
-        // The clock may have been set back since then.
-        let age_ms = cx.now.wall.0.saturating_sub(self.assigned_at.0);
-        let is_early = (0..interval_ms).contains(&age_ms);
-        if is_early && self.assigned_at.0 != 0 {
+        if self.is_too_early(settings.assignment_interval_ms, cx.now.wall) {
             return delayed("assignment interval");
         }
-        let configured = self.configured.as_ref().filter(|it| it.problem.is_none());
-        let subtopologies = self.topology.iter().flat_map(|it| &it.subtopologies);
+        let configured = self
+            .own
+            .configured
+            .as_ref()
+            .filter(|it| it.problem.is_none());
+        let subtopologies = self.own.topology.iter().flat_map(|it| &it.subtopologies);
         let tasks: Vec<Tasks<'_>> = subtopologies
             .filter_map(|(id, subtopology)| {
                 Some(Tasks {
@@ -125,13 +124,7 @@ impl StreamsGroup {
         });
         let members: Vec<Subject<'_>> = members.collect();
         let targets = assign(&members, &tasks, settings.standby_replicas);
-        let ids: Vec<Arc<str>> = self.members.keys().cloned().collect();
-        for (id, target) in ids.iter().zip(targets) {
-            if self.targets.get(id) != Some(&target) {
-                self.set_target(id, Some(target));
-            }
-        }
-        self.set_assigned(self.edition.epoch, cx.now.wall);
+        self.set_targets(targets, cx.now.wall);
         None
     }
 
@@ -144,7 +137,7 @@ impl StreamsGroup {
             .iter()
             .map(|it| it.count.max(0) as usize * copies(it))
             .sum();
-        let more = (all * TARGET_TASK_BYTES).saturating_sub(self.target_bytes.bytes());
+        let more = (all * TARGET_TASK_BYTES).saturating_sub(self.own.target_bytes.bytes());
         more <= GROUP_MEMBER_ORDINARY_BYTES || self.memory.has_spare(more)
     }
 }

@@ -346,8 +346,8 @@ fn patterns_find_topics_that_exist_and_those_that_come() {
     desk.check(steady("a", 2), 3, Some("0 1 p0"));
     let restarted = desk.restarted(GroupConfig::default());
     assert_eq!(
-        restarted.consumer_group().resolved,
-        desk.consumer_group().resolved
+        restarted.consumer_group().own.resolved,
+        desk.consumer_group().own.resolved
     );
     // Without the pattern, its record goes, too.
     desk.wait(ASSIGNMENT_MS);
@@ -360,6 +360,7 @@ fn patterns_find_topics_that_exist_and_those_that_come() {
     assert!(
         desk.restarted(GroupConfig::default())
             .consumer_group()
+            .own
             .resolved
             .is_empty()
     );

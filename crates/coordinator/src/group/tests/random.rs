@@ -254,7 +254,7 @@ fn quiet_state(desk: &Desk) -> Vec<(String, &'static str, i32)> {
         Group::Classic(g) => (g.id.to_string(), g.state.name(), g.generation_id.get()),
         Group::Consumer(g) => (g.id.to_string(), g.state().name(), g.epoch),
         Group::Share(g) => (g.id.to_string(), g.state().name(), g.epoch),
-        Group::Streams(g) => (g.id.to_string(), g.state().name(), g.edition.epoch),
+        Group::Streams(g) => (g.id.to_string(), g.state().name(), g.epoch),
     };
     groups.map(state).collect()
 }

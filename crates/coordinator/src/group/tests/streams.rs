@@ -151,8 +151,8 @@ fn a_task_moves_after_its_owner_has_let_it_go() {
         (
             members.collect::<Vec<_>>(),
             group.targets.clone(),
-            group.edition.clone(),
-            group.topology.clone(),
+            (group.epoch, group.metadata_hash, group.own.edition.clone()),
+            group.own.topology.clone(),
         )
     };
     assert_eq!(of(&restarted), of(&desk));

@@ -1,11 +1,12 @@
-//! The rules of a streams group for its committed offsets: who may commit and fetch them.
+//! The rules of a consumer or streams group for its committed offsets: who may commit and fetch them.
 
-use super::group::StreamsGroup;
+use super::{Kind, Member, MemberDetails, ModernGroup};
 use crate::group::commit::{OffsetCommit, VERSION_MEMBER_EPOCH};
 use crate::protocol::ErrorCode;
 
-impl StreamsGroup {
-    /// Checks that the sender may commit offsets. A member may be behind by some epochs, if it has had the tasks since then.
+impl<K: Kind> ModernGroup<K> {
+    /// Checks that the sender may commit offsets. A member may be behind by some epochs, if it has had the partitions since
+    /// then.
     pub(crate) fn check_commit(
         &self,
         commit: &OffsetCommit,
@@ -22,26 +23,24 @@ impl StreamsGroup {
         }
         let member = self.members.get(commit.member_id.as_str());
         let member = member.ok_or(ErrorCode::UnknownMemberId)?;
-        if !is_in_transaction && commit.api_version < VERSION_MEMBER_EPOCH {
+        let is_classic = member.uses_classic_protocol();
+        if !is_in_transaction && !is_classic && commit.api_version < VERSION_MEMBER_EPOCH {
             return Err(ErrorCode::UnsupportedVersion);
         }
-        let current = &member.current;
-        let since = |topic: &str, partition: i32| {
-            let assigned = self.task_epoch(&current.assigned, topic, partition);
-            assigned.or_else(|| self.task_epoch(&current.revoking, topic, partition))
-        };
         let has_all = || {
             commit.topics.iter().all(|topic| {
+                let since = |partition| {
+                    let of = |owned| self.own.epoch_of(owned, topic, partition);
+                    of(&member.current.assigned).or_else(|| of(&member.current.revoking))
+                };
                 let mut partitions = topic.partitions.iter();
-                partitions.all(|it| {
-                    let since = since(&topic.name, it.partition.get());
-                    since.is_some_and(|since| theirs >= since)
-                })
+                partitions.all(|it| since(it.partition).is_some_and(|since| theirs >= since))
             })
         };
-        match theirs == current.epoch || (theirs < current.epoch && has_all()) {
+        let epoch = member.current.epoch;
+        match theirs == epoch || (theirs < epoch && has_all()) {
             true => Ok(()),
-            false => Err(ErrorCode::StaleMemberEpoch),
+            false => Err(stale(member)),
         }
     }
 
@@ -51,15 +50,21 @@ impl StreamsGroup {
         member_id: Option<&str>,
         member_epoch: i32,
     ) -> Result<(), ErrorCode> {
-        let member = match member_id {
-            None if member_epoch < 0 => return Ok(()),
-            None => None,
-            Some(id) => self.members.get(id),
-        };
+        if member_id.is_none() && member_epoch < 0 {
+            return Ok(());
+        }
+        let member = member_id.and_then(|id| self.members.get(id));
         let member = member.ok_or(ErrorCode::UnknownMemberId)?;
         match member.current.epoch == member_epoch {
             true => Ok(()),
-            false => Err(ErrorCode::StaleMemberEpoch),
+            false => Err(stale(member)),
         }
+    }
+}
+
+fn stale(member: &Member<impl MemberDetails>) -> ErrorCode {
+    match member.uses_classic_protocol() {
+        true => ErrorCode::IllegalGeneration,
+        false => ErrorCode::StaleMemberEpoch,
     }
 }
