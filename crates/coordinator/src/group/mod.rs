@@ -17,6 +17,7 @@ mod delete_groups;
 mod describe_groups;
 mod groups;
 mod list_groups;
+mod maps;
 mod memory;
 mod modern;
 mod offset_commit;

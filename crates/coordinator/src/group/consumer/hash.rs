@@ -23,7 +23,10 @@ pub(crate) fn hash_topics<'a>(
     image: &ClusterImage,
     names: impl Iterator<Item = &'a Arc<str>>,
 ) -> i64 {
-    let mut topics: Vec<&Arc<Topic>> = names.filter_map(|name| image.topic(name)).collect();
+    hash_all(image, names.filter_map(|name| image.topic(name)).collect())
+}
+
+fn hash_all(image: &ClusterImage, mut topics: Vec<&Arc<Topic>>) -> i64 {
     if topics.is_empty() {
         return 0;
     }

@@ -3,7 +3,6 @@
 //! A classic group of consumers becomes a consumer group when a member with the new protocol joins. It becomes a classic group
 //! again when the last such member has left, or a static member with the classic protocol has taken its place.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::classic::{encode_assignment, read_subscription};
@@ -18,6 +17,7 @@ use crate::group::classic::member::Member;
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::maps::map_of;
 use crate::group::modern::{FIRST_EPOCH, Key, Refusal, State as ConsumerState};
 use crate::group::records::group_record;
 use crate::group::story::Reason;
@@ -235,11 +235,9 @@ fn read_assignment(bytes: &[u8], epoch: i32, image: &ClusterImage) -> Option<(Ow
     let it = ConsumerProtocolAssignment::decode(&mut r, version).ok()?;
     let topics = it.assigned_partitions.iter().filter_map(|topic| {
         let partitions = topic.partitions.iter();
-        let partitions: BTreeMap<_, _> = partitions
-            .map(|index| (PartitionIndex(*index), epoch))
-            .collect();
+        let partitions = map_of(partitions.map(|index| (PartitionIndex(*index), epoch)));
         Some((image.topic(topic.topic)?.id, partitions))
     });
     let has_user_data = it.user_data.is_some_and(|data| !data.is_empty());
-    Some((topics.collect(), has_user_data))
+    Some((map_of(topics), has_user_data))
 }

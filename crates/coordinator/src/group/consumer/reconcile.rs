@@ -10,6 +10,7 @@ use super::group::ConsumerGroup;
 use super::member::{Current, Member, Owned};
 use crate::base::{PartitionIndex, TopicId};
 use crate::group::context::Context;
+use crate::group::maps::map_of;
 use crate::group::modern::MemberState;
 use crate::metadata::ClusterImage;
 
@@ -130,7 +131,7 @@ impl ConsumerGroup {
         let mut next = member.current.clone();
         let is_dropped =
             |topic: &TopicId, _: &mut _| !self.subscribes(&member.details, *topic, image);
-        let dropped: Owned = next.assigned.extract_if(.., is_dropped).collect();
+        let dropped = map_of(next.assigned.extract_if(.., is_dropped));
         if dropped.is_empty() {
             return None;
         }

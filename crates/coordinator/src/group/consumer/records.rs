@@ -9,6 +9,7 @@ use super::group::{ConsumerGroup, Resolved};
 use super::member::{Assignment, Classic, Current, Details, Member, Owned};
 use crate::base::{PartitionIndex, TimestampMs};
 use crate::group::Protocol;
+use crate::group::maps::map_of;
 use crate::group::memory::Memory;
 use crate::group::modern::{Key, MemberState, RecordTypes, Records, Refusal, write};
 use crate::group::records::{ReplayError, read};
@@ -182,7 +183,7 @@ pub(crate) fn read_target(value: &[u8]) -> Result<Assignment, DecodeError> {
     let it: ConsumerGroupTargetAssignmentMemberValue = read(value)?;
     let topics = it.topic_partitions.into_iter();
     let target = topics.map(|it| (it.topic_id, indexes(&it.partitions).collect()));
-    Ok(target.collect())
+    Ok(map_of(target))
 }
 
 pub(crate) fn target_value(target: &Assignment) -> Result<Bytes, EncodeError> {
@@ -198,9 +199,7 @@ pub(crate) fn target_value(target: &Assignment) -> Result<Bytes, EncodeError> {
 fn current(it: ConsumerGroupCurrentMemberAssignmentValue) -> Current {
     let owned = |topics: Vec<TopicPartitions>| -> Owned {
         let topics = topics.into_iter();
-        topics
-            .map(|it2| (it2.topic_id, epochs(&it2, it.member_epoch)))
-            .collect()
+        map_of(topics.map(|topic| (topic.topic_id, epochs(&topic, it.member_epoch))))
     };
     Current {
         epoch: it.member_epoch,

@@ -3,6 +3,7 @@
 use super::group::ShareGroup;
 use crate::base::MonoMs;
 use crate::group::context::Context;
+use crate::group::maps::map_of;
 
 impl ShareGroup {
     /// Forgets deleted topics and abandoned changes.
@@ -28,6 +29,6 @@ impl ShareGroup {
         self.resume(cx);
         let (until, it) = (self.busy_until(cx), &mut self.own.partitions);
         let unfinished = it.initializing.keys().chain(&it.deleting);
-        it.busy = unfinished.map(|topic| (*topic, until)).collect();
+        it.busy = map_of(unfinished.map(|topic| (*topic, until)));
     }
 }

@@ -9,6 +9,7 @@ use super::partitions::Partitions;
 use crate::base::{PartitionIndex, TimestampMs, TopicId};
 use crate::group::consumer::member::{Assignment, Current, Details, Member};
 use crate::group::consumer::records::{read_target, target_value};
+use crate::group::maps::map_of;
 use crate::group::modern::{Key, MemberState, RecordTypes, Records, write};
 use crate::group::records::{ReplayError, read};
 use crate::metadata::ClusterImage;
@@ -97,13 +98,9 @@ fn details_value(member: &Member) -> Result<Bytes, EncodeError> {
 fn current(it: &ShareGroupCurrentMemberAssignmentValue) -> Current {
     let assigned = it.assigned_partitions.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|it| (PartitionIndex(*it), 0));
-        (topic.topic_id, partitions.collect())
+        (topic.topic_id, map_of(partitions))
     });
-    Current::stable(
-        it.member_epoch,
-        it.previous_member_epoch,
-        assigned.collect(),
-    )
+    Current::stable(it.member_epoch, it.previous_member_epoch, map_of(assigned))
 }
 
 fn current_value(member: &Member) -> Result<Bytes, EncodeError> {

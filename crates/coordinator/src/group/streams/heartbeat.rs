@@ -13,6 +13,7 @@ use crate::base::Now;
 use crate::coordinator::ReplyToken;
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
+use crate::group::maps::map_of;
 use crate::group::modern::{Claim, Refusal};
 use crate::group::sizes::record_bytes_max;
 use crate::group::story::Reason;
@@ -335,8 +336,7 @@ fn updated(known: Option<Details>, request: &StreamsHeartbeat) -> Details {
     let endpoint = endpoint.map(|(host, port)| (Arc::from(host.as_str()), *port));
     let tags = request.tags.as_ref().map(|tags| {
         let tags = tags.iter();
-        tags.map(|(key, value)| (Arc::from(key.as_str()), Arc::from(value.as_str())))
-            .collect()
+        map_of(tags.map(|(key, value)| (Arc::from(key.as_str()), Arc::from(value.as_str()))))
     });
     Details {
         instance_id: text(&request.instance_id).or(before.instance_id),

@@ -9,6 +9,7 @@ use super::group::{Edition, StreamsGroup};
 use super::member::{Current, Details, Member, Owned, Target, Task};
 use super::topology::{InternalTopic, Subtopology, Topology};
 use crate::base::TimestampMs;
+use crate::group::maps::map_of;
 use crate::group::modern::{Key, MemberState, RecordTypes, Records, write};
 use crate::group::records::{ReplayError, read};
 use crate::metadata::ClusterImage;
@@ -78,7 +79,7 @@ fn edition(it: wire::StreamsGroupMetadataValue<'_>) -> Edition {
         .map(|it| (it.key.to_owned(), it.value.to_owned()));
     Edition {
         validated_topology: it.validated_topology_epoch,
-        configs: configs.collect(),
+        configs: map_of(configs),
         descriptions: [
             it.stored_description_topology_epoch,
             it.failed_description_topology_epoch,
@@ -114,9 +115,7 @@ fn details(it: &wire::StreamsGroupMemberMetadataValue<'_>) -> Details {
         topology_epoch: it.topology_epoch,
         process_id: Arc::from(it.process_id),
         endpoint: endpoint.map(|it| (Arc::from(it.host), it.port)),
-        tags: tags
-            .map(|it| (Arc::from(it.key), Arc::from(it.value)))
-            .collect(),
+        tags: map_of(tags.map(|it| (Arc::from(it.key), Arc::from(it.value)))),
     }
 }
 
@@ -192,7 +191,7 @@ fn current(it: &wire::StreamsGroupCurrentMemberAssignmentValue<'_>) -> Current {
                 .map(|(place, index)| ((Arc::clone(&id), *index), epoch(place)))
                 .collect()
         };
-        tasks.iter().flat_map(of).collect()
+        map_of(tasks.iter().flat_map(of))
     };
     let owned = |of_active: &[wire::TaskIds<'_>], of_standby: &[wire::TaskIds<'_>]| Owned {
         active: active(of_active),
@@ -297,7 +296,7 @@ fn topology(it: &wire::StreamsGroupTopologyValue<'_>) -> Topology {
     });
     Topology {
         epoch: it.epoch,
-        subtopologies: subtopologies.collect(),
+        subtopologies: map_of(subtopologies),
     }
 }
 

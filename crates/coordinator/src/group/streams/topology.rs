@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use crate::group::maps::map_of;
 use crate::group::sizes::record_bytes_max;
 use crate::limits::{STREAMS_TASK_RECORD_BYTES, STREAMS_TOPICS_MAX};
 use crate::metadata::{ClusterImage, topic_name};
@@ -208,7 +209,7 @@ impl Topology {
             detail: format!("Internal topics are missing: {}", summary(names.collect())),
         });
         Configured {
-            tasks: tasks.collect(),
+            tasks: map_of(tasks),
             missing,
             problem,
             record_bytes,
