@@ -4,7 +4,7 @@ const A: &[(&str, &[u8])] = &[("range", b"a")];
 
 fn delete(desk: &mut Desk, groups: &[&str]) -> ReplyToken {
     let groups = DeleteGroups(groups.iter().map(|group| (*group).into()).collect());
-    desk.ask(|c, now, token, out| c.delete_groups(now, groups, token, out))
+    desk.ask(groups)
 }
 
 fn deleted(desk: &Desk, token: ReplyToken) -> Vec<ErrorCode> {
@@ -103,7 +103,7 @@ fn only_empty_groups_are_deleted() {
     ];
     assert_eq!(deleted(&desk, token), expected);
     assert_eq!(desk.committed(commit_2), ErrorCode::None);
-    let mut restarted = desk.restarted(GroupConfig::default());
+    let mut restarted = desk.restarted();
     for desk in [&mut desk, &mut restarted] {
         assert_eq!(
             (desk.offset("simple", "t"), desk.offset("simple", "u")),

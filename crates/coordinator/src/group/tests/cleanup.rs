@@ -87,7 +87,7 @@ fn a_shutdown_does_not_leave_the_offsets_of_deleted_topics() {
 
 #[test]
 fn the_offsets_of_topics_that_went_during_a_load_go_after_it() {
-    let mut desk = with_two_deleted().restarted(GroupConfig::default());
+    let mut desk = with_two_deleted().restarted();
     desk.wait(0);
     check_two_gone(&mut desk);
 }
@@ -126,7 +126,7 @@ fn a_group_stays_until_all_its_offsets_are_removed() {
     let full = Err(ErrorCode::KafkaStorageError);
     desk.run(|c, now, out| c.on_appended(now, refused, full, out));
     desk.land();
-    let mut restarted = desk.restarted(GroupConfig::default());
+    let mut restarted = desk.restarted();
     for desk in [&mut desk, &mut restarted] {
         assert_eq!(desk.offset("simple", "t"), 5);
         assert_eq!(desk.coordinator.groups.len(), 1);
@@ -157,7 +157,7 @@ fn an_offset_is_not_removed_while_a_new_one_is_being_written() {
     desk.run(|c, now, _| c.on_topics_deleted(now));
     desk.wait(SOON_MS);
     desk.land();
-    let mut restarted = desk.restarted(GroupConfig::default());
+    let mut restarted = desk.restarted();
     for desk in [&mut desk, &mut restarted] {
         assert_eq!(offset_of(desk, "anew", id(9)), 5);
     }
@@ -172,7 +172,7 @@ fn a_commit_without_a_topic_id_belongs_to_the_topic_of_the_name() {
     }
     desk.topics.0.insert("there", Some(id(1)));
     desk.topics.0.insert("gone", None);
-    let mut desk = desk.restarted(GroupConfig::default());
+    let mut desk = desk.restarted();
     assert_eq!(offset_of(&mut desk, "there", id(1)), 5);
     desk.wait(0);
     assert_eq!(offset_of(&mut desk, "there", id(1)), 5);
@@ -278,7 +278,7 @@ fn an_offset_that_is_named_often_is_deleted_once() {
         group_id: "simple".into(),
         topics: vec![("t".into(), vec![PartitionIndex(0); 1_000])],
     };
-    desk.ask(|c, now, token, out| c.delete_offsets(now, request, token, out));
+    desk.ask(request);
     assert_eq!(tombstones(&desk), 1);
 }
 

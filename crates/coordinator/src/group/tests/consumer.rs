@@ -30,11 +30,7 @@ impl Desk {
     }
 
     pub(super) fn beat(&mut self, request: ConsumerHeartbeat) -> ConsumerHeartbeatResponse {
-        let token = self.ask(|c, now, token, out| c.consumer_heartbeat(now, request, token, out));
-        match self.reply(token) {
-            Ok(Response::ConsumerHeartbeat(response)) => response.clone(),
-            other => panic!("not of ConsumerGroupHeartbeat: {other:?}"),
-        }
+        self.answer(request)
     }
 
     pub(super) fn consumer_group(&self) -> &ConsumerGroup {
@@ -125,7 +121,7 @@ fn a_partition_moves_after_its_owner_has_released_it() {
     desk.check(steady("b", 3), 3, Some("2 3"));
     assert_eq!(desk.consumer_group().state().name(), "Stable");
     // The same state is in the log.
-    let restarted = desk.restarted(GroupConfig::default());
+    let restarted = desk.restarted();
     let of = |desk: &Desk| {
         let group = desk.consumer_group();
         let members = group.members.values();
@@ -260,15 +256,10 @@ fn members_leave_and_the_group_can_be_deleted() {
     desk.check(steady("a", -1), -1, None);
     assert_eq!(desk.consumer_group().state().name(), "Empty");
     let delete = DeleteGroups(vec!["g".into()]);
-    let token = desk.ask(|c, now, token, out| c.delete_groups(now, delete, token, out));
+    let token = desk.ask(delete);
     let deleted = vec![("g".into(), ErrorCode::None)];
     assert_eq!(*desk.reply(token), Ok(Response::DeleteGroups(deleted)));
-    assert!(
-        desk.restarted(GroupConfig::default())
-            .coordinator
-            .groups
-            .is_empty()
-    );
+    assert!(desk.restarted().coordinator.groups.is_empty());
 }
 
 #[test]
@@ -300,13 +291,7 @@ fn static_members_keep_their_partitions_while_they_are_away() {
     desk.check(of(joining("b", &["orders"])), 2, Some("0 1"));
     assert_eq!(desk.consumer_group().epoch, group_epoch);
     desk.refused(of(steady("a", 2)), ErrorCode::FencedInstanceId);
-    assert_eq!(
-        desk.restarted(GroupConfig::default())
-            .consumer_group()
-            .members
-            .len(),
-        2
-    );
+    assert_eq!(desk.restarted().consumer_group().members.len(), 2);
 }
 
 #[test]
@@ -344,7 +329,7 @@ fn patterns_find_topics_that_exist_and_those_that_come() {
     desk.check(with("a", 2, &[0, 1]), 2, None);
     desk.wait(1);
     desk.check(steady("a", 2), 3, Some("0 1 p0"));
-    let restarted = desk.restarted(GroupConfig::default());
+    let restarted = desk.restarted();
     assert_eq!(
         restarted.consumer_group().own.resolved,
         desk.consumer_group().own.resolved
@@ -357,13 +342,7 @@ fn patterns_find_topics_that_exist_and_those_that_come() {
         ..with("a", 3, &[0, 1])
     };
     desk.check(by_name, 4, Some("0 1"));
-    assert!(
-        desk.restarted(GroupConfig::default())
-            .consumer_group()
-            .own
-            .resolved
-            .is_empty()
-    );
+    assert!(desk.restarted().consumer_group().own.resolved.is_empty());
 }
 
 /// The first heartbeat of a member with a pattern.
@@ -406,7 +385,7 @@ fn a_static_member_that_alone_has_a_pattern_returns_to_its_partitions() {
         desk.check(of(steady(old, -2)), -2, None);
         desk.check(of(matching(new, "ord.*")), 2, Some("0 1"));
         desk.wait(15_000);
-        desk = desk.restarted(GroupConfig::default());
+        desk = desk.restarted();
         let group = desk.consumer_group();
         assert_eq!((group.epoch, group.members.len()), (2, 1));
     }
@@ -506,14 +485,14 @@ fn a_change_that_could_not_be_written_is_written_later() {
     let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
     desk.is_prompt = false;
     let request = joining("a", &["orders"]);
-    let token = desk.ask(|c, now, token, out| c.consumer_heartbeat(now, request, token, out));
+    let token = desk.ask(request);
     assert!(!desk.has_reply(token));
     desk.fail(ErrorCode::NotEnoughReplicas);
     assert_eq!(*desk.reply(token), Err(ErrorCode::CoordinatorNotAvailable));
     assert!(desk.log.is_empty());
     desk.is_prompt = true;
     desk.check(joining("a", &["orders"]), 2, Some("0 1"));
-    let restarted = desk.restarted(GroupConfig::default());
+    let restarted = desk.restarted();
     assert_eq!(restarted.consumer_group().members.len(), 1);
     assert_eq!(restarted.consumer_group().epoch, 2);
 }
@@ -533,8 +512,7 @@ fn replies_behind_a_failed_append_fail_too() {
         joining("b", &["orders"]),
         stranger,
     ];
-    let tokens =
-        requests.map(|it| desk.ask(|c, now, token, out| c.consumer_heartbeat(now, it, token, out)));
+    let tokens = requests.map(|it| desk.ask(it));
     let (first, _) = desk.in_flight.pop_first().unwrap();
     desk.run(|c, now, out| c.on_appended(now, first, Err(ErrorCode::NotEnoughReplicas), out));
     desk.land();
@@ -560,11 +538,11 @@ fn many_changes_need_several_appends() {
     desk.is_prompt = false;
     for member in ["a", "b", "c", "d", "e"] {
         let request = joining(member, &names);
-        desk.ask(|c, now, token, out| c.consumer_heartbeat(now, request, token, out));
+        desk.ask(request);
         desk.fail(ErrorCode::NotEnoughReplicas);
     }
     let request = joining("a", &names);
-    desk.ask(|c, now, token, out| c.consumer_heartbeat(now, request, token, out));
+    desk.ask(request);
     let bytes = |records: &Vec<CoordinatorRecord>| -> usize {
         let values = records.iter().filter_map(|it| it.value.as_ref());
         values.map(Bytes::len).sum()
@@ -572,6 +550,6 @@ fn many_changes_need_several_appends() {
     assert!(desk.in_flight.len() > 1);
     assert!(desk.in_flight.values().all(|it| bytes(it) < 1 << 20));
     desk.land();
-    let restarted = desk.restarted(GroupConfig::default());
+    let restarted = desk.restarted();
     assert_eq!(restarted.consumer_group().members.len(), 5);
 }

@@ -80,7 +80,7 @@ fn beat(desk: &mut Desk, clients: &mut [Client], who: usize, is_lost: bool, is_f
             ..joining(&name(who), &[])
         },
     };
-    let token = desk.ask(|c, now, token, out| c.consumer_heartbeat(now, request, token, out));
+    let token = desk.ask(request);
     match is_failing {
         true => desk.fail(ErrorCode::NotEnoughReplicas),
         false => desk.land(),
@@ -133,7 +133,7 @@ proptest! {
                 Event::Adopt { who } => clients[who].used = clients[who].wanted.clone(),
                 Event::Leave { who } if clients[who].epoch > 0 => {
                     let request = ConsumerHeartbeat { member_epoch: -1, ..joining(&name(who), &[]) };
-                    desk.ask(|c, now, token, out| c.consumer_heartbeat(now, request, token, out));
+                    desk.ask(request);
                     desk.land();
                     clients[who] = Client::default();
                 }
@@ -145,7 +145,7 @@ proptest! {
                 Event::Fail { is_failing: it } => is_failing = it,
                 Event::Restart if is_failing => {}
                 Event::Restart => {
-                    desk = desk.restarted(GroupConfig::default());
+                    desk = desk.restarted();
                     desk.is_prompt = false;
                 }
             }
@@ -162,7 +162,7 @@ proptest! {
         }
         let shares: Vec<usize> = clients[..3].iter().map(|client| client.used.len()).collect();
         prop_assert_eq!(shares, [4, 4, 4]);
-        let restarted = desk.restarted(GroupConfig::default());
+        let restarted = desk.restarted();
         let of = |desk: &Desk| match desk.coordinator.groups.get("g") {
             Some(Group::Consumer(group)) => {
                 let members = group.members.values();

@@ -10,7 +10,7 @@ fn a_member_gets_its_partitions_whichever_records_of_its_join_are_lost() {
     let mut desk = Desk::among(&[("orders", ORDERS, 4)]);
     desk.check(joining("a", &["orders"]), 2, Some("0 1 2 3"));
     while desk.log.pop().is_some() {
-        let mut restarted = desk.restarted(GroupConfig::default());
+        let mut restarted = desk.restarted();
         let heard = restarted.beat(joining("a", &["orders"])).unwrap();
         let partitions: usize = heard.assignment.unwrap().values().map(BTreeSet::len).sum();
         assert_eq!(partitions, 4, "after {} records", desk.log.len());
@@ -25,8 +25,7 @@ fn a_static_member_may_repeat_a_join_whose_append_has_failed() {
     };
     let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
     desk.is_prompt = false;
-    let token =
-        desk.ask(|c, now, token, out| c.consumer_heartbeat(now, request.clone(), token, out));
+    let token = desk.ask(request.clone());
     desk.fail(ErrorCode::NotEnoughReplicas);
     assert_eq!(desk.reply(token), &Err(ErrorCode::CoordinatorNotAvailable));
     desk.is_prompt = true;
@@ -41,7 +40,7 @@ fn a_static_streams_member_may_repeat_a_join_whose_append_has_failed() {
     };
     let mut desk = Desk::new();
     desk.is_prompt = false;
-    let token = desk.ask(|c, now, token, out| c.streams_heartbeat(now, of("a"), token, out));
+    let token = desk.ask(of("a"));
     desk.fail(ErrorCode::NotEnoughReplicas);
     assert_eq!(desk.reply(token), &Err(ErrorCode::CoordinatorNotAvailable));
     desk.is_prompt = true;

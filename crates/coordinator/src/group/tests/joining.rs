@@ -152,7 +152,7 @@ fn a_group_has_no_more_members_than_it_may() {
     // A group above the limit must rebalance after it is loaded.
     let mut desk = Desk::new();
     desk.stable(3, A);
-    assert_eq!(desk.restarted(config).state(), "PreparingRebalance");
+    assert_eq!(desk.restarted_with(config).state(), "PreparingRebalance");
 }
 
 #[test]

@@ -102,13 +102,12 @@ fn one_member_gets_twelve_thousand_topics() {
     let names = names(12_000);
     let mut desk = Desk::new();
     desk.create_all(&names);
-    let mut shares = desk.restarted(GroupConfig::default());
+    let mut shares = desk.restarted();
 
     let heard = desk.beat(naming("a", &names)).unwrap();
     assert_eq!(heard.assignment.unwrap().len(), names.len());
     assert!(desk.largest_record() <= limits::GROUP_MEMBER_RECORD_BYTES_MAX);
-    desk.restarted(GroupConfig::default())
-        .check(steady("a", 2), 2, None);
+    desk.restarted().check(steady("a", 2), 2, None);
 
     assert_eq!(shares.share("a", 0, &names), (2, Some(0)));
     shares.wait(1_000);
@@ -130,11 +129,11 @@ fn a_large_static_member_gets_its_partitions_whichever_appends_of_its_return_are
     desk.wait(1_000);
     desk.is_prompt = false;
     let request = of_instance(naming("b", &topics));
-    desk.ask(|c, now, token, out| c.consumer_heartbeat(now, request.clone(), token, out));
+    desk.ask(request.clone());
     assert!(desk.in_flight.len() > 1);
     while let Some((_, records)) = desk.in_flight.pop_first() {
         desk.log.extend(records);
-        let heard = desk.restarted(GroupConfig::default()).beat(request.clone());
+        let heard = desk.restarted().beat(request.clone());
         let assignment = heard.unwrap().assignment.unwrap();
         assert_eq!(assignment.values().map(BTreeSet::len).sum::<usize>(), 4);
     }
@@ -174,7 +173,7 @@ fn a_pattern_may_match_more_names_than_fit_into_a_batch() {
         let heard = desk.beat(matching("a", "[0-9]+")).unwrap();
         assert_eq!(heard.assignment.unwrap().len(), 260);
         assert!(desk.largest_record() < 10_000);
-        desk = desk.restarted(GroupConfig::default());
+        desk = desk.restarted();
         desk.beat(matching("a", "[0-9]+")).unwrap();
     }
 }
@@ -189,7 +188,7 @@ fn the_targets_of_many_members_are_written_in_batches_that_the_log_takes() {
     desk.wait(1_000);
     desk.is_prompt = false;
     let last = joining("last", &["orders"]);
-    desk.ask(|c, now, token, out| c.consumer_heartbeat(now, last, token, out));
+    desk.ask(last);
     let size = |it: &CoordinatorRecord| it.key.len() + it.value.as_ref().map_or(0, Bytes::len);
     let appends = desk.in_flight.values();
     let sizes: Vec<usize> = appends.map(|it| it.iter().map(size).sum()).collect();

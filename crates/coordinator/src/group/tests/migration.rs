@@ -31,16 +31,10 @@ fn an_empty_group_changes_its_protocol() {
     desk.refused(joining("a", &["orders"]), ErrorCode::GroupIdNotFound);
     desk.leave(&[(&ids[0], None)]);
     desk.check(joining("a", &["orders"]), 2, Some("0"));
-    assert_eq!(
-        desk.restarted(GroupConfig::default())
-            .consumer_group()
-            .members
-            .len(),
-        1
-    );
+    assert_eq!(desk.restarted().consumer_group().members.len(), 1);
     desk.check(steady("a", -1), -1, None);
     desk.stable(1, &[("range", b"")]);
-    assert_eq!(desk.restarted(GroupConfig::default()).state(), "Stable");
+    assert_eq!(desk.restarted().state(), "Stable");
 }
 
 /// The metadata of a consumer with the classic protocol, version 1, that has these partitions.
@@ -96,13 +90,7 @@ fn a_group_with_members_changes_its_protocol_and_back() {
     assert_eq!(desk.synced(token).assignment, assignment("orders", &[0, 1]));
     assert_eq!(desk.heartbeat(&old, 2), ErrorCode::None);
     desk.check(steady("new", 2), 2, Some("2 3"));
-    assert_eq!(
-        desk.restarted(GroupConfig::default())
-            .consumer_group()
-            .members
-            .len(),
-        2
-    );
+    assert_eq!(desk.restarted().consumer_group().members.len(), 2);
 
     // When the new member has left, the group is a classic one again, and rebalances.
     desk.check(steady("new", -1), -1, None);
@@ -116,7 +104,7 @@ fn a_group_with_members_changes_its_protocol_and_back() {
     assert_eq!(desk.heartbeat(&old, 2), ErrorCode::RebalanceInProgress);
     let token = desk.join(join(&old, &[("range", &half)]));
     assert_eq!(desk.joined(token).generation_id, GenerationId(3));
-    assert_eq!(desk.restarted(GroupConfig::default()).state(), "Stable");
+    assert_eq!(desk.restarted().state(), "Stable");
 }
 
 #[test]
@@ -140,7 +128,7 @@ fn a_static_member_that_returns_with_the_classic_protocol_changes_the_group() {
         let id = desk.joined(token).member_id.to_string();
         assert_eq!(desk.joined(token).generation_id, GenerationId(2));
         assert_eq!(desk.state(), state);
-        assert_eq!(desk.restarted(GroupConfig::default()).state(), "Stable");
+        assert_eq!(desk.restarted().state(), "Stable");
         if is_assigned {
             let token = desk.sync(sync(&id, 2));
             assert_eq!(desk.synced(token).assignment, assignment("orders", &[0, 1]));
@@ -159,7 +147,7 @@ fn a_group_stays_a_consumer_group_if_its_change_cannot_be_written() {
     assert_eq!(desk.joined(token).generation_id, GenerationId(2));
     desk.is_prompt = false;
     let leaving = steady("new", -1);
-    let token = desk.ask(|c, now, token, out| c.consumer_heartbeat(now, leaving, token, out));
+    let token = desk.ask(leaving);
     desk.fail(ErrorCode::NotEnoughReplicas);
     assert_eq!(*desk.reply(token), Err(ErrorCode::CoordinatorNotAvailable));
     desk.is_prompt = true;
@@ -167,7 +155,7 @@ fn a_group_stays_a_consumer_group_if_its_change_cannot_be_written() {
     assert_eq!(desk.heartbeat("old", 2), ErrorCode::RebalanceInProgress);
     let token = desk.join(join("old", &[("range", &nothing)]));
     assert_eq!(desk.joined(token).generation_id, GenerationId(4));
-    let mut desk = desk.restarted(GroupConfig::default());
+    let mut desk = desk.restarted();
     assert_eq!(desk.consumer_group().members.len(), 1);
     let token = desk.sync(sync("old", 4));
     assert_eq!(desk.synced(token).assignment, assignment("orders", &[0, 1]));
@@ -188,7 +176,7 @@ fn classic_members_get_all_partitions_of_a_group_that_may_not_change_back() {
     desk.image = Arc::new(desk.image.apply(&[partition(ORDERS, 2, 0)]).unwrap());
     desk.wait(1_000);
     assert_eq!(desk.heartbeat("old", 4), ErrorCode::RebalanceInProgress);
-    let mut desk = desk.restarted(GroupConfig::default());
+    let mut desk = desk.restarted();
     assert_eq!(desk.consumer_group().assignment_epoch, 5);
     assert_eq!(desk.rejoin("old"), (5, assignment("orders", &[0, 1, 2])));
 }

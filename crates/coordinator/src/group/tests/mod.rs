@@ -93,7 +93,11 @@ impl Desk {
     }
 
     /// A new coordinator that has loaded the durable records of this one.
-    fn restarted(&self, config: GroupConfig) -> Desk {
+    fn restarted(&self) -> Desk {
+        self.restarted_with(GroupConfig::default())
+    }
+
+    fn restarted_with(&self, config: GroupConfig) -> Desk {
         let mut desk = Desk::with(config.clone());
         desk.now = self.now;
         desk.log = self.log.clone();
@@ -166,14 +170,18 @@ impl Desk {
         self.now.mono.0 = end;
     }
 
-    fn ask(
-        &mut self,
-        event: impl FnOnce(&mut Coordinator, Now, ReplyToken, &mut Effects),
-    ) -> ReplyToken {
+    fn ask(&mut self, request: impl GroupRequest) -> ReplyToken {
         let token = ReplyToken(self.asked.len() as u64);
         self.asked.insert(token);
-        self.run(|c, now, out| event(c, now, token, out));
+        let request = request.into_request();
+        self.run(|c, now, out| c.on_request(now, request, token, out));
         token
+    }
+
+    /// The response to a request that does not wait.
+    fn answer<R: GroupRequest>(&mut self, request: R) -> R::Response {
+        let token = self.ask(request);
+        R::response(self.reply(token).clone().unwrap()).unwrap()
     }
 
     fn reply(&self, token: ReplyToken) -> &Result<Response, ErrorCode> {
@@ -187,7 +195,7 @@ impl Desk {
     fn join(&mut self, mut request: JoinGroup) -> ReplyToken {
         self.uuids += 1;
         request.uuid = self.uuids.to_be_bytes();
-        self.ask(|c, now, token, out| c.join(now, request, token, out))
+        self.ask(request)
     }
 
     fn joined(&self, token: ReplyToken) -> &JoinGroupResponse {
@@ -198,7 +206,7 @@ impl Desk {
     }
 
     fn sync(&mut self, request: SyncGroup) -> ReplyToken {
-        self.ask(|c, now, token, out| c.sync(now, request, token, out))
+        self.ask(request)
     }
 
     fn synced(&self, token: ReplyToken) -> &SyncGroupResponse {
@@ -215,11 +223,7 @@ impl Desk {
             member_id: member.into(),
             group_instance_id: None,
         };
-        let token = self.ask(|c, now, token, out| c.heartbeat(now, request, token, out));
-        match self.reply(token) {
-            Ok(Response::Heartbeat(error)) => *error,
-            other => panic!("not of Heartbeat: {other:?}"),
-        }
+        self.answer(request)
     }
 
     fn leave(&mut self, who: &[(&str, Option<&str>)]) -> ReplyToken {
@@ -232,7 +236,7 @@ impl Desk {
             members: members.collect(),
             reason: String::new(),
         };
-        self.ask(|c, now, token, out| c.leave(now, request, token, out))
+        self.ask(request)
     }
 
     fn left(&self, token: ReplyToken) -> (ErrorCode, Vec<ErrorCode>) {
@@ -246,7 +250,7 @@ impl Desk {
     }
 
     fn commit(&mut self, request: OffsetCommit) -> ReplyToken {
-        self.ask(|c, now, token, out| c.commit_offsets(now, request, token, out))
+        self.ask(request)
     }
 
     /// The error of the first partition.
@@ -265,7 +269,7 @@ impl Desk {
     }
 
     fn fetch(&mut self, request: OffsetFetch) -> ReplyToken {
-        self.ask(|c, now, token, out| c.fetch_offsets(now, request, token, out))
+        self.ask(request)
     }
 
     fn fetched(&self, token: ReplyToken) -> i64 {

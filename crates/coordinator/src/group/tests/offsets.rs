@@ -105,7 +105,7 @@ fn offsets_come_back_with_all_that_was_committed() {
     request.topics[0].partitions[0].leader_epoch = LeaderEpoch(3);
     request.topics[0].partitions[0].metadata = Some("kept".into());
     desk.commit(request);
-    let mut desk = desk.restarted(GroupConfig::default());
+    let mut desk = desk.restarted();
     let expected = |offset: i64, epoch: i32, metadata: &str| FetchedOffset {
         partition: PartitionIndex(0),
         offset: Offset(offset),
@@ -147,7 +147,7 @@ fn delete(desk: &mut Desk, group: &str, topic: &str) -> (ErrorCode, Option<Error
         group_id: group.into(),
         topics: vec![(topic.into(), vec![PartitionIndex(0)])],
     };
-    let token = desk.ask(|c, now, token, out| c.delete_offsets(now, request, token, out));
+    let token = desk.ask(request);
     match desk.reply(token) {
         Ok(Response::OffsetDelete(deleted)) => {
             let first = deleted
@@ -181,7 +181,7 @@ fn offsets_of_topics_in_use_are_not_deleted() {
     assert_eq!(delete(&mut desk, "g", "used"), used);
     assert_eq!(delete(&mut desk, "g", "unused"), (none, Some(none)));
     assert_eq!(delete(&mut desk, "g", "never"), (none, Some(none)));
-    let mut desk = desk.restarted(GroupConfig::default());
+    let mut desk = desk.restarted();
     assert_eq!(
         (desk.offset("g", "used"), desk.offset("g", "unused")),
         (5, -1)
@@ -225,7 +225,7 @@ fn simple_offsets_expire_after_their_commit() {
     desk.wait(DAY_MS);
     assert_eq!(desk.offset("simple", "new"), -1);
     assert!(desk.coordinator.list(&ListGroups::new(&[], &[])).is_empty());
-    let restarted = desk.restarted(GroupConfig::default());
+    let restarted = desk.restarted();
     assert!(
         restarted
             .coordinator
@@ -267,7 +267,7 @@ fn a_commit_may_bring_its_own_retention() {
     request.retention_time_ms = 3_600_000;
     request.topics[0].partitions[0].leader_epoch = LeaderEpoch(3);
     desk.commit(request);
-    let mut desk = desk.restarted(GroupConfig::default());
+    let mut desk = desk.restarted();
     assert_eq!(desk.offset("simple", "t"), 5);
     desk.wait(3_600_000 + 600_000);
     assert_eq!(desk.offset("simple", "t"), -1);
@@ -298,9 +298,7 @@ fn offsets_of_a_transaction_wait_for_its_end() {
             commit: commit("g", "", -1, "t", offset),
         };
         for offset in [8, 9] {
-            let token = desk.ask(|c, now, token, out| {
-                c.commit_in_transaction(now, request(offset), token, out);
-            });
+            let token = desk.ask(request(offset));
             let answer = Ok(Response::TxnOffsetCommit(vec![ErrorCode::None]));
             assert_eq!(*desk.reply(token), answer);
         }
@@ -317,7 +315,7 @@ fn offsets_of_a_transaction_wait_for_its_end() {
             producer: producer.0,
             committed,
         };
-        desk.ask(|c, now, token, out| c.end_offsets(now, ended, token, out));
+        desk.ask(ended);
         assert_eq!(desk.offset("g", "t"), if committed { 9 } else { 5 });
         let token = desk.fetch(stable);
         assert_eq!(desk.fetched(token), if committed { 9 } else { 5 });
@@ -357,7 +355,7 @@ fn the_last_offset_of_overlapping_transactions_wins() {
             producer: (producer, ProducerEpoch(0)),
             commit: commit("g", "", -1, "t", offset),
         };
-        desk.ask(|c, now, token, out| c.commit_in_transaction(now, request, token, out));
+        desk.ask(request);
     }
     for producer in producers.into_iter().rev() {
         desk.coordinator.replay_end(producer, true);
@@ -373,9 +371,9 @@ fn neither_a_failed_commit_nor_expiry_removes_a_pending_offset() {
         producer: (producer, ProducerEpoch(0)),
         commit: commit("g", "", -1, "t", offset),
     };
-    desk.ask(|c, now, token, out| c.commit_in_transaction(now, request(10), token, out));
+    desk.ask(request(10));
     desk.is_prompt = false;
-    desk.ask(|c, now, token, out| c.commit_in_transaction(now, request(11), token, out));
+    desk.ask(request(11));
     desk.fail(ErrorCode::MessageTooLarge);
     desk.is_prompt = true;
     desk.wait(8 * 24 * 3_600_000);

@@ -147,16 +147,14 @@ fn apply(desk: &mut Desk, known: &[String], event: Event) {
             desk.fetch(request);
         }
         Event::DeleteGroup => {
-            desk.ask(|c, now, token, out| {
-                c.delete_groups(now, DeleteGroups(vec!["g".into()]), token, out)
-            });
+            desk.ask(DeleteGroups(vec!["g".into()]));
         }
         Event::DeleteOffsets => {
             let request = OffsetDelete {
                 group_id: "g".into(),
                 topics: vec![("t".into(), vec![PartitionIndex(0)])],
             };
-            desk.ask(|c, now, token, out| c.delete_offsets(now, request, token, out));
+            desk.ask(request);
         }
         Event::DeleteTopic => {
             // The topic is created again.
@@ -214,7 +212,7 @@ fn protocols(other_metadata: bool) -> [(&'static str, &'static [u8]); 1] {
 
 /// Restarts the broker. Clients lose their connections, and so the replies to all waiting requests.
 fn restart(desk: &mut Desk) {
-    let mut next = desk.restarted(config());
+    let mut next = desk.restarted_with(config());
     assert_eq!(next.coordinator.offsets, desk.coordinator.offsets);
     next.is_prompt = desk.is_prompt;
     next.uuids = desk.uuids;
@@ -230,7 +228,7 @@ fn check_stable(desk: &Desk) {
         Some(value)
     };
     if desk.in_flight.is_empty() && desk.state() == "Stable" {
-        let restarted = desk.restarted(config());
+        let restarted = desk.restarted_with(config());
         assert_eq!(group(&restarted), group(desk));
     }
 }
@@ -281,7 +279,7 @@ proptest! {
             }
         }
         settle(&mut desk);
-        let restarted = desk.restarted(config());
+        let restarted = desk.restarted_with(config());
         prop_assert_eq!(&restarted.coordinator.offsets, &desk.coordinator.offsets);
         // The only exception, as in Kafka: an empty generation that could not be written.
         if !has_failed {

@@ -132,7 +132,7 @@ fn an_assignment_of_a_group_that_was_removed_is_dropped() {
     desk.sync(sync(&id, 1));
     let stale = desk.in_flight.clone();
     desk.leave(&[(&id, None)]);
-    desk.ask(|c, now, token, out| c.delete_groups(now, DeleteGroups(vec!["g".into()]), token, out));
+    desk.ask(DeleteGroups(vec!["g".into()]));
     let id = enter(&mut desk);
     // The new group is in generation 1, too, but has not stored an assignment.
     for (append_id, records) in stale {
@@ -187,7 +187,7 @@ fn a_heartbeat_is_refused_in_the_order_of_the_checks() {
             member_id: ids[0].clone(),
             group_instance_id: None,
         };
-        let token = desk.ask(|c, now, token, out| c.heartbeat(now, request, token, out));
+        let token = desk.ask(request);
         assert_eq!(*desk.reply(token), Ok(Response::Heartbeat(expected)));
     };
     check(&mut desk, "", ErrorCode::InvalidGroupId);
@@ -208,7 +208,7 @@ fn a_silent_member_goes_when_its_session_ends() {
     // The last member leaves, too, so the generation is empty.
     desk.wait(SESSION_MS as u64 + REBALANCE_MS as u64);
     assert_eq!(desk.state(), "Empty");
-    let restarted = desk.restarted(GroupConfig::default());
+    let restarted = desk.restarted();
     assert_eq!(restarted.state(), "Empty");
 }
 
@@ -309,7 +309,7 @@ fn leaving_is_refused_without_a_group() {
         group_id: String::new(),
         members: Vec::new(),
     };
-    let token = desk.ask(|c, now, token, out| c.leave(now, request, token, out));
+    let token = desk.ask(request);
     assert_eq!(desk.left(token).0, ErrorCode::InvalidGroupId);
 }
 
@@ -387,7 +387,7 @@ fn three_members_rebalance_cooperatively() {
 fn a_loaded_group_goes_on_where_it_was() {
     let mut desk = Desk::new();
     let ids = desk.stable(2, A);
-    let mut desk = desk.restarted(GroupConfig::default());
+    let mut desk = desk.restarted();
     assert_eq!(desk.heartbeat(&ids[0], 1), ErrorCode::None);
     let token = desk.sync(sync(&ids[1], 1));
     assert_eq!(desk.synced(token).assignment, Bytes::from_static(&[1]));

@@ -7,12 +7,6 @@ use crate::share_state::Operation;
 const JOBS: TopicId = TopicId([7; 16]);
 
 impl Desk {
-    pub(super) fn answer<R: GroupRequest>(&mut self, request: R) -> R::Response {
-        let request = request.into_request();
-        let token = self.ask(|c, now, token, out| c.on_request(now, request, token, out));
-        R::response(self.reply(token).clone().unwrap()).unwrap()
-    }
-
     /// Sends a heartbeat after the pause between two assignments. Returns the epoch, the partitions and the work.
     fn shares(&mut self, member: &str, member_epoch: i32) -> (i32, Option<Vec<i32>>, ShareWork) {
         self.wait(1_000);
@@ -74,7 +68,7 @@ fn starts(work: &ShareWork) -> Vec<i64> {
 fn members_go_on_after_a_restart_and_expire_when_silent() {
     let mut desk = Desk::with_worker();
     assert_eq!(desk.shares("b", 0), (4, Some(vec![1]), vec![]));
-    let mut desk = desk.restarted(GroupConfig::default());
+    let mut desk = desk.restarted();
     assert_eq!(desk.shares("b", 4), (4, None, vec![]));
     // The second time, it has missed the response.
     for _ in 0..2 {
@@ -106,7 +100,7 @@ fn an_initialization_is_repeated_only_once_it_has_failed_or_is_abandoned() {
     assert_eq!(desk.shares("a", 2), (2, None, vec![]));
     desk.report(work, &[true, false]);
     assert_eq!(starts(&desk.shares("a", 2).2), [-1, -1]);
-    let mut desk = desk.restarted(GroupConfig::default());
+    let mut desk = desk.restarted();
     assert_eq!(desk.shares("a", 2), (2, None, vec![]));
     desk.wait(30_000);
     assert_eq!(starts(&desk.shares("a", 2).2), [-1, -1]);
@@ -133,12 +127,7 @@ fn a_group_is_deleted_after_its_share_partitions() {
     assert_eq!(delete(&mut desk), ErrorCode::None);
     let latest: BTreeMap<_, _> = desk.log.iter().map(|it| (&it.key, &it.value)).collect();
     assert!(latest.values().all(|value| value.is_none()));
-    assert!(
-        desk.restarted(GroupConfig::default())
-            .coordinator
-            .groups
-            .is_empty()
-    );
+    assert!(desk.restarted().coordinator.groups.is_empty());
 }
 
 #[test]
@@ -146,7 +135,7 @@ fn a_group_forgets_deleted_topics_but_never_expires() {
     let mut desk = Desk::with_worker();
     desk.image = Arc::new(desk.image.apply(&[remove_topic(JOBS)]).unwrap());
     desk.wait(3_600_000);
-    let mut desk = desk.restarted(GroupConfig::default());
+    let mut desk = desk.restarted();
     assert!(desk.answer(ListShares("g".into())).is_empty());
     assert_eq!(
         desk.answer(ListGroups::new(&["empty"], &["share"])).len(),

@@ -74,7 +74,7 @@ fn a_follower_comes_back_without_a_rebalance() {
     let token = desk.leave(&[(&ids[who], Some(&format!("i{who}")))]);
     assert_eq!(desk.left(token).1, [ErrorCode::FencedInstanceId]);
     // The log has the new id.
-    let mut desk = desk.restarted(GroupConfig::default());
+    let mut desk = desk.restarted();
     assert_eq!(desk.heartbeat(&joined.member_id, 1), ErrorCode::None);
 }
 
@@ -91,7 +91,7 @@ fn a_member_that_has_lost_its_id_is_not_fenced() {
             member_id: member.into(),
             group_instance_id: Some("i0".into()),
         };
-        let token = desk.ask(|c, now, token, out| c.heartbeat(now, request, token, out));
+        let token = desk.ask(request);
         desk.reply(token).clone()
     };
     assert_eq!(

@@ -12,11 +12,7 @@ const COUNTS: TopicId = TopicId([9; 16]);
 
 impl Desk {
     pub(super) fn streams_beat(&mut self, request: StreamsHeartbeat) -> StreamsHeartbeatResponse {
-        let token = self.ask(|c, now, token, out| c.streams_heartbeat(now, request, token, out));
-        match self.reply(token) {
-            Ok(Response::StreamsHeartbeat(response)) => response.clone(),
-            other => panic!("not of StreamsGroupHeartbeat: {other:?}"),
-        }
+        self.answer(request)
     }
 
     /// True if a member that joins is asked for the description of the topology.
@@ -36,7 +32,7 @@ impl Desk {
             topology_epoch: 0,
             encoded: vec![0; bytes].into(),
         };
-        let token = self.ask(|c, now, token, out| c.store_description(now, request, token, out));
+        let token = self.ask(request);
         *self.reply(token) == Ok(Response::StoreDescription(Ok(())))
     }
 
@@ -143,7 +139,7 @@ fn a_task_moves_after_its_owner_has_let_it_go() {
     desk.hears(running("a", 2, &ALL[..2]), (3, &[], None));
     desk.hears(running("b", 3, &[]), (3, &[], Some("0_1 1_1")));
     assert_eq!(desk.streams_group().state().name(), "Stable");
-    let restarted = desk.restarted(GroupConfig::default());
+    let restarted = desk.restarted();
     let of = |desk: &Desk| {
         let group = desk.streams_group();
         let members = group.members.values();
@@ -181,7 +177,7 @@ fn tasks_are_sent_again_after_a_failed_append() {
     desk.streams_beat(entering("a")).unwrap();
     desk.wait(DELAY_MS);
     desk.is_prompt = false;
-    desk.ask(|c, now, token, out| c.streams_heartbeat(now, running("a", 1, &[]), token, out));
+    desk.ask(running("a", 1, &[]));
     desk.fail(ErrorCode::NotEnoughReplicas);
     desk.is_prompt = true;
     desk.hears(running("a", 1, &[]), (2, &[], Some("0_0 0_1 1_0 1_1")));
@@ -288,7 +284,7 @@ fn each_coordinator_asks_one_member_at_a_time_for_the_description() {
     assert!(desk.is_asked("a") && desk.stores(100));
     desk.wait(30_000);
     assert!(!desk.is_asked("a"));
-    assert!(desk.restarted(GroupConfig::default()).is_asked("a"));
+    assert!(desk.restarted().is_asked("a"));
 }
 
 #[test]
