@@ -305,6 +305,14 @@ fn descriptions_are_bounded() {
 }
 
 #[test]
+fn a_larger_budget_admits_a_larger_description() {
+    let (mut desk, [members, _]) = Desk::within(limits::SHARD_MEMBERS_BYTES_MAX);
+    assert!(desk.is_asked("a") && !desk.stores(limits::GROUP_MEMBERS_BYTES_MAX));
+    members.set_max(2 * limits::SHARD_MEMBERS_BYTES_MAX);
+    assert!(desk.stores(limits::GROUP_MEMBERS_BYTES_MAX));
+}
+
+#[test]
 fn topologies_count_as_memory() {
     let (mut desk, _) = Desk::within(1_000_000);
     let mut large = word_count();
