@@ -9,8 +9,8 @@ use super::Effects;
 use super::classic::group::{ClassicGroup, State};
 use super::commit::OffsetCommit;
 use super::consumer::group::ConsumerGroup;
-use super::consumer::key::Key;
 use super::memory::Memory;
+use super::modern::Key;
 use super::records::{CommittedOffset, group_tombstone};
 use super::share::group::ShareGroup;
 use super::streams::group::StreamsGroup;
@@ -139,9 +139,9 @@ impl Group {
     pub(super) fn list(&self) -> ListedGroup {
         match self {
             Group::Classic(group) => group.list(),
-            Group::Consumer(group) => group.list(),
-            Group::Streams(group) => group.list(),
-            Group::Share(group) => group.list(),
+            Group::Consumer(group) => group.list(group.state()),
+            Group::Streams(group) => group.list(group.state()),
+            Group::Share(group) => group.list(group.state()),
         }
     }
 
@@ -191,7 +191,7 @@ impl Group {
             Group::Classic(group) => group.liveness_invariants(timers),
             Group::Consumer(group) => group.liveness_invariants(timers),
             Group::Streams(group) => group.liveness_invariants(timers),
-            Group::Share(group) => group.liveness_invariants(timers),
+            Group::Share(group) => group.session_invariants(timers),
         }
     }
 }

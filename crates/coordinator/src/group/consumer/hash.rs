@@ -14,7 +14,7 @@ const MAGIC: u8 = 0;
 impl ConsumerGroup {
     /// The hash of the subscribed topics that exist.
     pub(crate) fn hash_topics(&self, image: &ClusterImage) -> i64 {
-        hash_topics(image, self.subscriptions.names())
+        hash_topics(image, self.own.subscriptions.names())
     }
 }
 
@@ -23,7 +23,10 @@ pub(crate) fn hash_topics<'a>(
     image: &ClusterImage,
     names: impl Iterator<Item = &'a Arc<str>>,
 ) -> i64 {
-    let mut topics: Vec<&Arc<Topic>> = names.filter_map(|name| image.topic(name)).collect();
+    hash_all(image, names.filter_map(|name| image.topic(name)).collect())
+}
+
+fn hash_all(image: &ClusterImage, mut topics: Vec<&Arc<Topic>>) -> i64 {
     if topics.is_empty() {
         return 0;
     }

@@ -3,15 +3,12 @@
 //! A classic group of consumers becomes a consumer group when a member with the new protocol joins. It becomes a classic group
 //! again when the last such member has left, or a static member with the classic protocol has taken its place.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::classic::{encode_assignment, read_subscription};
-use super::group::{ConsumerGroup, FIRST_EPOCH, State as ConsumerState};
-use super::key::Key;
-use super::member::{Assignment, Classic, Current, Details, Owned};
+use super::group::ConsumerGroup;
+use super::member::{Classic, Current, Details, Owned, without_epochs};
 use super::records::details_value;
-use super::requests::Refusal;
 use crate::base::{GenerationId, Now, PartitionIndex, TimestampMs};
 use crate::coordinator::ReplyToken;
 use crate::group::appends::{InFlight, Then};
@@ -20,6 +17,8 @@ use crate::group::classic::member::Member;
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::groups::Group;
+use crate::group::maps::map_of;
+use crate::group::modern::{FIRST_EPOCH, Key, Refusal, State as ConsumerState};
 use crate::group::records::group_record;
 use crate::group::story::Reason;
 use crate::group::{Effects, JoinGroup, Response};
@@ -94,13 +93,7 @@ impl ConsumerGroup {
             }
             group.set_details(&member.id, details);
             group.set_target(&member.id, Some(without_epochs(&assigned)));
-            let current = Current {
-                epoch,
-                previous_epoch: epoch,
-                assigned,
-                ..Current::joining()
-            };
-            group.set_current(&member.id, current);
+            group.set_current(&member.id, Current::stable(epoch, epoch, assigned));
         }
         group.set_assigned(epoch, TimestampMs(0));
         // The assignments are incomplete during a rebalance, and until the leader notices new partitions. Without the hash,
@@ -108,13 +101,12 @@ impl ConsumerGroup {
         let is_complete = classic.state == State::Stable && group.owns_all_partitions(image);
         let hash = is_complete.then(|| group.hash_topics(image));
         group.set_epoch(epoch, hash.unwrap_or(0));
-        group.unwritten.insert(Key::Classic);
         Ok(group)
     }
 
     /// True if each partition of the subscribed topics has a member.
     fn owns_all_partitions(&self, image: &ClusterImage) -> bool {
-        let names = self.subscriptions.names();
+        let names = self.own.subscriptions.names();
         names.filter_map(|name| image.topic(name)).all(|topic| {
             let mut indexes = (0..).map(PartitionIndex).take(topic.partitions.len());
             indexes.all(|index| self.is_owned(topic.id, index))
@@ -243,18 +235,9 @@ fn read_assignment(bytes: &[u8], epoch: i32, image: &ClusterImage) -> Option<(Ow
     let it = ConsumerProtocolAssignment::decode(&mut r, version).ok()?;
     let topics = it.assigned_partitions.iter().filter_map(|topic| {
         let partitions = topic.partitions.iter();
-        let partitions: BTreeMap<_, _> = partitions
-            .map(|index| (PartitionIndex(*index), epoch))
-            .collect();
+        let partitions = map_of(partitions.map(|index| (PartitionIndex(*index), epoch)));
         Some((image.topic(topic.topic)?.id, partitions))
     });
     let has_user_data = it.user_data.is_some_and(|data| !data.is_empty());
-    Some((topics.collect(), has_user_data))
-}
-
-fn without_epochs(owned: &Owned) -> Assignment {
-    let topics = owned.iter();
-    topics
-        .map(|(topic, partitions)| (*topic, partitions.keys().copied().collect()))
-        .collect()
+    Some((map_of(topics), has_user_data))
 }

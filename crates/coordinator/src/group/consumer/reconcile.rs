@@ -7,9 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::group::ConsumerGroup;
-use super::member::{Current, Member, MemberState, Owned};
+use super::member::{Current, Member, Owned};
 use crate::base::{PartitionIndex, TopicId};
 use crate::group::context::Context;
+use crate::group::maps::map_of;
+use crate::group::modern::MemberState;
 use crate::metadata::ClusterImage;
 
 /// The partitions that a member reports to have. `None` if it does not report them.
@@ -24,24 +26,10 @@ impl ConsumerGroup {
         has_new_subscription: bool,
         cx: &mut Context<'_>,
     ) -> bool {
-        let Some(member) = self.members.get(member_id) else {
-            return false;
-        };
-        let next = self.next(member, reported, has_new_subscription, cx.image);
-        let Some(next) = next.filter(|next| *next != member.current) else {
-            return false;
-        };
-        let has_changed = next.assigned != member.current.assigned;
-        let timer = self.rebalance_timer(member_id);
-        match next.state {
-            _ if member.uses_classic_protocol() => {}
-            MemberState::UnrevokedPartitions => {
-                cx.schedule(timer, member.details.rebalance_timeout_ms);
-            }
-            _ => cx.timers.cancel(&timer),
-        }
-        self.set_current(member_id, next);
-        has_changed
+        let image = cx.image;
+        let next =
+            |it: &Self, member: &Member| it.next(member, reported, has_new_subscription, image);
+        self.take_step(member_id, next, cx)
     }
 
     fn next(
@@ -143,7 +131,7 @@ impl ConsumerGroup {
         let mut next = member.current.clone();
         let is_dropped =
             |topic: &TopicId, _: &mut _| !self.subscribes(&member.details, *topic, image);
-        let dropped: Owned = next.assigned.extract_if(.., is_dropped).collect();
+        let dropped = map_of(next.assigned.extract_if(.., is_dropped));
         if dropped.is_empty() {
             return None;
         }
