@@ -40,8 +40,9 @@ pub struct Transcoded {
 
 macro_rules! catalog {
     ($($list:ident: [$($name:ident,)*])*) => {
-        /// Every message: requests, responses, metadata records and others.
-        pub static CATALOG: &[Entry] = &[$($(
+        /// Every message: requests, responses, metadata records and others. As a constant, it is compiled only into the
+        /// crates that use it. The broker does not, and it has the code to print each message.
+        pub const CATALOG: &[Entry] = &[$($(
             Entry {
                 name: messages::$name::NAME,
                 role: catalog!(@role $list),

@@ -1,5 +1,7 @@
 //! Fuzz entries of the decoders. No input may cause a panic. A decoded message must encode in its version, and decode
 //! to the same message again.
+//!
+//! The entries are `#[inline]`, so that the catalog is compiled only for their callers.
 
 use super::catalog::{CATALOG, Entry, Role};
 use super::{DecodeError, Reader, RequestHeader};
@@ -8,21 +10,25 @@ use super::{DecodeError, Reader, RequestHeader};
 const BUDGET_BYTES: usize = 1 << 20;
 
 /// Any request. The first byte selects the API and the second the version. The rest is the body.
+#[inline]
 pub fn fuzz_request(bytes: &[u8]) {
     fuzz_message(Role::Request, bytes);
 }
 
 /// Any response. The first byte selects the API and the second the version. The rest is the body.
+#[inline]
 pub fn fuzz_response(bytes: &[u8]) {
     fuzz_message(Role::Response, bytes);
 }
 
 /// Any other message. The first byte selects the type and the second the version. The rest is the message.
+#[inline]
 pub fn fuzz_other_message(bytes: &[u8]) {
     fuzz_message(Role::Other, bytes);
 }
 
 /// A complete frame, as a broker receives it: a header, and the body that it describes.
+#[inline]
 pub fn fuzz_request_frame(bytes: &[u8]) {
     let mut r = Reader::with_budget(bytes, BUDGET_BYTES);
     let Ok(header) = RequestHeader::decode(&mut r) else {
@@ -35,6 +41,7 @@ pub fn fuzz_request_frame(bytes: &[u8]) {
     }
 }
 
+#[inline]
 fn fuzz_message(role: Role, bytes: &[u8]) {
     let [choice, version, body @ ..] = bytes else {
         return;
