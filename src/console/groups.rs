@@ -11,6 +11,7 @@ use super::http::{Body, Failure, Paging, Query};
 use super::records::position;
 use super::topics::Named;
 use super::workers::{Brokers, Outcome, Reply};
+use crate::base::CollectMap;
 use crate::limits::{CONSOLE_GROUPS_MAX, CONSOLE_ROWS_MAX, CONSOLE_SCAN_MS_MAX};
 use crate::net::client::ClientError;
 use crate::tools::cluster::consume::time_of_record;
@@ -52,14 +53,14 @@ impl Lags {
             let offsets = offsets
                 .into_iter()
                 .map(|(place, it)| (place, progress(it, None)));
-            groups.insert(name, offsets.collect());
+            groups.insert(name, offsets.collect_map());
         }
         for group in shares {
             let shares = unless_refused(cluster.shares(&group))?
                 .into_iter()
                 .flatten();
             let shares = shares.map(|(place, it)| (place, progress(it.start, it.lag)));
-            groups.insert(group.name, shares.collect());
+            groups.insert(group.name, shares.collect_map());
         }
         let read = groups.values().flat_map(BTreeMap::keys);
         let read: BTreeSet<&str> = read.map(|(topic, _)| topic.as_str()).collect();

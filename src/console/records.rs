@@ -10,6 +10,7 @@ use super::data::{Format, View};
 use super::http::{Body, Failure, Paging, Query};
 use super::scan::{Direction, Ranges, Scan};
 use super::workers::{Brokers, Outcome, Reply};
+use crate::base::CollectMap;
 use crate::limits::CONSOLE_PARTITIONS_MAX;
 use crate::protocol::records::Record;
 use crate::tools::cluster::consume::Filter;
@@ -42,7 +43,8 @@ fn parse_cursor(text: &str) -> Outcome<Cursor> {
         let (partition, offset) = pair.split_once(':')?;
         Some((partition.parse().ok()?, offset.parse().ok()?))
     };
-    let cursor: Option<Cursor> = text.split_terminator(',').map(pair).collect();
+    let pairs: Option<Vec<_>> = text.split_terminator(',').map(pair).collect();
+    let cursor = pairs.map(|it| it.into_iter().collect_map());
     cursor.ok_or_else(|| Failure::wrong("Take after, before and tail from an earlier answer."))
 }
 
@@ -106,9 +108,14 @@ impl Search {
             ranges
                 .iter()
                 .map(|(index, it)| (*index, it.start))
-                .collect()
+                .collect_map()
         };
-        let ends = |ranges: &Ranges| ranges.iter().map(|(index, it)| (*index, it.end)).collect();
+        let ends = |ranges: &Ranges| {
+            ranges
+                .iter()
+                .map(|(index, it)| (*index, it.end))
+                .collect_map()
+        };
         let (older, newer): (Cursor, Cursor) = match direction {
             Direction::Forwards => (starts(&whole), starts(&rest)),
             Direction::Backwards => (ends(&rest), ends(&whole)),
@@ -141,7 +148,7 @@ impl Search {
             (Some(from), None, None, None) => {
                 let offsets = positions(cluster, topic, from)?.into_iter();
                 let cursor = offsets.map(|(place, offset)| (place.1, offset));
-                (Direction::Forwards, cursor.collect())
+                (Direction::Forwards, cursor.collect_map())
             }
             (None, Some(after), None, None) => (Direction::Forwards, parse_cursor(after)?),
             (None, None, Some(cursor), None) | (None, None, None, Some(cursor)) => {

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
+use crate::base::CollectMap;
 use crate::limits::{CONSOLE_HEADERS_MAX, CONSOLE_SCAN_BYTES_MAX, CONSOLE_SCAN_MS_MAX};
 use crate::protocol::records::{BatchView, Record};
 use crate::tools::cluster::CommandError;
@@ -102,7 +103,7 @@ impl<'a> Scan<'a> {
         ranges: &mut Ranges,
     ) -> Result<Found, CommandError> {
         let window = |(index, it): (&i32, &Range<i64>)| (*index, Window::new(it.start, it.clone()));
-        let mut windows = ranges.iter().map(window).collect();
+        let mut windows = ranges.iter().map(window).collect_map();
         self.fill(cluster, &mut windows)?;
         let mut found = Found::new();
         for (index, window) in windows {
@@ -151,9 +152,9 @@ impl<'a> Scan<'a> {
     ) -> Result<(), CommandError> {
         while !self.is_stopped {
             let open = windows.iter().filter(|(_, window)| self.is_open(window));
-            let open: BTreeMap<_, _> = open
+            let open = open
                 .map(|(index, it)| (*index, (it.next, it.end)))
-                .collect();
+                .collect_map();
             if open.is_empty() {
                 break;
             }

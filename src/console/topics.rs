@@ -11,6 +11,7 @@ use super::settings::{Changes, assignments};
 use super::workers::{Brokers, Outcome, Reply};
 use crate::access::{CLUSTER, Operation, ResourceType};
 use crate::admin::surveyor::Findings;
+use crate::base::CollectMap;
 use crate::limits::CONSOLE_GROUPS_MAX;
 use crate::protocol::ApiKey;
 use crate::tools::cluster::config::{Resource, Setting, describe_each};
@@ -149,7 +150,7 @@ impl Figures {
                 Some(_) => cluster.sizes_of(Some(topics))?.0,
                 None => BTreeMap::new(),
             },
-            settings: settings.collect(),
+            settings: settings.collect_map(),
             lags: lags_by_topic(&committed, &ends),
             starts,
             ends,

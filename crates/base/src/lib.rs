@@ -1,6 +1,7 @@
 //! The basic types: ids, offsets, epochs and times, and every bound ([`limits`]). This module uses no other.
 #![forbid(unsafe_code)]
 
+mod collect;
 pub mod defects;
 #[doc(hidden)]
 pub mod gss;
@@ -15,6 +16,8 @@ pub mod testing;
 pub mod text;
 mod time;
 
+#[doc(hidden)]
+pub use collect::CollectMap;
 pub use ids::{
     GenerationId, LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerEpoch, ProducerId, ShardId,
     TopicId, TopicPartition,

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 
 use super::scan::{Direction, Scan};
+use crate::base::CollectMap;
 use crate::limits::{CONSOLE_ROWS_MAX, CONSOLE_SCHEMA_BYTES_MAX, CONSOLE_SCHEMAS_MAX};
 use crate::net::client::ClientError;
 use crate::protocol::records::Record;
@@ -86,11 +87,11 @@ impl Schemas {
         let entries = records
             .iter()
             .filter_map(|it| Entry::parse(it.value.as_deref()));
-        let entries: BTreeMap<_, _> = entries.map(|entry| (entry.id, entry)).collect();
+        let entries = entries.map(|entry| (entry.id, entry)).collect_map();
         let schemas = entries
             .values()
             .filter_map(|it| Some((it.id, it.schema()?)));
-        Ok(Schemas(schemas.take(CONSOLE_SCHEMAS_MAX).collect()))
+        Ok(Schemas(schemas.take(CONSOLE_SCHEMAS_MAX).collect_map()))
     }
 
     /// The name of the format, the id of the schema, and JSON. `None` unless all bytes fit, and the JSON fits `room`.

@@ -6,6 +6,7 @@
 
 use super::{Unanswered, error_fields, refusal};
 use crate::access::{Operation, ResourceType};
+use crate::base::CollectMap;
 use crate::control::draft::Draft;
 use crate::metadata::controller::{AlterQuotas, ApiError, Outcome, alter_client_quotas};
 use crate::node::calls::control::ForwardedRequest;
@@ -48,7 +49,7 @@ fn wanted(entry: &EntryData<'_>) -> AlterQuotas {
     });
     let values = entry.ops.iter();
     AlterQuotas {
-        entity: Entity(entity.collect()),
+        entity: Entity(entity.collect_map()),
         values: values
             .map(|op| (op.key.to_owned(), (!op.remove).then_some(op.value)))
             .collect(),

@@ -14,7 +14,7 @@ use super::tokens::Tokens;
 use super::topic::{PartitionInfo, Topic};
 use super::topics::Topics;
 use crate::access::Acls;
-use crate::base::{LeaderEpoch, NodeId, PartitionIndex, ProducerId, TopicId};
+use crate::base::{CollectMap, LeaderEpoch, NodeId, PartitionIndex, ProducerId, TopicId};
 use crate::kraft::{
     ELIGIBLE_LEADERS, GROUP_VERSION, METADATA_VERSION, METADATA_VERSIONS, SHARE_VERSION,
     STREAMS_VERSION, TRANSACTION_VERSION,
@@ -327,7 +327,7 @@ impl ClusterImage {
     pub fn resource_configs(&self, kind: i8, name: &str) -> BTreeMap<String, String> {
         let records = self.carried.configs(kind, Some(name));
         let value = |it: &ConfigRecord| Some((it.name.clone(), it.value.clone()?));
-        records.filter_map(value).collect()
+        records.filter_map(value).collect_map()
     }
 
     /// The settings of a group with the consumer protocol.

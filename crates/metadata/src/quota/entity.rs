@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::BucketKey;
+use crate::base::CollectMap;
 use crate::kraft::Record;
 use crate::protocol::messages::metadata_records::{ClientQuotaRecord, EntityData};
 
@@ -85,7 +86,7 @@ impl Entity {
         Entity(
             parts
                 .map(|(kind, name)| (kind.to_owned(), name.map(str::to_owned)))
-                .collect(),
+                .collect_map(),
         )
     }
 
@@ -123,7 +124,7 @@ impl ClientQuotas {
         let entity = Entity(
             parts
                 .map(|part| (part.entity_type, part.entity_name))
-                .collect(),
+                .collect_map(),
         );
         let value = (!record.remove).then(|| f64::from_bits(record.value.cast_unsigned()));
         let quotas = Arc::make_mut(&mut self.0);

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::{ApiError, Outcome, first_settings};
+use crate::base::CollectMap;
 use crate::kraft::{
     ELIGIBLE_LEADERS, KRAFT_VERSION, METADATA_VERSION, Record, loses_metadata, supported_features,
 };
@@ -45,7 +46,7 @@ pub fn update_features(
     validate_only: bool,
 ) -> Outcome<Result<(), ApiError>> {
     let known = image.features().iter();
-    let mut before: Levels<'_> = known.map(|(name, level)| (&**name, *level)).collect();
+    let mut before: Levels<'_> = known.map(|(name, level)| (&**name, *level)).collect_map();
     before.insert(KRAFT_VERSION, image.kraft_version());
     let mut after = before.clone();
     after.extend(updates.iter().map(|update| (update.feature, update.level)));
