@@ -343,6 +343,15 @@ impl<'a> Reader<'a> {
     pub fn skip_tagged_fields(&mut self) -> Result<(), DecodeError> {
         self.tagged_fields(|_, _| Ok(false))
     }
+
+    /// The same if its version may have none.
+    #[inline]
+    pub(crate) fn end_struct(&mut self, flexible: bool) -> Result<(), DecodeError> {
+        if flexible {
+            self.skip_tagged_fields()?;
+        }
+        Ok(())
+    }
 }
 
 #[cfg(test)]

@@ -175,6 +175,14 @@ impl Writer {
         self.buf.push(value as u8);
     }
 
+    /// Ends a struct without tagged fields.
+    #[inline]
+    pub(crate) fn end_struct(&mut self, flexible: bool) {
+        if flexible {
+            self.uvarint(0);
+        }
+    }
+
     fn length(
         &mut self,
         flexible: bool,

@@ -26,9 +26,7 @@ impl<'a> Message<'a> for AddOffsetsToTxnRequest<'a> {
             producer_epoch: r.i16()?,
             group_id: r.string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -38,9 +36,7 @@ impl<'a> Message<'a> for AddOffsetsToTxnRequest<'a> {
         w.i64(self.producer_id);
         w.i16(self.producer_epoch);
         w.string(flexible, self.group_id)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -65,9 +61,7 @@ impl<'a> Message<'a> for AddOffsetsToTxnResponse {
             throttle_time_ms: r.i32()?,
             error_code: r.i16()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -75,9 +69,7 @@ impl<'a> Message<'a> for AddOffsetsToTxnResponse {
         let flexible = version >= 3;
         w.throttle_time_ms(self.throttle_time_ms);
         w.error_code(self.error_code);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -49,9 +49,7 @@ impl<'a> Message<'a> for AddPartitionsToTxnRequest<'a> {
                 Vec::new()
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -99,9 +97,7 @@ impl<'a> Message<'a> for AddPartitionsToTxnRequest<'a> {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -182,9 +178,7 @@ impl<'a> AddPartitionsToTxnClientTopic<'a> {
             name: r.string(flexible)?,
             partitions: r.array(flexible, 4, Reader::i32)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -195,9 +189,7 @@ impl<'a> AddPartitionsToTxnClientTopic<'a> {
             w.i32(*it);
             Ok(())
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -239,9 +231,7 @@ impl<'a> Message<'a> for AddPartitionsToTxnResponse<'a> {
                 Vec::new()
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -271,9 +261,7 @@ impl<'a> Message<'a> for AddPartitionsToTxnResponse<'a> {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -373,9 +361,7 @@ impl<'a> AddPartitionsToTxnClientTopicResult<'a> {
                 AddPartitionsToTxnClientPartitionResult::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -385,9 +371,7 @@ impl<'a> AddPartitionsToTxnClientTopicResult<'a> {
         w.array(flexible, &self.results_by_partition, |w, it| {
             it.write(w, version)
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -406,9 +390,7 @@ impl AddPartitionsToTxnClientPartitionResult {
             partition_index: r.i32()?,
             partition_error_code: r.i16()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -416,9 +398,7 @@ impl AddPartitionsToTxnClientPartitionResult {
         let flexible = version >= 3;
         w.i32(self.partition_index);
         w.error_code(self.partition_error_code);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

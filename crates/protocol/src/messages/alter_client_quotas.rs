@@ -22,9 +22,7 @@ impl<'a> Message<'a> for AlterClientQuotasRequest<'a> {
             entries: r.array(flexible, 3, |r| EntryData::read(r, version))?,
             validate_only: r.bool()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -32,9 +30,7 @@ impl<'a> Message<'a> for AlterClientQuotasRequest<'a> {
         let flexible = version >= 1;
         w.array(flexible, &self.entries, |w, it| it.write(w, version))?;
         w.bool(self.validate_only);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -53,9 +49,7 @@ impl<'a> EntryData<'a> {
             entity: r.array(flexible, 3, |r| EntityData::read(r, version))?,
             ops: r.array(flexible, 11, |r| OpData::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -63,9 +57,7 @@ impl<'a> EntryData<'a> {
         let flexible = version >= 1;
         w.array(flexible, &self.entity, |w, it| it.write(w, version))?;
         w.array(flexible, &self.ops, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -93,9 +85,7 @@ impl<'a> EntityData<'a> {
             entity_type: r.string(flexible)?,
             entity_name: r.nullable_string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -103,9 +93,7 @@ impl<'a> EntityData<'a> {
         let flexible = version >= 1;
         w.string(flexible, self.entity_type)?;
         w.nullable_string(flexible, self.entity_name)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -126,9 +114,7 @@ impl<'a> OpData<'a> {
             value: r.f64()?,
             remove: r.bool()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -137,9 +123,7 @@ impl<'a> OpData<'a> {
         w.string(flexible, self.key)?;
         w.f64(self.value);
         w.bool(self.remove);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -164,9 +148,7 @@ impl<'a> Message<'a> for AlterClientQuotasResponse<'a> {
             throttle_time_ms: r.i32()?,
             entries: r.array(flexible, 5, |r| AlteredEntryData::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -174,9 +156,7 @@ impl<'a> Message<'a> for AlterClientQuotasResponse<'a> {
         let flexible = version >= 1;
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(flexible, &self.entries, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -207,9 +187,7 @@ impl<'a> AlteredEntryData<'a> {
             error_message: r.nullable_string(flexible)?,
             entity: r.array(flexible, 3, |r| AlteredEntityData::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -218,9 +196,7 @@ impl<'a> AlteredEntryData<'a> {
         w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
         w.array(flexible, &self.entity, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -248,9 +224,7 @@ impl<'a> AlteredEntityData<'a> {
             entity_type: r.string(flexible)?,
             entity_name: r.nullable_string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -258,9 +232,7 @@ impl<'a> AlteredEntityData<'a> {
         let flexible = version >= 1;
         w.string(flexible, self.entity_type)?;
         w.nullable_string(flexible, self.entity_name)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -22,9 +22,7 @@ impl<'a> Message<'a> for AlterConfigsRequest<'a> {
             resources: r.array(flexible, 4, |r| AlterConfigsResource::read(r, version))?,
             validate_only: r.bool()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -32,9 +30,7 @@ impl<'a> Message<'a> for AlterConfigsRequest<'a> {
         let flexible = version >= 2;
         w.array(flexible, &self.resources, |w, it| it.write(w, version))?;
         w.bool(self.validate_only);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -55,9 +51,7 @@ impl<'a> AlterConfigsResource<'a> {
             resource_name: r.string(flexible)?,
             configs: r.array(flexible, 3, |r| AlterableConfig::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -66,9 +60,7 @@ impl<'a> AlterConfigsResource<'a> {
         w.i8(self.resource_type);
         w.string(flexible, self.resource_name)?;
         w.array(flexible, &self.configs, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -96,9 +88,7 @@ impl<'a> AlterableConfig<'a> {
             name: r.string(flexible)?,
             value: r.nullable_string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -106,9 +96,7 @@ impl<'a> AlterableConfig<'a> {
         let flexible = version >= 2;
         w.string(flexible, self.name)?;
         w.nullable_string(flexible, self.value)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -135,9 +123,7 @@ impl<'a> Message<'a> for AlterConfigsResponse<'a> {
                 AlterConfigsResourceResponse::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -145,9 +131,7 @@ impl<'a> Message<'a> for AlterConfigsResponse<'a> {
         let flexible = version >= 2;
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(flexible, &self.responses, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -181,9 +165,7 @@ impl<'a> AlterConfigsResourceResponse<'a> {
             resource_type: r.i8()?,
             resource_name: r.string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -193,9 +175,7 @@ impl<'a> AlterConfigsResourceResponse<'a> {
         w.message(flexible, self.error_message)?;
         w.i8(self.resource_type);
         w.string(flexible, self.resource_name)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

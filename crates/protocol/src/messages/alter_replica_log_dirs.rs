@@ -20,18 +20,14 @@ impl<'a> Message<'a> for AlterReplicaLogDirsRequest<'a> {
         let it = Self {
             dirs: r.array(flexible, 3, |r| AlterReplicaLogDir::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.array(flexible, &self.dirs, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -50,9 +46,7 @@ impl<'a> AlterReplicaLogDir<'a> {
             path: r.string(flexible)?,
             topics: r.array(flexible, 3, |r| AlterReplicaLogDirTopic::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -60,9 +54,7 @@ impl<'a> AlterReplicaLogDir<'a> {
         let flexible = version >= 2;
         w.string(flexible, self.path)?;
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -81,9 +73,7 @@ impl<'a> AlterReplicaLogDirTopic<'a> {
             name: r.string(flexible)?,
             partitions: r.array(flexible, 4, Reader::i32)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -94,9 +84,7 @@ impl<'a> AlterReplicaLogDirTopic<'a> {
             w.i32(*it);
             Ok(())
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -123,9 +111,7 @@ impl<'a> Message<'a> for AlterReplicaLogDirsResponse<'a> {
                 AlterReplicaLogDirTopicResult::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -133,9 +119,7 @@ impl<'a> Message<'a> for AlterReplicaLogDirsResponse<'a> {
         let flexible = version >= 2;
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(flexible, &self.results, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -156,9 +140,7 @@ impl<'a> AlterReplicaLogDirTopicResult<'a> {
                 AlterReplicaLogDirPartitionResult::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -166,9 +148,7 @@ impl<'a> AlterReplicaLogDirTopicResult<'a> {
         let flexible = version >= 2;
         w.string(flexible, self.topic_name)?;
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -187,9 +167,7 @@ impl AlterReplicaLogDirPartitionResult {
             partition_index: r.i32()?,
             error_code: r.i16()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -197,9 +175,7 @@ impl AlterReplicaLogDirPartitionResult {
         let flexible = version >= 2;
         w.i32(self.partition_index);
         w.error_code(self.error_code);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

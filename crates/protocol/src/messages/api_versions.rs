@@ -53,9 +53,7 @@ impl<'a> Message<'a> for ApiVersionsRequest<'a> {
             },
             node_id: if version >= 5 { r.i32()? } else { -1 },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -69,9 +67,7 @@ impl<'a> Message<'a> for ApiVersionsRequest<'a> {
             w.nullable_string(flexible, self.cluster_id)?;
             w.i32(self.node_id);
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -207,9 +203,7 @@ impl ApiVersion {
             min_version: r.i16()?,
             max_version: r.i16()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -218,9 +212,7 @@ impl ApiVersion {
         w.i16(self.api_key);
         w.i16(self.min_version);
         w.i16(self.max_version);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -20,18 +20,14 @@ impl<'a> Message<'a> for CreateAclsRequest<'a> {
         let it = Self {
             creations: r.array(flexible, 8, |r| AclCreation::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.array(flexible, &self.creations, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -74,9 +70,7 @@ impl<'a> AclCreation<'a> {
             operation: r.i8()?,
             permission_type: r.i8()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -89,9 +83,7 @@ impl<'a> AclCreation<'a> {
         w.string(flexible, self.host)?;
         w.i8(self.operation);
         w.i8(self.permission_type);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -116,9 +108,7 @@ impl<'a> Message<'a> for CreateAclsResponse<'a> {
             throttle_time_ms: r.i32()?,
             results: r.array(flexible, 4, |r| AclCreationResult::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -126,9 +116,7 @@ impl<'a> Message<'a> for CreateAclsResponse<'a> {
         let flexible = version >= 2;
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(flexible, &self.results, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -156,9 +144,7 @@ impl<'a> AclCreationResult<'a> {
             error_code: r.i16()?,
             error_message: r.nullable_string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -166,9 +152,7 @@ impl<'a> AclCreationResult<'a> {
         let flexible = version >= 2;
         w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -47,9 +47,7 @@ impl<'a> Message<'a> for CreateDelegationTokenRequest<'a> {
             renewers: r.array(flexible, 3, |r| CreatableRenewers::read(r, version))?,
             max_lifetime_ms: r.i64()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -81,9 +79,7 @@ impl<'a> Message<'a> for CreateDelegationTokenRequest<'a> {
         }
         w.array(flexible, &self.renewers, |w, it| it.write(w, version))?;
         w.i64(self.max_lifetime_ms);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -102,9 +98,7 @@ impl<'a> CreatableRenewers<'a> {
             principal_type: r.string(flexible)?,
             principal_name: r.string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -112,9 +106,7 @@ impl<'a> CreatableRenewers<'a> {
         let flexible = version >= 2;
         w.string(flexible, self.principal_type)?;
         w.string(flexible, self.principal_name)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -167,9 +159,7 @@ impl<'a> Message<'a> for CreateDelegationTokenResponse<'a> {
             hmac: r.bytes(flexible)?,
             throttle_time_ms: r.i32()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -188,9 +178,7 @@ impl<'a> Message<'a> for CreateDelegationTokenResponse<'a> {
         w.string(flexible, self.token_id)?;
         w.bytes(flexible, self.hmac)?;
         w.throttle_time_ms(self.throttle_time_ms);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

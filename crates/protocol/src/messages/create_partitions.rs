@@ -24,9 +24,7 @@ impl<'a> Message<'a> for CreatePartitionsRequest<'a> {
             timeout_ms: r.i32()?,
             validate_only: r.bool()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -35,9 +33,7 @@ impl<'a> Message<'a> for CreatePartitionsRequest<'a> {
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
         w.i32(self.timeout_ms);
         w.bool(self.validate_only);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -70,9 +66,7 @@ impl<'a> CreatePartitionsTopic<'a> {
                 CreatePartitionsAssignment::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -83,9 +77,7 @@ impl<'a> CreatePartitionsTopic<'a> {
         w.nullable_array(flexible, self.assignments.as_deref(), |w, it| {
             it.write(w, version)
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -102,9 +94,7 @@ impl CreatePartitionsAssignment {
         let it = Self {
             broker_ids: r.array(flexible, 4, Reader::i32)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -114,9 +104,7 @@ impl CreatePartitionsAssignment {
             w.i32(*it);
             Ok(())
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -143,9 +131,7 @@ impl<'a> Message<'a> for CreatePartitionsResponse<'a> {
                 CreatePartitionsTopicResult::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -153,9 +139,7 @@ impl<'a> Message<'a> for CreatePartitionsResponse<'a> {
         let flexible = version >= 2;
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(flexible, &self.results, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -176,9 +160,7 @@ impl<'a> CreatePartitionsTopicResult<'a> {
             error_code: r.i16()?,
             error_message: r.nullable_string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -187,9 +169,7 @@ impl<'a> CreatePartitionsTopicResult<'a> {
         w.string(flexible, self.name)?;
         w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

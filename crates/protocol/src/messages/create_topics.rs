@@ -35,9 +35,7 @@ impl<'a> Message<'a> for CreateTopicsRequest<'a> {
             timeout_ms: r.i32()?,
             validate_only: r.bool()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -46,9 +44,7 @@ impl<'a> Message<'a> for CreateTopicsRequest<'a> {
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
         w.i32(self.timeout_ms);
         w.bool(self.validate_only);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -75,9 +71,7 @@ impl<'a> CreatableTopic<'a> {
             })?,
             configs: r.array(flexible, 3, |r| CreatableTopicConfig::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -88,9 +82,7 @@ impl<'a> CreatableTopic<'a> {
         w.i16(self.replication_factor);
         w.array(flexible, &self.assignments, |w, it| it.write(w, version))?;
         w.array(flexible, &self.configs, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -109,9 +101,7 @@ impl CreatableReplicaAssignment {
             partition_index: r.i32()?,
             broker_ids: r.array(flexible, 4, Reader::i32)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -122,9 +112,7 @@ impl CreatableReplicaAssignment {
             w.i32(*it);
             Ok(())
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -152,9 +140,7 @@ impl<'a> CreatableTopicConfig<'a> {
             name: r.string(flexible)?,
             value: r.nullable_string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -162,9 +148,7 @@ impl<'a> CreatableTopicConfig<'a> {
         let flexible = version >= 5;
         w.string(flexible, self.name)?;
         w.nullable_string(flexible, self.value)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -189,9 +173,7 @@ impl<'a> Message<'a> for CreateTopicsResponse<'a> {
             throttle_time_ms: r.i32()?,
             topics: r.array(flexible, 6, |r| CreatableTopicResult::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -199,9 +181,7 @@ impl<'a> Message<'a> for CreateTopicsResponse<'a> {
         let flexible = version >= 5;
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -20,18 +20,14 @@ impl<'a> Message<'a> for DeleteAclsRequest<'a> {
         let it = Self {
             filters: r.array(flexible, 8, |r| DeleteAclsFilter::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.array(flexible, &self.filters, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -74,9 +70,7 @@ impl<'a> DeleteAclsFilter<'a> {
             operation: r.i8()?,
             permission_type: r.i8()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -89,9 +83,7 @@ impl<'a> DeleteAclsFilter<'a> {
         w.nullable_string(flexible, self.host_filter)?;
         w.i8(self.operation);
         w.i8(self.permission_type);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -116,9 +108,7 @@ impl<'a> Message<'a> for DeleteAclsResponse<'a> {
             throttle_time_ms: r.i32()?,
             filter_results: r.array(flexible, 5, |r| DeleteAclsFilterResult::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -126,9 +116,7 @@ impl<'a> Message<'a> for DeleteAclsResponse<'a> {
         let flexible = version >= 2;
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(flexible, &self.filter_results, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -159,9 +147,7 @@ impl<'a> DeleteAclsFilterResult<'a> {
             error_message: r.nullable_string(flexible)?,
             matching_acls: r.array(flexible, 11, |r| DeleteAclsMatchingAcl::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -170,9 +156,7 @@ impl<'a> DeleteAclsFilterResult<'a> {
         w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
         w.array(flexible, &self.matching_acls, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -221,9 +205,7 @@ impl<'a> DeleteAclsMatchingAcl<'a> {
             operation: r.i8()?,
             permission_type: r.i8()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -238,9 +220,7 @@ impl<'a> DeleteAclsMatchingAcl<'a> {
         w.string(flexible, self.host)?;
         w.i8(self.operation);
         w.i8(self.permission_type);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

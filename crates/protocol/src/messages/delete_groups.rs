@@ -20,18 +20,14 @@ impl<'a> Message<'a> for DeleteGroupsRequest<'a> {
         let it = Self {
             groups_names: r.array(flexible, 1, |r| r.string(flexible))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.array(flexible, &self.groups_names, |w, it| w.string(flexible, it))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -56,9 +52,7 @@ impl<'a> Message<'a> for DeleteGroupsResponse<'a> {
             throttle_time_ms: r.i32()?,
             results: r.array(flexible, 4, |r| DeletableGroupResult::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -66,9 +60,7 @@ impl<'a> Message<'a> for DeleteGroupsResponse<'a> {
         let flexible = version >= 2;
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(flexible, &self.results, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -94,9 +86,7 @@ impl<'a> DeletableGroupResult<'a> {
                 None
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -107,9 +97,7 @@ impl<'a> DeletableGroupResult<'a> {
         if version >= 3 {
             w.message(flexible, self.error_message)?;
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -22,9 +22,7 @@ impl<'a> Message<'a> for DeleteRecordsRequest<'a> {
             topics: r.array(flexible, 3, |r| DeleteRecordsTopic::read(r, version))?,
             timeout_ms: r.i32()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -32,9 +30,7 @@ impl<'a> Message<'a> for DeleteRecordsRequest<'a> {
         let flexible = version >= 2;
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
         w.i32(self.timeout_ms);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -53,9 +49,7 @@ impl<'a> DeleteRecordsTopic<'a> {
             name: r.string(flexible)?,
             partitions: r.array(flexible, 12, |r| DeleteRecordsPartition::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -63,9 +57,7 @@ impl<'a> DeleteRecordsTopic<'a> {
         let flexible = version >= 2;
         w.string(flexible, self.name)?;
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -84,9 +76,7 @@ impl DeleteRecordsPartition {
             partition_index: r.i32()?,
             offset: r.i64()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -94,9 +84,7 @@ impl DeleteRecordsPartition {
         let flexible = version >= 2;
         w.i32(self.partition_index);
         w.i64(self.offset);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -121,9 +109,7 @@ impl<'a> Message<'a> for DeleteRecordsResponse<'a> {
             throttle_time_ms: r.i32()?,
             topics: r.array(flexible, 3, |r| DeleteRecordsTopicResult::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -131,9 +117,7 @@ impl<'a> Message<'a> for DeleteRecordsResponse<'a> {
         let flexible = version >= 2;
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -154,9 +138,7 @@ impl<'a> DeleteRecordsTopicResult<'a> {
                 DeleteRecordsPartitionResult::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -164,9 +146,7 @@ impl<'a> DeleteRecordsTopicResult<'a> {
         let flexible = version >= 2;
         w.string(flexible, self.name)?;
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -187,9 +167,7 @@ impl DeleteRecordsPartitionResult {
             low_watermark: r.i64()?,
             error_code: r.i16()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -198,9 +176,7 @@ impl DeleteRecordsPartitionResult {
         w.i32(self.partition_index);
         w.i64(self.low_watermark);
         w.error_code(self.error_code);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -35,9 +35,7 @@ impl<'a> Message<'a> for DeleteTopicsRequest<'a> {
             },
             timeout_ms: r.i32()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -52,9 +50,7 @@ impl<'a> Message<'a> for DeleteTopicsRequest<'a> {
             w.array(flexible, &self.topic_names, |w, it| w.string(flexible, it))?;
         }
         w.i32(self.timeout_ms);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -104,9 +100,7 @@ impl<'a> Message<'a> for DeleteTopicsResponse<'a> {
             throttle_time_ms: r.i32()?,
             responses: r.array(flexible, 4, |r| DeletableTopicResult::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -114,9 +108,7 @@ impl<'a> Message<'a> for DeleteTopicsResponse<'a> {
         let flexible = version >= 4;
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(flexible, &self.responses, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -165,9 +157,7 @@ impl<'a> DeletableTopicResult<'a> {
                 None
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -184,9 +174,7 @@ impl<'a> DeletableTopicResult<'a> {
         if version >= 5 {
             w.message(flexible, self.error_message)?;
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -46,9 +46,7 @@ impl<'a> Message<'a> for DescribeAclsRequest<'a> {
             operation: r.i8()?,
             permission_type: r.i8()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -61,9 +59,7 @@ impl<'a> Message<'a> for DescribeAclsRequest<'a> {
         w.nullable_string(flexible, self.host_filter)?;
         w.i8(self.operation);
         w.i8(self.permission_type);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -103,9 +99,7 @@ impl<'a> Message<'a> for DescribeAclsResponse<'a> {
             error_message: r.nullable_string(flexible)?,
             resources: r.array(flexible, 5, |r| DescribeAclsResource::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -115,9 +109,7 @@ impl<'a> Message<'a> for DescribeAclsResponse<'a> {
         w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
         w.array(flexible, &self.resources, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -151,9 +143,7 @@ impl<'a> DescribeAclsResource<'a> {
             pattern_type: r.i8()?,
             acls: r.array(flexible, 5, |r| AclDescription::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -163,9 +153,7 @@ impl<'a> DescribeAclsResource<'a> {
         w.string(flexible, self.resource_name)?;
         w.i8(self.pattern_type);
         w.array(flexible, &self.acls, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -188,9 +176,7 @@ impl<'a> AclDescription<'a> {
             operation: r.i8()?,
             permission_type: r.i8()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -200,9 +186,7 @@ impl<'a> AclDescription<'a> {
         w.string(flexible, self.host)?;
         w.i8(self.operation);
         w.i8(self.permission_type);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -22,9 +22,7 @@ impl<'a> Message<'a> for DescribeClientQuotasRequest<'a> {
             components: r.array(flexible, 4, |r| ComponentData::read(r, version))?,
             strict: r.bool()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -32,9 +30,7 @@ impl<'a> Message<'a> for DescribeClientQuotasRequest<'a> {
         let flexible = version >= 1;
         w.array(flexible, &self.components, |w, it| it.write(w, version))?;
         w.bool(self.strict);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -65,9 +61,7 @@ impl<'a> ComponentData<'a> {
             match_type: r.i8()?,
             _match: r.nullable_string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -76,9 +70,7 @@ impl<'a> ComponentData<'a> {
         w.string(flexible, self.entity_type)?;
         w.i8(self.match_type);
         w.nullable_string(flexible, self._match)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -118,9 +110,7 @@ impl<'a> Message<'a> for DescribeClientQuotasResponse<'a> {
             error_message: r.nullable_string(flexible)?,
             entries: r.nullable_array(flexible, 3, |r| EntryData::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -132,9 +122,7 @@ impl<'a> Message<'a> for DescribeClientQuotasResponse<'a> {
         w.nullable_array(flexible, self.entries.as_deref(), |w, it| {
             it.write(w, version)
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -153,9 +141,7 @@ impl<'a> EntryData<'a> {
             entity: r.array(flexible, 3, |r| EntityData::read(r, version))?,
             values: r.array(flexible, 10, |r| ValueData::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -163,9 +149,7 @@ impl<'a> EntryData<'a> {
         let flexible = version >= 1;
         w.array(flexible, &self.entity, |w, it| it.write(w, version))?;
         w.array(flexible, &self.values, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -193,9 +177,7 @@ impl<'a> EntityData<'a> {
             entity_type: r.string(flexible)?,
             entity_name: r.nullable_string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -203,9 +185,7 @@ impl<'a> EntityData<'a> {
         let flexible = version >= 1;
         w.string(flexible, self.entity_type)?;
         w.nullable_string(flexible, self.entity_name)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -224,9 +204,7 @@ impl<'a> ValueData<'a> {
             key: r.string(flexible)?,
             value: r.f64()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -234,9 +212,7 @@ impl<'a> ValueData<'a> {
         let flexible = version >= 1;
         w.string(flexible, self.key)?;
         w.f64(self.value);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -25,9 +25,7 @@ impl<'a> Message<'a> for DescribeConfigsRequest<'a> {
             include_synonyms: r.bool()?,
             include_documentation: if version >= 3 { r.bool()? } else { false },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -43,9 +41,7 @@ impl<'a> Message<'a> for DescribeConfigsRequest<'a> {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -76,9 +72,7 @@ impl<'a> DescribeConfigsResource<'a> {
             resource_name: r.string(flexible)?,
             configuration_keys: r.nullable_array(flexible, 1, |r| r.string(flexible))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -89,9 +83,7 @@ impl<'a> DescribeConfigsResource<'a> {
         w.nullable_array(flexible, self.configuration_keys.as_deref(), |w, it| {
             w.string(flexible, it)
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -116,9 +108,7 @@ impl<'a> Message<'a> for DescribeConfigsResponse<'a> {
             throttle_time_ms: r.i32()?,
             results: r.array(flexible, 7, |r| DescribeConfigsResult::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -126,9 +116,7 @@ impl<'a> Message<'a> for DescribeConfigsResponse<'a> {
         let flexible = version >= 4;
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(flexible, &self.results, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -167,9 +155,7 @@ impl<'a> DescribeConfigsResult<'a> {
                 DescribeConfigsResourceResult::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -180,9 +166,7 @@ impl<'a> DescribeConfigsResult<'a> {
         w.i8(self.resource_type);
         w.string(flexible, self.resource_name)?;
         w.array(flexible, &self.configs, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -234,9 +218,7 @@ impl<'a> DescribeConfigsResourceResult<'a> {
                 Some("")
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -252,9 +234,7 @@ impl<'a> DescribeConfigsResourceResult<'a> {
             w.i8(self.config_type);
             w.nullable_string(flexible, self.documentation)?;
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -285,9 +265,7 @@ impl<'a> DescribeConfigsSynonym<'a> {
             value: r.nullable_string(flexible)?,
             source: r.i8()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -296,9 +274,7 @@ impl<'a> DescribeConfigsSynonym<'a> {
         w.string(flexible, self.name)?;
         w.nullable_string(flexible, self.value)?;
         w.i8(self.source);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

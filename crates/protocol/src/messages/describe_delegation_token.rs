@@ -30,9 +30,7 @@ impl<'a> Message<'a> for DescribeDelegationTokenRequest<'a> {
                 DescribeDelegationTokenOwner::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -41,9 +39,7 @@ impl<'a> Message<'a> for DescribeDelegationTokenRequest<'a> {
         w.nullable_array(flexible, self.owners.as_deref(), |w, it| {
             it.write(w, version)
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -62,9 +58,7 @@ impl<'a> DescribeDelegationTokenOwner<'a> {
             principal_type: r.string(flexible)?,
             principal_name: r.string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -72,9 +66,7 @@ impl<'a> DescribeDelegationTokenOwner<'a> {
         let flexible = version >= 2;
         w.string(flexible, self.principal_type)?;
         w.string(flexible, self.principal_name)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -101,9 +93,7 @@ impl<'a> Message<'a> for DescribeDelegationTokenResponse<'a> {
             tokens: r.array(flexible, 30, |r| DescribedDelegationToken::read(r, version))?,
             throttle_time_ms: r.i32()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -112,9 +102,7 @@ impl<'a> Message<'a> for DescribeDelegationTokenResponse<'a> {
         w.error_code(self.error_code);
         w.array(flexible, &self.tokens, |w, it| it.write(w, version))?;
         w.throttle_time_ms(self.throttle_time_ms);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -161,9 +149,7 @@ impl<'a> DescribedDelegationToken<'a> {
                 DescribedDelegationTokenRenewer::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -181,9 +167,7 @@ impl<'a> DescribedDelegationToken<'a> {
         w.string(flexible, self.token_id)?;
         w.bytes(flexible, self.hmac)?;
         w.array(flexible, &self.renewers, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -202,9 +186,7 @@ impl<'a> DescribedDelegationTokenRenewer<'a> {
             principal_type: r.string(flexible)?,
             principal_name: r.string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -212,9 +194,7 @@ impl<'a> DescribedDelegationTokenRenewer<'a> {
         let flexible = version >= 2;
         w.string(flexible, self.principal_type)?;
         w.string(flexible, self.principal_name)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

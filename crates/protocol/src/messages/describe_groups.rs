@@ -23,9 +23,7 @@ impl<'a> Message<'a> for DescribeGroupsRequest<'a> {
             groups: r.array(flexible, 1, |r| r.string(flexible))?,
             include_authorized_operations: if version >= 3 { r.bool()? } else { false },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -40,9 +38,7 @@ impl<'a> Message<'a> for DescribeGroupsRequest<'a> {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -68,9 +64,7 @@ impl<'a> Message<'a> for DescribeGroupsResponse<'a> {
             throttle_time_ms: if version >= 1 { r.i32()? } else { 0 },
             groups: r.array(flexible, 12, |r| DescribedGroup::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -80,9 +74,7 @@ impl<'a> Message<'a> for DescribeGroupsResponse<'a> {
             w.throttle_time_ms(self.throttle_time_ms);
         }
         w.array(flexible, &self.groups, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -134,9 +126,7 @@ impl<'a> DescribedGroup<'a> {
             members: r.array(flexible, 7, |r| DescribedGroupMember::read(r, version))?,
             authorized_operations: if version >= 3 { r.i32()? } else { i32::MIN },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -161,9 +151,7 @@ impl<'a> DescribedGroup<'a> {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -195,9 +183,7 @@ impl<'a> DescribedGroupMember<'a> {
             member_metadata: r.bytes(flexible)?,
             member_assignment: r.bytes(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -211,9 +197,7 @@ impl<'a> DescribedGroupMember<'a> {
         w.string(flexible, self.client_host)?;
         w.bytes(flexible, self.member_metadata)?;
         w.bytes(flexible, self.member_assignment)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -28,9 +28,7 @@ impl<'a> Message<'a> for DescribeLogDirsRequest<'a> {
         let it = Self {
             topics: r.nullable_array(flexible, 3, |r| DescribableLogDirTopic::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -39,9 +37,7 @@ impl<'a> Message<'a> for DescribeLogDirsRequest<'a> {
         w.nullable_array(flexible, self.topics.as_deref(), |w, it| {
             it.write(w, version)
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -60,9 +56,7 @@ impl<'a> DescribableLogDirTopic<'a> {
             topic: r.string(flexible)?,
             partitions: r.array(flexible, 4, Reader::i32)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -73,9 +67,7 @@ impl<'a> DescribableLogDirTopic<'a> {
             w.i32(*it);
             Ok(())
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -103,9 +95,7 @@ impl<'a> Message<'a> for DescribeLogDirsResponse<'a> {
             error_code: if version >= 3 { r.i16()? } else { 0 },
             results: r.array(flexible, 5, |r| DescribeLogDirsResult::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -116,9 +106,7 @@ impl<'a> Message<'a> for DescribeLogDirsResponse<'a> {
             w.error_code(self.error_code);
         }
         w.array(flexible, &self.results, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -161,9 +149,7 @@ impl<'a> DescribeLogDirsResult<'a> {
             usable_bytes: if version >= 4 { r.i64()? } else { -1 },
             is_cordoned: if version >= 5 { r.bool()? } else { false },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -179,9 +165,7 @@ impl<'a> DescribeLogDirsResult<'a> {
         if version >= 5 {
             w.bool(self.is_cordoned);
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -200,9 +184,7 @@ impl<'a> DescribeLogDirsTopic<'a> {
             name: r.string(flexible)?,
             partitions: r.array(flexible, 21, |r| DescribeLogDirsPartition::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -210,9 +192,7 @@ impl<'a> DescribeLogDirsTopic<'a> {
         let flexible = version >= 2;
         w.string(flexible, self.name)?;
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -235,9 +215,7 @@ impl DescribeLogDirsPartition {
             offset_lag: r.i64()?,
             is_future_key: r.bool()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -247,9 +225,7 @@ impl DescribeLogDirsPartition {
         w.i64(self.partition_size);
         w.i64(self.offset_lag);
         w.bool(self.is_future_key);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

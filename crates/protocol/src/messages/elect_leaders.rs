@@ -36,9 +36,7 @@ impl<'a> Message<'a> for ElectLeadersRequest<'a> {
                 .nullable_array(flexible, 3, |r| TopicPartitions::read(r, version))?,
             timeout_ms: r.i32()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -56,9 +54,7 @@ impl<'a> Message<'a> for ElectLeadersRequest<'a> {
             it.write(w, version)
         })?;
         w.i32(self.timeout_ms);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -77,9 +73,7 @@ impl<'a> TopicPartitions<'a> {
             topic: r.string(flexible)?,
             partitions: r.array(flexible, 4, Reader::i32)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -90,9 +84,7 @@ impl<'a> TopicPartitions<'a> {
             w.i32(*it);
             Ok(())
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -121,9 +113,7 @@ impl<'a> Message<'a> for ElectLeadersResponse<'a> {
             replica_election_results: r
                 .array(flexible, 3, |r| ReplicaElectionResult::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -141,9 +131,7 @@ impl<'a> Message<'a> for ElectLeadersResponse<'a> {
         w.array(flexible, &self.replica_election_results, |w, it| {
             it.write(w, version)
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -162,9 +150,7 @@ impl<'a> ReplicaElectionResult<'a> {
             topic: r.string(flexible)?,
             partition_result: r.array(flexible, 8, |r| PartitionResult::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -174,9 +160,7 @@ impl<'a> ReplicaElectionResult<'a> {
         w.array(flexible, &self.partition_result, |w, it| {
             it.write(w, version)
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -207,9 +191,7 @@ impl<'a> PartitionResult<'a> {
             error_code: r.i16()?,
             error_message: r.nullable_string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -218,9 +200,7 @@ impl<'a> PartitionResult<'a> {
         w.i32(self.partition_id);
         w.error_code(self.error_code);
         w.message(flexible, self.error_message)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -26,9 +26,7 @@ impl<'a> Message<'a> for EndTxnRequest<'a> {
             producer_epoch: r.i16()?,
             committed: r.bool()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -38,9 +36,7 @@ impl<'a> Message<'a> for EndTxnRequest<'a> {
         w.i64(self.producer_id);
         w.i16(self.producer_epoch);
         w.bool(self.committed);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -82,9 +78,7 @@ impl<'a> Message<'a> for EndTxnResponse {
             producer_id: if version >= 5 { r.i64()? } else { -1 },
             producer_epoch: if version >= 5 { r.i16()? } else { -1 },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -96,9 +90,7 @@ impl<'a> Message<'a> for EndTxnResponse {
             w.i64(self.producer_id);
             w.i16(self.producer_epoch);
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

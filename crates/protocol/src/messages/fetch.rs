@@ -197,9 +197,7 @@ impl<'a> FetchTopic<'a> {
             },
             partitions: r.array(flexible, 16, |r| FetchPartition::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -212,9 +210,7 @@ impl<'a> FetchTopic<'a> {
             w.uuid(self.topic_id);
         }
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -345,9 +341,7 @@ impl<'a> ForgottenTopic<'a> {
             },
             partitions: r.array(flexible, 4, Reader::i32)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -363,9 +357,7 @@ impl<'a> ForgottenTopic<'a> {
             w.i32(*it);
             Ok(())
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -467,9 +459,7 @@ impl<'a> FetchableTopicResponse<'a> {
             },
             partitions: r.array(flexible, 30, |r| PartitionData::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -482,9 +472,7 @@ impl<'a> FetchableTopicResponse<'a> {
             w.uuid(self.topic_id);
         }
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -731,9 +719,7 @@ impl AbortedTransaction {
             producer_id: r.i64()?,
             first_offset: r.i64()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -741,9 +727,7 @@ impl AbortedTransaction {
         let flexible = version >= 12;
         w.i64(self.producer_id);
         w.i64(self.first_offset);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -35,9 +35,7 @@ impl<'a> Message<'a> for FindCoordinatorRequest<'a> {
                 Vec::new()
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -66,9 +64,7 @@ impl<'a> Message<'a> for FindCoordinatorRequest<'a> {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -136,9 +132,7 @@ impl<'a> Message<'a> for FindCoordinatorResponse<'a> {
                 Vec::new()
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -184,9 +178,7 @@ impl<'a> Message<'a> for FindCoordinatorResponse<'a> {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

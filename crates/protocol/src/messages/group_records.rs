@@ -182,9 +182,7 @@ impl<'a> Message<'a> for GroupMetadataValue<'a> {
             current_state_timestamp: if version >= 2 { r.i64()? } else { -1 },
             members: r.array(flexible, 15, |r| MemberMetadata::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -198,9 +196,7 @@ impl<'a> Message<'a> for GroupMetadataValue<'a> {
             w.i64(self.current_state_timestamp);
         }
         w.array(flexible, &self.members, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -252,9 +248,7 @@ impl<'a> MemberMetadata<'a> {
             subscription: r.bytes(flexible)?,
             assignment: r.bytes(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -272,9 +266,7 @@ impl<'a> MemberMetadata<'a> {
         w.i32(self.session_timeout);
         w.bytes(flexible, self.subscription)?;
         w.bytes(flexible, self.assignment)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

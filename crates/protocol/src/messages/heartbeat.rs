@@ -31,9 +31,7 @@ impl<'a> Message<'a> for HeartbeatRequest<'a> {
                 None
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -50,9 +48,7 @@ impl<'a> Message<'a> for HeartbeatRequest<'a> {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -78,9 +74,7 @@ impl<'a> Message<'a> for HeartbeatResponse {
             throttle_time_ms: if version >= 1 { r.i32()? } else { 0 },
             error_code: r.i16()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -90,9 +84,7 @@ impl<'a> Message<'a> for HeartbeatResponse {
             w.throttle_time_ms(self.throttle_time_ms);
         }
         w.error_code(self.error_code);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

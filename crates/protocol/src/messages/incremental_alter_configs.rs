@@ -22,9 +22,7 @@ impl<'a> Message<'a> for IncrementalAlterConfigsRequest<'a> {
             resources: r.array(flexible, 4, |r| AlterConfigsResource::read(r, version))?,
             validate_only: r.bool()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -32,9 +30,7 @@ impl<'a> Message<'a> for IncrementalAlterConfigsRequest<'a> {
         let flexible = version >= 1;
         w.array(flexible, &self.resources, |w, it| it.write(w, version))?;
         w.bool(self.validate_only);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -55,9 +51,7 @@ impl<'a> AlterConfigsResource<'a> {
             resource_name: r.string(flexible)?,
             configs: r.array(flexible, 4, |r| AlterableConfig::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -66,9 +60,7 @@ impl<'a> AlterConfigsResource<'a> {
         w.i8(self.resource_type);
         w.string(flexible, self.resource_name)?;
         w.array(flexible, &self.configs, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -99,9 +91,7 @@ impl<'a> AlterableConfig<'a> {
             config_operation: r.i8()?,
             value: r.nullable_string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -110,9 +100,7 @@ impl<'a> AlterableConfig<'a> {
         w.string(flexible, self.name)?;
         w.i8(self.config_operation);
         w.nullable_string(flexible, self.value)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -139,9 +127,7 @@ impl<'a> Message<'a> for IncrementalAlterConfigsResponse<'a> {
                 AlterConfigsResourceResponse::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -149,9 +135,7 @@ impl<'a> Message<'a> for IncrementalAlterConfigsResponse<'a> {
         let flexible = version >= 1;
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(flexible, &self.responses, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -185,9 +169,7 @@ impl<'a> AlterConfigsResourceResponse<'a> {
             resource_type: r.i8()?,
             resource_name: r.string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -197,9 +179,7 @@ impl<'a> AlterConfigsResourceResponse<'a> {
         w.message(flexible, self.error_message)?;
         w.i8(self.resource_type);
         w.string(flexible, self.resource_name)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

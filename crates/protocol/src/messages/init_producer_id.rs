@@ -47,9 +47,7 @@ impl<'a> Message<'a> for InitProducerIdRequest<'a> {
             enable_2_pc: if version >= 6 { r.bool()? } else { false },
             keep_prepared_txn: if version >= 6 { r.bool()? } else { false },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -89,9 +87,7 @@ impl<'a> Message<'a> for InitProducerIdRequest<'a> {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -139,9 +135,7 @@ impl<'a> Message<'a> for InitProducerIdResponse {
             ongoing_txn_producer_id: if version >= 6 { r.i64()? } else { -1 },
             ongoing_txn_producer_epoch: if version >= 6 { r.i16()? } else { -1 },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -167,9 +161,7 @@ impl<'a> Message<'a> for InitProducerIdResponse {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -60,9 +60,7 @@ impl<'a> Message<'a> for JoinGroupRequest<'a> {
                 None
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -87,9 +85,7 @@ impl<'a> Message<'a> for JoinGroupRequest<'a> {
         if version >= 8 {
             w.nullable_string(flexible, self.reason)?;
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -108,9 +104,7 @@ impl<'a> JoinGroupRequestProtocol<'a> {
             name: r.string(flexible)?,
             metadata: r.bytes(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -118,9 +112,7 @@ impl<'a> JoinGroupRequestProtocol<'a> {
         let flexible = version >= 6;
         w.string(flexible, self.name)?;
         w.bytes(flexible, self.metadata)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -187,9 +179,7 @@ impl<'a> Message<'a> for JoinGroupResponse<'a> {
             member_id: r.string(flexible)?,
             members: r.array(flexible, 4, |r| JoinGroupResponseMember::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -221,9 +211,7 @@ impl<'a> Message<'a> for JoinGroupResponse<'a> {
         }
         w.string(flexible, self.member_id)?;
         w.array(flexible, &self.members, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -249,9 +237,7 @@ impl<'a> JoinGroupResponseMember<'a> {
             },
             metadata: r.bytes(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -262,9 +248,7 @@ impl<'a> JoinGroupResponseMember<'a> {
             w.nullable_string(flexible, self.group_instance_id)?;
         }
         w.bytes(flexible, self.metadata)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -34,9 +34,7 @@ impl<'a> Message<'a> for LeaveGroupRequest<'a> {
                 Vec::new()
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -53,9 +51,7 @@ impl<'a> Message<'a> for LeaveGroupRequest<'a> {
         } else if !self.members.is_empty() {
             return Err(EncodeError::absent("LeaveGroupRequest.members", version));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -81,9 +77,7 @@ impl<'a> MemberIdentity<'a> {
                 None
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -94,9 +88,7 @@ impl<'a> MemberIdentity<'a> {
         if version >= 5 {
             w.nullable_string(flexible, self.reason)?;
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -129,9 +121,7 @@ impl<'a> Message<'a> for LeaveGroupResponse<'a> {
                 Vec::new()
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -146,9 +136,7 @@ impl<'a> Message<'a> for LeaveGroupResponse<'a> {
         } else if !self.members.is_empty() {
             return Err(EncodeError::absent("LeaveGroupResponse.members", version));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -179,9 +167,7 @@ impl<'a> MemberResponse<'a> {
             group_instance_id: r.nullable_string(flexible)?,
             error_code: r.i16()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -190,9 +176,7 @@ impl<'a> MemberResponse<'a> {
         w.string(flexible, self.member_id)?;
         w.nullable_string(flexible, self.group_instance_id)?;
         w.error_code(self.error_code);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -32,9 +32,7 @@ impl<'a> Message<'a> for ListGroupsRequest<'a> {
                 Vec::new()
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -58,9 +56,7 @@ impl<'a> Message<'a> for ListGroupsRequest<'a> {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -88,9 +84,7 @@ impl<'a> Message<'a> for ListGroupsResponse<'a> {
             error_code: r.i16()?,
             groups: r.array(flexible, 3, |r| ListedGroup::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -101,9 +95,7 @@ impl<'a> Message<'a> for ListGroupsResponse<'a> {
         }
         w.error_code(self.error_code);
         w.array(flexible, &self.groups, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -136,9 +128,7 @@ impl<'a> ListedGroup<'a> {
                 ""
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -152,9 +142,7 @@ impl<'a> ListedGroup<'a> {
         if version >= 5 {
             w.string(flexible, self.group_type)?;
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

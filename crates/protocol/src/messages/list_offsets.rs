@@ -28,9 +28,7 @@ impl<'a> Message<'a> for ListOffsetsRequest<'a> {
             topics: r.array(flexible, 3, |r| ListOffsetsTopic::read(r, version))?,
             timeout_ms: if version >= 10 { r.i32()? } else { 0 },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -49,9 +47,7 @@ impl<'a> Message<'a> for ListOffsetsRequest<'a> {
         if version >= 10 {
             w.i32(self.timeout_ms);
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -70,9 +66,7 @@ impl<'a> ListOffsetsTopic<'a> {
             name: r.string(flexible)?,
             partitions: r.array(flexible, 12, |r| ListOffsetsPartition::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -80,9 +74,7 @@ impl<'a> ListOffsetsTopic<'a> {
         let flexible = version >= 6;
         w.string(flexible, self.name)?;
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -114,9 +106,7 @@ impl ListOffsetsPartition {
             current_leader_epoch: if version >= 4 { r.i32()? } else { -1 },
             timestamp: r.i64()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -127,9 +117,7 @@ impl ListOffsetsPartition {
             w.i32(self.current_leader_epoch);
         }
         w.i64(self.timestamp);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -155,9 +143,7 @@ impl<'a> Message<'a> for ListOffsetsResponse<'a> {
             throttle_time_ms: if version >= 2 { r.i32()? } else { 0 },
             topics: r.array(flexible, 3, |r| ListOffsetsTopicResponse::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -167,9 +153,7 @@ impl<'a> Message<'a> for ListOffsetsResponse<'a> {
             w.throttle_time_ms(self.throttle_time_ms);
         }
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -190,9 +174,7 @@ impl<'a> ListOffsetsTopicResponse<'a> {
                 ListOffsetsPartitionResponse::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -200,9 +182,7 @@ impl<'a> ListOffsetsTopicResponse<'a> {
         let flexible = version >= 6;
         w.string(flexible, self.name)?;
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -240,9 +220,7 @@ impl ListOffsetsPartitionResponse {
             offset: r.i64()?,
             leader_epoch: if version >= 4 { r.i32()? } else { -1 },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -260,9 +238,7 @@ impl ListOffsetsPartitionResponse {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

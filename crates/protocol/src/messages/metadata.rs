@@ -50,9 +50,7 @@ impl<'a> Message<'a> for MetadataRequest<'a> {
             },
             include_topic_authorized_operations: if version >= 8 { r.bool()? } else { false },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -88,9 +86,7 @@ impl<'a> Message<'a> for MetadataRequest<'a> {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -128,9 +124,7 @@ impl<'a> MetadataRequestTopic<'a> {
                 Some(r.string(flexible)?)
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -143,9 +137,7 @@ impl<'a> MetadataRequestTopic<'a> {
             return Err(EncodeError::null("MetadataRequestTopic.name", version));
         }
         w.nullable_string(flexible, self.name)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -207,9 +199,7 @@ impl<'a> Message<'a> for MetadataResponse<'a> {
             },
             error_code: if version >= 13 { r.i16()? } else { 0 },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -237,9 +227,7 @@ impl<'a> Message<'a> for MetadataResponse<'a> {
         if version >= 13 {
             w.error_code(self.error_code);
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -267,9 +255,7 @@ impl<'a> MetadataResponseBroker<'a> {
                 None
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -281,9 +267,7 @@ impl<'a> MetadataResponseBroker<'a> {
         if version >= 1 {
             w.nullable_string(flexible, self.rack)?;
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -337,9 +321,7 @@ impl<'a> MetadataResponseTopic<'a> {
             })?,
             topic_authorized_operations: if version >= 8 { r.i32()? } else { i32::MIN },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -365,9 +347,7 @@ impl<'a> MetadataResponseTopic<'a> {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -416,9 +396,7 @@ impl MetadataResponsePartition {
                 Vec::new()
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -444,9 +422,7 @@ impl MetadataResponsePartition {
                 Ok(())
             })?;
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

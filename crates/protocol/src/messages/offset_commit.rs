@@ -50,9 +50,7 @@ impl<'a> Message<'a> for OffsetCommitRequest<'a> {
             retention_time_ms: if version <= 4 { r.i64()? } else { -1 },
             topics: r.array(flexible, 3, |r| OffsetCommitRequestTopic::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -73,9 +71,7 @@ impl<'a> Message<'a> for OffsetCommitRequest<'a> {
             w.i64(self.retention_time_ms);
         }
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -108,9 +104,7 @@ impl<'a> OffsetCommitRequestTopic<'a> {
                 OffsetCommitRequestPartition::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -123,9 +117,7 @@ impl<'a> OffsetCommitRequestTopic<'a> {
             w.uuid(self.topic_id);
         }
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -160,9 +152,7 @@ impl<'a> OffsetCommitRequestPartition<'a> {
             committed_leader_epoch: if version >= 6 { r.i32()? } else { -1 },
             committed_metadata: r.nullable_string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -174,9 +164,7 @@ impl<'a> OffsetCommitRequestPartition<'a> {
             w.i32(self.committed_leader_epoch);
         }
         w.nullable_string(flexible, self.committed_metadata)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -202,9 +190,7 @@ impl<'a> Message<'a> for OffsetCommitResponse<'a> {
             throttle_time_ms: if version >= 3 { r.i32()? } else { 0 },
             topics: r.array(flexible, 3, |r| OffsetCommitResponseTopic::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -214,9 +200,7 @@ impl<'a> Message<'a> for OffsetCommitResponse<'a> {
             w.throttle_time_ms(self.throttle_time_ms);
         }
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -249,9 +233,7 @@ impl<'a> OffsetCommitResponseTopic<'a> {
                 OffsetCommitResponsePartition::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -264,9 +246,7 @@ impl<'a> OffsetCommitResponseTopic<'a> {
             w.uuid(self.topic_id);
         }
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -285,9 +265,7 @@ impl OffsetCommitResponsePartition {
             partition_index: r.i32()?,
             error_code: r.i16()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -295,9 +273,7 @@ impl OffsetCommitResponsePartition {
         let flexible = version >= 8;
         w.i32(self.partition_index);
         w.error_code(self.error_code);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -58,9 +58,7 @@ impl<'a> Message<'a> for OffsetFetchRequest<'a> {
             },
             require_stable: if version >= 7 { r.bool()? } else { false },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -94,9 +92,7 @@ impl<'a> Message<'a> for OffsetFetchRequest<'a> {
                 version,
             ));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -115,9 +111,7 @@ impl<'a> OffsetFetchRequestTopic<'a> {
             name: r.string(flexible)?,
             partition_indexes: r.array(flexible, 4, Reader::i32)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -128,9 +122,7 @@ impl<'a> OffsetFetchRequestTopic<'a> {
             w.i32(*it);
             Ok(())
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -266,9 +258,7 @@ impl<'a> Message<'a> for OffsetFetchResponse<'a> {
                 Vec::new()
             },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -290,9 +280,7 @@ impl<'a> Message<'a> for OffsetFetchResponse<'a> {
         } else if !self.groups.is_empty() {
             return Err(EncodeError::absent("OffsetFetchResponse.groups", version));
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -313,9 +301,7 @@ impl<'a> OffsetFetchResponseTopic<'a> {
                 OffsetFetchResponsePartition::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -323,9 +309,7 @@ impl<'a> OffsetFetchResponseTopic<'a> {
         let flexible = version >= 6;
         w.string(flexible, self.name)?;
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -363,9 +347,7 @@ impl<'a> OffsetFetchResponsePartition<'a> {
             metadata: r.nullable_string(flexible)?,
             error_code: r.i16()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -378,9 +360,7 @@ impl<'a> OffsetFetchResponsePartition<'a> {
         }
         w.nullable_string(flexible, self.metadata)?;
         w.error_code(self.error_code);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -32,9 +32,7 @@ impl<'a> Message<'a> for OffsetForLeaderEpochRequest<'a> {
             replica_id: if version >= 3 { r.i32()? } else { -2 },
             topics: r.array(flexible, 3, |r| OffsetForLeaderTopic::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -44,9 +42,7 @@ impl<'a> Message<'a> for OffsetForLeaderEpochRequest<'a> {
             w.i32(self.replica_id);
         }
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -65,9 +61,7 @@ impl<'a> OffsetForLeaderTopic<'a> {
             topic: r.string(flexible)?,
             partitions: r.array(flexible, 12, |r| OffsetForLeaderPartition::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -75,9 +69,7 @@ impl<'a> OffsetForLeaderTopic<'a> {
         let flexible = version >= 4;
         w.string(flexible, self.topic)?;
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -108,9 +100,7 @@ impl OffsetForLeaderPartition {
             current_leader_epoch: r.i32()?,
             leader_epoch: r.i32()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -119,9 +109,7 @@ impl OffsetForLeaderPartition {
         w.i32(self.partition);
         w.i32(self.current_leader_epoch);
         w.i32(self.leader_epoch);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -148,9 +136,7 @@ impl<'a> Message<'a> for OffsetForLeaderEpochResponse<'a> {
                 OffsetForLeaderTopicResult::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -158,9 +144,7 @@ impl<'a> Message<'a> for OffsetForLeaderEpochResponse<'a> {
         let flexible = version >= 4;
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -179,9 +163,7 @@ impl<'a> OffsetForLeaderTopicResult<'a> {
             topic: r.string(flexible)?,
             partitions: r.array(flexible, 18, |r| EpochEndOffset::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -189,9 +171,7 @@ impl<'a> OffsetForLeaderTopicResult<'a> {
         let flexible = version >= 4;
         w.string(flexible, self.topic)?;
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -225,9 +205,7 @@ impl EpochEndOffset {
             leader_epoch: r.i32()?,
             end_offset: r.i64()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -237,9 +215,7 @@ impl EpochEndOffset {
         w.i32(self.partition);
         w.i32(self.leader_epoch);
         w.i64(self.end_offset);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -27,9 +27,7 @@ impl<'a> Message<'a> for ProduceRequest<'a> {
             timeout_ms: r.i32()?,
             topic_data: r.array(flexible, 3, |r| TopicProduceData::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -39,9 +37,7 @@ impl<'a> Message<'a> for ProduceRequest<'a> {
         w.i16(self.acks);
         w.i32(self.timeout_ms);
         w.array(flexible, &self.topic_data, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -72,9 +68,7 @@ impl<'a> TopicProduceData<'a> {
             },
             partition_data: r.array(flexible, 6, |r| PartitionProduceData::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -87,9 +81,7 @@ impl<'a> TopicProduceData<'a> {
             w.uuid(self.topic_id);
         }
         w.array(flexible, &self.partition_data, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -108,9 +100,7 @@ impl<'a> PartitionProduceData<'a> {
             index: r.i32()?,
             records: r.records(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -118,9 +108,7 @@ impl<'a> PartitionProduceData<'a> {
         let flexible = version >= 9;
         w.i32(self.index);
         w.records(flexible, self.records)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -212,9 +200,7 @@ impl<'a> TopicProduceResponse<'a> {
             partition_responses: r
                 .array(flexible, 22, |r| PartitionProduceResponse::read(r, version))?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -229,9 +215,7 @@ impl<'a> TopicProduceResponse<'a> {
         w.array(flexible, &self.partition_responses, |w, it| {
             it.write(w, version)
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -346,9 +330,7 @@ impl<'a> BatchIndexAndErrorMessage<'a> {
             batch_index: r.i32()?,
             batch_index_error_message: r.nullable_string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -356,9 +338,7 @@ impl<'a> BatchIndexAndErrorMessage<'a> {
         let flexible = version >= 9;
         w.i32(self.batch_index);
         w.message(flexible, self.batch_index_error_message)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -22,9 +22,7 @@ impl<'a> Message<'a> for RenewDelegationTokenRequest<'a> {
             hmac: r.bytes(flexible)?,
             renew_period_ms: r.i64()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -32,9 +30,7 @@ impl<'a> Message<'a> for RenewDelegationTokenRequest<'a> {
         let flexible = version >= 2;
         w.bytes(flexible, self.hmac)?;
         w.i64(self.renew_period_ms);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -61,9 +57,7 @@ impl<'a> Message<'a> for RenewDelegationTokenResponse {
             expiry_timestamp_ms: r.i64()?,
             throttle_time_ms: r.i32()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -72,9 +66,7 @@ impl<'a> Message<'a> for RenewDelegationTokenResponse {
         w.error_code(self.error_code);
         w.i64(self.expiry_timestamp_ms);
         w.throttle_time_ms(self.throttle_time_ms);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -20,18 +20,14 @@ impl<'a> Message<'a> for SaslAuthenticateRequest<'a> {
         let it = Self {
             auth_bytes: r.bytes(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.bytes(flexible, self.auth_bytes)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -72,9 +68,7 @@ impl<'a> Message<'a> for SaslAuthenticateResponse<'a> {
             auth_bytes: r.bytes(flexible)?,
             session_lifetime_ms: if version >= 1 { r.i64()? } else { 0 },
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -86,9 +80,7 @@ impl<'a> Message<'a> for SaslAuthenticateResponse<'a> {
         if version >= 1 {
             w.i64(self.session_lifetime_ms);
         }
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

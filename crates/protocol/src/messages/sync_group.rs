@@ -49,9 +49,7 @@ impl<'a> Message<'a> for SyncGroupRequest<'a> {
                 SyncGroupRequestAssignment::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -73,9 +71,7 @@ impl<'a> Message<'a> for SyncGroupRequest<'a> {
             w.nullable_string(flexible, self.protocol_name)?;
         }
         w.array(flexible, &self.assignments, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -94,9 +90,7 @@ impl<'a> SyncGroupRequestAssignment<'a> {
             member_id: r.string(flexible)?,
             assignment: r.bytes(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -104,9 +98,7 @@ impl<'a> SyncGroupRequestAssignment<'a> {
         let flexible = version >= 4;
         w.string(flexible, self.member_id)?;
         w.bytes(flexible, self.assignment)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -148,9 +140,7 @@ impl<'a> Message<'a> for SyncGroupResponse<'a> {
             },
             assignment: r.bytes(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -165,9 +155,7 @@ impl<'a> Message<'a> for SyncGroupResponse<'a> {
             w.nullable_string(flexible, self.protocol_name)?;
         }
         w.bytes(flexible, self.assignment)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

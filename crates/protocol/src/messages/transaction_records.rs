@@ -192,9 +192,7 @@ impl<'a> PartitionsSchema<'a> {
             topic: r.string(flexible)?,
             partition_ids: r.array(flexible, 4, Reader::i32)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -205,9 +203,7 @@ impl<'a> PartitionsSchema<'a> {
             w.i32(*it);
             Ok(())
         })?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

@@ -63,9 +63,7 @@ impl<'a> Message<'a> for TxnOffsetCommitRequest<'a> {
                 TxnOffsetCommitRequestTopic::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -100,9 +98,7 @@ impl<'a> Message<'a> for TxnOffsetCommitRequest<'a> {
             ));
         }
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -135,9 +131,7 @@ impl<'a> TxnOffsetCommitRequestTopic<'a> {
                 TxnOffsetCommitRequestPartition::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -150,9 +144,7 @@ impl<'a> TxnOffsetCommitRequestTopic<'a> {
             w.uuid(self.topic_id);
         }
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -187,9 +179,7 @@ impl<'a> TxnOffsetCommitRequestPartition<'a> {
             committed_leader_epoch: if version >= 2 { r.i32()? } else { -1 },
             committed_metadata: r.nullable_string(flexible)?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -201,9 +191,7 @@ impl<'a> TxnOffsetCommitRequestPartition<'a> {
             w.i32(self.committed_leader_epoch);
         }
         w.nullable_string(flexible, self.committed_metadata)?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -230,9 +218,7 @@ impl<'a> Message<'a> for TxnOffsetCommitResponse<'a> {
                 TxnOffsetCommitResponseTopic::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -240,9 +226,7 @@ impl<'a> Message<'a> for TxnOffsetCommitResponse<'a> {
         let flexible = version >= 3;
         w.throttle_time_ms(self.throttle_time_ms);
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -275,9 +259,7 @@ impl<'a> TxnOffsetCommitResponseTopic<'a> {
                 TxnOffsetCommitResponsePartition::read(r, version)
             })?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -290,9 +272,7 @@ impl<'a> TxnOffsetCommitResponseTopic<'a> {
             w.uuid(self.topic_id);
         }
         w.array(flexible, &self.partitions, |w, it| it.write(w, version))?;
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }
@@ -311,9 +291,7 @@ impl TxnOffsetCommitResponsePartition {
             partition_index: r.i32()?,
             error_code: r.i16()?,
         };
-        if flexible {
-            r.skip_tagged_fields()?;
-        }
+        r.end_struct(flexible)?;
         Ok(it)
     }
 
@@ -321,9 +299,7 @@ impl TxnOffsetCommitResponsePartition {
         let flexible = version >= 3;
         w.i32(self.partition_index);
         w.error_code(self.error_code);
-        if flexible {
-            w.uvarint(0);
-        }
+        w.end_struct(flexible);
         Ok(())
     }
 }

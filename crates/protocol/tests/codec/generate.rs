@@ -256,13 +256,12 @@ impl Emitter<'_> {
     }
 
     fn read_end(&self, when: &str, fields: &str, tags: &str) -> String {
-        let (mutable, tags) = match tags {
-            "" => ("", "r.skip_tagged_fields()?;"),
-            tags => ("mut ", tags),
-        };
-        let tags = match when {
-            "" => tags.to_owned(),
-            when => format!("{when} {{ {tags} }}"),
+        let mutable = if tags.is_empty() { "" } else { "mut " };
+        let tags = match (when, tags) {
+            ("", "") => "r.skip_tagged_fields()?;".to_owned(),
+            (_, "") => "r.end_struct(flexible)?;".to_owned(),
+            ("", tags) => tags.to_owned(),
+            (when, tags) => format!("{when} {{ {tags} }}"),
         };
         format!("let {mutable}it = Self {{ {fields} }};\n{tags}\nOk(it)")
     }
@@ -424,6 +423,9 @@ impl Emitter<'_> {
         match flexible {
             "false" => {}
             "true" => out.push_str(&tags),
+            when if tagged(it).next().is_none() => {
+                let _ = writeln!(out, "w.end_struct({when});");
+            }
             when => {
                 let _ = writeln!(out, "if {when} {{ {tags} }}");
             }
