@@ -218,11 +218,11 @@ impl BrokerConfig {
         let limits = connections::read(&config.values, &config.listeners, for_brokers, pairs);
         config.connection_limits = limits.map_err(|problem| vec![problem])?;
         if !config.is_controller() {
-            let (brokers, controllers) = (
-                &config.inter_broker_listener,
-                &config.controller_listener.name,
-            );
-            let peers = peers::read(brokers, controllers, &protocols, pairs);
+            let names = [
+                &*config.inter_broker_listener,
+                &*config.controller_listener.name,
+            ];
+            let peers = peers::read(names, &protocols, config.unmapped_protocol(), pairs);
             config.peers = peers.map_err(|problem| vec![problem])?;
         }
         let of_listeners = pairs

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use super::broker::BrokerConfig;
+use super::def::Value;
 use super::listener::Listener;
+use super::security::SecurityProtocol;
 use crate::limits::{FOLLOWER_FETCH_BYTES_MAX, FOLLOWER_WAIT_MS_MAX, HEARTBEAT_MS_IN_CHANGE};
 
 /// The limits in the fetch of a follower.
@@ -45,6 +47,21 @@ impl BrokerConfig {
     fn within(&self, name: &str, max: i32) -> i32 {
         self.number(name)
             .map_or(max, |it| it.clamp(1, max.into()) as i32)
+    }
+
+    /// The protocol of the controllers' listener if the map lacks it. As in Kafka, only a node without that setting, and without a
+    /// protected listener, has one: a forgotten entry must not turn a protection off.
+    pub(super) fn unmapped_protocol(&self) -> Option<SecurityProtocol> {
+        let own = self.listeners.iter().map(|it| &it.name);
+        let names = own.chain(match self.values.get("controller.listener.names") {
+            Some(Some(Value::List(names))) => names.as_slice(),
+            _ => &[],
+        });
+        let mut protocols =
+            names.filter_map(|it| SecurityProtocol::by_name(&it.to_ascii_uppercase()));
+        let is_plain = protocols.all(|it| it == SecurityProtocol::Plaintext);
+        (is_plain && !self.is_given("listener.security.protocol.map"))
+            .then_some(SecurityProtocol::Plaintext)
     }
 
     /// Checks that a controller is the only one. Ringlog has no quorum, so each node would lead a cluster of its own.

@@ -26,16 +26,16 @@ pub struct PeerSecurity {
     pub grant: Option<Grant>,
 }
 
-/// Reads the settings for the listeners of brokers and of controllers.
+/// Reads the settings for the listeners of brokers and of controllers. `unmapped` is the protocol of one that the map lacks.
 pub(super) fn read(
-    brokers: &str,
-    controllers: &str,
+    [brokers, controllers]: [&str; 2],
     protocols: &str,
+    unmapped: Option<SecurityProtocol>,
     pairs: &[(&str, &str)],
 ) -> Result<Peers, ConfigProblem> {
     let security = |listener: &str, mechanism: &str| {
         let settings = Settings { listener, pairs };
-        let protocol = settings.peer_protocol(protocols)?;
+        let protocol = settings.peer_protocol(protocols, unmapped)?;
         let tls = protocol.has_tls().then(|| settings.peer_tls());
         let account = protocol.has_logins().then(|| settings.account(mechanism));
         let (tls, account) = (tls.transpose()?, account.transpose()?);
@@ -54,15 +54,20 @@ pub(super) fn read(
 }
 
 impl Settings<'_> {
-    /// The listener of controllers may lack an entry in the map, but a misspelled protocol must not turn its protection off.
-    fn peer_protocol(&self, map: &str) -> Result<SecurityProtocol, ConfigProblem> {
+    fn peer_protocol(
+        &self,
+        map: &str,
+        unmapped: Option<SecurityProtocol>,
+    ) -> Result<SecurityProtocol, ConfigProblem> {
         const MAP: &str = "listener.security.protocol.map";
         let (listener, name) = (self.listener, security_protocol(map, self.listener));
-        let unmapped = (name == listener).then_some(SecurityProtocol::Plaintext);
         SecurityProtocol::by_name(name).or(unmapped).ok_or_else(|| {
-            let why = format!(
-                "{MAP} has {listener}:{name}: choose from PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL"
-            );
+            let fault = match name == listener {
+                true => format!("has no entry for {listener}, the listener of other nodes"),
+                false => format!("has {listener}:{name}"),
+            };
+            let why =
+                format!("{MAP} {fault}: choose from PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL");
             self.problem(MAP, why)
         })
     }
@@ -142,6 +147,7 @@ mod tests {
         let found = config.peers().controllers.account.as_ref().unwrap();
         assert_eq!((&*found.user, &*found.password.0), ("one", "secret"));
         assert!(!format!("{found:?}").contains("secret"));
+        assert_eq!(joined(&[]).unwrap().0.peers(), &Default::default());
         for (settings, part) in [
             (
                 &[secured][..],
@@ -155,6 +161,18 @@ mod tests {
             (
                 &[map("PLAINTEXT:PLAINTEXT,CONTROLLER:SSL")],
                 "set ssl.truststore.location",
+            ),
+            (&[map("PLAINTEXT:PLAINTEXT")], "no entry for CONTROLLER"),
+            (
+                &[("controller.listener.names", "CONTROLLER,ssl")],
+                "no entry for CONTROLLER",
+            ),
+            (
+                &[
+                    ("listeners", "PLAINTEXT://:9092,SASL_PLAINTEXT://:9094"),
+                    ("sasl.enabled.mechanisms", "SCRAM-SHA-256"),
+                ],
+                "no entry for CONTROLLER",
             ),
             (
                 &[map("PLAINTEXT:PLAINTEXT,CONTROLLER:SASL-SSL")],
@@ -172,7 +190,6 @@ mod tests {
             ("QUORUM", true),
             ("quorum,CONTROLLER", true),
             ("CONTROLLER,QUORUM", false),
-            ("UNMAPPED", false),
         ] {
             let map = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,QUORUM:SSL";
             let (config, _) = BrokerConfig::parse(&[

@@ -170,6 +170,10 @@ mod tests {
                 ("process.roles", "broker"),
                 ("controller.quorum.bootstrap.servers", "localhost:9093"),
                 ("controller.listener.names", "CONTROLLER"),
+                (
+                    "listener.security.protocol.map",
+                    "CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
+                ),
                 ("inter.broker.listener.name", "SASL_PLAINTEXT"),
                 ("sasl.mechanism.inter.broker.protocol", "OAUTHBEARER"),
                 ("sasl.oauthbearer.token.endpoint.url", "http://id/token"),
