@@ -84,7 +84,7 @@ fn guard_of(name: &str) -> Option<&'static Guard> {
 }
 
 /// The reason why Ringlog cannot run with this setting, if it cannot.
-pub(super) fn refusal(name: &str, text: &str) -> Option<String> {
+pub(in crate::metadata) fn refusal(name: &str, text: &str) -> Option<String> {
     let (guard, text) = (guard_of(name)?, text.trim());
     let is_accepted = text.is_empty()
         || guard

@@ -20,7 +20,7 @@ mod describe;
 mod dynamic;
 mod group_settings;
 mod group_table;
-mod guards;
+pub(super) mod guards;
 mod kerberos;
 mod listener;
 mod not_yet_table;

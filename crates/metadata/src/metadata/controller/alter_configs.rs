@@ -13,8 +13,8 @@ use crate::kraft::Record;
 use crate::limits::STRING_BYTES_MAX;
 use crate::metadata::config::{
     BrokerConfig, ConfigDef, ConfigType, DEAD_LETTER_AFTER_MS, DEAD_LETTER_SKIP, DynamicConfigs,
-    InvalidValue, READ_AT_START, TopicConfig, broker_config_def, is_of_store, listener_limit_def,
-    run_time_config_def, store_def, topic_config_def,
+    InvalidValue, READ_AT_START, TopicConfig, broker_config_def, guards, is_of_store,
+    listener_limit_def, run_time_config_def, store_def, topic_config_def,
 };
 use crate::metadata::image::ClusterImage;
 use crate::metadata::snapshot::{broker_config, config, topic_config};
@@ -257,6 +257,10 @@ fn alter_broker(
     let none = Configs::new();
     let before = image.broker_configs(broker).unwrap_or(&none);
     let after = altered(before, resource, replace, broker_config_def)?;
+    // The other refusals point to server.properties, where such a setting would stop the start.
+    if let Some(why) = differences(before, &after).find_map(|it| guards::refusal(&it.0, &it.1?)) {
+        return invalid_request(why);
+    }
     check_dynamic(&after, broker)?;
     check_protection(before, &after)?;
     match settings_with(image, broker, after.clone()) {

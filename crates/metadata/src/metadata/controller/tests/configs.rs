@@ -402,3 +402,23 @@ fn the_number_of_subscriptions_is_limited() {
     let again = alter_configs(&image, &all[..1], false, false);
     assert_eq!(again.result, [Ok(())]);
 }
+
+#[test]
+fn a_guarded_setting_is_not_advised_for_the_file() {
+    for name in [
+        "ssl.provider",
+        "listener.name.ssl.principal.builder.class",
+        "security.providers",
+    ] {
+        for broker in ["", "1"] {
+            let resource = of(
+                resource::BROKER,
+                broker,
+                &[(name, operation::SET, Some("a.B"))],
+            );
+            let outcome = alter_configs(&image_with_hours(), &[resource], false, false);
+            let refusal = format!("{:?}", outcome.result[0]);
+            assert!(refusal.contains("Ringlog cannot apply it"), "{refusal}");
+        }
+    }
+}
