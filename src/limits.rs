@@ -23,8 +23,8 @@ pub use node::*;
 pub use ringlog_coordinator::limits::*;
 pub use shares::*;
 
-/// The most bytes that one search by time reads and decompresses: a few large batches. One is enough unless a producer
-/// wrote a wrong maximum timestamp. A search may also decompress the largest batch that the broker accepts.
+/// A search by time opens no further batch once it has read and decompressed this much: a few large batches. One is enough
+/// unless a producer wrote a wrong maximum timestamp.
 pub const SEARCH_BYTES_MAX: usize = 32 << 20;
 
 /// A request below this part of a bound is far from it, and is not worth the work of watching.

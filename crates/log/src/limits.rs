@@ -31,7 +31,8 @@ const _: () = assert!(RESERVE_STEP_MAX_BYTES.is_multiple_of(PAGE_BYTES));
 /// every two billion offsets.
 pub const OFFSET_GAP_MAX: i64 = 1 << 45;
 
-/// The largest batch that is read from a log into memory. `max.message.bytes` has no effect beyond it.
+/// The largest batch that a producer may write, whatever `max.message.bytes` says. A larger one from Kafka is read into memory only
+/// after a check of its checksum.
 pub const LOG_BATCH_BYTES_MAX: usize = 256 << 20;
 
 /// The bytes that are read and decompressed in one step, before retention deletes a segment with unchecked batches. A step

@@ -158,7 +158,6 @@ fn options(
         partition,
         origin,
         now,
-        // Recovery would take a larger batch for damage.
         max_message_bytes: LOG_BATCH_BYTES_MAX.min(config.max_message_bytes as usize),
         timestamp_type: config.message_timestamp_type,
         before_max_ms: config.message_timestamp_before_max_ms,

@@ -23,7 +23,6 @@ use crate::node::calls::shard::{
 use crate::partition::{Isolation, Partition};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_producers::ProducerState;
-use crate::protocol::records::stored_bytes_max;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::watch::until_readable;
@@ -245,8 +244,7 @@ async fn searched(
             end_position: written,
             ..search
         };
-        let bytes_max = SEARCH_BYTES_MAX.max(stored_bytes_max());
-        find_record_at(&*file, from, &search, bytes_max).map_err(io::Error::other)
+        find_record_at(&*file, from, &search, SEARCH_BYTES_MAX).map_err(io::Error::other)
     })
     .await?;
     hosted.check_directory()?;

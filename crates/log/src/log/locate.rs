@@ -13,6 +13,7 @@ use super::{BatchInfo, ColdRead, TimeSearch};
 pub use crate::base::ReadAt;
 use crate::base::{LeaderEpoch, Offset, TimestampMs};
 use crate::limits::LOG_BATCH_BYTES_MAX;
+use crate::protocol::crc::{crc32c, crc32c_combine};
 use crate::protocol::records::{
     BatchFault, BatchHeader, BatchView, HEADER_BYTES, Record, RecordFault,
 };
@@ -222,8 +223,8 @@ pub fn end_offset(file: &impl ReadAt, range: Extent) -> Result<Offset, LocateErr
 /// `FileRecords.searchForTimestamp`; for the largest timestamp of the log, KIP-734).
 ///
 /// Producers write the maximum timestamp of a compressed batch, and it may be wrong. So after the first batch that
-/// should have such a record, at most `bytes_max` are read and decompressed. If that is not enough, or if records
-/// cannot be read, the answer is that batch's first offset. The wanted record is never before it.
+/// should have such a record, the search reads and decompresses batches until they reach `bytes_max`. If that is not
+/// enough, or if records cannot be read, the answer is that batch's first offset. The wanted record is never before it.
 pub fn find_record_at(
     file: &impl ReadAt,
     from: u32,
@@ -348,10 +349,10 @@ impl<'f, R: ReadAt + ?Sized> Scan<'f, R> {
             position: batch.position,
             fault,
         };
-        let size = batch.header.size_bytes();
-        if size > LOG_BATCH_BYTES_MAX {
+        if !self.window.trusts_length(batch)? {
             return Err(fault(BatchFault::Length(batch.header.batch_length)));
         }
+        let size = batch.header.size_bytes();
         BatchView::first(self.window.read(batch.position, size)?).map_err(fault)
     }
 
@@ -388,10 +389,9 @@ impl<'f, R: ReadAt + ?Sized> Scan<'f, R> {
     ) -> Result<Option<RecordAt>, LocateError> {
         let position = batch.position;
         let unreadable = |fault| LocateError::Records { position, fault };
-        let size = batch.header.size_bytes();
         let view = self.whole(batch)?;
         let inflated = view
-            .inflate((*left).max(size))
+            .inflate_stored()
             .map_err(|fault| unreadable(fault.into()))?;
         *left = left.saturating_sub(inflated.len());
         for record in view.records(&inflated) {
@@ -443,6 +443,22 @@ impl<'f, R: ReadAt + ?Sized> Window<'f, R> {
             return Ok(None);
         }
         self.file.next_data(position)
+    }
+
+    /// True if the whole batch may be read into memory. A damaged length must not cause a large allocation. But Kafka stores
+    /// larger batches than Ringlog accepts, so the checksum decides, which is computed in pieces.
+    pub(super) fn trusts_length(&mut self, batch: &BatchAt) -> io::Result<bool> {
+        const PIECE_BYTES: u64 = 1 << 20;
+        if batch.header.size_bytes() <= LOG_BATCH_BYTES_MAX {
+            return Ok(true);
+        }
+        let mut checksum = batch.header.checksum(&[]);
+        let records = batch.position + HEADER_BYTES as u64..batch.end().min(self.end);
+        for at in records.step_by(PIECE_BYTES as usize) {
+            let piece = self.read(at, PIECE_BYTES.min(batch.end() - at) as usize)?;
+            checksum = crc32c_combine(checksum, crc32c(piece), piece.len());
+        }
+        Ok(checksum == batch.header.crc)
     }
 
     /// Reads `len` bytes at `position`, or fewer at the end of the file or the window.

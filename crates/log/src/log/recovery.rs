@@ -11,7 +11,7 @@ use thiserror::Error;
 use super::locate::{BatchAt, Extent, ReadAt, Scan, Window};
 use super::{ActiveSegment, BatchInfo, LogConfig};
 use crate::base::{Offset, TimestampMs};
-use crate::limits::{LOG_BATCH_BYTES_MAX, PAGE_BYTES, RECOVERY_LOOKAHEAD_BYTES};
+use crate::limits::{PAGE_BYTES, RECOVERY_LOOKAHEAD_BYTES};
 use crate::protocol::records::{BatchFault, BatchHeader, BatchView, HEADER_BYTES};
 
 /// The result of recovering a segment.
@@ -166,9 +166,8 @@ fn next_batch<'w, R: ReadAt + ?Sized>(
         Ok(header) => header,
         Err(fault) => return Ok(Err(fault.into())),
     };
-    // A damaged length must not cause a large allocation.
     let size = header.size_bytes();
-    if size > LOG_BATCH_BYTES_MAX {
+    if !window.trusts_length(&BatchAt { position, header })? {
         return Ok(Err(BatchFault::Length(header.batch_length).into()));
     }
     if position + size as u64 > SEGMENT_BYTES_MAX {

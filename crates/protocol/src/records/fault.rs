@@ -13,8 +13,8 @@ pub enum BatchFault {
         /// The available bytes.
         have: u64,
     },
-    /// The length field is too small for a header.
-    #[error("a batch length of {0} is smaller than a batch header")]
+    /// The length field is too small for a header, or very large in a damaged batch.
+    #[error("a batch length of {0} {why}", why = length_fault(*.0))]
     Length(i32),
     /// A format other than v2.
     #[error("unsupported batch format (magic {0})")]
@@ -27,6 +27,13 @@ pub enum BatchFault {
         /// The checksum of the bytes.
         computed: u32,
     },
+}
+
+fn length_fault(length: i32) -> &'static str {
+    match length < super::HEADER_BYTES as i32 {
+        true => "is smaller than a batch header",
+        false => "does not fit the checksum",
+    }
 }
 
 /// The reasons why a batch's records do not match its header.

@@ -30,8 +30,6 @@ pub use record::{Header, Headers, Record, RecordIter};
 #[doc(hidden)]
 pub use stored::allow_stored_bytes;
 #[doc(hidden)]
-pub use stored::stored_bytes_max;
-#[doc(hidden)]
 pub use validate::validate_inflated;
 pub use validate::{
     BatchError, Origin, RecordError, Restamp, TopicCompression, ValidBatch, ValidateOptions,

@@ -10,7 +10,7 @@ use crate::limits::INFLATED_BATCH_BYTES_MAX;
 static INFLATED_BYTES_MAX: AtomicUsize = AtomicUsize::new(INFLATED_BATCH_BYTES_MAX);
 
 /// The highest value of `ringlog.batch.decompressed.max.bytes` since the start, and at least its default.
-pub fn stored_bytes_max() -> usize {
+pub(super) fn stored_bytes_max() -> usize {
     INFLATED_BYTES_MAX.load(Ordering::Relaxed)
 }
 

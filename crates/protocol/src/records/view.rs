@@ -68,7 +68,7 @@ impl<'a> BatchView<'a> {
     /// The same for a batch from a log, within the bound for those. One that does not grow needs no more memory than it has.
     #[doc(hidden)]
     pub fn inflate_stored(&self) -> Result<Cow<'a, [u8]>, InflateError> {
-        self.inflate(super::stored_bytes_max().max(self.payload().len()))
+        self.inflate(super::stored::stored_bytes_max().max(self.payload().len()))
     }
 
     /// The records in `inflated`, which comes from [`inflate`](Self::inflate).

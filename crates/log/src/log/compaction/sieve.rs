@@ -9,16 +9,26 @@ use super::{CleanedTransactions, KeyMap};
 use crate::base::{Offset, ProducerEpoch, ProducerId, TimestampMs};
 use crate::log::transactions::AbortedTxn;
 use crate::protocol::records::{
-    BatchBuilder, BatchHeader, BatchView, BuildError, Header, Record, RecordFault, emptied,
+    BatchBuilder, BatchHeader, BatchView, BuildError, Header, InflateError, Record, RecordFault,
+    emptied,
 };
 
 /// The reasons why a batch cannot be compacted.
 #[derive(Debug, Error)]
 pub enum SiftError {
-    #[error(transparent)]
+    #[error("{0}{more}", more = advice(.0))]
     Record(#[from] RecordFault),
     #[error(transparent)]
     Build(#[from] BuildError),
+}
+
+fn advice(fault: &RecordFault) -> &'static str {
+    match fault {
+        RecordFault::Inflate(InflateError::TooLarge { .. }) => {
+            ". That is no damage: raise ringlog.batch.decompressed.max.bytes, and restart the broker"
+        }
+        _ => "",
+    }
 }
 
 /// The newest batch of a producer. It must stay, because it has the producer's sequence number and epoch.

@@ -320,3 +320,22 @@ fn fuzz_seeds() {
         fuzz_recovery(&bytes);
     }
 }
+
+/// Kafka stores such batches if `max.message.bytes` allows it.
+#[test]
+fn a_batch_above_the_largest_new_one_is_no_damage() {
+    let mut builder = BatchBuilder::new().base_offset(BASE);
+    let value = vec![0; crate::limits::LOG_BATCH_BYTES_MAX];
+    let mut file = builder
+        .push(MODIFIED, None, Some(&value), &[])
+        .build()
+        .unwrap();
+    drop((builder, value));
+    let recovered = run(&file);
+    assert_eq!((recovered.batches, recovered.cut), (1, None));
+    let (from, end) = (0, file.len() as u64);
+    assert!(Scan::new(&file, Extent { from, end }).next_whole().is_ok());
+    file[1000] = 1;
+    let reason = run(&file).cut.unwrap().reason.to_string();
+    assert!(reason.ends_with("does not fit the checksum"), "{reason}");
+}
