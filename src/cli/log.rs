@@ -16,6 +16,8 @@ use super::{ServeArgs, serve};
 use crate::base::text::{escaped, escaped_json, escaped_lines};
 use crate::base::{Offset, TimestampMs};
 use crate::boot::BootError;
+use crate::boot::recover::METADATA_DIRECTORY;
+use crate::boot::recover::lost::{Missing, missing};
 use crate::io::segment_file::SegmentFile;
 use crate::io::terminal;
 use crate::limits::STORED_INFLATED_BYTES_MAX;
@@ -36,7 +38,7 @@ pub enum LogCommand {
         #[command(flatten)]
         logs: Logs,
     },
-    /// Check all batches of log segments. Fails if one is damaged.
+    /// Check all batches of log segments. Fails if one is damaged, or if a segment is missing.
     Verify(Logs),
 }
 
@@ -76,7 +78,7 @@ pub enum LogFileError {
     Output(#[from] io::Error),
 }
 
-/// Runs the command. Fails if other bytes than zeros follow the last intact batch of a segment.
+/// Runs the command. Fails if other bytes than zeros follow the last intact batch of a segment, or if `verify` misses one.
 pub fn log(command: &LogCommand) -> Result<ExitCode, LogFileError> {
     let mut is_damaged = false;
     let ended = match command {
@@ -92,7 +94,7 @@ pub fn log(command: &LogCommand) -> Result<ExitCode, LogFileError> {
 
 fn dump(logs: &Logs, with_records: bool, is_damaged: &mut bool) -> Result<(), LogFileError> {
     let mut out = io::BufWriter::new(io::stdout().lock());
-    for path in &logs.segments()? {
+    for path in &logs.files()?.0 {
         if !logs.json {
             writeln!(out, "{}", escaped(&path.to_string_lossy()))?;
         }
@@ -125,7 +127,7 @@ fn write_json(out: &mut impl Write, json: &Value) -> io::Result<()> {
 }
 
 fn verify(logs: &Logs, is_damaged: &mut bool) -> Result<(), LogFileError> {
-    let segments = logs.segments()?;
+    let (segments, partitions) = logs.files()?;
     let size = |path: &PathBuf| fs::metadata(path).map_or(0, |it| it.len());
     let (mut bar, mut done) = (Bar::new(segments.iter().map(size).sum()), 0);
     // The exit code is about all segments, even if nobody reads the output.
@@ -140,12 +142,42 @@ fn verify(logs: &Logs, is_damaged: &mut bool) -> Result<(), LogFileError> {
             false => terminal::print_line(format!("{}: {}", path.display(), conclude(&recovered))),
         });
     }
+    // The metadata log has no such files beside its segments.
+    for path in partitions
+        .into_iter()
+        .filter(|it| !it.ends_with(METADATA_DIRECTORY))
+    {
+        for lost in missing(&path).map_err(|why| LogFileError::Io { path, why })? {
+            *is_damaged = true;
+            written = written.and_then(|()| print_missing(&lost, logs.json));
+        }
+    }
     Ok(written?)
 }
 
+fn print_missing(lost: &Missing, as_json: bool) -> io::Result<()> {
+    let Missing {
+        file, from, why, ..
+    } = lost;
+    if !as_json {
+        return terminal::print_line(format!(
+            "{}: MISSING from offset {from}: {why}",
+            file.display()
+        ));
+    }
+    terminal::print_json(json!({
+        "segment": file.to_string_lossy(),
+        "intact_batches": 0,
+        "bytes": 0,
+        "next_offset": from.0,
+        "damage": { "position": 0, "reason": why, "intact_batches_follow": lost.has_later },
+    }))
+}
+
 impl Logs {
-    fn segments(&self) -> Result<Vec<PathBuf>, LogFileError> {
-        let mut segments = Vec::new();
+    /// The segments, and the folders of those partitions that are named as a whole.
+    fn files(&self) -> Result<(Vec<PathBuf>, Vec<PathBuf>), LogFileError> {
+        let (mut segments, mut partitions) = (Vec::new(), Vec::new());
         for name in &self.names {
             let path = if name.exists() {
                 name.clone()
@@ -160,6 +192,7 @@ impl Logs {
             let mut files = entries(&path)?;
             for folder in files.clone().iter().filter(|it| is_partition(it)) {
                 files.extend(entries(folder)?);
+                partitions.push(folder.clone());
             }
             // The broker is about to remove the files with the ending .deleted.
             files
@@ -168,8 +201,13 @@ impl Logs {
                 return Err(LogFileError::Empty(path));
             }
             segments.extend(files);
+            partitions.extend(
+                path.canonicalize()
+                    .is_ok_and(|it| is_partition(&it))
+                    .then_some(path),
+            );
         }
-        Ok(segments)
+        Ok((segments, partitions))
     }
 
     /// The folder of a partition such as `orders/3` or `orders-3`.

@@ -30,23 +30,34 @@ pub struct Directory<'a> {
     /// The segments that are part of the log although their file is [missing](super::lost).
     pub lost: BTreeMap<Offset, Segment>,
     /// Base offsets of segments with a file of aborted transactions.
-    txn_indexes: BTreeSet<Offset>,
-    is_half_compacted: bool,
+    pub txn_indexes: BTreeSet<Offset>,
+    pub is_half_compacted: bool,
+    /// The files that a crash has kept from being removed.
+    leftovers: Vec<PathBuf>,
 }
 
 impl<'a> Directory<'a> {
     /// Reads the names. Before that, completes or removes deletions, replacements and compactions that a crash has
     /// interrupted.
     pub fn read(path: &'a Path) -> io::Result<Directory<'a>> {
-        let directory = Self::read_names(path)?;
+        let tidied = || {
+            let directory = Self::list(path)?;
+            directory
+                .leftovers
+                .iter()
+                .for_each(|it| remove_leftover(it));
+            Ok::<_, io::Error>(directory)
+        };
+        let directory = tidied()?;
         if !directory.is_half_compacted {
             return Ok(directory);
         }
         compaction::complete(path)?;
-        Self::read_names(path)
+        tidied()
     }
 
-    fn read_names(path: &'a Path) -> io::Result<Directory<'a>> {
+    /// Reads the names, and changes nothing.
+    pub fn list(path: &'a Path) -> io::Result<Directory<'a>> {
         let mut directory = Directory {
             path,
             segments: BTreeSet::new(),
@@ -55,6 +66,7 @@ impl<'a> Directory<'a> {
             lost: BTreeMap::new(),
             txn_indexes: BTreeSet::new(),
             is_half_compacted: false,
+            leftovers: Vec::new(),
         };
         let mut deleted = Vec::new();
         for entry in fs::read_dir(path)? {
@@ -65,7 +77,7 @@ impl<'a> Directory<'a> {
             match FileName::parse(&name) {
                 Some(file) if file.deleted => deleted.push(file),
                 Some(file) => directory.note(file),
-                None if name.ends_with(FRESH_SUFFIX) => remove_leftover(&entry.path()),
+                None if name.ends_with(FRESH_SUFFIX) => directory.leftovers.push(entry.path()),
                 None => directory.is_half_compacted |= compaction::is_interrupted(&name),
             }
         }
@@ -76,11 +88,12 @@ impl<'a> Directory<'a> {
             // Kafka and earlier releases rename the `.log` first. Without that file, the indexes would be those of a lost segment.
             let is_interrupted = file.kind == FileKind::Log && !replaced.contains(&file.offset);
             if is_interrupted && directory.is_orphan(&file.offset) {
-                directory.remove_indexes(file.offset);
+                let indexes = directory.index_files(file.offset);
+                directory.leftovers.extend(indexes);
                 directory.indexes.remove(&file.offset);
                 directory.txn_indexes.remove(&file.offset);
             }
-            remove_leftover(&path.join(file.to_string()));
+            directory.leftovers.push(path.join(file.to_string()));
         }
         Ok(directory)
     }
@@ -122,6 +135,15 @@ impl<'a> Directory<'a> {
     pub fn recovery_point(&self) -> Option<Offset> {
         let text = fs::read_to_string(self.path.join(RECOVERY_POINT)).ok()?;
         parse_recovery_point(&text)
+    }
+
+    /// The offset up to which the log was synced, at least. A new segment and a snapshot are created only after a sync, and
+    /// the broker stores its recovery point.
+    pub fn synced_end(&self, clean_end: Option<Offset>) -> Offset {
+        let noted = clean_end.or_else(|| self.recovery_point());
+        let names = [self.segments.last(), self.snapshots.last()];
+        let names = names.into_iter().flatten().copied();
+        names.chain(noted).max().unwrap_or(Offset::ZERO)
     }
 
     /// The leader epochs from their file. If it is missing, empty or damaged, they come from the batches.
@@ -221,11 +243,14 @@ impl<'a> Directory<'a> {
     }
 
     pub(super) fn remove_indexes(&self, base: Offset) {
+        self.index_files(base)
+            .for_each(|path| remove_leftover(&path));
+    }
+
+    fn index_files(&self, base: Offset) -> impl Iterator<Item = PathBuf> + use<> {
         let kinds = [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex];
         let paths = kinds.map(|kind| self.file(base, kind));
-        for path in paths.iter().filter(|path| path.exists()) {
-            remove_leftover(path);
-        }
+        paths.into_iter().filter(|path| path.exists())
     }
 }
 

@@ -9,6 +9,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::path::{Path, PathBuf};
 
 use super::Job;
 use super::directory::Directory;
@@ -18,26 +19,20 @@ use crate::log::Segment;
 use crate::log::files::FileKind;
 
 /// The lost segments before the newest one, by base offset. `has_others` is true if the partition has other replicas.
-pub fn find(directory: &Directory<'_>, has_others: bool) -> io::Result<BTreeMap<Offset, Segment>> {
+pub(super) fn find(
+    directory: &Directory<'_>,
+    has_others: bool,
+) -> io::Result<BTreeMap<Offset, Segment>> {
     let mut lost = BTreeMap::new();
-    for base in directory.indexes.difference(&directory.segments) {
-        if directory.segments.last() < Some(base) {
-            break; // The recovery point shows if records are missing at the end.
-        }
-        let file = directory.file(*base, FileKind::Log);
-        match directory.segments.range(..base).next_back() {
-            // A compaction has joined it to that segment.
-            Some(before) if Opened::open(directory, *before)?.end() > Some(*base) => continue,
-            None if was_deleted(directory, *base) => continue,
-            // Operators free space in this way, and nobody could copy the records.
-            None if !has_others => {
-                tracing::warn!(
-                    file = %file.display(),
-                    "one of the oldest segments is missing: its records count as deleted, and the log begins after them"
-                );
-                continue;
-            }
-            _ => {}
+    for base in indexed_only(directory)? {
+        let file = directory.file(base, FileKind::Log);
+        // Operators free space in this way, and nobody could copy the records.
+        if !has_others && directory.segments.first() > Some(&base) {
+            tracing::warn!(
+                file = %file.display(),
+                "one of the oldest segments is missing: its records count as deleted, and the log begins after them"
+            );
+            continue;
         }
         tracing::error!(
             file = %file.display(),
@@ -45,11 +40,66 @@ pub fn find(directory: &Directory<'_>, has_others: bool) -> io::Result<BTreeMap<
              with the broker stopped, or remove the indexes with that name to accept the loss"
         );
         // Retention goes by the time at which it was closed.
-        let index = |kind| std::fs::metadata(directory.file(*base, kind));
+        let index = |kind| std::fs::metadata(directory.file(base, kind));
         let index = index(FileKind::Index).or_else(|_| index(FileKind::TimeIndex))?;
-        lost.insert(*base, Segment::empty(*base, modified(&index)?));
+        lost.insert(base, Segment::empty(base, modified(&index)?));
     }
     Ok(lost)
+}
+
+/// Records that a partition's directory shows to be missing.
+pub(crate) struct Missing {
+    /// The file of a segment that begins with them.
+    pub file: PathBuf,
+    pub from: Offset,
+    pub why: String,
+    /// True if a later segment exists.
+    pub has_later: bool,
+}
+
+/// The records that a start would miss in a directory, as far as that needs no settings. It changes no file.
+pub(crate) fn missing(path: &Path) -> io::Result<Vec<Missing>> {
+    let directory = Directory::list(path)?;
+    if directory.is_half_compacted {
+        return Ok(Vec::new()); // The segments have other names for now.
+    }
+    let (synced, newest) = (directory.synced_end(None), directory.segments.last());
+    let end = match newest {
+        Some(base) => Opened::open(&directory, *base)?.reached().unwrap_or(*base),
+        None => Offset::ZERO,
+    };
+    let indexed = indexed_only(&directory)?.into_iter();
+    let indexed =
+        indexed.map(|base| (base, "only the indexes of this segment are left".to_owned()));
+    let unreached = (end < synced).then(|| {
+        (
+            end,
+            format!("the log ends here, but records up to {synced} were synced"),
+        )
+    });
+    let missing = |(from, why)| Missing {
+        file: directory.file(from, FileKind::Log),
+        from,
+        why,
+        has_later: newest > Some(&from),
+    };
+    Ok(indexed.chain(unreached).map(missing).collect())
+}
+
+/// The segments of which only indexes are left, although nothing has removed their records. The recovery point shows if records
+/// are missing at the end.
+fn indexed_only(directory: &Directory<'_>) -> io::Result<Vec<Offset>> {
+    let mut bases = Vec::new();
+    let indexed = directory.indexes.difference(&directory.segments);
+    for base in indexed.take_while(|base| directory.segments.last() > Some(base)) {
+        let is_explained = match directory.segments.range(..base).next_back() {
+            // A compaction has joined it to that segment.
+            Some(before) => Opened::open(directory, *before)?.end() > Some(*base),
+            None => was_deleted(directory, *base),
+        };
+        bases.extend((!is_explained).then_some(*base));
+    }
+    Ok(bases)
 }
 
 /// True if the leader epochs, which begin with the log, begin after this segment. Earlier releases never removed the indexes that
@@ -64,7 +114,7 @@ fn was_deleted(directory: &Directory<'_>, base: Offset) -> bool {
 
 /// The oldest segments, if they have vanished: the leader epochs begin with the log, and here they begin before its first segment.
 /// A crash may have kept retention from updating their file.
-pub fn before_first(job: &Job, directory: &Directory<'_>, now: Now) -> Option<Segment> {
+pub(super) fn before_first(job: &Job, directory: &Directory<'_>, now: Now) -> Option<Segment> {
     let bases = directory.segments.iter().chain(directory.lost.keys());
     let first = *bases.min()?;
     if !job.can_copy || job.clean_end.is_none() || first <= job.log_start {
@@ -76,7 +126,7 @@ pub fn before_first(job: &Job, directory: &Directory<'_>, now: Now) -> Option<Se
 }
 
 /// The segments between a sealed one and the next, if they have vanished: a log that was never compacted has no gaps.
-pub fn after(
+pub(super) fn after(
     job: &Job,
     directory: &Directory<'_>,
     (opened, sealed): (&Opened, &Segment),

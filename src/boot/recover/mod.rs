@@ -25,7 +25,7 @@ mod compaction;
 mod directory;
 mod epochs;
 pub mod groups;
-mod lost;
+pub(crate) mod lost;
 mod old_format;
 mod partition;
 pub mod places;

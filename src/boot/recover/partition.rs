@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use thiserror::Error;
@@ -185,8 +186,8 @@ struct Work<'a> {
     /// The segments that were scanned. Newer ones cannot have been sealed.
     scanned: Vec<PathBuf>,
     damages: Vec<Damage>,
-    /// The end of the last segment whose aborts were rebuilt, and the producers there.
-    rebuilt: Option<(Offset, Producers)>,
+    /// The number of segments up to the last one whose aborts were rebuilt, and the producers after them.
+    rebuilt: (usize, Producers),
 }
 
 /// The state that spans segments: leader epochs and producers.
@@ -248,11 +249,11 @@ impl<'a> Work<'a> {
                 snapshot,
                 aborted: directory.aborted()?,
             },
-            synced: synced_end(job, directory),
+            synced: directory.synced_end(job.clean_end),
             trusted: trusted_end(job, directory),
             scanned: Vec::new(),
             damages: Vec::new(),
-            rebuilt: None,
+            rebuilt: Default::default(),
         })
     }
 
@@ -273,7 +274,13 @@ impl<'a> Work<'a> {
             let opened = self.open(*base)?;
             if let Some(segment) = self.sealed(&opened, *base, *next_base) {
                 if self.history.lacks(*next_base) {
-                    self.walk(&opened, &segment)?;
+                    walk(&opened, &segment, |header, bytes| {
+                        self.history.note(header, bytes)
+                    })?;
+                    // The next start finds a snapshot again, and then trusts the file.
+                    if !self.directory.txn_indexes.contains(base) {
+                        self.store_aborts(*base..*next_base)?;
+                    }
                 }
                 self.closed.push(segment);
                 let sealed = (&opened, &segment);
@@ -321,7 +328,9 @@ impl<'a> Work<'a> {
             && let Some(active) = opened.closed_in_order(self.directory, base, end)
         {
             if self.history.lacks(end) {
-                self.walk(&opened, &active.segment)?;
+                walk(&opened, &active.segment, |header, bytes| {
+                    self.history.note(header, bytes)
+                })?;
             }
             return Ok(Sound {
                 opened,
@@ -332,7 +341,7 @@ impl<'a> Work<'a> {
             });
         }
         // An interrupted shutdown may have torn the `.txnindex`, so that an entry names another producer. The scan finds all true ones.
-        if base == self.history.snapshot || self.directory.producers_at(base).is_some() {
+        if base == Offset::ZERO || self.directory.snapshots.contains(&base) {
             self.history.aborted.retain(|marker, _| *marker < base);
         }
         let sound = self.scan(opened, base)?;
@@ -346,7 +355,8 @@ impl<'a> Work<'a> {
         self.scanned.push(path.to_owned());
         // The history replays only what follows its snapshot. But the `.txnindex` may lack earlier aborts: a shutdown writes it
         // anew, in place, and may end before that is durable.
-        let mut earlier = (base < self.history.snapshot).then(|| self.producers_at(base));
+        let earlier = (base < self.history.snapshot).then(|| self.producers_at(base));
+        let mut earlier = earlier.transpose()?;
         let history = &mut self.history;
         let found = opened.scan(base, &self.job.config, |_, batch| {
             let (header, bytes) = (batch.header(), batch.bytes());
@@ -357,20 +367,9 @@ impl<'a> Work<'a> {
             }
         });
         let found = found.map_err(|why| Refusal::io(path, why))?;
-        self.rebuilt = earlier.map(|producers| (found.next_offset, producers));
-        let aborted = self.history.aborted.range(base..found.next_offset);
-        let written = self
-            .directory
-            .write_aborted(base, aborted.map(|(_, txn)| txn));
-        let lacks_aborts = written.as_ref().is_err_and(is_full);
-        if lacks_aborts {
-            // They are in memory. Without its indexes, the next start scans the segment again.
-            self.directory.remove_indexes(base);
-        } else {
-            written.map_err(|why| Refusal::io(path, why))?;
-        }
+        self.rebuilt = (self.closed.len() + 1, earlier.unwrap_or_default());
         Ok(Sound {
-            lacks_aborts,
+            lacks_aborts: !self.store_aborts(base..found.next_offset)?,
             active: found.segment,
             end: found.next_offset,
             cut: found.cut,
@@ -378,28 +377,46 @@ impl<'a> Work<'a> {
         })
     }
 
-    /// The producers at the beginning of a segment, as far as its snapshot or the segment before it shows them.
-    fn producers_at(&mut self, base: Offset) -> Producers {
-        let stored = self.directory.producers_at(base);
-        let rebuilt = self.rebuilt.take().filter(|(end, _)| *end == base);
-        let rebuilt = rebuilt.map(|(_, producers)| producers);
-        stored.or(rebuilt).unwrap_or_default()
+    /// Writes the `.txnindex` of the segment with these offsets. Returns false if the disk has no room for it.
+    fn store_aborts(&self, offsets: Range<Offset>) -> Result<bool, Refusal> {
+        let base = offsets.start;
+        let aborted = self.history.aborted.range(offsets).map(|(_, txn)| txn);
+        let written = self.directory.write_aborted(base, aborted);
+        let is_stored = had_room(written, &self.log_file(base))?;
+        if !is_stored {
+            // They are in memory. Without its indexes, the next start scans the segment again.
+            self.directory.remove_indexes(base);
+        }
+        Ok(is_stored)
     }
 
-    /// Rebuilds epochs and producer state from the batch headers of a sealed segment.
-    fn walk(&mut self, opened: &Opened, segment: &Segment) -> Result<(), Refusal> {
-        let (from, end) = (0, u64::from(segment.size_bytes));
-        let mut scan = Scan::new(&opened.file, Extent { from, end });
-        let unreadable = |why| Refusal::Unreadable {
-            path: opened.file.path().to_owned(),
-            why,
-        };
-        while let Some(batch) = scan.next().map_err(unreadable)? {
-            let marker = marker_bytes(&opened.file, &batch);
-            let marker = marker.map_err(|why| Refusal::io(opened.file.path(), why))?;
-            self.history.note(&batch.header, &marker);
+    /// The producers at the beginning of the next segment. Without its snapshot, they come from the nearest earlier state and the
+    /// batch headers since: an abort in this segment may end a transaction that began there.
+    fn producers_at(&mut self, base: Offset) -> Result<Producers, Refusal> {
+        let rebuilt = std::mem::take(&mut self.rebuilt);
+        let stored = (rebuilt.0..=self.closed.len()).rev().find_map(|at| {
+            let base = self.closed.get(at).map_or(base, |it| it.base_offset);
+            Some((at, self.directory.producers_at(base)?))
+        });
+        let (at, mut producers) = stored.unwrap_or(rebuilt);
+        for segment in &self.closed[at..] {
+            if self
+                .damages
+                .iter()
+                .any(|it| it.segment == segment.base_offset)
+            {
+                producers = Producers::default(); // Its markers are lost, so open transactions may have ended.
+                continue;
+            }
+            walk(
+                &self.open(segment.base_offset)?,
+                segment,
+                |header, bytes| {
+                    producers.replay_batch(header, bytes);
+                },
+            )?;
         }
-        Ok(())
+        Ok(producers)
     }
 
     /// Completes an older segment if a crash has prevented that.
@@ -407,18 +424,11 @@ impl<'a> Work<'a> {
         let segment = sound.active.segment;
         let path = sound.opened.file.path();
         truncate(&sound.opened, u64::from(segment.size_bytes))?;
-        let written = match sound.lacks_aborts {
-            true => Err(io::ErrorKind::StorageFull.into()),
-            false => write_indexes(self.directory, &sound.active),
-        };
-        match written {
-            Err(why) if is_full(&why) => {
-                tracing::warn!(
-                    file = %path.display(), %why,
-                    "disk full: cannot write a segment's indexes, so reads scan the segment"
-                );
-            }
-            written => written.map_err(|why| Refusal::io(path, why))?,
+        if sound.lacks_aborts || !had_room(write_indexes(self.directory, &sound.active), path)? {
+            tracing::warn!(
+                file = %path.display(),
+                "disk full: cannot write a segment's indexes, so reads scan the segment"
+            );
         }
         self.closed.push(segment);
         Ok(())
@@ -489,13 +499,32 @@ impl<'a> Work<'a> {
     }
 }
 
-/// The offset up to which the log was synced, at least. A new segment and a snapshot are created only after a sync, and
-/// the broker stores its recovery point.
-fn synced_end(job: &Job, directory: &Directory<'_>) -> Offset {
-    let noted = job.clean_end.or_else(|| directory.recovery_point());
-    let names = [directory.segments.last(), directory.snapshots.last()];
-    let names = names.into_iter().flatten().copied();
-    names.chain(noted).max().unwrap_or(Offset::ZERO)
+/// Reads the batch headers of a closed segment, and the whole of its control batches.
+fn walk(
+    opened: &Opened,
+    segment: &Segment,
+    mut on_batch: impl FnMut(&BatchHeader, &[u8]),
+) -> Result<(), Refusal> {
+    let (from, end) = (0, u64::from(segment.size_bytes));
+    let mut scan = Scan::new(&opened.file, Extent { from, end });
+    let unreadable = |why| Refusal::Unreadable {
+        path: opened.file.path().to_owned(),
+        why,
+    };
+    while let Some(batch) = scan.next().map_err(unreadable)? {
+        let marker = marker_bytes(&opened.file, &batch);
+        let marker = marker.map_err(|why| Refusal::io(opened.file.path(), why))?;
+        on_batch(&batch.header, &marker);
+    }
+    Ok(())
+}
+
+/// False if a write has failed for a full disk.
+fn had_room(written: io::Result<()>, path: &Path) -> Result<bool, Refusal> {
+    match written {
+        Err(why) if is_full(&why) => Ok(false),
+        written => written.map(|()| true).map_err(|why| Refusal::io(path, why)),
+    }
 }
 
 /// The offset up to which complete segments need no scan. The checkpoint may belong to an earlier topic with this name,

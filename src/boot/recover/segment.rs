@@ -165,6 +165,14 @@ impl Opened {
         self.ending_behind(0).map(|(end, _)| end)
     }
 
+    /// The offset after the batches before the first bytes that are none, such as reserved space.
+    pub fn reached(&self) -> Option<Offset> {
+        let (from, end) = (0, self.len);
+        let mut scan = Scan::new(&self.file, Extent { from, end });
+        let last = std::iter::from_fn(|| scan.next().ok()?).last()?;
+        Some(last.header.next_offset())
+    }
+
     /// The offset and the position after the last batch that begins at or after `from`.
     fn ending_behind(&self, from: u64) -> Option<(Offset, u64)> {
         let end = self.len;

@@ -120,6 +120,17 @@ fn log_finds_partitions_and_decodes_offsets() {
     let log = |line: &str| run(&broker, &format!("log {line} --data-dir {data}"), "");
     run(&broker, "consume jobs --group shop", "");
     assert!(log("verify jobs/0").contains("00000000000000000000.log: 1 intact batches"));
+    let folder = broker.data_dir().with_file_name("copy-0");
+    std::fs::create_dir(&folder).expect("writable");
+    for name in ["00000000000000000000.index", "00000000000000000003.log"] {
+        std::fs::write(folder.join(name), "").expect("writable");
+    }
+    let said = log(&format!("verify {}", folder.display()));
+    assert!(
+        said.contains("0.log: MISSING from offset 0") && said.ends_with('1'),
+        "{said}"
+    );
+    assert!(log(&format!("verify {data}")).ends_with('0'));
     assert!(log("verify nope").starts_with("ringlog: nope: no such file"));
     let batch = log("dump --records --json jobs/0");
     let batch: Value = serde_json::from_str(batch.lines().next().expect("a line")).expect("JSON");

@@ -78,6 +78,34 @@ fn a_snapshot_shows_where_an_aborted_transaction_began() {
     assert_eq!(aborted(&bench), [(2, 4)]);
 }
 
+#[test]
+fn aborts_outlast_the_loss_of_their_file_and_of_snapshots() {
+    // The segment with the abort is scanned for lack of indexes, or walked for lack of a later snapshot.
+    for (sealed, snapshot) in [(2, Some(6)), (3, None)] {
+        let bench = Bench::new();
+        let segments = [(0, "rcr"), (3, "r"), (4, "ra"), (6, "rc")];
+        for (base, letters) in segments {
+            bench.write(base, FileKind::Log, &segment(base, letters));
+        }
+        for (base, letters) in &segments[..sealed] {
+            let end = base + letters.len() as i64;
+            bench.seal(*base, end);
+            fs::remove_file(bench.path(end, FileKind::Snapshot)).unwrap();
+        }
+        bench.sync_up_to(8);
+        for snapshot in [snapshot, Some(8)] {
+            if let Some(offset) = snapshot {
+                bench.write(
+                    offset,
+                    FileKind::Snapshot,
+                    &Producers::default().encode_snapshot(),
+                );
+            }
+            assert_eq!(aborted(&bench), [(2, 5)], "{sealed} {snapshot:?}");
+        }
+    }
+}
+
 /// A shutdown writes the indexes and the snapshot of the newest segment, and syncs them only at its end.
 #[test]
 fn an_interrupted_shutdown_loses_no_aborts() {

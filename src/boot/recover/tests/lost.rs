@@ -147,3 +147,33 @@ fn records_that_are_back_after_a_crash_have_their_epochs() {
         .collect();
     assert_eq!(entries, [(0, 0), (1, 100), (2, 200)]);
 }
+
+#[test]
+fn a_check_of_the_files_misses_the_same_segments_and_changes_nothing() {
+    let check = |bench: &Bench, expected: &[i64]| {
+        let count = || fs::read_dir(bench.root.path()).unwrap().count();
+        let before = count();
+        let missing = super::super::lost::missing(bench.root.path()).unwrap();
+        let found: Vec<i64> = missing.iter().map(|it| it.from.0).collect();
+        assert_eq!((found.as_slice(), count()), (expected, before));
+    };
+    for base in [0, 100, 300] {
+        let bench = without(base);
+        check(&bench, &[base]);
+        bench.write(
+            base,
+            FileKind::Log,
+            &with_zeros(batches(base, base + 100), 65536),
+        );
+        check(&bench, &[]);
+    }
+    let interrupted = without(0);
+    fs::write(
+        interrupted
+            .path(0, FileKind::Log)
+            .with_extension("log.deleted"),
+        "",
+    )
+    .unwrap();
+    check(&interrupted, &[]);
+}
