@@ -35,6 +35,11 @@ pub const DEAD_LETTER_WRITE_MS_MAX: u64 = 20_000;
 /// One read of records that are copied into dead letters, or of the letters themselves.
 pub const DEAD_LETTER_READ_BYTES_MAX: usize = 1 << 20;
 
+/// The records that a shard keeps of large batches, between two batches of their letters. One reader then decompresses a batch of
+/// the default maximum size three times. Records that nobody asks for are kept once or twice this long.
+pub(crate) const DEAD_LETTER_KEPT_BYTES_MAX: usize = 64 << 20;
+pub(crate) const DEAD_LETTER_KEPT_MS: u64 = 5_000;
+
 /// The search for a writer's last batch of dead letters. It begins at the first record that is as young as that batch, so it
 /// is long only if the batch was deleted, or if another writer's clock is far ahead.
 pub const DEAD_LETTER_SEARCH_BYTES_MAX: usize = 256 << 20;

@@ -7,10 +7,12 @@ use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use bytes::Bytes;
+
 use crate::base::Offset;
 use crate::io::backoff::Backoff;
 use crate::io::blocking;
-use crate::limits::{DEAD_LETTER_READ_BYTES_MAX, DEAD_LETTER_RETRY_MS_MAX, SHARE_RETRY_MS};
+use crate::limits::{DEAD_LETTER_RETRY_MS_MAX, SHARE_RETRY_MS};
 use crate::metadata::Topic;
 use crate::metadata::controller::CreateTopic;
 use crate::protocol::ErrorCode;
@@ -19,6 +21,7 @@ use crate::shard::hub::creation::Creator;
 use crate::shard::hub::produce::error_of;
 use crate::shard::shares::Shares;
 use crate::shard::shares::destination::Destination;
+use crate::shard::shares::originals;
 use crate::shard::shares::outbox::{Outbox, Sent};
 use crate::shard::shares::served::Served;
 use crate::share_partition::dead_letter::{Origin, dead_letters};
@@ -181,12 +184,14 @@ async fn write_some(
 ///
 /// Records that retention has deleted, or that cannot be read, still get their letters.
 async fn pass_over_gaps(
-    shares: &Shares,
+    shares: &Rc<Shares>,
     served: &Served,
     span: Span,
-) -> io::Result<(Vec<u8>, Option<Offset>)> {
-    let log = originals(shares, served, span.first).await;
-    let kept = Span::new(span.first.max(Offset(served.hosted.log_start())), span.last);
+) -> io::Result<(Bytes, Option<Offset>)> {
+    let first = || span.first.max(Offset(served.hosted.log_start()));
+    let log = originals::read(shares, &served.hosted, &served.key.group, first()).await;
+    let log = log.inspect_err(|error| _ = served.hosted.read_failed(error));
+    let (log, kept) = (log.unwrap_or_default(), Span::new(first(), span.last));
     if kept.first > kept.last {
         return Ok((log, Some(span.last)));
     }
@@ -256,17 +261,6 @@ async fn destination(shares: &Rc<Shares>, name: &str, last: Offset) -> Result<Ar
             topic.ok_or_else(|| Failure::of(error, name, last))
         }
     }
-}
-
-/// Batches of the log from an offset on. If they cannot be read, the letters get no copies.
-async fn originals(shares: &Shares, served: &Served, first: Offset) -> Vec<u8> {
-    let hosted = &served.hosted;
-    let from = first.max(Offset(hosted.log_start()));
-    let read = hosted.read_bytes(&shares.hub.partitions, from, DEAD_LETTER_READ_BYTES_MAX);
-    read.await.unwrap_or_else(|error| {
-        hosted.read_failed(&error);
-        Vec::new()
-    })
 }
 
 async fn create(shares: &Rc<Shares>, name: &str) -> io::Result<ErrorCode> {

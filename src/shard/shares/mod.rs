@@ -8,6 +8,7 @@
 //! | fetches | [`acquire`] |
 //! | acknowledgements, and members that leave | [`acknowledge`] |
 //! | the dead-letter topic | [`dead_letters`] |
+//! | reads of the records that get letters | [`originals`] |
 //! | how each letter is written once | [`outbox`] |
 //! | records that nobody acknowledges in time | [`expiry`] |
 //! | the same for consumer groups | [`overdue`] |
@@ -20,6 +21,7 @@ mod destination;
 pub(crate) mod expiry;
 pub(crate) mod keeper;
 mod offsets;
+mod originals;
 pub(crate) mod outbox;
 pub(crate) mod overdue;
 mod pieces;
@@ -53,6 +55,7 @@ pub struct Shares {
     expiring: RefCell<BTreeSet<Arc<str>>>,
     /// The version of the last image that was searched for such groups.
     expiring_as_of: Cell<Option<i64>>,
+    kept: originals::Kept,
 }
 
 /// The settings of a share group.
@@ -70,6 +73,7 @@ impl Shares {
             settings: RefCell::default(),
             expiring: RefCell::default(),
             expiring_as_of: Cell::default(),
+            kept: Default::default(),
         })
     }
 

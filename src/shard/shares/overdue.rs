@@ -12,7 +12,7 @@ use std::sync::Arc;
 use crate::base::{MonoMs, Offset, TopicPartition};
 use crate::io::blocking;
 use crate::io::executor::yield_to_io;
-use crate::limits::{DEAD_LETTER_READ_BYTES_MAX, STRING_BYTES_MAX};
+use crate::limits::STRING_BYTES_MAX;
 use crate::log::transactions::Fate;
 use crate::metadata::Topic;
 use crate::metadata::config::ShareOffsetReset;
@@ -23,7 +23,7 @@ use crate::shard::shares::Shares;
 use crate::shard::shares::destination::Destination;
 use crate::shard::shares::offsets::{self, Offsets};
 use crate::shard::shares::outbox::{Outbox, Sent};
-use crate::shard::shares::{dead_letters, keeper};
+use crate::shard::shares::{dead_letters, keeper, originals};
 use crate::share_partition::Span;
 use crate::share_partition::dead_letter::{Origin, dead_letters};
 use crate::share_partition::overdue::{Progress, overdue_records};
@@ -279,7 +279,7 @@ async fn old_span(
 
 /// True if one read shows that no offset of a span needs a letter.
 async fn has_no_records(
-    shares: &Shares,
+    shares: &Rc<Shares>,
     hosted: &Rc<Hosted>,
     group: &Arc<str>,
     span: Span,
@@ -291,19 +291,14 @@ async fn has_no_records(
 
 /// The letters for the first records of a span, and the offset after them. The batch is empty if these offsets have no records.
 async fn letters(
-    shares: &Shares,
+    shares: &Rc<Shares>,
     hosted: &Rc<Hosted>,
     group: &Arc<str>,
     old: Span,
     to: &Destination,
 ) -> io::Result<(BatchBuilder, Offset)> {
     let changes = hosted.changes();
-    let log = hosted.read_bytes(
-        &shares.hub.partitions,
-        old.first,
-        DEAD_LETTER_READ_BYTES_MAX,
-    );
-    let log = log.await?;
+    let log = originals::read(shares, hosted, group, old.first).await?;
     // The log may have forgotten the aborted transactions of these batches.
     if hosted.changes() != changes || old.first.get() < hosted.log_start() {
         return Ok((BatchBuilder::new(), Offset::ZERO));
