@@ -176,16 +176,17 @@ impl Opening {
             self.checked.push(Err(one_too_many()));
             return 0;
         }
-        let inflated = BatchView::first(records).ok().and_then(|batch| {
+        let (now, version) = (self.now, self.version);
+        let check = |inflated: Option<&[u8]>| {
+            check_inflated(topic, *partition, now, version, records, inflated)
+        };
+        // Without its records, any batch is invalid. Other faults come first, and producers treat them differently.
+        let is_refused = check(Some(&[])).is_err_and(|it| it.code != ErrorCode::InvalidRecord);
+        let batch = BatchView::first(records).ok().filter(|_| !is_refused);
+        let inflated = batch.and_then(|batch| {
             let (codec, payload) = (batch.header().attributes.codec()?, batch.payload());
-            // The check finds these faults first, and producers treat them differently.
-            let is_refused = batch.header().size_bytes() > topic.config.max_message_bytes as usize
-                || (codec == Codec::Zstd && self.version < 7);
-            if is_refused {
-                return None;
-            }
-            let inflated = inflate_as_java(codec, payload, self.bytes_max.max(payload.len()));
-            (inflated.is_ok() || batch.verify_checksum().is_ok()).then_some(inflated)
+            let bytes_max = self.bytes_max.max(payload.len());
+            Some(inflate_as_java(codec, payload, bytes_max))
         });
         if let Some(Err(InflateError::TooLarge { max_bytes })) = inflated {
             self.too_large += 1;
@@ -195,8 +196,7 @@ impl Opening {
         let inflated = inflated.and_then(Result::ok);
         let inflated = inflated.as_deref();
         self.largest_bytes = self.largest_bytes.max(inflated.map_or(0, <[u8]>::len));
-        let mut checked =
-            check_inflated(topic, *partition, self.now, self.version, records, inflated);
+        let mut checked = check(inflated);
         match &mut checked {
             Ok((_, bytes)) => {
                 let growth = bytes.len().saturating_sub(records.len());
