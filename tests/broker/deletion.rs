@@ -5,13 +5,12 @@ use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::ProduceRequest;
 
-use crate::common::broker::Kind;
 use crate::common::metrics::Page;
 use crate::common::mount;
 use crate::common::wire::{
     Connection, EARLIEST, Heard, LATEST, batch, decode_answer, produce_request,
 };
-use crate::common::{Broker, Options, announce, topics, wait_for};
+use crate::common::{Broker, Options, announce, is_ringlog, topics, wait_for};
 
 const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
 const DISK_MIB: u32 = 64;
@@ -57,7 +56,7 @@ fn a_deleted_topic_leaves_nothing_and_its_successor_is_empty() {
 #[test]
 fn a_deletion_does_not_wait_for_a_disk_that_hangs() {
     let test = "a_deletion_does_not_wait_for_a_disk_that_hangs";
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let place = tempfile::tempdir().expect("a temporary directory");
@@ -103,7 +102,7 @@ fn a_deletion_does_not_wait_for_a_disk_that_hangs() {
 #[test]
 fn a_late_deletion_leaves_the_successor_alone() {
     let test = "a_late_deletion_leaves_the_successor_alone";
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let place = tempfile::tempdir().expect("a temporary directory");
@@ -201,7 +200,7 @@ fn a_deletion_in_use_takes_no_partition_out_of_service() {
         let (error, _) = connection.produce("again", partition, batch(&[b"last"]));
         assert_eq!(error, 0, "partition {partition}");
     }
-    if ringlog() {
+    if is_ringlog() {
         assert_none_poisoned(&broker);
     }
 }
@@ -222,11 +221,6 @@ fn directories(broker: &Broker, topic: &str) -> Vec<String> {
         .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
         .filter(|name| name.starts_with(&format!("{topic}-")))
         .collect()
-}
-
-/// True if Ringlog is the broker under test. Kafka's data directory exists before its start.
-fn ringlog() -> bool {
-    Kind::under_test() == Kind::Ringlog
 }
 
 fn assert_none_poisoned(broker: &Broker) {

@@ -11,12 +11,11 @@ use kafka_protocol::messages::ProduceRequest;
 use ringlog::base::TimestampMs;
 use ringlog::protocol::records::BatchBuilder;
 
-use crate::common::broker::Kind;
 use crate::common::history::{Producer, judge, now_ms};
 use crate::common::metrics::{Page, get};
 use crate::common::mount::{self, broker_on};
 use crate::common::wire::{Connection, Heard, LATEST, batch, decode_answer, produce_request};
-use crate::common::{Broker, Options, announce, topics, wait_for};
+use crate::common::{Broker, Options, announce, is_ringlog, topics, wait_for};
 
 const KAFKA_STORAGE_ERROR: i16 = 56;
 const REQUEST_TIMED_OUT: i16 = 7;
@@ -116,7 +115,7 @@ fn records_that_expire_make_room_on_a_full_disk() {
         .set("log.segment.delete.delay.ms", 0)
         .set("log.initial.task.delay.ms", 100)
         .set("log.retention.check.interval.ms", 1000);
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let Some((mut broker, _mount)) = broker_on(test, mount::Kind::Ext4(DISK_MIB), options) else {
@@ -351,7 +350,7 @@ fn a_start_on_a_full_disk_spreads_partitions() {
 fn records_that_no_disk_takes_are_bounded() {
     const BYTES: usize = 7_000_000;
     let test = "records_that_no_disk_takes_are_bounded";
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let place = tempfile::tempdir().expect("a temporary directory");
@@ -406,7 +405,7 @@ fn records_that_no_disk_takes_are_bounded() {
 #[test]
 fn a_broker_whose_disk_hangs_is_alive() {
     let test = "a_broker_whose_disk_hangs_is_alive";
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let kind = mount::Kind::Ext4(DISK_MIB);
@@ -432,7 +431,7 @@ fn a_broker_whose_disk_hangs_is_alive() {
 fn memory_serves_as_a_disk() {
     let test = "memory_serves_as_a_disk";
     for kind in [mount::Kind::Tmpfs(256), mount::Kind::Ramfs] {
-        if !ringlog() {
+        if !is_ringlog() {
             return;
         }
         let Some((mut broker, _mount)) = broker_on(test, kind, Options::default()) else {
@@ -471,7 +470,7 @@ fn memory_serves_as_a_disk() {
 fn small_disk(test: &str) -> Option<(Broker, mount::Mount)> {
     // Delete files at once, because the test waits for the space.
     let options = Options::default().set("log.segment.delete.delay.ms", 0);
-    match ringlog() {
+    match is_ringlog() {
         true => broker_on(test, mount::Kind::Ext4(DISK_MIB), options),
         false => None,
     }
@@ -581,9 +580,4 @@ fn takes_direct_writes(probe: &Path) -> bool {
 fn assert_none_poisoned(broker: &Broker) {
     let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
     assert_eq!(page.total("ringlog_partitions_offline"), 0);
-}
-
-/// True if Ringlog is the broker under test. Kafka's data directory exists before its start.
-fn ringlog() -> bool {
-    Kind::under_test() == Kind::Ringlog
 }

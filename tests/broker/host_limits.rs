@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::ApiVersionsRequest;
 
-use crate::common::broker::{Kind, ringlog_command};
+use crate::common::broker::ringlog_command;
 use crate::common::refusal::{
     REFUSAL_LIMIT, assert_nothing_created, finish, one_line_and_exit_one,
 };
 use crate::common::wire::{Connection, Heard, LATEST, batch, produce_request};
-use crate::common::{Broker, Options, announce, deps, proc, wait_for};
+use crate::common::{Broker, Options, announce, deps, is_ringlog, proc, wait_for};
 
 /// A Python program that starts another program in which io_uring_setup(2) fails. Its arguments are the error and the
 /// command. It calls prctl(PR_SET_NO_NEW_PRIVS), and then prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER) with a filter of
@@ -29,7 +29,7 @@ os.execv(sys.argv[2], sys.argv[2:])
 
 #[test]
 fn what_the_host_refuses_is_said_with_what_to_do() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let (enosys, eperm) = (libc::ENOSYS.to_string(), libc::EPERM.to_string());
@@ -77,7 +77,7 @@ fn what_the_host_refuses_is_said_with_what_to_do() {
 
 #[test]
 fn soft_limits_are_raised_to_the_hard_ones() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     for limit in [
@@ -92,7 +92,7 @@ fn soft_limits_are_raised_to_the_hard_ones() {
 
 #[test]
 fn out_of_descriptors_those_that_are_there_are_served_and_others_wait() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let mut broker = Broker::start(Options::default());
@@ -143,7 +143,7 @@ fn limit_open_files(broker: &Broker, limit: usize) {
 /// An open segment needs two descriptors, and all partitions are used at the same time.
 #[test]
 fn more_partitions_than_descriptors_are_served_and_recovered() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     const PARTITIONS: i32 = 800;
@@ -182,7 +182,7 @@ fn more_partitions_than_descriptors_are_served_and_recovered() {
 
 #[test]
 fn connections_leave_the_partitions_their_descriptors() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let mut broker = Broker::start(Options::default().started_by(&["prlimit", "--nofile=300"]));
@@ -203,9 +203,4 @@ fn connections_leave_the_partitions_their_descriptors() {
         matches!(connection.hear(REFUSAL_LIMIT), Heard::Frame(_)).then_some(())
     });
     broker.assert_alive();
-}
-
-/// True if Ringlog is the broker under test. Kafka has other limits and messages.
-fn ringlog() -> bool {
-    Kind::under_test() == Kind::Ringlog
 }

@@ -14,11 +14,11 @@ use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest, ProduceReque
 use crate::common::broker::{Kind, Log, field, ringlog_binary, ringlog_command, spawn_logged};
 use crate::common::refusal::{REFUSAL_LIMIT, assert_nothing_created, refused, start};
 use crate::common::wire::{Connection, Heard, LATEST, batch, decode_answer, produce_request, text};
-use crate::common::{Broker, Options, announce, proc, wait_for};
+use crate::common::{Broker, Options, announce, is_ringlog, proc, wait_for};
 
 #[test]
 fn port_zero_picks_free_ports_and_the_ready_line_tells_them() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let home = tempfile::tempdir().expect("a temporary directory");
@@ -43,7 +43,7 @@ fn port_zero_picks_free_ports_and_the_ready_line_tells_them() {
 
 #[test]
 fn systemd_hears_of_the_start_and_the_stop() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let home = tempfile::tempdir().expect("a temporary directory");
@@ -88,7 +88,7 @@ fn systemd_hears_of_the_start_and_the_stop() {
 
 #[test]
 fn no_subcommand_means_serve() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let home = tempfile::tempdir().expect("a temporary directory");
@@ -115,7 +115,7 @@ fn no_subcommand_means_serve() {
 
 #[test]
 fn clients_get_the_address_of_the_listener_that_they_use() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let home = tempfile::tempdir().expect("a temporary directory");
@@ -234,7 +234,7 @@ fn answered(connection: &mut Connection) -> i64 {
 
 #[test]
 fn at_rest_it_is_small() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let broker = Broker::start(Options::default());
@@ -258,7 +258,7 @@ fn at_rest_it_is_small() {
 
 #[test]
 fn an_occupied_port_is_said() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let taken = TcpListener::bind("127.0.0.1:0").expect("a port");
@@ -275,7 +275,7 @@ fn an_occupied_port_is_said() {
 
 #[test]
 fn a_data_directory_in_use_is_said() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let mut broker = Broker::start(Options::default());
@@ -290,7 +290,7 @@ fn a_data_directory_in_use_is_said() {
 
 #[test]
 fn a_folder_of_other_things_is_no_data_directory() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let home = tempfile::tempdir().expect("a temporary directory");
@@ -304,7 +304,7 @@ fn a_folder_of_other_things_is_no_data_directory() {
 
 #[test]
 fn a_data_directory_that_cannot_be_made_is_said() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let home = tempfile::tempdir().expect("a temporary directory");
@@ -319,7 +319,7 @@ fn a_data_directory_that_cannot_be_made_is_said() {
 
 #[test]
 fn mistakes_in_the_configuration_are_said_with_line_and_nearest_name() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let table: [(&str, &[&str]); 6] = [
@@ -368,7 +368,7 @@ fn mistakes_in_the_configuration_are_said_with_line_and_nearest_name() {
 
 #[test]
 fn a_file_that_asks_for_protection_starts_no_open_broker() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     for text in [
@@ -389,7 +389,7 @@ fn a_file_that_asks_for_protection_starts_no_open_broker() {
 
 #[test]
 fn a_file_made_for_a_cluster_works_on_one_node() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let options = Options::default()
@@ -411,7 +411,7 @@ fn a_file_made_for_a_cluster_works_on_one_node() {
 
 #[test]
 fn the_log_names_the_mistakes_of_clients() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let broker = Broker::start(Options::default());
@@ -449,7 +449,7 @@ fn the_log_names_the_mistakes_of_clients() {
 
 #[test]
 fn a_setting_of_kafka_without_effect_is_one_warning() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let broker = Broker::start(
@@ -471,7 +471,7 @@ fn a_setting_of_kafka_without_effect_is_one_warning() {
 
 #[test]
 fn wrong_flags_are_refused() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     for flags in [
@@ -498,7 +498,7 @@ fn wrong_flags_are_refused() {
 
 #[test]
 fn partitions_without_the_metadata_log_are_left_alone() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let mut broker = Broker::start(Options::default());
@@ -542,9 +542,4 @@ fn names(directory: &Path) -> Vec<std::ffi::OsString> {
         .collect();
     names.sort_unstable();
     names
-}
-
-/// True if Ringlog is the broker under test. Kafka has other flags and messages.
-fn ringlog() -> bool {
-    Kind::under_test() == Kind::Ringlog
 }

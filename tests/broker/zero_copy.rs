@@ -13,11 +13,10 @@ use kafka_protocol::messages::ProduceRequest;
 use ringlog::base::TimestampMs;
 use ringlog::protocol::records::{BatchBuilder, BatchView};
 
-use crate::common::broker::Kind;
 use crate::common::history::now_ms;
 use crate::common::metrics::Page;
 use crate::common::wire::{Connection, Heard, decode_answer, fetch_request, produce_request};
-use crate::common::{Broker, Options, announce, wait_for};
+use crate::common::{Broker, Options, announce, is_ringlog, wait_for};
 
 const MIB: usize = 1 << 20;
 /// The maximum number of bytes of one fetch.
@@ -28,7 +27,7 @@ const LIMIT: Duration = Duration::from_secs(60);
 
 #[test]
 fn a_cold_fetch_goes_from_file_to_socket_in_the_kernel() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     for (batch_bytes, total_bytes) in [(64 << 10, 100 * MIB), (1 << 10, 100 * MIB)] {
@@ -47,7 +46,7 @@ fn a_cold_fetch_goes_from_file_to_socket_in_the_kernel() {
 
 #[test]
 fn a_slow_reader_of_cold_records_is_waited_for_without_a_copy() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let broker = cold_broker(64 << 10, 32 * MIB);
@@ -73,7 +72,7 @@ fn a_slow_reader_of_cold_records_is_waited_for_without_a_copy() {
 
 #[test]
 fn the_hot_tail_is_sent_from_memory() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     for (batch_bytes, total_bytes) in [(64 << 10, 8 * MIB), (1 << 10, MIB)] {
@@ -98,7 +97,7 @@ fn the_hot_tail_is_sent_from_memory() {
 /// the partition's core without a copy.
 #[test]
 fn no_record_byte_is_copied_between_cores() {
-    if !ringlog() {
+    if !is_ringlog() {
         return;
     }
     let mut broker = Broker::start(Options::default());
@@ -376,9 +375,4 @@ fn batch_of(bytes: usize) -> Bytes {
 
 fn pages(broker: &Broker) -> Page {
     Page::read(broker.admin().expect("Ringlog has an admin port"))
-}
-
-/// True if Ringlog is the broker under test. Kafka does not have these counters.
-fn ringlog() -> bool {
-    Kind::under_test() == Kind::Ringlog
 }

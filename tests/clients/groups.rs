@@ -24,6 +24,7 @@ use ringlog::protocol::messages::streams_group_heartbeat as streams;
 use ringlog::protocol::{ApiKey, Message, Reader, decode_response_header, encode_request};
 
 use crate::common::broker::{Kind, send_signal};
+use crate::common::groups::{await_coordinator, streams_join};
 use crate::common::metrics::Page;
 use crate::common::wire::{Connection, Heard, decode_answer, text};
 use crate::common::{Broker, Options, announce, client, deps, kafka, topics, wait_for};
@@ -37,10 +38,7 @@ fn group_id(id: &str) -> GroupId {
 
 /// Lets the broker create `__consumer_offsets`, and waits until all its coordinators have loaded.
 fn find_coordinator(connection: &mut Connection) {
-    let question = FindCoordinatorRequest::default().with_key("any".into());
-    wait_for("a coordinator", LIMIT, || {
-        (connection.call(3, &question).error_code == 0).then_some(())
-    });
+    await_coordinator(connection, "any", 0);
     // The hashes of these ids are consecutive, so each of the 50 partitions has one.
     for group in ('A'..).take(50).map(String::from) {
         wait_for("a loaded coordinator", LIMIT, || {
@@ -316,20 +314,7 @@ fn a_streams_application_learns_why_its_topic_is_missing() {
         }],
         ..Default::default()
     };
-    let joining = streams::StreamsGroupHeartbeatRequest {
-        group_id: "counters",
-        member_id: "first",
-        rebalance_timeout_ms: 60_000,
-        topology: Some(streams::Topology {
-            epoch: 0,
-            subtopologies: vec![subtopology],
-        }),
-        active_tasks: Some(Vec::new()),
-        standby_tasks: Some(Vec::new()),
-        warmup_tasks: Some(Vec::new()),
-        process_id: Some("process"),
-        ..Default::default()
-    };
+    let joining = streams_join("counters", subtopology);
     let request = encode_request(0, None, 0, &joining).expect("a request");
     wait_for("the reason in the status", LIMIT, || {
         connection.send_raw(&request.buf);

@@ -180,17 +180,8 @@ fn the_first_user_comes_from_kafkas_tool() {
          listeners=PLAINTEXT://:9092,CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER\nlog.dirs={data}\n"
     );
     fs::write(&config, settings).expect("a writable directory");
-    let mut format = kafka::java();
-    format
-        .args([
-            "kafka.tools.StorageTool",
-            "format",
-            "-t",
-            "MkU3OEVBNTcwNTJENDM2Qg",
-            "-c",
-        ])
-        .arg(&config)
-        .args(["--add-scram", "SCRAM-SHA-256=[name=root,password=first]"]);
+    let mut format = kafka::format(&config);
+    format.args(["--add-scram", "SCRAM-SHA-256=[name=root,password=first]"]);
     client::tool(format, "");
     let mut broker = Broker::start(with_logins().set("log.dirs", &data));
     let root = command_config(home.path(), "SCRAM-SHA-256", "root", "first");

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::sync::Mutex;
 
 use super::broker::{Options, free_address};
-use super::deps;
+use super::{client, deps};
 
 /// Kafka logs to standard output, where the tests look for the ready line.
 const LOG4J: &str = "\
@@ -85,22 +85,7 @@ fn formatted_template() -> PathBuf {
         );
         let text = properties(&data, free_address(), free_address(), &Options::default());
         fs::write(&config, text).expect("writable");
-        let done = java()
-            .args([
-                "kafka.tools.StorageTool",
-                "format",
-                "-t",
-                "MkU3OEVBNTcwNTJENDM2Qg",
-                "-c",
-            ])
-            .arg(&config)
-            .output()
-            .expect("java starts");
-        assert!(
-            done.status.success(),
-            "{}",
-            String::from_utf8_lossy(&done.stderr)
-        );
+        client::tool(format(&config), "");
         // Another test process may have been faster. Its directory is equivalent.
         let _ = fs::rename(data, &template);
     }
@@ -145,4 +130,13 @@ fn copy_dir(from: &Path, to: &Path) {
             false => drop(fs::copy(entry.path(), target).expect("writable")),
         }
     }
+}
+
+/// The command that formats the data directories of a `server.properties`.
+pub fn format(config: &Path) -> Command {
+    let mut command = java();
+    command.args(["kafka.tools.StorageTool", "format"]);
+    command.args(["-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c"]);
+    command.arg(config);
+    command
 }

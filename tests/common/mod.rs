@@ -12,6 +12,7 @@
 pub mod broker;
 pub mod client;
 pub mod deps;
+pub mod groups;
 pub mod history;
 pub mod kafka;
 pub mod kdc;
@@ -28,6 +29,11 @@ pub mod wire;
 use std::time::{Duration, Instant};
 
 pub use broker::{Broker, Options};
+
+/// True if Ringlog is the broker under test. Kafka has other flags, limits and messages.
+pub fn is_ringlog() -> bool {
+    broker::Kind::under_test() == broker::Kind::Ringlog
+}
 
 /// Polls `ready` until it returns a value. After `limit`, the test fails with `what`.
 pub fn wait_for<T>(what: &str, limit: Duration, mut ready: impl FnMut() -> Option<T>) -> T {

@@ -24,6 +24,7 @@ use tempfile::NamedTempFile;
 use super::limits::{POLICY_VIOLATION, await_log, await_metric, log_in, logins, with_logins};
 use super::{BROKER, LIMIT};
 use crate::common::broker::Kind;
+use crate::common::groups::streams_join;
 use crate::common::history::now_ms;
 use crate::common::wire::{Connection, Heard, compressed_batch, text};
 use crate::common::{Broker, Options, topics, wait_for};
@@ -199,20 +200,7 @@ fn a_topology_may_name_more_topics() {
         repartition_sink_topics: vec!["sink"; 100_000],
         ..Default::default()
     };
-    let join = streams::StreamsGroupHeartbeatRequest {
-        group_id: "g",
-        member_id: "member",
-        rebalance_timeout_ms: 60_000,
-        process_id: Some("process"),
-        topology: Some(streams::Topology {
-            epoch: 0,
-            subtopologies: vec![subtopology],
-        }),
-        active_tasks: Some(Vec::new()),
-        standby_tasks: Some(Vec::new()),
-        warmup_tasks: Some(Vec::new()),
-        ..Default::default()
-    };
+    let join = streams_join("g", subtopology);
     let frame = encode_request(1, None, 0, &join).expect("a request");
     assert_raised(logins(), |broker| {
         type Response<'a> = streams::StreamsGroupHeartbeatResponse<'a>;

@@ -11,14 +11,15 @@ use kafka_protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use kafka_protocol::messages::{
-    AlterShareGroupOffsetsRequest, EndTxnRequest, FindCoordinatorRequest, GroupId,
-    InitProducerIdRequest, InitProducerIdResponse, OffsetCommitRequest, TopicName, TransactionalId,
+    AlterShareGroupOffsetsRequest, EndTxnRequest, GroupId, InitProducerIdRequest,
+    InitProducerIdResponse, OffsetCommitRequest, TopicName, TransactionalId,
     alter_share_group_offsets_request as share,
 };
 use kafka_protocol::records::{Compression, RecordBatchEncoder, RecordEncodeOptions};
 use serde_json::{Value, json};
 
 use crate::common::broker::Kind;
+use crate::common::groups::await_coordinator;
 use crate::common::wire::{
     Connection, EARLIEST, LATEST, batch, compressed_batch, decode_records, fetch_request,
     produce_request, text,
@@ -224,15 +225,6 @@ fn shows(broker: &Broker, line: &str, fields: Value) {
     });
 }
 
-fn find_coordinator(connection: &mut Connection, key_type: i8) {
-    let request = FindCoordinatorRequest::default()
-        .with_key(text("shop"))
-        .with_key_type(key_type);
-    wait_for("a coordinator", LIMIT, || {
-        (connection.call(3, &request).error_code == 0).then_some(())
-    });
-}
-
 fn new_producer(
     connection: &mut Connection,
     id: Option<TransactionalId>,
@@ -246,7 +238,7 @@ fn new_producer(
 }
 
 fn commit(connection: &mut Connection) {
-    find_coordinator(connection, 0);
+    await_coordinator(connection, "shop", 0);
     let partition = OffsetCommitRequestPartition::default()
         .with_partition_index(1)
         .with_committed_offset(7);
@@ -263,7 +255,7 @@ fn commit(connection: &mut Connection) {
 
 /// Writes one record to `payments` in a transaction, and waits for its marker.
 fn transact(connection: &mut Connection, is_committed: bool) {
-    find_coordinator(connection, 1);
+    await_coordinator(connection, "shop", 1);
     let id = TransactionalId(text("shop"));
     let producer = new_producer(connection, Some(id.clone()));
     let end = connection.list_offset("payments", 0, LATEST);

@@ -5,12 +5,11 @@ use std::fs;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::{FindCoordinatorRequest, MetadataRequest, TopicName};
 use ringlog::protocol::encode_request;
-use ringlog::protocol::messages::streams_group_heartbeat::{
-    StreamsGroupHeartbeatRequest, Subtopology, TopicInfo, Topology,
-};
+use ringlog::protocol::messages::streams_group_heartbeat::{Subtopology, TopicInfo};
 use serde_json::Value;
 use tempfile::NamedTempFile;
 
+use crate::common::groups::streams_join;
 use crate::common::wire::{Connection, Heard, batch, text};
 use crate::common::{Broker, Options, quotas, topics, wait_for};
 use crate::security::{LIMIT, run, start};
@@ -79,20 +78,7 @@ impl Audited {
             }],
             ..Default::default()
         };
-        let join = StreamsGroupHeartbeatRequest {
-            group_id: group,
-            member_id: "member",
-            rebalance_timeout_ms: 60_000,
-            process_id: Some("process"),
-            topology: Some(Topology {
-                epoch: 0,
-                subtopologies: vec![subtopology],
-            }),
-            active_tasks: Some(Vec::new()),
-            standby_tasks: Some(Vec::new()),
-            warmup_tasks: Some(Vec::new()),
-            ..Default::default()
-        };
+        let join = streams_join(group, subtopology);
         let frame = encode_request(1, Some("streams"), 0, &join).expect("a request");
         wait_for("an event of the heartbeat", LIMIT, || {
             self.client.send_raw(&frame.buf);

@@ -14,6 +14,7 @@ use kafka_protocol::messages::offset_commit_request::{
 use kafka_protocol::messages::{DeleteRecordsRequest, GroupId, OffsetCommitRequest, TopicName};
 
 use crate::common::broker::Kind;
+use crate::common::groups::await_coordinator;
 use crate::common::history::Producer;
 use crate::common::wire::{Connection, batch, text};
 use crate::common::{Broker, Options, wait_for};
@@ -121,7 +122,7 @@ fn commit(kafka: &mut Connection, topic: &str, offset: i64) {
         .with_group_id(GroupId(text(GROUP)))
         .with_generation_id_or_member_epoch(-1)
         .with_topics(vec![topic]);
-    transaction::find_coordinator(kafka, GROUP, 0);
+    await_coordinator(kafka, GROUP, 0);
     wait_for("a commit", LIMIT, || {
         let answer = kafka.call(5, &request);
         (answer.topics[0].partitions[0].error_code == 0).then_some(())

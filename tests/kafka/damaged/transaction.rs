@@ -3,31 +3,22 @@
 use bytes::Bytes;
 use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use kafka_protocol::messages::{
-    AddPartitionsToTxnRequest, DescribeTransactionsRequest, EndTxnRequest, FindCoordinatorRequest,
-    InitProducerIdRequest, TopicName, TransactionalId,
+    AddPartitionsToTxnRequest, DescribeTransactionsRequest, EndTxnRequest, InitProducerIdRequest,
+    TopicName, TransactionalId,
 };
 use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
 use ringlog::protocol::records::BatchBuilder;
 
+use crate::common::groups::await_coordinator;
 use crate::common::history::now_ms;
 use crate::common::wait_for;
 use crate::common::wire::{Connection, produce_request, text};
 use crate::damaged::picture::LIMIT;
 
-/// Waits until a group (type 0) or a transactional id (type 1) has a coordinator.
-pub fn find_coordinator(kafka: &mut Connection, key: &str, key_type: i8) {
-    let request = FindCoordinatorRequest::default()
-        .with_key(text(key))
-        .with_key_type(key_type);
-    wait_for("a coordinator", LIMIT, || {
-        (kafka.call(2, &request).error_code == 0).then_some(())
-    });
-}
-
 /// Writes a transaction with one batch.
 pub fn write(kafka: &mut Connection, topic: &str, value: &str, is_committed: bool) {
     let id = TransactionalId(text(value));
-    find_coordinator(kafka, value, 1);
+    await_coordinator(kafka, value, 1);
     let request = InitProducerIdRequest::default()
         .with_transactional_id(Some(id.clone()))
         .with_transaction_timeout_ms(60_000);

@@ -5,10 +5,11 @@
 //! identified by their keys, because Kafka returns many lists in the order of a hash map.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use ringlog::protocol::ErrorCode;
 use ringlog::protocol::records::{BatchView, Batches};
+
+use crate::common::history::now_ms;
 
 /// A path such as `topics[a].partitions[0].error_code`, and the value there.
 pub type Fields = BTreeMap<String, String>;
@@ -255,11 +256,6 @@ impl Names {
 }
 
 const ZERO_ID: &str = "AAAAAAAAAAAAAAAAAAAAAA";
-
-fn now_ms() -> i64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH);
-    now.expect("after 1970").as_millis() as i64
-}
 
 /// Replaces random UUIDs in their dashed form, as in member ids.
 fn without_uuids(text: &str) -> String {

@@ -47,8 +47,8 @@ impl Bench {
         self.compact_dirt(log.dirt(None, log.log_end_offset(), NOW.wall, &RULES))
     }
 
-    fn compact_dirt(&self, dirt: Dirt) -> (Pass, Compacted) {
-        let mut pass = Pass::new(Task {
+    fn pass(&self, dirt: Dirt) -> Pass {
+        Pass::new(Task {
             directory: self.root.path().to_owned(),
             config: self.config.clone(),
             from: dirt.from,
@@ -58,7 +58,11 @@ impl Bench {
             keys_bytes: 1 << 20,
             now: NOW.wall,
             delete_retention_ms: 0,
-        });
+        })
+    }
+
+    fn compact_dirt(&self, dirt: Dirt) -> (Pass, Compacted) {
+        let mut pass = self.pass(dirt);
         loop {
             match pass.step(COMPACTION_SMALL_STEP_BYTES).unwrap() {
                 Step::Part { .. } => {}
@@ -136,20 +140,11 @@ fn a_compaction_that_is_given_up_leaves_nothing_behind() {
     let log = bench.check_end(None, 400);
     let count = || fs::read_dir(bench.root.path()).unwrap().count();
     let before = count();
-    let dirt = log.dirt(None, log.log_end_offset(), NOW.wall, &RULES);
+    let mut dirt = log.dirt(None, log.log_end_offset(), NOW.wall, &RULES);
     assert_eq!(dirt.sources.len(), 3);
     bench.patch(100, 100, b"damage");
-    let mut pass = Pass::new(Task {
-        directory: bench.root.path().to_owned(),
-        config: bench.config.clone(),
-        from: Offset(200),
-        sources: dirt.sources,
-        aborted: Vec::new(),
-        producers: BTreeMap::new(),
-        keys_bytes: 1 << 20,
-        now: NOW.wall,
-        delete_retention_ms: 0,
-    });
+    dirt.from = Offset(200);
+    let mut pass = bench.pass(dirt);
     let failure = loop {
         if let Err(failure) = pass.step(COMPACTION_SMALL_STEP_BYTES) {
             break failure.to_string();

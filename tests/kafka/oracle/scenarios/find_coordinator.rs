@@ -49,22 +49,24 @@ pub fn run(pair: &mut Pair) {
     }
 }
 
+pub fn await_coordinator(pair: &mut Pair, key: &str, key_type: i8) {
+    let find = FindCoordinatorRequest {
+        key,
+        key_type,
+        ..FindCoordinatorRequest::default()
+    };
+    pair.until(
+        "find the coordinator",
+        |_| request(3, &find),
+        |answer| answer.decode::<FindCoordinatorResponse<'_>>().error_code == 0,
+    );
+}
+
 /// Waits until the coordinators work. Their topic is created by the first request for one.
 pub fn settle_coordinators(pair: &mut Pair) {
     let groups: Vec<String> = (0..16).map(|n| format!("settle-{n}")).collect();
     for group in &groups {
-        let find = FindCoordinatorRequest {
-            key: group,
-            ..FindCoordinatorRequest::default()
-        };
-        pair.until(
-            "find the coordinator",
-            |_| request(3, &find),
-            |answer| {
-                let answer: FindCoordinatorResponse<'_> = answer.decode();
-                answer.error_code == 0
-            },
-        );
+        await_coordinator(pair, group, GROUP);
         pair.until(
             "reach the coordinator",
             |_| heartbeat(3, group, 1, "nobody", None),

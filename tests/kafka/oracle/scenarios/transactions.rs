@@ -11,11 +11,11 @@ use ringlog::protocol::messages::txn_offset_commit::{
 use ringlog::protocol::messages::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, ConsumerGroupHeartbeatRequest,
     DescribeTransactionsRequest, DescribeTransactionsResponse, EndTxnRequest,
-    FindCoordinatorRequest, FindCoordinatorResponse, InitProducerIdResponse,
-    ListTransactionsRequest, ListTransactionsResponse, TxnOffsetCommitRequest,
+    InitProducerIdResponse, ListTransactionsRequest, ListTransactionsResponse,
+    TxnOffsetCommitRequest,
 };
 
-use super::find_coordinator::settle_coordinators;
+use super::find_coordinator::{await_coordinator, settle_coordinators};
 use super::idempotence::init;
 use super::settle::settle_metadata;
 use crate::oracle::client::{Request, request};
@@ -49,19 +49,7 @@ const TIMEOUT_MS: i32 = 900_000;
 
 /// Waits for the coordinators, and remembers the producer id.
 pub fn begin(pair: &mut Pair, id: &str) {
-    let find = FindCoordinatorRequest {
-        key: id,
-        key_type: TRANSACTION,
-        ..FindCoordinatorRequest::default()
-    };
-    pair.until(
-        "find the coordinator",
-        |_| request(3, &find),
-        |answer| {
-            let answer: FindCoordinatorResponse<'_> = answer.decode();
-            answer.error_code == 0
-        },
-    );
+    await_coordinator(pair, id, TRANSACTION);
     // Kafka may still be loading the coordinators of other ids.
     settle_metadata(pair);
     pair.until(
