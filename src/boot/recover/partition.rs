@@ -282,8 +282,13 @@ impl<'a> Work<'a> {
                 }
                 continue;
             }
+            let may_have_gaps = self.may_be_compacted(*next_base);
+            if may_have_gaps && *next_base <= self.trusted {
+                let checked = opened.check_length(self.directory, *base..*next_base);
+                checked.map_err(|why| Refusal::io(opened.file.path(), why))?;
+            }
             let sound = self.scan(opened, *base)?;
-            if !self.may_be_compacted(&sound, *next_base) {
+            if !may_have_gaps || u64::from(sound.active.segment.size_bytes) != sound.opened.len {
                 check_end(&sound, *next_base)?;
             }
             self.close(&sound)?;
@@ -308,11 +313,9 @@ impl<'a> Work<'a> {
         Some(sealed)
     }
 
-    /// True for a complete segment of a topic that is or was compacted. Its last records before the next segment may be
-    /// missing.
-    fn may_be_compacted(&self, sound: &Sound, next_base: Offset) -> bool {
-        let is_whole = u64::from(sound.active.segment.size_bytes) == sound.opened.len;
-        is_whole && (self.job.config.cleanup_compact || Some(next_base) <= self.job.compacted)
+    /// True for a segment of a topic that is or was compacted. Its last records before the next segment may be missing.
+    fn may_be_compacted(&self, next_base: Offset) -> bool {
+        self.job.config.cleanup_compact || Some(next_base) <= self.job.compacted
     }
 
     fn newest_segment(&mut self, base: Offset) -> Result<Sound, Refusal> {

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
 
@@ -13,7 +14,7 @@ use crate::io::segment_file::SegmentFile;
 use crate::limits::CHECKED_INDEX_ENTRIES;
 use crate::log::files::FileKind;
 use crate::log::index::{self, OffsetIndexFile, TimeIndexFile, index_files};
-use crate::log::locate::{Extent, ReadAt, Scan};
+use crate::log::locate::{BatchAt, Extent, ReadAt, Scan};
 use crate::log::recovery::{Recovered, recover};
 use crate::log::{ActiveSegment, LogConfig, OffsetEntry, Segment};
 use crate::protocol::records::{BatchHeader, BatchView, HEADER_BYTES, NO_TIMESTAMP};
@@ -88,7 +89,7 @@ impl Opened {
         let is_reserved = times.entries() > 1 && max_timestamp <= TimestampMs(0);
         let fits = max_timestamp_offset < next_base
             && !is_reserved
-            && !self.has_unindexed_times(&offsets, &times)?;
+            && !self.contradicts(base, &offsets, &times)?;
         fits.then_some(Segment {
             base_offset: base,
             size_bytes,
@@ -100,9 +101,11 @@ impl Opened {
     }
 
     /// True if one of the last batches has a later record than the time index allows. An index that was made from headers
-    /// lacks the times that those leave out. `None` if an index cannot be read.
-    fn has_unindexed_times(
+    /// lacks the times that those leave out. Also true if the file ends before the index's last record. `None` if an index cannot
+    /// be read.
+    fn contradicts(
         &self,
+        base: Offset,
         offsets: &OffsetIndexFile<&SegmentFile>,
         times: &TimeIndexFile<&SegmentFile>,
     ) -> Option<bool> {
@@ -112,8 +115,12 @@ impl Opened {
         };
         let end = self.len;
         let mut scan = Scan::new(&self.file, Extent { from, end });
+        let (mut last, mut is_ordered) = (None::<BatchAt>, true);
         // Damage is left to the scrubber, which keeps the other records readable.
         while let Ok(Some(batch)) = scan.next() {
+            let before = last.replace(batch);
+            is_ordered &=
+                batch.header.base_offset >= before.map_or(base, |it| it.header.next_offset());
             let Some(latest) = scan.open_implausible(&batch).map(|it| it.max_timestamp) else {
                 continue;
             };
@@ -122,7 +129,45 @@ impl Opened {
                 return Some(true);
             }
         }
-        Some(false)
+        let indexed = times.largest().ok()?.map(|(_, offset)| offset);
+        Some(last.is_some_and(|last| {
+            let from = last.position;
+            let is_short = last.end() == end && Some(last.header.last_offset()) < indexed;
+            is_short
+                && is_ordered
+                && Scan::new(&self.file, Extent { from, end })
+                    .next_whole()
+                    .is_ok()
+        }))
+    }
+
+    /// Fails if the file has lost batches at its end. Kafka's compaction leaves gaps there, too, but no index entry within them.
+    /// `offsets` are those up to the next segment.
+    pub fn check_length(
+        &self,
+        directory: &Directory<'_>,
+        offsets: Range<Offset>,
+    ) -> io::Result<()> {
+        let base = offsets.start;
+        let end = match self.len {
+            0 => Some(base),
+            _ => self.end_behind_entry(None),
+        };
+        let Some(end) = end else {
+            return Ok(()); // It ends within a batch, which a scan refuses.
+        };
+        let indexed = [last_indexed(directory, base), last_dated(directory, base)];
+        match indexed
+            .into_iter()
+            .flatten()
+            .find(|it| (end..offsets.end).contains(it))
+        {
+            None => Ok(()),
+            Some(indexed) => Err(io::Error::other(format!(
+                "the segment ends before offset {end}, but its indexes name offset {indexed}: restore the file, or remove the \
+                 .index and .timeindex with that name to accept the loss"
+            ))),
+        }
     }
 
     /// The newest segment after a clean shutdown at `end`, if its indexes and its last batches match that offset.
@@ -190,6 +235,24 @@ pub fn modified(file: &fs::Metadata) -> io::Result<TimestampMs> {
     let since = file.modified()?.duration_since(UNIX_EPOCH);
     let since_ms = since.unwrap_or_default().as_millis();
     Ok(TimestampMs(i64::try_from(since_ms).unwrap_or(i64::MAX)))
+}
+
+/// The last offset in a segment's offset index. Zeros are reserved space.
+fn last_indexed(directory: &Directory<'_>, base: Offset) -> Option<Offset> {
+    let (file, len) = open_index(directory.file(base, FileKind::Index))?;
+    let offsets = OffsetIndexFile::new(&file, len, base).ok()?;
+    let entry = offsets.entry(offsets.entries().checked_sub(1)?).ok()?;
+    (entry.position > 0).then(|| base.plus(entry.relative_offset.into()))
+}
+
+/// The same for its time index.
+fn last_dated(directory: &Directory<'_>, base: Offset) -> Option<Offset> {
+    let (file, len) = open_index(directory.file(base, FileKind::TimeIndex))?;
+    let (time, offset) = TimeIndexFile::new(&file, len, base)
+        .ok()?
+        .largest()
+        .ok()??;
+    (time > TimestampMs(0)).then_some(offset)
 }
 
 fn open_index(path: PathBuf) -> Option<(SegmentFile, u64)> {

@@ -118,6 +118,27 @@ fn a_crash_at_any_step_leaves_the_old_segments_or_the_new_one() {
     assert!(completed.is_sorted() && !completed[0] && completed[2 * all_steps]);
 }
 
+#[test]
+fn a_shortened_segment_is_not_taken_for_a_compacted_one() {
+    // Only the time index names the last batch.
+    for end in [100, 150, 190] {
+        let bench = Bench::keyed();
+        bench.write(100, FileKind::Log, &batches(100, 200));
+        bench.seal(100, 200);
+        bench.write(100, FileKind::Log, &batches(100, end));
+        for _ in 0..2 {
+            let refusal = bench.recover(None).unwrap_err().to_string();
+            assert!(refusal.contains("its indexes name offset"), "{refusal}");
+        }
+        for kind in [FileKind::Index, FileKind::TimeIndex] {
+            fs::remove_file(bench.path(100, kind)).unwrap();
+        }
+        for _ in 0..2 {
+            bench.check_end(None, 400);
+        }
+    }
+}
+
 /// Otherwise retention would keep it, and all segments after it.
 #[test]
 fn a_segment_without_records_is_as_old_as_they_were() {
