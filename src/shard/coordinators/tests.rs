@@ -32,7 +32,6 @@ use crate::shard::calls::oneshot::oneshot;
 use crate::shard::clients::Clients;
 use crate::shard::metrics::Metrics;
 use crate::shard::partitions::Partitions;
-use crate::shard::replicas::copy::FetchedRecords;
 use crate::shard::start::{Descriptors, ShardStart};
 
 const PARTITION: TopicPartition = TopicPartition {
@@ -325,15 +324,11 @@ fn a_follower_copies_no_damaged_batch() {
         let mut records = batch.build().expect("a batch");
         for is_intact in [false, true] {
             *records.last_mut().expect("a byte") ^= 1;
-            let fetched = FetchedRecords {
-                records: &records,
-                high_watermark: Offset::ZERO,
-                log_start: Offset::ZERO,
-            };
-            let copied = hosted.copy_from_leader(&shard.partitions, &fetched);
-            assert_eq!(copied.is_ok(), is_intact);
-            if let Ok(safe) = copied {
-                assert_eq!(safe.await, Some(Ok(())));
+            let fetched = hosted.check_fetched(&records, Offset::ZERO, Offset::ZERO);
+            assert_eq!(fetched.is_ok(), is_intact);
+            if let Ok(fetched) = fetched {
+                let safe = hosted.copy_from_leader(&shard.partitions, &fetched);
+                assert_eq!(safe.expect("a copy").await, Some(Ok(())));
             }
         }
     });
@@ -352,11 +347,9 @@ fn a_whole_copy_of_a_compacted_log_has_one_leader() {
             let batch = BatchBuilder::new().leader_epoch(LeaderEpoch(1));
             let mut batch = batch.base_offset(Offset(offset));
             batch.push(TimestampMs(1), Some(b"key"), Some(b"old"), &[]);
-            let fetched = FetchedRecords {
-                records: &batch.build().expect("a batch"),
-                high_watermark: Offset(9),
-                log_start: Offset::ZERO,
-            };
+            let records = batch.build().expect("a batch");
+            let fetched = hosted.check_fetched(&records, Offset(9), Offset::ZERO);
+            let fetched = fetched.expect("an intact batch");
             let safe = hosted.copy_from_leader(&shard.partitions, &fetched);
             assert_eq!(safe.expect("a copy").await, Some(Ok(())));
             assert_eq!(hosted.end().1, Offset(end), "epoch {epoch}");

@@ -439,15 +439,17 @@ async fn looked_up(
     let file = partitions.storage.file(hosted, cold.segment).await?;
     let index_path = segment_path(&hosted.directory(), cold.segment, FileKind::Index);
     let searched = file.clone();
+    let is_follower = isolation == Isolation::Everything;
+    let epochs = is_follower.then(|| hosted.state.borrow().epochs_to_check());
     let from_min = search_start(&hosted.damages.get(), cold.segment, cold.target);
     let found = blocking::read(move || {
         let from = match cold.scan_from {
             ScanFrom::Position(position) => position,
             ScanFrom::IndexFile => position_before(&index_path, &cold),
         };
-        let found = match isolation {
-            Isolation::Everything => find_range_to_copy(&*searched, from.max(from_min), &cold),
-            _ => find_range(&*searched, from.max(from_min), &cold),
+        let found = match &epochs {
+            Some(epochs) => find_range_to_copy(&*searched, from.max(from_min), &cold, epochs),
+            None => find_range(&*searched, from.max(from_min), &cold),
         };
         found.map_err(io::Error::other)
     })
@@ -463,7 +465,7 @@ fn position_before(index_path: &Path, cold: &ColdRead) -> u32 {
         .and_then(|index| {
             let len = index.len_bytes()?;
             OffsetIndexFile::new(&index, len, cold.segment)
-                .and_then(|index| index.position_before(cold.target))
+                .and_then(|index| index.position_before(cold.target.plus(-1)))
                 .map_err(io::Error::other)
         })
         .unwrap_or(0)

@@ -7,6 +7,7 @@ use crate::base::TimestampMs;
 use crate::base::defects::{Defect, has};
 use crate::io::clock;
 use crate::log::EpochEnd;
+use crate::log::fetched::{Refused, Wanted};
 use crate::partition::{AppendError, Effects};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchView, Batches};
@@ -18,14 +19,42 @@ use crate::shard::storage::acks::AckSink;
 
 /// The response of a leader for one partition.
 pub struct FetchedRecords<'a> {
-    pub records: &'a [u8],
+    /// The batches that have passed the [check](Hosted::check_fetched).
+    records: &'a [u8],
     /// The leader's high watermark.
     pub high_watermark: Offset,
     /// The leader's log start offset.
     pub log_start: Offset,
 }
 
+impl FetchedRecords<'_> {
+    pub(super) fn first(&self) -> Option<BatchView<'_>> {
+        BatchView::first(self.records).ok()
+    }
+}
+
 impl Hosted {
+    /// Checks the records with which the leader continues this log.
+    pub(crate) fn check_fetched<'a>(
+        &self,
+        records: &'a [u8],
+        high_watermark: Offset,
+        log_start: Offset,
+    ) -> Result<FetchedRecords<'a>, Refused> {
+        let state = self.state.borrow();
+        let wanted = Wanted {
+            from: state.log().log_end_offset(),
+            to: Offset(i64::MAX),
+            may_be_within: true, // Such a batch is not appended, but may make this log begin anew.
+            leader_epoch: state.leader_epoch(),
+        };
+        Ok(FetchedRecords {
+            records: wanted.check(records)?,
+            high_watermark,
+            log_start,
+        })
+    }
+
     /// Appends the leader's batches as they are. The receiver hears when they are as safe as the topic requires.
     pub fn copy_from_leader(
         self: &Rc<Self>,
@@ -33,7 +62,6 @@ impl Hosted {
         fetched: &FetchedRecords<'_>,
     ) -> Result<Receiver<Result<(), ErrorCode>>, AppendError> {
         let mut effects = Effects::new();
-        let mut copied = Ok(());
         let mut records = fetched.records;
         if self.state.borrow().is_accepted_unseen(fetched.log_start) {
             self.begin_anew(partitions, fetched.log_start);
@@ -42,17 +70,8 @@ impl Hosted {
             self.note_outdated(partitions);
             records = &[];
         }
-        for batch in Batches::new(records) {
-            copied = match batch {
-                Ok(batch) if batch.verify_checksum().is_ok() => {
-                    self.copy_batch(partitions, &batch, &mut effects)
-                }
-                _ => Err(AppendError::Unavailable(ErrorCode::CorruptMessage)),
-            };
-            if copied.is_err() {
-                break;
-            }
-        }
+        let mut batches = Batches::new(records).flatten();
+        let copied = batches.try_for_each(|it| self.copy_batch(partitions, &it, &mut effects));
         let (sender, receiver) = oneshot();
         let token = partitions.storage.acks.open(AckSink::Own(sender));
         let mut state = self.state.borrow_mut();
@@ -165,7 +184,7 @@ impl Hosted {
         partitions: &Rc<Partitions>,
         fetched: &FetchedRecords<'_>,
     ) -> bool {
-        let next = BatchView::first(fetched.records).ok();
+        let next = fetched.first();
         let next = next.as_ref().map(BatchView::header);
         let from = (self.state.borrow()).unconfirmed_from(next, fetched.high_watermark);
         let Some(from) = from.filter(|_| self.may_have_gaps()) else {

@@ -24,7 +24,6 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, PartitionData, ReplicaState,
 };
-use crate::protocol::records::BatchView;
 use crate::quota::Copies;
 use crate::replication::last_epoch;
 use crate::shard::calls::link::{Link, within};
@@ -255,8 +254,7 @@ impl Leader {
             if data.records.is_some_and(|it| !it.inline().is_empty()) {
                 self.last_served.set(Some(asked.id));
             }
-            asked.begin_with_batch(partitions, data).await;
-            match asked.take_in(partitions, data) {
+            match asked.take_in(partitions, data).await {
                 Ok(receiver) => unsafe_yet.extend(receiver),
                 Err(ErrorCode::OffsetOutOfRange) => out_of_range.push(asked),
                 Err(error) => self.pause(asked, error),
@@ -272,7 +270,9 @@ impl Leader {
         };
         let _ = within(FOLLOWER_SAFE_MS_MAX, all_safe).await;
         for asked in out_of_range {
-            asked.find_place(partitions, link).await?;
+            if !asked.find_place(partitions, link).await? {
+                self.pause(asked, ErrorCode::OffsetOutOfRange);
+            }
         }
         Ok(())
     }
@@ -403,9 +403,8 @@ impl Asked {
 
     /// DeleteRecords may have moved the start of the leader's log into a batch. A new replica begins at that offset, but it
     /// stores only whole batches. So its empty log moves back to the start of the batch.
-    async fn begin_with_batch(&self, partitions: &Rc<Partitions>, data: &PartitionData<'_>) {
-        let records = data.records.map_or(&[][..], |records| records.inline());
-        let Ok(first) = BatchView::first(records) else {
+    async fn begin_with_batch(&self, partitions: &Rc<Partitions>, fetched: &FetchedRecords<'_>) {
+        let Some(first) = fetched.first() else {
             return;
         };
         let (begin, end) = (first.header().base_offset, first.header().next_offset());
@@ -422,14 +421,13 @@ impl Asked {
     }
 
     /// Takes the leader's answer. The receiver hears when new records are safe.
-    fn take_in(
+    async fn take_in(
         &self,
         partitions: &Rc<Partitions>,
         data: &PartitionData<'_>,
     ) -> Result<Option<Safe>, ErrorCode> {
         match ErrorCode::from_code(data.error_code) {
-            Some(ErrorCode::None) if self.is_followed() => {}
-            Some(ErrorCode::None) => return Ok(None),
+            Some(ErrorCode::None) => {}
             error => return Err(error.unwrap_or(ErrorCode::UnknownServerError)),
         }
         if data.diverging_epoch.epoch >= 0 {
@@ -441,13 +439,18 @@ impl Asked {
                 .cut_to_leader(partitions, end, Offset(data.log_start_offset));
             return Ok(None);
         }
-        let fetched = FetchedRecords {
-            records: data.records.map_or(&[], |records| records.inline()),
-            high_watermark: Offset(data.high_watermark),
-            log_start: Offset(data.log_start_offset),
-        };
-        let bytes = fetched.records.len() as u64;
-        partitions.count_copied(&self.hosted, Copies::FromLeaders, bytes);
+        let records = data.records.map_or(&[][..], |records| records.inline());
+        partitions.count_copied(&self.hosted, Copies::FromLeaders, records.len() as u64);
+        let (committed, start) = (Offset(data.high_watermark), Offset(data.log_start_offset));
+        let fetched = self.hosted.check_fetched(records, committed, start);
+        let fetched = fetched.map_err(|why| {
+            tracing::debug!(partition = %self.hosted.name(), %why, "the leader's records are refused");
+            ErrorCode::CorruptMessage
+        })?;
+        self.begin_with_batch(partitions, &fetched).await;
+        if !self.is_followed() {
+            return Ok(None);
+        }
         if self.hosted.cut_unconfirmed(partitions, &fetched) {
             return Ok(None);
         }
@@ -455,8 +458,9 @@ impl Asked {
         copied.map(Some).map_err(|error| error.code())
     }
 
-    /// The leader does not have the offset after this log. Continues at the closest one that it has.
-    async fn find_place(&self, partitions: &Rc<Partitions>, link: &mut Link) -> io::Result<()> {
+    /// The leader does not have the offset after this log. Continues at the closest one that it has. False if there is
+    /// no other one, for instance because the leader does not know the epoch of the last batch.
+    async fn find_place(&self, partitions: &Rc<Partitions>, link: &mut Link) -> io::Result<bool> {
         let (image, asked) = (partitions.image(), [(self.id, self.epoch)]);
         let firsts = leaders_offsets(&image, link, &asked, EARLIEST).await?;
         let ends = leaders_offsets(&image, link, &asked, LATEST).await?;
@@ -464,9 +468,12 @@ impl Asked {
             && self.is_current()
         {
             let place = self.offset.clamp(first.min(end), end);
+            if place == self.offset {
+                return Ok(false);
+            }
             self.hosted.continue_at(partitions, place);
         }
-        Ok(())
+        Ok(true)
     }
 
     /// Takes over the start of the leader's log without a fetch. The next retention pass deletes the segments below it.

@@ -15,7 +15,7 @@ use crate::log::files::{DAMAGED, FileKind, format_damage};
 use crate::log::index::OffsetIndexFile;
 use crate::log::scrub::start_of;
 use crate::log::scrub::{Closed, Damage, Place};
-use crate::log::{OffsetEntry, Segment};
+use crate::log::{LeaderEpochs, OffsetEntry, Segment};
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::storage::Storage;
@@ -111,8 +111,9 @@ impl Storage {
         let changes = hosted.changes();
         let _job = hosted.begin_job().filter(|_| hosted.is_steady(changes))?;
         let check = |index: Vec<OffsetEntry>| {
+            let epochs = hosted.state.borrow().epochs_to_check();
             hosted.look_at(segment, next_base, move |closed| {
-                check_part(closed, from, &index)
+                check_part(closed, from, &index, &epochs)
             })
         };
         let mut checked = check(Vec::new()).await;
@@ -165,8 +166,13 @@ impl Storage {
 }
 
 /// Checks the next part of a segment, or finds the end of a damaged part with the segment's index.
-fn check_part(closed: &Closed<'_, DirectFile>, from: Place, index: &[OffsetEntry]) -> Part {
-    let end = closed.intact_from(from, SCRUB_STEP_BYTES);
+fn check_part(
+    closed: &Closed<'_, DirectFile>,
+    from: Place,
+    index: &[OffsetEntry],
+    epochs: &LeaderEpochs,
+) -> Part {
+    let end = closed.intact_in_epochs(from, SCRUB_STEP_BYTES, epochs);
     let part = from.position.saturating_add(SCRUB_STEP_BYTES);
     if end.position >= part.min(closed.segment.size_bytes) {
         return Part { end, damage: None };

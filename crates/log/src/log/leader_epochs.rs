@@ -1,6 +1,8 @@
 //! The start offset of each leader epoch (Kafka's `LeaderEpochFileCache`).
 
+use super::fetched::NO_EPOCH;
 use crate::base::{LeaderEpoch, Offset};
+use crate::protocol::records::BatchHeader;
 
 /// A leader epoch, and the offset at which it begins.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -95,6 +97,21 @@ impl LeaderEpochs {
     pub fn epoch_for(&self, offset: Offset) -> Option<LeaderEpoch> {
         let after = self.entries.partition_point(|e| e.start_offset <= offset);
         after.checked_sub(1).map(|i| self.entries[i].epoch)
+    }
+
+    /// True if the epoch of this batch alone is wrong, by the history or by the batches before and after it. Several such batches
+    /// in a row are no damage: a log that was restored into a new topic has them. An empty history contradicts nothing.
+    pub(super) fn contradict(&self, batch: &BatchHeader, around: [Option<BatchHeader>; 2]) -> bool {
+        let differs = |it: &BatchHeader| {
+            (self.epoch_for(it.base_offset)).is_some_and(|known| known != it.leader_epoch)
+        };
+        let interrupts = matches!(
+            around.map(|it| it.map(|it| it.leader_epoch)),
+            [Some(before), Some(after)] if before == after && before != batch.leader_epoch
+        );
+        !self.entries.is_empty()
+            && batch.leader_epoch != NO_EPOCH
+            && (interrupts || differs(batch) && !around.iter().flatten().any(differs))
     }
 
     /// Removes the epochs that begin at or after `end_offset`. Returns true if it removed any.

@@ -1,14 +1,14 @@
 //! Finds batches and records in a segment file. All functions here block.
 //!
 //! A search starts at a position from an index and reads batch headers through a small window. It reads a whole batch
-//! only if it needs the records. If an index does not match its log, the search fails with [`LocateError::Batch`]. The
-//! caller can then repeat it from the start of the segment.
+//! only if it needs the records, or if a gap follows. If an index does not match its log, the search fails with
+//! [`LocateError::Batch`] or [`LocateError::Order`]. The caller can then repeat it from the start of the segment.
 
 use std::io;
 
 use thiserror::Error;
 
-use super::{BatchInfo, ColdRead, TimeSearch};
+use super::{BatchInfo, ColdRead, LeaderEpochs, TimeSearch};
 #[doc(inline)]
 pub use crate::base::ReadAt;
 use crate::base::{LeaderEpoch, Offset, TimestampMs};
@@ -34,6 +34,9 @@ pub enum LocateError {
     /// The records of the batch at the position cannot be read.
     #[error("the records of the batch at position {position} cannot be read: {fault}")]
     Records { position: u64, fault: RecordFault },
+    /// The offsets or the leader epoch of the batch at the position contradict the rest of the log.
+    #[error("the batch at position {position} is out of order")]
+    Order { position: u64 },
 }
 
 /// The part of a segment's file that holds batches and may be searched.
@@ -57,6 +60,11 @@ impl BatchAt {
     pub fn end(&self) -> u64 {
         self.position
             .saturating_add(self.header.size_bytes() as u64)
+    }
+
+    /// True if it has no records. Its size shows that, because its record count is not verified.
+    fn is_empty(&self) -> bool {
+        self.header.size_bytes() == HEADER_BYTES
     }
 }
 
@@ -84,20 +92,6 @@ pub struct RecordAt {
     pub leader_epoch: Option<LeaderEpoch>,
 }
 
-/// The first batch whose last offset is at least `target`: the batch with the target, or the next one if compaction has
-/// removed the target.
-fn find_offset(
-    file: &impl ReadAt,
-    extent: Extent,
-    target: Offset,
-) -> Result<Option<BatchAt>, LocateError> {
-    let mut scan = Scan::new(file, extent);
-    match scan.first_at(target)? {
-        None => scan.check_end().map(|()| None),
-        found => Ok(found),
-    }
-}
-
 /// Finds the range of a cold read, beginning at the batch at `from`, which comes from the index. If the index does not
 /// match its log, the search starts again at the front of the segment. For consumers, which need no batches without records.
 pub fn find_range(
@@ -105,58 +99,112 @@ pub fn find_range(
     from: u32,
     read: &ColdRead,
 ) -> Result<ColdFound, LocateError> {
-    find_range_with(file, from, read, EmptyBatches::Skip)
+    find_range_with(file, from, read, Reader::Consumer)
 }
 
-/// The same for followers. A batch without records still has a producer's sequence number, or the epoch that fences it.
+/// The same for followers. A batch without records still has a producer's sequence number, or the epoch that fences it. Fails if
+/// `epochs` contradict the first batch.
 #[doc(hidden)]
 pub fn find_range_to_copy(
     file: &impl ReadAt,
     from: u32,
     read: &ColdRead,
+    epochs: &LeaderEpochs,
 ) -> Result<ColdFound, LocateError> {
-    find_range_with(file, from, read, EmptyBatches::Keep)
+    find_range_with(file, from, read, Reader::Follower(epochs))
 }
 
-/// What happens to batches without records at the start of a range.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum EmptyBatches {
-    Skip,
-    Keep,
+#[derive(Clone, Copy)]
+enum Reader<'a> {
+    Consumer,
+    Follower(&'a LeaderEpochs),
 }
 
 fn find_range_with(
     file: &impl ReadAt,
     from: u32,
     read: &ColdRead,
-    empty: EmptyBatches,
+    reader: Reader<'_>,
 ) -> Result<ColdFound, LocateError> {
-    match find_range_from(file, from, read, empty) {
-        Err(LocateError::Batch { .. }) if from > 0 => find_range_from(file, 0, read, empty),
+    match find_range_from(file, from, read, reader) {
+        Err(LocateError::Batch { .. } | LocateError::Order { .. }) if from > 0 => {
+            find_range_from(file, 0, read, reader)
+        }
         found => found,
     }
+}
+
+/// The first batch whose last offset is at least the target: the batch with the target, or the next one if compaction has
+/// removed the target. Also returns the batch before it, if the scan has passed one.
+///
+/// A damaged header or index entry looks like a gap. So the batches on both sides of a gap must confirm it.
+fn find_offset<R: ReadAt>(
+    scan: &mut Scan<'_, R>,
+    read: &ColdRead,
+) -> Result<(Option<BatchAt>, Option<BatchHeader>), LocateError> {
+    let disordered = |position| Err(LocateError::Order { position });
+    let from = scan.position;
+    // The last batch that was skipped, and the offset after the one before it.
+    let (mut skipped, mut earlier_end) = (None::<BatchAt>, read.segment);
+    let end_of = |batch: Option<BatchAt>| batch.map_or(read.segment, |it| it.header.next_offset());
+    let found = loop {
+        match scan.next()? {
+            Some(batch) if batch.header.last_offset() < read.target => {
+                earlier_end = end_of(skipped.replace(batch));
+            }
+            Some(batch) => break Some(batch),
+            None => break scan.check_end().map(|()| None)?,
+        }
+    };
+    if found.is_none_or(|it| it.header.base_offset > read.target) {
+        match skipped {
+            Some(it) if it.header.base_offset < earlier_end => return disordered(it.position),
+            Some(it) => scan.verified(&it).map(|_| ())?,
+            None if from > 0 => return disordered(from),
+            None => {}
+        }
+    }
+    if let Some(BatchAt { position, header }) = found
+        && header.base_offset > end_of(skipped)
+    {
+        let end = (read.next_segment).or(read.is_end_exact.then_some(read.end_offset));
+        let mut ends = scan.peek().map(|it| it.base_offset).into_iter().chain(end);
+        if ends.any(|end| end < header.next_offset()) {
+            return disordered(position);
+        }
+    }
+    Ok((found, skipped.map(|it| it.header)))
 }
 
 fn find_range_from(
     file: &impl ReadAt,
     from: u32,
     read: &ColdRead,
-    empty: EmptyBatches,
+    reader: Reader<'_>,
 ) -> Result<ColdFound, LocateError> {
     let extent = extent(from, read.end_position);
-    let Some(mut first) = find_offset(file, extent, read.target)? else {
+    let mut scan = Scan::new(file, extent);
+    let (Some(mut first), before) = find_offset(&mut scan, read)? else {
         return Ok(ColdFound::NextSegment);
     };
-    if first.header.record_count == 0 && empty == EmptyBatches::Skip {
-        let from = first.end();
-        match next_with_records(file, Extent { from, ..extent }, read.end_offset)? {
+    match reader {
+        Reader::Follower(epochs) if epochs.contradict(&first.header, [before, scan.peek()]) => {
+            let position = first.position;
+            return Err(LocateError::Order { position });
+        }
+        Reader::Consumer if first.is_empty() => match next_with_records(&mut scan, read)? {
             Some(next) => first = next,
             None if read.next_segment.is_some() => return Ok(ColdFound::NextSegment),
             None => {}
-        }
+        },
+        _ => {}
     }
     let (whole, max_bytes) = (first.end() - first.position, u64::from(read.max_bytes));
     let is_readable = first.header.next_offset() <= read.end_offset;
+    // A damaged last offset would keep the reader waiting for ever.
+    if !is_readable && first.header.base_offset < read.end_offset {
+        scan.verified(&first)?;
+    }
     // A consumer cannot continue with only a part of one batch (KIP-74).
     if !is_readable || (max_bytes < whole && !read.min_one_batch) {
         return Ok(ColdFound::Nothing);
@@ -181,20 +229,24 @@ fn find_range_from(
 
 /// The next readable batch with records. Compaction leaves batches without any. librdkafka takes some answers with nothing
 /// else for an error, so such a batch is only sent if nothing follows.
-fn next_with_records(
-    file: &impl ReadAt,
-    extent: Extent,
-    end_offset: Offset,
+fn next_with_records<R: ReadAt>(
+    scan: &mut Scan<'_, R>,
+    read: &ColdRead,
 ) -> Result<Option<BatchAt>, LocateError> {
-    let mut scan = Scan::new(file, extent);
-    while let Some(batch) = scan.next()?
-        && batch.header.next_offset() <= end_offset
-    {
-        if batch.header.record_count > 0 {
+    while let Some(batch) = scan.next()? {
+        if batch.header.next_offset() > read.end_offset {
+            return match read.next_segment {
+                Some(_) => Err(LocateError::Order {
+                    position: batch.position,
+                }),
+                None => Ok(None),
+            };
+        }
+        if !batch.is_empty() {
             return Ok(Some(batch));
         }
     }
-    Ok(None)
+    scan.check_end().map(|()| None)
 }
 
 /// The end of the last complete batch in the extent that is wholly below an offset.
@@ -325,11 +377,7 @@ impl<'f, R: ReadAt + ?Sized> Scan<'f, R> {
         let Some(batch) = self.next()? else {
             return self.check_end().map(|()| None);
         };
-        let position = batch.position;
-        let view = self.whole(&batch)?;
-        let fault = |fault| LocateError::Batch { position, fault };
-        view.verify_checksum().map_err(fault)?;
-        Ok(Some(view))
+        self.verified(&batch).map(Some)
     }
 
     /// The facts about a batch by its records. `None` if its header is plausible, if it has no records, or if it is damaged.
@@ -338,9 +386,7 @@ impl<'f, R: ReadAt + ?Sized> Scan<'f, R> {
         if batch.header.is_plausible() || batch.header.record_count == 0 {
             return None;
         }
-        let view = self.whole(batch).ok()?;
-        view.verify_checksum().ok()?;
-        Some(BatchInfo::from(&view))
+        Some(BatchInfo::from(&self.verified(batch).ok()?))
     }
 
     fn whole(&mut self, batch: &BatchAt) -> Result<BatchView<'_>, LocateError> {
@@ -355,13 +401,18 @@ impl<'f, R: ReadAt + ?Sized> Scan<'f, R> {
         BatchView::first(self.window.read(batch.position, size)?).map_err(fault)
     }
 
-    fn first_at(&mut self, target: Offset) -> Result<Option<BatchAt>, LocateError> {
-        while let Some(batch) = self.next()? {
-            if batch.header.last_offset() >= target {
-                return Ok(Some(batch));
-            }
-        }
-        Ok(None)
+    /// The header of the next batch, if it can be read. The scan stays where it is.
+    pub(super) fn peek(&mut self) -> Option<BatchHeader> {
+        BatchHeader::parse(self.window.read(self.position, HEADER_BYTES).ok()?).ok()
+    }
+
+    /// The batch with its records, after a check of its checksum.
+    fn verified(&mut self, batch: &BatchAt) -> Result<BatchView<'_>, LocateError> {
+        let position = batch.position;
+        let view = self.whole(batch)?;
+        let fault = |fault| LocateError::Batch { position, fault };
+        view.verify_checksum().map_err(fault)?;
+        Ok(view)
     }
 
     /// Fails if the extent ends inside a batch. Then the batch's length is damaged, so the batches after it cannot be

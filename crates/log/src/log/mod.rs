@@ -17,6 +17,8 @@ pub mod compaction;
 mod config;
 mod crowding;
 mod dating;
+#[doc(hidden)]
+pub mod fetched;
 pub mod files;
 pub mod index;
 mod inherited;

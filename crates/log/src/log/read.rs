@@ -43,7 +43,7 @@ pub enum ScanFrom {
 pub struct ColdRead {
     /// The segment, by base offset.
     pub segment: Offset,
-    /// The start of the scan.
+    /// The start of the scan: the index entry for the offset before the target. The batch there confirms where the next begins.
     pub scan_from: ScanFrom,
     /// The offset to find: the range begins with the first batch whose last offset is not below it.
     pub target: Offset,
@@ -160,7 +160,7 @@ impl Log {
         let is_below = next_segment.is_some_and(|next| next <= end_offset);
         ReadStep::Cold(ColdRead {
             segment: segment.base_offset,
-            scan_from: self.scan_from(segment, target),
+            scan_from: self.scan_from(segment, target.plus(-1)),
             target,
             max_bytes,
             min_one_batch,

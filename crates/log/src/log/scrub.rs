@@ -1,8 +1,9 @@
 //! Looks for damage in segments, part by part, and keeps reads away from it.
 
 use super::locate::{Extent, ReadAt, Scan};
-use super::{OffsetEntry, ReadStep, Segment};
+use super::{LeaderEpochs, OffsetEntry, ReadStep, Segment};
 use crate::base::Offset;
+use crate::protocol::records::BatchHeader;
 
 /// A place in a segment where a batch begins.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -66,19 +67,29 @@ impl<R: ReadAt> Closed<'_, R> {
     /// Checks the checksums and offsets of batches from `from` on, until they have `bytes` bytes. Returns the end of the intact
     /// ones. If that is less, the next batch is damaged.
     pub fn intact_from(&self, from: Place, bytes: u32) -> Place {
+        self.intact_in_epochs(from, bytes, &LeaderEpochs::default())
+    }
+
+    /// The same, but a batch is also damaged if `epochs` contradict it.
+    #[doc(hidden)]
+    pub fn intact_in_epochs(&self, from: Place, bytes: u32, epochs: &LeaderEpochs) -> Place {
         let stop = from.position.saturating_add(bytes);
         let stop = stop.min(self.segment.size_bytes);
         let mut scan = self.scan(from.position);
-        let mut end = from;
-        while end.position < stop
-            && let Ok(Some(batch)) = scan.next_whole()
-            && batch.header().base_offset >= end.offset
-            && batch.header().next_offset() <= self.next_base
+        let (mut end, mut before) = (from, None);
+        // The next part would not know the batch before its first one.
+        let needs_neighbour = |position| {
+            let mut scan = self.scan(position);
+            let next = scan.next().ok().flatten();
+            next.is_some_and(|it| epochs.contradict(&it.header, [None, scan.peek()]))
+        };
+        while (end.position < stop || needs_neighbour(end.position))
+            && let Some(header) = self.next_intact(&mut scan, end.offset)
+            && !epochs.contradict(&header, [before.replace(header), scan.peek()])
         {
-            let size = u32::try_from(batch.bytes().len()).unwrap_or(u32::MAX);
             end = Place {
-                position: end.position.saturating_add(size),
-                offset: batch.header().next_offset(),
+                position: position_after(end.position, &header),
+                offset: header.next_offset(),
             };
         }
         end
@@ -86,15 +97,34 @@ impl<R: ReadAt> Closed<'_, R> {
 
     /// The damage that begins at `from`. It ends with the next intact batch, which follows at once or is in the index.
     pub fn damage_at(&self, from: Place, indexed: impl Iterator<Item = u32>) -> Damage {
-        let header = self.scan(from.position).next().ok().flatten();
-        let follower = header.and_then(|batch| u32::try_from(batch.end()).ok());
-        let later = indexed.filter(|position| *position > from.position);
+        let last = self.last_suspect(from);
+        let header = self.scan(last).peek();
+        let follower = header.map(|header| position_after(last, &header));
+        let later = indexed.filter(|position| *position > last);
         let mut candidates = follower.into_iter().chain(later);
         let to = candidates.find_map(|position| self.intact_at(position, from.offset));
         Damage {
             segment: self.segment.base_offset,
             from,
             to: to.unwrap_or(self.end()),
+        }
+    }
+
+    /// The position of the damaged batch, or of the next one if they overlap and either may have moved. Only the first one has
+    /// moved if it would exactly fill the gap before the second.
+    fn last_suspect(&self, from: Place) -> u32 {
+        let mut scan = self.scan(from.position);
+        let first = scan.next_whole().ok().flatten().map(|it| *it.header());
+        let (Some(first), Some(second)) = (first, scan.peek()) else {
+            return from.position;
+        };
+        let may_be_either = first.base_offset > from.offset
+            && first.next_offset() <= self.next_base
+            && first.next_offset() > second.base_offset
+            && from.offset.plus(first.last_offset_delta.into()).next() != second.base_offset;
+        match may_be_either {
+            true => position_after(from.position, &first),
+            false => from.position,
         }
     }
 
@@ -112,17 +142,28 @@ impl<R: ReadAt> Closed<'_, R> {
     }
 
     fn intact_at(&self, position: u32, after: Offset) -> Option<Place> {
-        let mut scan = self.scan(position);
-        let batch = scan.next_whole().ok()??;
-        let offset = batch.header().base_offset;
-        let is_in_order = offset >= after && batch.header().next_offset() <= self.next_base;
-        is_in_order.then_some(Place { position, offset })
+        let header = self.next_intact(&mut self.scan(position), after)?;
+        let offset = header.base_offset;
+        Some(Place { position, offset })
+    }
+
+    /// The next batch, if it has its checksum and its place after the offset `after`. The checksum does not cover the base offset.
+    /// A higher one looks like a gap, and only the overlap with the following batch shows it.
+    fn next_intact(&self, scan: &mut Scan<'_, R>, after: Offset) -> Option<BatchHeader> {
+        let header = *scan.next_whole().ok()??.header();
+        let (base, end) = (header.base_offset, header.next_offset());
+        let has_moved = base > after && scan.peek().is_some_and(|next| next.base_offset < end);
+        (base >= after && end <= self.next_base && !has_moved).then_some(header)
     }
 
     fn scan(&self, position: u32) -> Scan<'_, R> {
         let (from, end) = (position.into(), self.segment.size_bytes.into());
         Scan::new(self.file, Extent { from, end })
     }
+}
+
+fn position_after(position: u32, header: &BatchHeader) -> u32 {
+    position.saturating_add(u32::try_from(header.size_bytes()).unwrap_or(u32::MAX))
 }
 
 /// The first batch of a segment.

@@ -4,6 +4,7 @@ use crate::protocol::ErrorCode;
 use crate::protocol::records::{EndTxnMarker, NO_SEQUENCE, TimestampType};
 
 mod append;
+mod headers;
 mod lookup;
 mod producers;
 mod retention;

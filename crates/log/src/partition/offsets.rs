@@ -3,7 +3,7 @@
 use super::Partition;
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, Offset, ProducerId, TimestampMs};
-use crate::log::{Dating, EpochEnd, ReadStep, ScanFrom, SparseIndex, TimeSearch};
+use crate::log::{Dating, EpochEnd, LeaderEpochs, ReadStep, ScanFrom, SparseIndex, TimeSearch};
 use crate::protocol::ErrorCode;
 use crate::replication::divergence;
 
@@ -72,10 +72,21 @@ impl Partition {
                 cold.is_end_exact |= end == self.high_watermark;
             }
             if let Some(index) = self.unsealed_index(cold.segment) {
-                cold.scan_from = ScanFrom::Position(index.position_for(cold.segment, cold.target));
+                let before = cold.target.plus(-1);
+                cold.scan_from = ScanFrom::Position(index.position_for(cold.segment, before));
             }
         }
         Ok(step)
+    }
+
+    /// The history with which the epochs of stored batches are compared. It is empty without other replicas, because nobody
+    /// could repair a wrong epoch then, and the batch's records are intact.
+    #[doc(hidden)]
+    pub fn epochs_to_check(&self) -> LeaderEpochs {
+        match self.replicas.others.is_empty() {
+            true => LeaderEpochs::default(),
+            false => self.log.epochs().clone(),
+        }
     }
 
     /// The search for the first record at or after a time; see

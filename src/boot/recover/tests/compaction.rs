@@ -47,8 +47,8 @@ impl Bench {
         self.compact_dirt(log.dirt(None, log.log_end_offset(), NOW.wall, &RULES))
     }
 
-    fn compact_dirt(&self, dirt: Dirt) -> (Pass, Compacted) {
-        let mut pass = Pass::new(Task {
+    fn pass(&self, dirt: Dirt) -> Pass {
+        Pass::new(Task {
             directory: self.root.path().to_owned(),
             config: self.config.clone(),
             from: dirt.from,
@@ -58,7 +58,11 @@ impl Bench {
             keys_bytes: 1 << 20,
             now: NOW.wall,
             delete_retention_ms: 0,
-        });
+        })
+    }
+
+    fn compact_dirt(&self, dirt: Dirt) -> (Pass, Compacted) {
+        let mut pass = self.pass(dirt);
         loop {
             match pass.step(COMPACTION_SMALL_STEP_BYTES).unwrap() {
                 Step::Part { .. } => {}
@@ -116,6 +120,18 @@ fn a_crash_at_any_step_leaves_the_old_segments_or_the_new_one() {
         assert!(names.all(|name| !leftovers.iter().any(|end| name.ends_with(end))));
     }
     assert!(completed.is_sorted() && !completed[0] && completed[2 * all_steps]);
+}
+
+#[test]
+fn a_batch_with_a_changed_offset_stops_a_compaction() {
+    let bench = Bench::keyed();
+    let log = bench.check_end(None, 400);
+    bench.patch(100, 0, &150i64.to_be_bytes());
+    let dirt = log.dirt(None, log.log_end_offset(), NOW.wall, &RULES);
+    let mut pass = bench.pass(dirt);
+    let mut steps = std::iter::repeat_with(|| pass.step(COMPACTION_SMALL_STEP_BYTES));
+    let last = steps.find(|step| !matches!(step, Ok(Step::Part { .. })));
+    assert!(matches!(last, Some(Err(_))));
 }
 
 #[test]

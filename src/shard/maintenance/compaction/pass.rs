@@ -101,6 +101,8 @@ struct Reader {
     sources: Vec<Source>,
     /// The next segment, and the position in it.
     next: (usize, u64),
+    /// The offset after the last batch that was read.
+    end: Offset,
 }
 
 /// The part of a segment that a step has read.
@@ -116,6 +118,7 @@ impl Reader {
             directory: directory.to_owned(),
             sources,
             next: (0, 0),
+            end: Offset::ZERO,
         }
     }
 
@@ -150,6 +153,12 @@ impl Reader {
         while position - from < bytes
             && let Some(batch) = scan.next_whole().map_err(unreadable)?
         {
+            // With a changed base offset, an old value could replace a later one.
+            let (base, after) = (batch.header().base_offset, batch.header().next_offset());
+            if base < self.end.max(source.segment.base_offset) || after > source.next_base {
+                return Err(unreadable(LocateError::Order { position }));
+            }
+            self.end = after;
             let next = position + batch.bytes().len() as u64;
             take(&batch, next == end)
                 .map_err(|why| damaged(format!("the batch at position {position}: {why}")))?;

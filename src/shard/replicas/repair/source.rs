@@ -16,6 +16,7 @@ use crate::io::segment_file::SegmentFile;
 use crate::io::timer::sleep;
 use crate::kraft::follower_fetch_version;
 use crate::limits::{FOLLOWER_RETRY_MS, REPAIR_STUCK_MS};
+use crate::log::fetched::Wanted;
 use crate::log::files::FileKind;
 use crate::log::locate::ReadAt;
 use crate::log::scrub::Damage;
@@ -149,12 +150,19 @@ impl Source<'_> {
             let records = data.records.map_or(&[][..], |records| records.inline());
             let (partitions, asked) = (self.partitions, at);
             partitions.count_copied(self.hosted, Copies::FromLeaders, records.len() as u64);
-            for batch in Batches::new(records).flatten() {
-                if at >= end || batch.verify_checksum().is_err() {
+            let wanted = Wanted {
+                from: at,
+                to: end,
+                may_be_within: at.get() <= self.hosted.log_start(),
+                leader_epoch: self.epoch,
+            };
+            let checked = wanted.check(records);
+            for batch in Batches::new(checked.unwrap_or_default()).flatten() {
+                if at >= end {
                     break;
                 }
                 take(&batch);
-                at = at.max(batch.header().next_offset());
+                at = batch.header().next_offset();
             }
             if at > asked {
                 stuck = None;
@@ -163,9 +171,11 @@ impl Source<'_> {
             }
             // A response without records comes from a quota.
             let now = clock::now().mono;
-            if !records.is_empty() && now > stuck.get_or_insert(now).plus_ms(REPAIR_STUCK_MS) {
+            if let Err(why) = checked
+                && now > stuck.get_or_insert(now).plus_ms(REPAIR_STUCK_MS)
+            {
                 return Err(io::Error::other(format!(
-                    "its batch at offset {at} is damaged"
+                    "its records from offset {at} on are damaged: {why}"
                 )));
             }
             sleep(Duration::from_millis(FOLLOWER_RETRY_MS)).await;

@@ -30,6 +30,15 @@ fn all(file: &[u8]) -> Extent {
     }
 }
 
+fn find_offset(
+    file: &impl ReadAt,
+    extent: Extent,
+    target: Offset,
+) -> Result<Option<BatchAt>, LocateError> {
+    let read = cold_read(target.0, (i64::MAX, extent.end as u32), 0, true);
+    super::find_offset(&mut Scan::new(file, extent), &read).map(|(found, _)| found)
+}
+
 /// Offsets 13 to 19 are missing, as after compaction. Timestamps are out of order.
 const BATCHES: Batches<'static> = &[
     &[(10, 100), (11, 300), (12, 200)],
@@ -137,7 +146,7 @@ fn only_consumers_skip_batches_without_records() {
             ..cold_read(10, end, 1 << 20, true)
         };
         assert_eq!(find_range(&file, 0, &read).unwrap(), expected, "{read:?}");
-        let copied = find_range_to_copy(&file, 0, &read).unwrap();
+        let copied = find_range_to_copy(&file, 0, &read, &LeaderEpochs::default()).unwrap();
         assert_eq!(copied, range(0, end.1), "{read:?}");
     }
 }
@@ -321,21 +330,21 @@ impl ReadAt for Slow {
 
 #[test]
 fn short_reads_are_gone_on_with_and_small_batches_share_a_read() {
-    let one = segment(&BATCHES[..1], Codec::None);
-    let bytes: Vec<u8> = one.repeat(1000);
+    let batch = |at: i64| segment(&[&[(10 + at, 100)]], Codec::None);
+    let (one, bytes) = (batch(0), (0..1000).flat_map(batch).collect::<Vec<u8>>());
     let (extent, bytes_len) = (all(&bytes), bytes.len());
     let slow = Slow {
         bytes: bytes.clone(),
         step: 50,
         calls: Cell::new(0),
     };
-    assert!(find_offset(&slow, extent, Offset(99)).unwrap().is_none());
+    assert!(find_offset(&slow, extent, Offset(9999)).unwrap().is_none());
     let quick = Slow {
         bytes,
         step: usize::MAX,
         calls: Cell::new(0),
     };
-    assert!(find_offset(&quick, extent, Offset(99)).unwrap().is_none());
+    assert!(find_offset(&quick, extent, Offset(9999)).unwrap().is_none());
     // Windows double from the smallest to the largest size.
     let doublings = (WINDOW_MAX_BYTES / WINDOW_MIN_BYTES).ilog2() as usize;
     let largest = bytes_len.div_ceil(WINDOW_MAX_BYTES - one.len());

@@ -420,7 +420,8 @@ fn a_rolled_segment_is_searched_by_its_index_whether_it_is_sealed_or_not() {
         let search = bench.partition.lookup_timestamp(TimestampMs(1000));
         (cold.scan_from, search.expect("it is there").scan_from)
     };
-    let in_memory = (ScanFrom::Position(300), ScanFrom::Position(0));
+    // A read begins at the batch before its offset.
+    let in_memory = (ScanFrom::Position(200), ScanFrom::Position(0));
     assert_eq!(scan_from(&bench), in_memory);
     assert!(
         bench
