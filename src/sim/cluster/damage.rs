@@ -15,10 +15,13 @@ use super::run::{BROKERS, Cluster, Damaged};
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, Process};
 use crate::io::{clock, fs, random};
-use crate::protocol::records::{BatchView, Batches};
+use crate::protocol::records::{BatchHeader, BatchView, Batches};
 use crate::sim::world::SECOND_US;
 
-/// The position of the checksum in a batch. Nothing protects the bytes before it, so they are left alone.
+/// The positions of fields in a batch. The base offset is before them, and the checksum covers none of them.
+const LENGTH_AT: usize = 8;
+const EPOCH_AT: usize = 12;
+const MAGIC_AT: usize = 16;
 const CHECKSUM_AT: usize = 17;
 /// The time within which a replica on a failed directory leaves the ISR for good. It is longer than a fault of the network.
 const LEAVES_WITHIN_US: u64 = 70 * SECOND_US;
@@ -61,7 +64,7 @@ impl Cluster {
             tracing::debug!(host, ?segment, "a segment is lost");
             let lose = || fs::remove_file(segment).and_then(|()| fs::sync(&directory));
             executor::within(process, lose).expect("the simulated disk works");
-        } else if let Some(position) = committed_byte(segment, table.model.borrow().end()) {
+        } else if let Some(position) = self.committed_byte(segment, table.model.borrow().end()) {
             tracing::debug!(host, ?segment, position, "a bit flips");
             let flip = || fs::flip_bit(segment, position);
             executor::within(process, flip).expect("the simulated disk works");
@@ -71,6 +74,38 @@ impl Cluster {
         }
         table.damages.update(|it| it + 1);
         self.damaged.replace(Some(Damaged { host, table }));
+    }
+
+    /// The position of a byte whose change shows in the segment, in a batch that ends at `committed` or before. Base offset and
+    /// epoch show only between two neighbours without a gap or an election. Half of the choices are before the checksum.
+    fn committed_byte(&self, segment: &Path, committed: i64) -> Option<u64> {
+        let bytes = read(segment);
+        let headers = batches(&bytes).map(|it| *it.header());
+        let headers: Vec<_> = headers
+            .take_while(|it| it.next_offset().get() <= committed)
+            .collect();
+        let continues = |one: &BatchHeader, next: &BatchHeader| {
+            (one.next_offset(), one.leader_epoch) == (next.base_offset, next.leader_epoch)
+        };
+        // These may remove the neighbours, or the epoch from the history.
+        let removes =
+            self.mix.has(Ingredient::Compaction) || self.mix.has(Ingredient::DeleteRecords);
+        let (mut position, mut protected, mut bare) = (0, Vec::new(), Vec::new());
+        for (at, header) in headers.iter().enumerate() {
+            let neighbours = at.checked_sub(1).and_then(|it| headers.get(it..at + 2));
+            let fields = match neighbours.is_some_and(|it| it.is_sorted_by(continues)) {
+                true if removes => 0..EPOCH_AT,
+                // Only higher epochs, because a recovery would take a lower one into the history.
+                true => 0..MAGIC_AT - 1,
+                false => LENGTH_AT..EPOCH_AT,
+            };
+            bare.extend(fields.map(|it| position + it));
+            protected.extend(position + CHECKSUM_AT..position + header.size_bytes());
+            position += header.size_bytes();
+        }
+        let bare: Vec<_> = bare.into_iter().cycle().take(protected.len()).collect();
+        let all = [protected, bare].concat();
+        (!all.is_empty()).then(|| *any(&all) as u64)
     }
 
     /// Leaves the aborted transactions of deleted segments on a host that is down, as a crash between two renames does. That
@@ -126,7 +161,6 @@ impl Cluster {
 
     /// True if all replicas are in sync, and the files of the damaged one are intact, also after a power cut.
     fn is_repaired(&self, Damaged { host, table }: &Damaged) -> bool {
-        let is_intact = |bytes: &[u8]| batches(bytes).all(|it| it.verify_checksum().is_ok());
         let directory = self.replica(*host, table.name);
         let is_durable = || {
             fs::with_synced(&directory, |files| {
@@ -171,12 +205,25 @@ fn batches(bytes: &[u8]) -> impl Iterator<Item = BatchView<'_>> {
     Batches::new(bytes).map_while(Result::ok)
 }
 
-/// The position of any byte that a checksum protects, in a batch that ends at `committed` or before.
-fn committed_byte(segment: &Path, committed: i64) -> Option<u64> {
-    let (bytes, mut position, mut protected) = (read(segment), 0, Vec::new());
-    for batch in batches(&bytes).take_while(|it| it.header().next_offset().get() <= committed) {
-        protected.extend(position + CHECKSUM_AT..position + batch.bytes().len());
-        position += batch.bytes().len();
-    }
-    (!protected.is_empty()).then(|| *any(&protected) as u64)
+/// True if no bit of a segment has flipped.
+fn is_intact(bytes: &[u8]) -> bool {
+    let all: Vec<_> = batches(bytes).collect();
+    let is_ordered = all.is_sorted_by(|one, next| {
+        let (one, next) = (one.header(), next.header());
+        one.next_offset() <= next.base_offset && one.leader_epoch <= next.leader_epoch
+    });
+    let end: usize = all.iter().map(|it| it.bytes().len()).sum();
+    is_ordered
+        && all.iter().all(|it| it.verify_checksum().is_ok())
+        && !has_wrong_length(&bytes[end..])
+}
+
+/// True if the bytes would begin with an intact batch, but for one bit of its length. Otherwise they are a torn write.
+fn has_wrong_length(rest: &[u8]) -> bool {
+    rest.get(MAGIC_AT).is_some_and(|magic| *magic != 0)
+        && (8 * LENGTH_AT..8 * EPOCH_AT).any(|bit| {
+            let mut mended = rest.to_vec();
+            mended[bit / 8] ^= 1 << (bit % 8);
+            BatchView::first(&mended).is_ok_and(|it| it.verify_checksum().is_ok())
+        })
 }
