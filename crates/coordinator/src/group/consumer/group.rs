@@ -3,19 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::member::{Assignment, Current, Details, Owned, count};
+use super::member::{Details, count};
 use super::search::Search;
 use crate::base::{PartitionIndex, TimestampMs, TopicId};
-use crate::group::classic::group::ClassicGroup;
-use crate::group::commit::CommitTopic;
-use crate::group::context::Context;
-use crate::group::groups::Group;
 use crate::group::memory::{CountedBytes, Memory, discount};
-use crate::group::modern::{Key, Kind, ModernGroup, Refusal, State};
-use crate::group::story::Cause;
+use crate::group::modern::{Key, ModernGroup, State};
 use crate::group::subscriptions::{Subscriptions, Topics};
 use crate::group::timers::{Timer, Timers};
-use crate::metadata::{ClusterImage, ConsumerGroupSettings};
+use crate::metadata::ConsumerGroupSettings;
 
 /// The topics that match a pattern.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,11 +31,11 @@ pub(crate) struct Consumer {
     pub(crate) patterns: BTreeMap<Arc<str>, usize>,
     /// The topics that match the patterns.
     pub(crate) resolved: BTreeMap<Arc<str>, Resolved>,
-    resolved_bytes: CountedBytes,
+    pub(super) resolved_bytes: CountedBytes,
     /// The assignors that members prefer, each with the number of its members.
     pub(crate) assignors: BTreeMap<Arc<str>, usize>,
     /// The epoch of the member that has a partition.
-    owners: BTreeMap<(TopicId, PartitionIndex), i32>,
+    pub(super) owners: BTreeMap<(TopicId, PartitionIndex), i32>,
     /// True if the log has a record of the topics, which older releases write. It must be deleted.
     pub(crate) has_topics_record: bool,
     /// The search for topics that match the patterns, if it is under way.
@@ -51,94 +46,9 @@ pub(crate) struct Consumer {
     pub(crate) has_old_hash: bool,
 }
 
-impl Kind for Consumer {
-    const NAME: &'static str = "consumer";
-
-    type Details = Details;
-    type Target = Assignment;
-
-    fn new(_id: &str, memory: &Memory) -> Consumer {
-        Consumer {
-            subscriptions: Subscriptions::new(memory),
-            patterns: BTreeMap::new(),
-            resolved: BTreeMap::new(),
-            resolved_bytes: memory.hold(0),
-            assignors: BTreeMap::new(),
-            owners: BTreeMap::new(),
-            has_topics_record: false,
-            search: None,
-            settings: None,
-            has_old_hash: false,
-        }
-    }
-
-    fn of(group: &mut Group) -> Option<&mut ConsumerGroup> {
-        match group {
-            Group::Consumer(group) => Some(group),
-            _ => None,
-        }
-    }
-
-    fn into_group(group: ConsumerGroup) -> Group {
-        Group::Consumer(group)
-    }
-
-    fn upgrade(
-        new: ConsumerGroup,
-        classic: &ClassicGroup,
-        image: &ClusterImage,
-    ) -> Result<ConsumerGroup, Refusal> {
-        new.upgraded(classic, image)
-    }
-
-    fn session_timeout_ms(group: &mut ConsumerGroup, image: &ClusterImage) -> i32 {
-        group.settings(image).session_timeout_ms
-    }
-
-    fn on_expelled(group: &mut ConsumerGroup, cause: Cause<'_>, cx: &mut Context<'_>) {
-        group.forget_unused_patterns();
-        group.update_epoch(Some(cause), cx);
-        if group.members.is_empty() {
-            group.cancel_timers(cx.timers);
-        }
-    }
-
-    fn epoch_of(&self, owned: &Owned, topic: &CommitTopic, index: PartitionIndex) -> Option<i32> {
-        owned.get(&topic.topic_id)?.get(&index).copied()
-    }
-
-    fn index_details(&mut self, details: &mut Details, is_added: bool) {
-        self.subscriptions.index(&mut details.topics, is_added);
-        if let Some(pattern) = &details.pattern {
-            count_one(&mut self.patterns, pattern, is_added);
-        }
-        if let Some(assignor) = &details.assignor {
-            count_one(&mut self.assignors, assignor, is_added);
-        }
-    }
-
-    fn index_current(&mut self, _member_id: &Arc<str>, current: &Current, is_added: bool) {
-        for (topic, partitions) in current.assigned.iter().chain(&current.revoking) {
-            for place in partitions.keys().map(|partition| (*topic, *partition)) {
-                if is_added {
-                    self.owners.insert(place, current.epoch);
-                } else if self.owners.get(&place) == Some(&current.epoch) {
-                    // With another epoch, another member has the partition already.
-                    self.owners.remove(&place);
-                }
-            }
-        }
-    }
-}
-
 impl ConsumerGroup {
     pub(crate) fn state(&self) -> State {
         self.progress()
-    }
-
-    pub(crate) fn on_loaded(&mut self, cx: &mut Context<'_>) {
-        self.resume(cx);
-        self.forget_unused_patterns();
     }
 
     /// True if a member has this partition, or has not let it go yet.
@@ -247,7 +157,7 @@ impl ConsumerGroup {
     }
 }
 
-fn count_one(counts: &mut BTreeMap<Arc<str>, usize>, name: &Arc<str>, is_added: bool) {
+pub(super) fn count_one(counts: &mut BTreeMap<Arc<str>, usize>, name: &Arc<str>, is_added: bool) {
     if is_added {
         *counts.entry(Arc::clone(name)).or_default() += 1;
     } else {

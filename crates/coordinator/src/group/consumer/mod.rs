@@ -11,6 +11,7 @@ mod describe;
 pub(super) mod group;
 pub(super) mod hash;
 mod heartbeat;
+mod kind;
 pub(super) mod member;
 mod migrate;
 mod patterns;

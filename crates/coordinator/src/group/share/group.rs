@@ -3,13 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::partitions::{Partitions, Size};
-use crate::group::consumer::hash::hash_topics;
-use crate::group::consumer::member::{Assignment, Details, Member};
-use crate::group::context::Context;
-use crate::group::groups::Group;
-use crate::group::memory::{CountedBytes, Memory};
-use crate::group::modern::{Key, Kind, ModernGroup};
-use crate::group::story::Cause;
+use crate::group::consumer::member::Member;
+use crate::group::memory::CountedBytes;
+use crate::group::modern::{Key, ModernGroup};
 use crate::group::subscriptions::Subscriptions;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::ShareGroupSettings;
@@ -25,50 +21,10 @@ pub(crate) struct Share {
     /// The share-partitions. [`Key::Topics`] stands for their record.
     pub(crate) partitions: Partitions,
     /// The settings, and the version of the cluster's metadata that they are from.
-    settings: Option<(i64, ShareGroupSettings)>,
+    pub(super) settings: Option<(i64, ShareGroupSettings)>,
     /// The next heartbeat must compare the subscriptions with the topics and the share-partitions. Others skip that.
     pub(super) is_stale: bool,
-    held: CountedBytes,
-}
-
-impl Kind for Share {
-    const NAME: &'static str = "share";
-
-    type Details = Details;
-    type Target = Assignment;
-
-    fn new(id: &str, memory: &Memory) -> Share {
-        Share {
-            subscriptions: Subscriptions::new(memory),
-            partitions: Partitions::default(),
-            settings: None,
-            is_stale: true,
-            held: memory.hold(GROUP_BYTES + id.len()),
-        }
-    }
-
-    fn of(group: &mut Group) -> Option<&mut ShareGroup> {
-        match group {
-            Group::Share(group) => Some(group),
-            _ => None,
-        }
-    }
-
-    fn into_group(group: ShareGroup) -> Group {
-        Group::Share(group)
-    }
-
-    fn session_timeout_ms(group: &mut ShareGroup, image: &ClusterImage) -> i32 {
-        group.follow(image).session_timeout_ms
-    }
-
-    fn on_expelled(group: &mut ShareGroup, _cause: Cause<'_>, cx: &mut Context<'_>) {
-        group.begin_epoch(hash_topics(cx.image, group.own.subscriptions.names()));
-    }
-
-    fn index_details(&mut self, details: &mut Details, is_added: bool) {
-        self.subscriptions.index(&mut details.topics, is_added);
-    }
+    pub(super) held: CountedBytes,
 }
 
 impl ShareGroup {

@@ -10,5 +10,6 @@ pub(super) mod describe;
 mod expiry;
 pub(super) mod group;
 pub(super) mod heartbeat;
+mod kind;
 pub(super) mod partitions;
 pub(super) mod records;

@@ -5,17 +5,12 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use super::description::Description;
-use super::member::{Current, Details, Member, Owned, Target, Task};
+use super::member::{Member, Target, Task};
 use super::topology::{Configured, Topology};
-use crate::base::PartitionIndex;
-use crate::group::commit::CommitTopic;
-use crate::group::context::Context;
-use crate::group::groups::Group;
 use crate::group::memory::{CountedBytes, Memory};
-use crate::group::modern::{Key, Kind, ModernGroup, State};
-use crate::group::story::Cause;
+use crate::group::modern::{Key, ModernGroup, State};
 use crate::group::timers::{Timer, Timers};
-use crate::metadata::{ClusterImage, StreamsGroupSettings};
+use crate::metadata::StreamsGroupSettings;
 
 /// No topology.
 pub(crate) const NO_TOPOLOGY: i32 = -1;
@@ -34,7 +29,7 @@ pub(crate) struct Edition {
 /// The memory of a task in a target, and in the group's indexes once its member has it.
 pub(super) const TARGET_TASK_BYTES: usize = 320;
 
-fn target_bytes(target: &Target) -> usize {
+pub(super) fn target_bytes(target: &Target) -> usize {
     (target.active.len() + target.standby.len()) * TARGET_TASK_BYTES
 }
 
@@ -44,103 +39,23 @@ pub(crate) type StreamsGroup = ModernGroup<Streams>;
 pub(crate) struct Streams {
     pub(crate) edition: Edition,
     pub(crate) topology: Option<Topology>,
-    topology_bytes: CountedBytes,
+    pub(super) topology_bytes: CountedBytes,
     /// The subtopology that reads each topic.
-    readers: BTreeMap<Arc<str>, Arc<str>>,
+    pub(super) readers: BTreeMap<Arc<str>, Arc<str>>,
     pub(super) description: Description,
     /// The topology with the topics that exist.
     pub(crate) configured: Option<Rc<Configured>>,
     pub(super) target_bytes: CountedBytes,
     /// The members with each active task.
-    active: BTreeMap<Task, BTreeSet<Arc<str>>>,
+    pub(super) active: BTreeMap<Task, BTreeSet<Arc<str>>>,
     /// The members with each standby task.
-    standby: BTreeMap<Task, BTreeSet<Arc<str>>>,
+    pub(super) standby: BTreeMap<Task, BTreeSet<Arc<str>>>,
     /// Grows with each change of the members' addresses and their tasks.
     pub(crate) endpoint_epoch: i32,
     /// The member that has asked the application to stop.
     pub(crate) shut_down_by: Option<Arc<str>>,
     /// The settings, and the version of the cluster's metadata that they are from.
     pub(crate) settings: Option<(i64, StreamsGroupSettings)>,
-}
-
-impl Kind for Streams {
-    const NAME: &'static str = "streams";
-    const OWNS: &'static str = "tasks";
-
-    type Details = Details;
-    type Target = Target;
-
-    fn new(_id: &str, memory: &Memory) -> Streams {
-        Streams {
-            edition: Edition {
-                validated_topology: NO_TOPOLOGY,
-                configs: BTreeMap::new(),
-                descriptions: [NO_TOPOLOGY; 2],
-            },
-            topology: None,
-            topology_bytes: memory.hold(0),
-            readers: BTreeMap::new(),
-            description: Description::Missing,
-            configured: None,
-            target_bytes: memory.hold(0),
-            active: BTreeMap::new(),
-            standby: BTreeMap::new(),
-            endpoint_epoch: 0,
-            shut_down_by: None,
-            settings: None,
-        }
-    }
-
-    fn of(group: &mut Group) -> Option<&mut StreamsGroup> {
-        match group {
-            Group::Streams(group) => Some(group),
-            _ => None,
-        }
-    }
-
-    fn into_group(group: StreamsGroup) -> Group {
-        Group::Streams(group)
-    }
-
-    fn session_timeout_ms(group: &mut StreamsGroup, image: &ClusterImage) -> i32 {
-        group.settings(image).session_timeout_ms
-    }
-
-    fn on_expelled(group: &mut StreamsGroup, cause: Cause<'_>, cx: &mut Context<'_>) {
-        group.update_edition(Some(cause), cx);
-        if group.members.is_empty() {
-            group.own.shut_down_by = None;
-        }
-    }
-
-    /// Only active tasks read partitions.
-    fn epoch_of(&self, owned: &Owned, topic: &CommitTopic, index: PartitionIndex) -> Option<i32> {
-        let id = self.readers.get(&*topic.name)?;
-        owned.active.get(&(Arc::clone(id), index.get())).copied()
-    }
-
-    fn index_current(&mut self, member_id: &Arc<str>, current: &Current, is_added: bool) {
-        let set = |index: &mut BTreeMap<Task, BTreeSet<Arc<str>>>, task: &Task| {
-            let members = index.entry(task.clone()).or_default();
-            match is_added {
-                true => members.insert(Arc::clone(member_id)),
-                false => members.remove(member_id),
-            };
-            if members.is_empty() {
-                index.remove(task);
-            }
-        };
-        for Owned { active, standby } in [&current.assigned, &current.revoking] {
-            active.keys().for_each(|task| set(&mut self.active, task));
-            standby.iter().for_each(|task| set(&mut self.standby, task));
-        }
-    }
-
-    fn index_target(&mut self, target: &Target, is_added: bool) {
-        let (all, its) = (self.target_bytes.bytes(), target_bytes(target));
-        let all = if is_added { all + its } else { all - its };
-        self.target_bytes.set(all);
-    }
 }
 
 impl StreamsGroup {

@@ -8,6 +8,7 @@ pub(super) mod describe;
 mod description;
 pub(super) mod group;
 mod heartbeat;
+mod kind;
 mod member;
 mod reconcile;
 pub(super) mod records;
