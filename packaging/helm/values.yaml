@@ -32,7 +32,8 @@ seccomp:
   type: Localhost
   localhostProfile: ringlog.json
 
-# The listener on port 9092. With SSL, SASL_PLAINTEXT or SASL_SSL, add the settings that it needs.
+# The listener on port 9092. With SSL, SASL_PLAINTEXT or SASL_SSL, add the settings that it needs. Connections to
+# the controllers stay in plain text, unless listener.security.protocol.map in `settings` gives CONTROLLER another protocol.
 protocol: PLAINTEXT
 
 # The content of server.properties, as in {num.partitions: 6}. It is stored in a ConfigMap, so keep passwords out of it.

@@ -28,6 +28,10 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- $_ := set $settings "process.roles" "broker" -}}
 {{- $_ := set $settings "controller.quorum.bootstrap.servers" (join "," .Values.controllers) -}}
 {{- $_ := set $settings "controller.listener.names" "CONTROLLER" -}}
+{{- if ne .Values.protocol "PLAINTEXT" -}}
+{{- $map := "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL" -}}
+{{- $_ := set $settings "listener.security.protocol.map" $map -}}
+{{- end -}}
 {{- end -}}
 {{- range $name, $value := .Values.settings -}}
 {{- $_ := set $settings $name $value -}}
