@@ -71,7 +71,7 @@ impl Hosted {
             records = &[];
         }
         let mut batches = Batches::new(records).flatten();
-        let copied = batches.try_for_each(|it| self.copy_batch(partitions, &it, &mut effects));
+        let copied = batches.try_for_each(|it| self.copy_batch(&it, &mut effects));
         let (sender, receiver) = oneshot();
         let token = partitions.storage.acks.open(AckSink::Own(sender));
         let mut state = self.state.borrow_mut();
@@ -139,14 +139,13 @@ impl Hosted {
 
     fn copy_batch(
         self: &Rc<Self>,
-        partitions: &Rc<Partitions>,
         batch: &BatchView<'_>,
         effects: &mut Effects,
     ) -> Result<(), AppendError> {
         let next_bridge = || self.state.borrow().log().bridge_to(batch.header());
         while let Some(bridge) = next_bridge() {
             let bridge = BatchView::first(&bridge).map_err(|_| AppendError::NotNext)?;
-            self.copy_batch(partitions, &bridge, effects)?;
+            self.copy_batch(&bridge, effects)?;
         }
         let now = clock::now();
         let plan = self.state.borrow_mut().replicate(now, batch, effects)?;
