@@ -110,7 +110,12 @@ impl Storage {
         );
         if hosted.compacted.get() > Some(op.target) {
             // Records that come after a truncation were never compacted.
-            hosted.note_compacted(op.target).await?;
+            while let Err(error) = hosted.note_compacted(op.target).await {
+                if !is_shortage(&error) || hosted.is_closed() {
+                    return Err(error);
+                }
+                sleep(SPACE_RETRY).await;
+            }
         }
         let recovery_point = hosted.state.borrow().recovery_point();
         loop {
