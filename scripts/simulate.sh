@@ -10,11 +10,11 @@ cd "$(dirname "$0")/.."
 
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
-    StaleAbortsCount:27
-    OrphansCount:3
-    RepairKeepsPrefix:364
+    StaleAbortsCount:31
+    OrphansCount:8
+    RepairKeepsPrefix:451
     AbsenceKeepsPrefix:1
-    CutKeepsProducers:35
+    CutKeepsProducers:79
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then
