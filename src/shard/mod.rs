@@ -36,6 +36,7 @@ pub(crate) mod maintenance;
 mod metrics;
 pub(crate) mod partitions;
 mod peers;
+mod released;
 mod replicas;
 pub(crate) mod run;
 mod shares;

@@ -47,7 +47,7 @@ pub struct Hosted {
     /// The data directory that it moves to.
     pub(crate) moving: RefCell<Option<Rc<Move>>>,
     residence: Cell<Residence>,
-    /// Notified after each event of the state machine, and when a job or a change of place ends.
+    /// Notified when storage has carried out its effects, and when a job ends. Other changes of `state` need a job.
     pub progress: Condition,
     /// The tails of the segments that are not sealed, oldest first.
     tails: RefCell<VecDeque<Tail>>,
