@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use super::mix::Ingredient;
 use super::partition::NOBODY;
-use super::replicas::{files, segments};
+use super::replicas::{self, files, segments};
 use super::run::{BROKERS, Cluster, Damaged};
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, Process};
@@ -36,10 +36,36 @@ impl Cluster {
                 tracing::debug!(host, table.name, "the damage is gone");
                 table.flipped.set(None);
             }
+            if self.world.is_ending() {
+                self.replace_last_leader();
+            }
             if random::one_in(60) && self.controller.borrow().is_in_sync() {
                 self.damage(random::between(1, BROKERS.into()) as u32, false);
             }
         }
+    }
+
+    /// Acts as the broker's log advises if the damaged replica was the last one in sync, and cannot lead: elects the other replica
+    /// with the newest records. It has all committed ones, because a leader commits nothing alone.
+    fn replace_last_leader(&self) {
+        let Some(Damaged { host, table }) = &*self.damaged.borrow() else {
+            return;
+        };
+        let mut controller = self.controller.borrow_mut();
+        let partition = controller.partition(table.place);
+        let is_stuck = partition.leader == NOBODY
+            && self.settled.get() >= BROKERS - 1
+            && partition.trusted().all(|it| it as u32 == *host);
+        if !is_stuck {
+            return;
+        }
+        let end = |host: &u32| {
+            let last = replicas::read(&self.replica(*host, table.name)).pop();
+            last.map(|(offset, epoch, _)| (epoch, offset))
+        };
+        let others = (1..=BROKERS).filter(|it| it != host);
+        let newest = others.max_by_key(end).expect("there are others");
+        controller.force(table.place, newest as i32);
     }
 
     /// Damages a table on a host, if no other replica is damaged. Files vanish only while their broker is down.

@@ -93,6 +93,20 @@ impl Partition {
         new
     }
 
+    /// The state after an unclean election that an administrator has asked for.
+    pub(super) fn forced(&self, leader: i32) -> Partition {
+        Partition {
+            isr: vec![leader],
+            eligible: Vec::new(),
+            last_leader: Vec::new(),
+            leader,
+            leader_epoch: self.leader_epoch + 1,
+            partition_epoch: self.partition_epoch + 1,
+            recovery: 1,
+            ..self.clone()
+        }
+    }
+
     fn eligible_beside(
         &self,
         isr: &[i32],
