@@ -256,8 +256,8 @@ impl Leader {
             }
             match asked.take_in(partitions, data).await {
                 Ok(receiver) => unsafe_yet.extend(receiver),
-                Err(ErrorCode::OffsetOutOfRange) => out_of_range.push(asked),
-                Err(error) => self.pause(asked, error),
+                Err((ErrorCode::OffsetOutOfRange, _)) => out_of_range.push(asked),
+                Err((error, why)) => self.pause(asked, error, why),
             }
             yield_to_io().await;
         }
@@ -271,7 +271,7 @@ impl Leader {
         let _ = within(FOLLOWER_SAFE_MS_MAX, all_safe).await;
         for asked in out_of_range {
             if !asked.find_place(partitions, link).await? {
-                self.pause(asked, ErrorCode::OffsetOutOfRange);
+                self.pause(asked, ErrorCode::OffsetOutOfRange, None);
             }
         }
         Ok(())
@@ -279,7 +279,7 @@ impl Leader {
 
     /// Lets a partition rest that cannot be copied now. Just after an election, it is normal that a broker refuses to be the
     /// leader.
-    fn pause(&self, asked: &Asked, error: ErrorCode) {
+    fn pause(&self, asked: &Asked, error: ErrorCode, why: Option<String>) {
         let mut followed = self.followed.borrow_mut();
         let Some(followed) = followed.get_mut(&asked.id) else {
             return;
@@ -295,7 +295,7 @@ impl Leader {
         );
         if !is_election && !std::mem::replace(&mut followed.has_failed, true) {
             tracing::warn!(
-                partition = %asked.hosted.name(), leader = self.node.get(), %error,
+                partition = %asked.hosted.name(), leader = self.node.get(), %error, why,
                 "cannot copy the partition from its leader: trying again"
             );
         }
@@ -420,15 +420,15 @@ impl Asked {
         }
     }
 
-    /// Takes the leader's answer. The receiver hears when new records are safe.
+    /// Takes the leader's answer. The receiver hears when new records are safe. Refused records come with the reason.
     async fn take_in(
         &self,
         partitions: &Rc<Partitions>,
         data: &PartitionData<'_>,
-    ) -> Result<Option<Safe>, ErrorCode> {
+    ) -> Result<Option<Safe>, (ErrorCode, Option<String>)> {
         match ErrorCode::from_code(data.error_code) {
             Some(ErrorCode::None) => {}
-            error => return Err(error.unwrap_or(ErrorCode::UnknownServerError)),
+            error => return Err((error.unwrap_or(ErrorCode::UnknownServerError), None)),
         }
         if data.diverging_epoch.epoch >= 0 {
             let end = EpochEnd {
@@ -443,10 +443,7 @@ impl Asked {
         partitions.count_copied(&self.hosted, Copies::FromLeaders, records.len() as u64);
         let (committed, start) = (Offset(data.high_watermark), Offset(data.log_start_offset));
         let fetched = self.hosted.check_fetched(records, committed, start);
-        let fetched = fetched.map_err(|why| {
-            tracing::debug!(partition = %self.hosted.name(), %why, "the leader's records are refused");
-            ErrorCode::CorruptMessage
-        })?;
+        let fetched = fetched.map_err(|why| (ErrorCode::CorruptMessage, Some(why.to_string())))?;
         self.begin_with_batch(partitions, &fetched).await;
         if !self.is_followed() {
             return Ok(None);
@@ -455,7 +452,7 @@ impl Asked {
             return Ok(None);
         }
         let copied = self.hosted.copy_from_leader(partitions, &fetched);
-        copied.map(Some).map_err(|error| error.code())
+        copied.map(Some).map_err(|error| (error.code(), None))
     }
 
     /// The leader does not have the offset after this log. Continues at the closest one that it has. False if there is
