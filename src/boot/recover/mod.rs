@@ -29,6 +29,7 @@ pub(crate) mod lost;
 mod old_format;
 mod partition;
 pub mod places;
+mod refusal;
 mod segment;
 mod stray;
 #[cfg(test)]
@@ -58,7 +59,8 @@ use crate::node::log_dirs::{LogDir, LogDirs};
 use crate::partition::{Effects, Partition};
 use crate::shard::partitions::settings::log_config;
 use crate::shard::start::RecoveredPartition;
-use partition::{Found, Refusal};
+use partition::Found;
+use refusal::Refusal;
 
 /// The directory of the metadata log. It is not a partition of a topic.
 pub const METADATA_DIRECTORY: &str = "__cluster_metadata-0";
@@ -440,6 +442,10 @@ impl Recovery<'_> {
 
     /// An offline partition. It answers all requests with KAFKA_STORAGE_ERROR, and its files stay unchanged.
     fn offline(&self, job: &Job) -> Done {
+        if let Some(topic) = self.image.topic_by_id(job.id.topic) {
+            let checkpoints = &self.log_dir(job.id).checkpoints;
+            checkpoints.carry_over(topic, job.id.partition);
+        }
         let log = Log::new(self.now, job.config.clone(), Offset::ZERO);
         let mut state = Partition::recovered(self.now, log, job.leader_epoch, 0);
         state.poison(&mut Effects::new());

@@ -5,23 +5,20 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use thiserror::Error;
-
 use super::directory::Directory;
+use super::refusal::Refusal;
 use super::segment::{Opened, write_indexes};
 use super::{Job, aside, epochs, lost};
 use crate::base::defects::{Defect, has};
 use crate::base::{Now, Offset};
 use crate::io::files::is_full;
 use crate::io::segment_file::SegmentFile;
-use crate::log::files::{CLEAN_SHUTDOWN, FileKind, PARTITION_METADATA, RECOVERY_POINT};
+use crate::log::files::{FileKind, PARTITION_METADATA};
 use crate::log::locate::{Extent, LocateError, Scan};
 use crate::log::recovery::Cut;
 use crate::log::scrub::Damage;
 use crate::log::transactions::{AbortedTxn, Transactions, marker_bytes};
-use crate::log::{
-    ActiveSegment, DisorderedSegments, LeaderEpochs, Log, Producers, RecoveredLog, Segment,
-};
+use crate::log::{ActiveSegment, LeaderEpochs, Log, Producers, RecoveredLog, Segment};
 use crate::protocol::records::BatchHeader;
 use crate::shard::storage::files::tail_page;
 
@@ -50,77 +47,6 @@ pub struct Tail {
     pub unsynced: Vec<PathBuf>,
     /// The records of lost segments.
     pub damages: Vec<Damage>,
-}
-
-/// The reasons why a partition stays offline. Its files stay unchanged.
-#[derive(Debug, Error)]
-pub enum Refusal {
-    /// The disk's error.
-    #[error("{}: {why}", path.display())]
-    Io { path: PathBuf, why: io::Error },
-    /// Intact batches follow damaged ones.
-    #[error(
-        "{} is damaged at byte {position} ({reason}), and intact records follow: restore the file, or \
-         keep a copy and accept the loss with `truncate -s {position}`",
-        path.display()
-    )]
-    Damaged {
-        path: PathBuf,
-        /// The position of the damage.
-        position: u64,
-        reason: String,
-    },
-    /// Synced records are missing.
-    #[error(
-        "{} is intact only up to offset {end} (byte {position}: {reason}), but records up to {synced} were synced: \
-         restore the file. To accept the loss, keep a copy of the directory, run `truncate -s {position}` on the file, \
-         move {RECOVERY_POINT} and newer .log and .snapshot files away from it, and remove {CLEAN_SHUTDOWN} from the data directory",
-        path.display()
-    )]
-    Missing {
-        path: PathBuf,
-        /// The end of the intact part of the log.
-        end: Offset,
-        /// Its position in the file.
-        position: u64,
-        /// The reason why that batch is invalid.
-        reason: String,
-        /// The offset up to which the log was synced, at least.
-        synced: Offset,
-    },
-    /// The directory has no segment.
-    #[error(
-        "{} has no segment, but records up to {synced} were synced: restore the files, or remove the directory to accept \
-         the loss",
-        path.display()
-    )]
-    Emptied {
-        /// The partition's directory.
-        path: PathBuf,
-        /// The offset up to which the log was synced, at least.
-        synced: Offset,
-    },
-    /// The batches of a sealed segment cannot be read.
-    #[error("{}: {why}", path.display())]
-    Unreadable { path: PathBuf, why: LocateError },
-    /// Consumer groups of this partition are in a damaged one.
-    #[error(
-        "offsets of its consumer groups are in another partition of this topic, which is damaged: repair that one, or remove \
-         its directory to accept the loss"
-    )]
-    GroupsLeft,
-    /// The segments do not form one log.
-    #[error(transparent)]
-    Disordered(#[from] DisorderedSegments),
-}
-
-impl Refusal {
-    pub fn io(path: &Path, why: io::Error) -> Refusal {
-        Refusal::Io {
-            path: path.to_owned(),
-            why,
-        }
-    }
 }
 
 /// Recovers the partition.
@@ -510,13 +436,17 @@ fn walk(
 ) -> Result<(), Refusal> {
     let (from, end) = (0, u64::from(segment.size_bytes));
     let mut scan = Scan::new(&opened.file, Extent { from, end });
-    let unreadable = |why| Refusal::Unreadable {
-        path: opened.file.path().to_owned(),
-        why,
+    let path = opened.file.path();
+    let unreadable = |why| match why {
+        LocateError::Io(why) => Refusal::io(path, why),
+        why => Refusal::Unreadable {
+            path: path.to_owned(),
+            why,
+        },
     };
     while let Some(batch) = scan.next().map_err(unreadable)? {
         let marker = marker_bytes(&opened.file, &batch);
-        let marker = marker.map_err(|why| Refusal::io(opened.file.path(), why))?;
+        let marker = marker.map_err(|why| Refusal::io(path, why))?;
         on_batch(&batch.header, &marker);
     }
     Ok(())

@@ -135,6 +135,53 @@ fn a_partition_that_was_closed_must_be_whole() {
     assert_eq!(unclean[0][0].state.log().log_end_offset(), Offset(20));
 }
 
+/// Kafka leaves no other record of its syncs than the checkpoint of the data directory.
+#[test]
+fn an_offline_partition_keeps_its_recovery_point() {
+    let root = tempfile::tempdir().unwrap();
+    make_partition(root.path(), "topic-0", TOPIC, &batches(0, 20));
+    let (file, text) = (root.path().join(RECOVERY_POINTS), "0\n1\ntopic 0 90\n");
+    fs::write(&file, text).unwrap();
+    let recovery = Recovery {
+        log_dirs: &LogDirs::one(root.path(), true),
+        image: &image(1),
+        shards: 2,
+        now: NOW,
+    };
+    let recovered = recovery.run(&[]).unwrap();
+    assert!(recovered[0][0].state.unavailable().is_some());
+    let checkpoints = &recovery.log_dirs.get(TopicId::ZERO).checkpoints;
+    checkpoints.close().unwrap();
+    assert_eq!(fs::read_to_string(&file).unwrap(), text);
+    assert!(!checkpoints.mark_clean(1).unwrap());
+    checkpoints.forget("topic", PartitionIndex(0)).unwrap();
+    checkpoints.close().unwrap();
+    assert_eq!(fs::read_to_string(&file).unwrap(), "0\n0\n");
+}
+
+#[test]
+fn an_unreadable_segment_is_refused_with_a_remedy_that_works() {
+    let mut bench = three_segments();
+    bench.config.cleanup_compact = false;
+    bench.sync_up_to(300);
+    fs::remove_file(bench.path(200, FileKind::Snapshot)).unwrap();
+    bench.patch(100, batch(100, b"value").len() as u64 + 16, &[9]); // The magic byte.
+    let refusal = bench.recover(None).unwrap_err().to_string();
+    assert!(
+        refusal.contains("move all files with its number"),
+        "{refusal}"
+    );
+    for kind in [
+        FileKind::Log,
+        FileKind::Index,
+        FileKind::TimeIndex,
+        FileKind::Snapshot,
+    ] {
+        fs::remove_file(bench.path(100, kind)).unwrap();
+    }
+    assert_eq!(bench.check_end(None, 300).segments().count(), 2);
+}
+
 #[test]
 fn gaps_of_a_compaction_are_no_damage_when_the_topic_is_no_longer_compacted() {
     let root = tempfile::tempdir().unwrap();

@@ -1,0 +1,84 @@
+//! The reasons why a partition stays offline, each with its remedy. Its files stay unchanged.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use thiserror::Error;
+
+use crate::base::Offset;
+use crate::log::DisorderedSegments;
+use crate::log::files::{CLEAN_SHUTDOWN, RECOVERY_POINT};
+use crate::log::locate::LocateError;
+
+#[derive(Debug, Error)]
+pub enum Refusal {
+    /// The disk's error.
+    #[error("{}: {why}", path.display())]
+    Io { path: PathBuf, why: io::Error },
+    /// Intact batches follow damaged ones.
+    #[error(
+        "{} is damaged at byte {position} ({reason}), and intact records follow: restore the file, or \
+         keep a copy and accept the loss with `truncate -s {position}`",
+        path.display()
+    )]
+    Damaged {
+        path: PathBuf,
+        /// The position of the damage.
+        position: u64,
+        reason: String,
+    },
+    /// Synced records are missing.
+    #[error(
+        "{} is intact only up to offset {end} (byte {position}: {reason}), but records up to {synced} were synced: \
+         restore the file. To accept the loss, keep a copy of the directory, run `truncate -s {position}` on the file, \
+         move {RECOVERY_POINT} and newer .log and .snapshot files away from it, and remove {CLEAN_SHUTDOWN} from the data directory",
+        path.display()
+    )]
+    Missing {
+        path: PathBuf,
+        /// The end of the intact part of the log.
+        end: Offset,
+        /// Its position in the file.
+        position: u64,
+        /// The reason why that batch is invalid.
+        reason: String,
+        /// The offset up to which the log was synced, at least.
+        synced: Offset,
+    },
+    /// The directory has no segment.
+    #[error(
+        "{} has no segment, but records up to {synced} were synced: restore the files, or remove the directory to accept \
+         the loss",
+        path.display()
+    )]
+    Emptied {
+        /// The partition's directory.
+        path: PathBuf,
+        /// The offset up to which the log was synced, at least.
+        synced: Offset,
+    },
+    /// The batches of a sealed segment cannot be read, and no snapshot has the producers after them.
+    #[error(
+        "{}: {why}: restore the file. To accept the loss of this segment, move all files with its number to another place",
+        path.display()
+    )]
+    Unreadable { path: PathBuf, why: LocateError },
+    /// Consumer groups of this partition are in a damaged one.
+    #[error(
+        "offsets of its consumer groups are in another partition of this topic, which is damaged: repair that one, or remove \
+         its directory to accept the loss"
+    )]
+    GroupsLeft,
+    /// The segments do not form one log.
+    #[error(transparent)]
+    Disordered(#[from] DisorderedSegments),
+}
+
+impl Refusal {
+    pub fn io(path: &Path, why: io::Error) -> Refusal {
+        Refusal::Io {
+            path: path.to_owned(),
+            why,
+        }
+    }
+}
