@@ -1,4 +1,3 @@
-
 use super::*;
 
 fn partition(topic: &str, log_start: Option<i64>) -> PartitionCheckpoint {

@@ -45,8 +45,8 @@ pub enum ReplayError {
     /// The value has an unknown version.
     #[error("a group record's value has the unknown version {0}")]
     UnknownVersion(i16),
-    /// The record of a consumer group is damaged.
-    #[error("a damaged record of a consumer group: {0}")]
+    /// The record cannot be decoded.
+    #[error("a damaged group record: {0}")]
     Damaged(#[from] DecodeError),
     /// The record describes an inconsistent group.
     #[error("a group record describes an impossible group: {0}")]

@@ -36,9 +36,7 @@ impl Coordinator {
             if !claim.is_leaving() {
                 return group.beat(&request, cx);
             }
-            if request.shuts_down {
-                group.own.shut_down_by = Some(Arc::from(claim.member_id));
-            }
+            group.note_shutdown(&request, claim.member_id);
             Ok(StreamsHeard {
                 member_id: group.leave(claim, cx)?,
                 member_epoch: claim.epoch,
@@ -115,9 +113,7 @@ impl StreamsGroup {
         let delayed = self.update_targets(cx);
         let has_changed = self.take_step(&sender.id, |it, member| it.next(member, reported), cx);
         cx.schedule(self.session_timer(&sender.id), settings.session_timeout_ms);
-        if request.shuts_down {
-            self.own.shut_down_by = Some(Arc::clone(&sender.id));
-        }
+        self.note_shutdown(request, &sender.id);
         let member = self.members.get(&sender.id);
         let has_endpoint = member.is_some_and(|member| member.details.endpoint.is_some());
         self.own.endpoint_epoch += i32::from(has_new_endpoint || (has_changed && has_endpoint));
@@ -243,6 +239,14 @@ impl StreamsGroup {
                 "The member's topology epoch {theirs} is behind the group's topology epoch {ours}."
             ),
         })
+    }
+
+    /// The first member that asks is the one whose log has the cause. An empty group would keep the request for the next run.
+    fn note_shutdown(&mut self, request: &StreamsHeartbeat, member_id: &str) {
+        if request.shuts_down && !self.members.is_empty() {
+            let by = &mut self.own.shut_down_by;
+            by.get_or_insert_with(|| member_id.into());
+        }
     }
 
     fn shutdown(&self) -> Option<Status> {

@@ -172,6 +172,28 @@ fn a_static_member_that_leaves_in_a_rebalance_has_its_whole_session() {
 }
 
 #[test]
+fn a_shutdown_names_its_first_cause_and_ends_with_the_last_member() {
+    let mut desk = Desk::with_word_count();
+    let failed = |member| StreamsHeartbeat {
+        shuts_down: true,
+        ..running(member, -1, &[])
+    };
+    for member in ["a", "b", "c"] {
+        desk.streams_beat(entering(member)).unwrap();
+    }
+    for member in ["a", "b"] {
+        desk.streams_beat(failed(member)).unwrap();
+    }
+    let heard = desk.streams_beat(entering("c")).unwrap();
+    let status = heard.status.iter().find(|it| it.code == 4).unwrap();
+    assert!(status.detail.contains("member a "), "{}", status.detail);
+    desk.streams_beat(failed("c")).unwrap();
+    desk.streams_beat(failed("c")).unwrap_err(); // Its first response was lost.
+    let heard = desk.streams_beat(entering("d")).unwrap();
+    assert!(heard.status.iter().all(|it| it.code != 4));
+}
+
+#[test]
 fn tasks_are_sent_again_after_a_failed_append() {
     let mut desk = Desk::with_word_count();
     desk.streams_beat(entering("a")).unwrap();
