@@ -14,7 +14,7 @@ use kafka_protocol::messages::MetadataRequest;
 use ringlog::protocol::catalog::{CATALOG, Entry, Role};
 use ringlog::protocol::{ApiKey, Reader, decode_response_header};
 
-use crate::common::wire::{Connection, Heard, batch};
+use crate::common::wire::{Heard, batch};
 use crate::common::{Broker, Options};
 use random::Known;
 use schema::{Kind, Message, OF_CONTROLLERS};
@@ -34,7 +34,7 @@ const MAY_BE_SILENT: [ApiKey; 4] = [
 #[test]
 fn every_version_of_every_api_is_answered() {
     let mut broker = Broker::start(Options::quick_groups());
-    let mut client = Connection::open(broker.address());
+    let mut client = broker.connect();
     client.create_topic("t", 2, &[]);
     assert_eq!(client.produce("t", 0, batch(&[b"x"])), (0, 0));
     let names = [
@@ -90,7 +90,7 @@ fn ask_all(broker: &Broker, api: ApiKey, request: &Message, known: Known<'_>) {
     for version in spec.min_version..=spec.max_version {
         for seed in 0..SAMPLES {
             let body = random::message_about(known, request, version, seed);
-            let mut connection = Connection::open(broker.address());
+            let mut connection = broker.connect();
             connection.send_raw(&frame(api, version, &body));
             asked.push((version, seed, connection));
         }

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::common::broker::{free_address, ringlog_binary, send_signal};
 use crate::common::wire::{Connection, LATEST};
-use crate::common::{Broker, Options, wait_for};
+use crate::common::{Broker, Options, wait_until};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -90,7 +90,7 @@ fn count(connection: &mut Connection, topic: &str, partitions: i32, check: (bool
 #[test]
 fn what_was_acknowledged_is_in_the_broker() {
     let broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     for (topic, partitions, keyed, options) in [
         ("plain", 1, false, ""),
         ("leader", 3, false, "--acks 1 --producers 4 --in-flight 1"),
@@ -183,7 +183,7 @@ fn cold_consumers_read_the_backlog_beside_the_others() {
     assert_eq!(tail, 3000, "{result}");
     // They may also read some records that are sent meanwhile.
     assert!(records(&result, "cold-read") >= 20_000, "{result}");
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     assert_eq!(count(&mut connection, "t", 2, (false, 100)), 13_000);
 }
 
@@ -213,7 +213,7 @@ fn what_was_due_and_not_sent_has_failed() {
 #[test]
 fn every_partition_gets_its_share_and_goes_at_the_end() {
     let broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let line = "partitions --topic p --partitions 30 --partitions-per-topic 12 --records 600 --record-size 10 --batch-size 1";
     let result = run(&broker, &format!("{line} --keep"));
     assert_eq!(records(&result, "produce"), 600, "{result}");
@@ -237,7 +237,7 @@ fn every_partition_gets_its_share_and_goes_at_the_end() {
 #[test]
 fn topics_are_made_only_where_records_are_sent() {
     let broker = Broker::start(Options::default().set("auto.create.topics.enable", false));
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let told = fail(broker.address(), "consume --topic nowhere");
     assert!(told.ends_with("there is no topic nowhere"), "{told}");
     assert_eq!(connection.metadata("nowhere").topics[0].error_code, 3);
@@ -246,8 +246,8 @@ fn topics_are_made_only_where_records_are_sent() {
         &broker,
         "produce --topic made --partitions 2 --records 10 --delete",
     );
-    wait_for("the topic to go", LIMIT, || {
-        (connection.metadata("made").topics[0].error_code == 3).then_some(())
+    wait_until("the topic to go", LIMIT, || {
+        connection.metadata("made").topics[0].error_code == 3
     });
     connection.create_topic("there", 2, &[]);
     let told = fail(
@@ -268,7 +268,7 @@ fn refused_records_do_not_count() {
     assert_eq!(records(&result, "produce"), 0, "{result}");
     assert_eq!(result["errors"]["MESSAGE_TOO_LARGE"], 2, "{result}");
     assert!(!has_latency(&result, "produce"));
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     assert_eq!(connection.list_offset("t", 0, LATEST), 0);
 }
 
@@ -277,14 +277,14 @@ fn refused_records_do_not_count() {
 #[test]
 fn a_stall_is_in_the_latency_of_all_that_it_delays() {
     let broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("t", 1, &[]);
     let line = "produce --topic t --rate 2000 --records 8000 --linger-ms 1";
     let mut command = bench(broker.address(), line);
     let child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn();
     let child = child.expect("a binary");
-    wait_for("records", LIMIT, || {
-        (connection.list_offset("t", 0, LATEST) > 0).then_some(())
+    wait_until("records", LIMIT, || {
+        connection.list_offset("t", 0, LATEST) > 0
     });
     send_signal(broker.pid(), "STOP");
     thread::sleep(Duration::from_secs(1));
@@ -301,7 +301,7 @@ fn a_stall_is_in_the_latency_of_all_that_it_delays() {
 #[test]
 fn a_broker_that_goes_ends_the_run() {
     let mut broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("t", 1, &[]);
     let mut command = bench(
         broker.address(),
@@ -312,8 +312,8 @@ fn a_broker_that_goes_ends_the_run() {
         .stderr(Stdio::piped())
         .spawn();
     let child = child.expect("a binary");
-    wait_for("records", LIMIT, || {
-        (connection.list_offset("t", 0, LATEST) > 0).then_some(())
+    wait_until("records", LIMIT, || {
+        connection.list_offset("t", 0, LATEST) > 0
     });
     broker.kill();
     let output = child.wait_with_output().expect("a child of ours");
@@ -382,9 +382,9 @@ fn a_run_that_is_interrupted_before_it_measures_leaves_no_topic() {
     let line = "catchup --topic t --delete --backlog 100000000000 --duration 3";
     interrupt_early(&broker, line, |told| {
         wait_until_said(told, "sending the backlog");
-        let mut connection = Connection::open(broker.address());
-        wait_for("records", LIMIT, || {
-            (connection.list_offset("t", 0, LATEST) > 0).then_some(())
+        let mut connection = broker.connect();
+        wait_until("records", LIMIT, || {
+            connection.list_offset("t", 0, LATEST) > 0
         });
     });
 }

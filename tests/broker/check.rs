@@ -72,7 +72,7 @@ fn this_host_can_run_the_broker() {
 fn a_running_broker_says_nothing_against_its_host() {
     let home = tempfile::tempdir().expect("a temporary directory");
     let broker = Broker::start(Options::default());
-    let admin = broker.admin().expect("an admin address").to_string();
+    let admin = broker.admin().to_string();
     for data in [broker.data_dir(), home.path().join("data")] {
         let mut command = Command::new(ringlog_binary());
         command.args(["check", "--listen", &broker.bootstrap(), "--admin", &admin]);

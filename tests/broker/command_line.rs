@@ -4,7 +4,7 @@ mod administration;
 mod damage;
 mod dead_letters;
 
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
@@ -12,23 +12,13 @@ use std::thread;
 use std::time::Duration;
 
 use crate::common::broker::{Kind, ringlog_binary};
-use crate::common::{Broker, Options, deps, wait_for};
+use crate::common::wire::read_frame;
+use crate::common::{Broker, Options, client, deps, wait_until};
 
 /// Runs a command, and returns its output with its exit code.
 fn run(broker: &Broker, line: &str, input: &str) -> String {
-    let mut child = Command::new(ringlog_binary())
-        .args(line.split(' '))
-        .env("RINGLOG_SERVER", broker.bootstrap())
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .expect("ringlog starts");
-    let mut stdin = child.stdin.take().expect("a pipe");
-    // A command that reads nothing may have ended already.
-    let _ = stdin.write_all(input.as_bytes());
-    drop(stdin);
-    let done = child.wait_with_output().expect("the command ends");
+    let mut command = broker.command(line.split(' '));
+    let done = client::feed(command.stderr(Stdio::piped()), input);
     let text = String::from_utf8([done.stdout, done.stderr].concat()).expect("text");
     format!("{text}{}", done.status.code().expect("an exit code"))
 }
@@ -37,22 +27,15 @@ fn run(broker: &Broker, line: &str, input: &str) -> String {
 fn proxy(broker: &Broker, change: impl FnMut(i16, &mut [u8]) + Send + 'static) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let (address, broker) = (listener.local_addr().expect("bound"), broker.address());
-    let frame = |stream: &mut TcpStream| {
-        let mut length = [0; 4];
-        stream.read_exact(&mut length)?;
-        let mut frame = vec![0; u32::from_be_bytes(length) as usize];
-        stream.read_exact(&mut frame)?;
-        io::Result::Ok([&length[..], &frame].concat())
-    };
     let advertised = |it: SocketAddr| [&b"127.0.0.1\0\0"[..], &it.port().to_be_bytes()].concat();
     let node = advertised(broker);
     let change = Arc::new(Mutex::new(change));
     let serve = move |mut client: TcpStream| -> io::Result<()> {
         let mut broker = TcpStream::connect(broker)?;
         loop {
-            let request = frame(&mut client)?;
+            let request = read_frame(&mut client)?;
             broker.write_all(&request)?;
-            let mut answer = frame(&mut broker)?;
+            let mut answer = read_frame(&mut broker)?;
             if let Some(at) = answer.windows(node.len()).position(|it| it == node) {
                 answer[at..][..node.len()].copy_from_slice(&advertised(address));
             }
@@ -183,16 +166,15 @@ fn commands_work_with_kafka() {
 fn a_line_is_written_before_the_next_one_arrives() {
     let broker = Broker::start_kind(Kind::Ringlog, Options::quick_groups());
     run(&broker, "topic create typed", "");
-    let mut producer = Command::new(ringlog_binary())
-        .args(["produce", "typed"])
-        .env("RINGLOG_SERVER", broker.bootstrap())
+    let mut producer = broker
+        .command(["produce", "typed"])
         .stdin(Stdio::piped())
         .spawn()
         .expect("ringlog starts");
     let mut stdin = producer.stdin.take().expect("a pipe");
     stdin.write_all(b"one\n").expect("the producer reads");
-    wait_for("the record", Duration::from_secs(60), || {
-        (run(&broker, "consume typed", "") == "one\n0").then_some(())
+    wait_until("the record", Duration::from_secs(60), || {
+        run(&broker, "consume typed", "") == "one\n0"
     });
     drop(stdin);
     assert!(producer.wait().expect("the command ends").success());
@@ -231,9 +213,9 @@ fn health_succeeds_only_for_a_broker_that_serves() {
         assert!(code == Some(1) && line.contains(part), "{code:?} {line}");
     };
     let broker = Broker::start_kind(crate::common::broker::Kind::Ringlog, Options::default());
-    let admin = broker.admin().expect("an admin port");
-    wait_for("a healthy broker", Duration::from_secs(60), || {
-        (health(admin) == (Some(0), "ready\n".to_owned())).then_some(())
+    let admin = broker.admin();
+    wait_until("a healthy broker", Duration::from_secs(60), || {
+        health(admin) == (Some(0), "ready\n".to_owned())
     });
     fails(crate::common::broker::free_address(), "start the broker");
     // During its recovery, a broker has its port, but does not answer.

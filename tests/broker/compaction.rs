@@ -8,27 +8,20 @@ use std::process::Command;
 use std::time::Duration;
 
 use bytes::Bytes;
-use kafka_protocol::messages::offset_commit_request::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
-use kafka_protocol::messages::{
-    FindCoordinatorRequest, GroupId, OffsetCommitRequest, OffsetFetchRequest, TopicName,
-};
 use ringlog::base::TimestampMs;
 use ringlog::protocol::records::BatchBuilder;
 use serde_json::Value;
 
 use crate::common::broker::Kind;
+use crate::common::codes::{BROKER_RESOURCE, CORRUPT_MESSAGE, TOPIC_RESOURCE};
+use crate::common::files::{log_bytes, segments};
+use crate::common::groups::{await_coordinator, await_offset, commit};
 use crate::common::history::now_ms;
-use crate::common::metrics::Page;
 use crate::common::mount::{self, broker_on};
-use crate::common::wire::{Connection, EARLIEST, LATEST, text};
-use crate::common::{Broker, Options, client, deps, kafka, wait_for};
+use crate::common::wire::{Connection, EARLIEST, LATEST};
+use crate::common::{Broker, Options, client, deps, is_ringlog, kafka, wait_for, wait_until};
 
 const LIMIT: Duration = Duration::from_secs(60);
-const TOPIC_RESOURCE: i8 = 2;
-const BROKER_RESOURCE: i8 = 4;
 
 /// The values for each key that a client writes, first with Ringlog and then with Kafka: some segments of 1 MiB.
 const VALUES: [&str; 3] = ["0", "120", "240"];
@@ -43,10 +36,6 @@ fn eager() -> Options {
         .set("log.segment.delete.delay.ms", 0)
 }
 
-fn metric(broker: &Broker, name: &str) -> u64 {
-    Page::read(broker.admin().expect("an admin address")).total(name)
-}
-
 /// The end of the compacted part of partition 0.
 fn compacted(broker: &Broker, topic: &str) -> Option<i64> {
     let path = broker.data_dir().join("cleaner-offset-checkpoint");
@@ -56,20 +45,8 @@ fn compacted(broker: &Broker, topic: &str) -> Option<i64> {
     Some(line.parse().expect("an offset"))
 }
 
-fn log_bytes(broker: &Broker, topic: &str) -> u64 {
-    let bytes = logs(broker, topic).into_iter();
-    bytes
-        .map(|path| fs::metadata(path).map_or(0, |file| file.len()))
-        .sum()
-}
-
 fn logs(broker: &Broker, topic: &str) -> Vec<PathBuf> {
-    let directory = broker.data_dir().join(format!("{topic}-0"));
-    let names = fs::read_dir(directory).expect("a partition");
-    let mut paths: Vec<_> = names.map(|name| name.expect("a name").path()).collect();
-    paths.retain(|path| path.extension().is_some_and(|end| end == "log"));
-    paths.sort();
-    paths
+    segments(&broker.data_dir().join(format!("{topic}-0")))
 }
 
 /// What a consumer of librdkafka sees: the last value of each key, and the offset and key of each record.
@@ -127,15 +104,15 @@ fn the_last_value_of_each_key_stays_while_clients_write_and_read() {
         broker.restart_as(Kind::Ringlog);
     }
     let config = [("cleanup.policy", "compact"), ("segment.bytes", "1048576")];
-    Connection::open(broker.address()).create_topic("latest", 1, &config);
+    broker.connect().create_topic("latest", 1, &config);
     let [first, middle, end] = VALUES;
     let (last, _) = run_client(&mut broker, &["churn", "latest", first, middle]);
     assert_eq!(last.len(), 40);
     if broker.kind() == Kind::Kafka {
         return;
     }
-    wait_for("a compaction", LIMIT, || {
-        (metric(&broker, "ringlog_compactions_total") > 0).then_some(())
+    wait_until("a compaction", LIMIT, || {
+        broker.metric("ringlog_compactions_total") > 0
     });
     let at_rest = |broker: &mut Broker| {
         let (now, records) = run_client(broker, &["read", "latest"]);
@@ -153,12 +130,11 @@ fn the_last_value_of_each_key_stays_while_clients_write_and_read() {
         let base: i64 = active.file_stem()?.to_str()?.parse().ok()?;
         (compacted(&broker, "latest") == Some(base)).then(|| at_rest(&mut broker))
     });
-    broker.kill();
-    broker.restart();
+    broker.kill_and_restart();
     assert_eq!(at_rest(&mut broker), records);
     assert!(broker.terminate("TERM").success());
-    if deps::kafka_class_path().is_none() {
-        return deps::skip(test, "Java and Kafka's jars");
+    if deps::skips_without_kafka(test) {
+        return;
     }
     check_with_kafka(&broker, "latest");
     let said = broker.restart_as(Kind::Kafka);
@@ -177,13 +153,18 @@ fn the_last_value_of_each_key_stays_while_clients_write_and_read() {
     assert_eq!(run_client(&mut broker, &["read", "latest"]).0, last);
 }
 
+/// A batch with one record, whose key is one byte.
+fn keyed(time_ms: i64, key: u8, value: &[u8]) -> Bytes {
+    let mut builder = BatchBuilder::new();
+    builder.push(TimestampMs(time_ms), Some(&[key]), Some(value), &[]);
+    builder.build().expect("a batch").into()
+}
+
 /// Appends 48 records of 64 KiB with the keys 0 to 7.
 fn fill(connection: &mut Connection, topic: &str, time_ms: i64) {
     for n in 0..48u8 {
-        let mut builder = BatchBuilder::new();
         let value = vec![n; 64 << 10];
-        builder.push(TimestampMs(time_ms), Some(&[n % 8]), Some(&value), &[]);
-        let batch: Bytes = builder.build().expect("a batch").into();
+        let batch = keyed(time_ms, n % 8, &value);
         assert_eq!(connection.produce(topic, 0, batch), (0, i64::from(n)));
     }
 }
@@ -194,7 +175,7 @@ fn a_damaged_segment_stops_only_the_compaction_of_its_own_log() {
     if broker.kind() == Kind::Kafka {
         return;
     }
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     for topic in ["damaged", "sound"] {
         connection.create_topic(topic, 1, &[("segment.bytes", "1048576")]);
         fill(&mut connection, topic, now_ms());
@@ -210,18 +191,16 @@ fn a_damaged_segment_stops_only_the_compaction_of_its_own_log() {
     wait_for("the compaction of the other log", LIMIT, || {
         compacted(&broker, "sound")
     });
-    wait_for("the metric", LIMIT, || {
-        (metric(&broker, "ringlog_uncleanable_partitions") == 1).then_some(())
+    wait_until("the metric", LIMIT, || {
+        broker.metric("ringlog_uncleanable_partitions") == 1
     });
     assert_eq!(compacted(&broker, "damaged"), None);
-    wait_for("the line in the log", LIMIT, || {
-        broker.log().find("cannot compact a log")
-    });
+    broker.await_log(&["cannot compact a log"]);
     assert_eq!(logs(&broker, "damaged").len(), 4);
     let (error, records) = connection.fetch("damaged", 0, 0);
     assert_eq!((error, records[0].offset), (0, 0));
-    wait_for("the check of the place", LIMIT, || {
-        (metric(&broker, "ringlog_damaged_partitions") == 1).then_some(())
+    wait_until("the check of the place", LIMIT, || {
+        broker.metric("ringlog_damaged_partitions") == 1
     });
     let topic = "damaged";
     connection.configure(
@@ -243,38 +222,35 @@ fn a_damaged_segment_stops_only_the_compaction_of_its_own_log() {
 /// The scrubber would need weeks for both.
 #[test]
 fn a_failed_read_has_its_place_checked_until_it_is_intact_again() {
-    const CORRUPT_MESSAGE: i16 = 2;
     let mut broker = Broker::start(Options::default());
     if broker.kind() == Kind::Kafka {
         return;
     }
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("t", 1, &[]);
     fill(&mut connection, "t", now_ms());
-    broker.terminate("TERM");
-    broker.restart();
-    let mut connection = Connection::open(broker.address());
+    broker.stop_and_restart();
+    let mut connection = broker.connect();
     let active = File::options().write(true).open(&logs(&broker, "t")[0]);
     let active = active.expect("a file of the broker's");
     let request = crate::common::wire::fetch_request("t", 0, 0, 1);
     // The format of the first batch.
     for (magic, expected) in [(90, CORRUPT_MESSAGE), (2, 0)] {
         active.write_all_at(&[magic], 16).expect("writable");
-        wait_for("the check", LIMIT, || {
+        wait_until("the check", LIMIT, || {
             let response = connection.call(11, &request);
-            (response.responses[0].partitions[0].error_code == expected).then_some(())
+            response.responses[0].partitions[0].error_code == expected
         });
     }
 }
 
 #[test]
 fn a_missing_segment_is_not_skipped_in_silence() {
-    const CORRUPT_MESSAGE: i16 = 2;
     let mut broker = Broker::start(eager());
     if broker.kind() == Kind::Kafka {
         return;
     }
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("t", 1, &[("segment.bytes", "1048576")]);
     fill(&mut connection, "t", now_ms());
     broker.terminate("TERM");
@@ -284,7 +260,7 @@ fn a_missing_segment_is_not_skipped_in_silence() {
         fs::remove_file(&segments[segment]).expect("a segment");
     }
     broker.restart();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     assert_eq!(connection.list_offset("t", 0, EARLIEST), 15);
     for (offset, expected) in [
         (15, 0),
@@ -294,18 +270,14 @@ fn a_missing_segment_is_not_skipped_in_silence() {
     ] {
         assert_eq!(connection.fetch("t", 0, offset).0, expected, "{offset}");
     }
-    wait_for("the line in the log", LIMIT, || {
-        broker.log().find("a segment is missing")
-    });
+    broker.await_log(&["a segment is missing"]);
 }
 
 /// Appends records of 256 KiB with these keys.
 fn append(connection: &mut Connection, topic: &str, keys: impl Iterator<Item = u8>) {
     let value = vec![1; 256 << 10];
     for key in keys {
-        let mut builder = BatchBuilder::new();
-        builder.push(TimestampMs(now_ms()), Some(&[key]), Some(&value), &[]);
-        let batch: Bytes = builder.build().expect("a batch").into();
+        let batch = keyed(now_ms(), key, &value);
         assert_eq!(connection.produce(topic, 0, batch).0, 0);
     }
 }
@@ -313,18 +285,15 @@ fn append(connection: &mut Connection, topic: &str, keys: impl Iterator<Item = u
 #[test]
 fn a_log_without_space_for_its_compaction_lets_others_go_first() {
     const RATIO: &str = "log.cleaner.min.cleanable.ratio";
-    if Kind::under_test() == Kind::Kafka {
+    if !is_ringlog() {
         return;
     }
     let test = "a_log_without_space_for_its_compaction_lets_others_go_first";
-    let options = Options {
-        shards: 1,
-        ..eager().set("log.cleanup.policy", "compact")
-    };
+    let options = eager().set("log.cleanup.policy", "compact").one_shard();
     let Some((broker, _mount)) = broker_on(test, mount::Kind::Tmpfs(96), options) else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("small", 1, &[("segment.bytes", "1048576")]);
     connection.create_topic("large", 1, &[("segment.bytes", "16777216")]);
     append(&mut connection, "small", 0..4);
@@ -345,7 +314,7 @@ fn a_log_without_space_for_its_compaction_lets_others_go_first() {
 #[test]
 fn retention_does_not_keep_a_slow_compaction_from_ending() {
     let broker = Broker::start(eager().set("log.cleaner.io.max.bytes.per.second", 4_000_000));
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let config = [("segment.bytes", "1048576"), ("retention.bytes", "6000000")];
     connection.create_topic("both", 1, &config);
     append(&mut connection, "both", 0..32);
@@ -368,34 +337,32 @@ fn a_compacted_segment_is_not_damaged() {
     if broker.kind() == Kind::Kafka {
         return;
     }
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("t", 1, &[("segment.bytes", "3000000")]);
     // A fifth of the records is superseded. Their lengths differ, so that all others move.
     for n in 0..80u8 {
         let key = if n % 5 == 0 { 0 } else { n };
-        let mut builder = BatchBuilder::new();
         let value = vec![n; 40_000 + 300 * usize::from(n)];
-        builder.push(TimestampMs(now_ms()), Some(&[key]), Some(&value), &[]);
-        let batch: Bytes = builder.build().expect("a batch").into();
+        let batch = keyed(now_ms(), key, &value);
         assert_eq!(connection.produce("t", 0, batch).0, 0);
     }
     let wait_for_search = || {
-        let before = metric(&broker, "ringlog_scrubbed_bytes_total");
-        wait_for("the search for damage", LIMIT, || {
-            (metric(&broker, "ringlog_scrubbed_bytes_total") > before).then_some(())
+        let before = broker.metric("ringlog_scrubbed_bytes_total");
+        wait_until("the search for damage", LIMIT, || {
+            broker.metric("ringlog_scrubbed_bytes_total") > before
         });
     };
     wait_for_search();
     connection.configure(TOPIC_RESOURCE, "t", "cleanup.policy", Some("compact"));
     wait_for("the compaction", LIMIT, || compacted(&broker, "t"));
     (0..3).for_each(|_| wait_for_search());
-    assert_eq!(metric(&broker, "ringlog_damaged_partitions"), 0);
+    assert_eq!(broker.metric("ringlog_damaged_partitions"), 0);
 }
 
 #[test]
 fn compact_and_delete_do_both() {
     let broker = Broker::start(eager());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let config = [
         ("cleanup.policy", "compact,delete"),
         ("segment.bytes", "1048576"),
@@ -405,39 +372,15 @@ fn compact_and_delete_do_both() {
         connection.create_topic(topic, 1, &config);
         fill(&mut connection, topic, now_ms() - age_ms);
     }
-    wait_for("old records to go", LIMIT, || {
-        (connection.list_offset("old", 0, EARLIEST) == 48).then_some(())
+    wait_until("old records to go", LIMIT, || {
+        connection.list_offset("old", 0, EARLIEST) == 48
     });
     assert_eq!(connection.list_offset("old", 0, LATEST), 48);
     // Eight of 48 records stay, and those of the active segment.
-    wait_for("superseded records to go", LIMIT, || {
-        (log_bytes(&broker, "young") < 25 * 66_000).then_some(())
+    wait_until("superseded records to go", LIMIT, || {
+        log_bytes(&broker.data_dir().join("young-0")) < 25 * 66_000
     });
     assert_eq!(connection.list_offset("young", 0, EARLIEST), 0);
-}
-
-fn commit(connection: &mut Connection, group: &str, offset: i64) -> i16 {
-    let partition = OffsetCommitRequestPartition::default()
-        .with_committed_offset(offset)
-        .with_committed_metadata(Some(text(&"m".repeat(1000))));
-    let topic = OffsetCommitRequestTopic::default()
-        .with_name(TopicName(text("read")))
-        .with_partitions(vec![partition]);
-    let request = OffsetCommitRequest::default()
-        .with_group_id(GroupId(text(group)))
-        .with_topics(vec![topic]);
-    connection.call(7, &request).topics[0].partitions[0].error_code
-}
-
-fn committed(connection: &mut Connection, group: &str) -> Option<i64> {
-    let topic = OffsetFetchRequestTopic::default()
-        .with_name(TopicName(text("read")))
-        .with_partition_indexes(vec![0]);
-    let request = OffsetFetchRequest::default()
-        .with_group_id(GroupId(text(group)))
-        .with_topics(Some(vec![topic]));
-    let answer = connection.call(5, &request);
-    (answer.error_code == 0).then(|| answer.topics[0].partitions[0].committed_offset)
 }
 
 #[test]
@@ -447,33 +390,26 @@ fn committed_offsets_are_compacted_and_stay() {
         .set("offsets.topic.num.partitions", 1)
         .set("offsets.topic.segment.bytes", 1 << 20);
     let mut broker = Broker::start(options);
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("read", 1, &[]);
-    let question = FindCoordinatorRequest::default().with_key("any".into());
-    wait_for("a coordinator", LIMIT, || {
-        (connection.call(3, &question).error_code == 0).then_some(())
-    });
+    await_coordinator(&mut connection, "any", 0);
     let groups = ["one", "two", "three"];
-    wait_for("the loaded coordinator", LIMIT, || {
-        committed(&mut connection, groups[0])
-    });
+    await_offset(&mut connection, groups[0], "read");
+    let metadata = "m".repeat(1000);
     for offset in 0..COMMITS {
         for group in groups {
-            assert_eq!(commit(&mut connection, group, offset), 0);
+            assert_eq!(commit(&mut connection, group, "read", offset, &metadata), 0);
         }
     }
     // Three megabytes were written, and the active segment has up to one.
-    wait_for("the offsets to be compacted", LIMIT, || {
-        (log_bytes(&broker, "__consumer_offsets") < 1_500_000).then_some(())
+    wait_until("the offsets to be compacted", LIMIT, || {
+        log_bytes(&broker.data_dir().join("__consumer_offsets-0")) < 1_500_000
     });
     for _ in 0..2 {
-        broker.kill();
-        broker.restart();
-        let mut connection = Connection::open(broker.address());
+        broker.kill_and_restart();
+        let mut connection = broker.connect();
         for group in groups {
-            let found = wait_for("the coordinator", LIMIT, || {
-                committed(&mut connection, group)
-            });
+            let found = await_offset(&mut connection, group, "read");
             assert_eq!(found, COMMITS - 1, "{group}");
         }
     }

@@ -5,21 +5,17 @@ use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::ProduceRequest;
 
-use crate::common::metrics::Page;
-use crate::common::mount;
-use crate::common::wire::{
-    Connection, EARLIEST, Heard, LATEST, batch, decode_answer, produce_request,
-};
-use crate::common::{Broker, Options, announce, is_ringlog, topics, wait_for};
+use crate::common::codes::UNKNOWN_TOPIC_OR_PARTITION;
+use crate::common::wire::{Connection, EARLIEST, Heard, LATEST, batch, produce_request};
+use crate::common::{Broker, Options, announce, is_ringlog, mount, topics, wait_until};
 
-const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
 const DISK_MIB: u32 = 64;
 const LIMIT: Duration = Duration::from_secs(30);
 
 #[test]
 fn a_deleted_topic_leaves_nothing_and_its_successor_is_empty() {
     let mut broker = Broker::start(Options::default().set("log.segment.delete.delay.ms", 100));
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     for round in 0..3 {
         connection.create_topic("again", 2, &[]);
         for partition in 0..2 {
@@ -34,21 +30,19 @@ fn a_deleted_topic_leaves_nothing_and_its_successor_is_empty() {
         }
         assert_eq!(directories(&broker, "again").len(), 2);
         assert_eq!(topics::delete(&mut connection, "again"), 0);
-        wait_for("the directories to go", LIMIT, || {
-            directories(&broker, "again").is_empty().then_some(())
+        wait_until("the directories to go", LIMIT, || {
+            directories(&broker, "again").is_empty()
         });
     }
     connection.create_topic("again", 2, &[]);
-    broker.kill();
-    broker.restart();
-    let mut connection = Connection::open(broker.address());
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
     assert_eq!(connection.list_offset("again", 1, LATEST), 0);
     assert_eq!(topics::delete(&mut connection, "again"), 0);
-    broker.kill();
-    broker.restart();
+    broker.kill_and_restart();
     let left = directories(&broker, "again");
     assert!(left.is_empty(), "after a restart: {left:?}");
-    let unknown = Connection::open(broker.address()).metadata("again");
+    let unknown = broker.connect().metadata("again");
     assert_eq!(unknown.topics[0].error_code, UNKNOWN_TOPIC_OR_PARTITION);
 }
 
@@ -66,22 +60,17 @@ fn a_deletion_does_not_wait_for_a_disk_that_hangs() {
     let broker = Broker::start(Options::default());
     let own = broker.data_dir().join("hung-0");
     std::os::unix::fs::symlink(place.path(), &own).expect("a directory of ours");
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("hung", 1, &[]);
     connection.create_topic("well", 2, &[]);
     assert_eq!(connection.produce("hung", 0, batch(&[b"before"])), (0, 0));
-    let writes = || {
-        let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
-        page.total("ringlog_disk_writes_total")
-    };
+    let writes = || broker.metric("ringlog_disk_writes_total");
     let before = writes();
     let frozen = mount.freeze();
-    let mut stuck = Connection::open(broker.address());
+    let mut stuck = broker.connect();
     let request = produce_request("hung", 0, -1, batch(&[b"stuck"]));
-    stuck.send_raw(&stuck.frame(7, &request));
-    wait_for("the write to begin", LIMIT, || {
-        (writes() > before).then_some(())
-    });
+    stuck.send(7, &request);
+    wait_until("the write to begin", LIMIT, || writes() > before);
 
     let asked = Instant::now();
     assert_eq!(topics::delete(&mut connection, "hung"), 0);
@@ -93,8 +82,8 @@ fn a_deletion_does_not_wait_for_a_disk_that_hangs() {
     }
     assert!(own.exists(), "the disk has let go");
     drop(frozen);
-    wait_for("the directory to go", LIMIT, || {
-        own.symlink_metadata().is_err().then_some(())
+    wait_until("the directory to go", LIMIT, || {
+        own.symlink_metadata().is_err()
     });
 }
 
@@ -110,7 +99,7 @@ fn a_late_deletion_leaves_the_successor_alone() {
         return;
     };
     let mut broker = Broker::start(Options::default().per_core());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let [busy, free] = [1, 10_001]; // The node ids of the two cores.
     for partition in 0..2 {
         let slow = place.path().join(partition.to_string());
@@ -126,9 +115,9 @@ fn a_late_deletion_leaves_the_successor_alone() {
     // Both partitions request more space, which blocks both file threads of the core.
     let frozen = mount.freeze();
     let mut stuck = [0, 1].map(|partition| {
-        let mut stuck = Connection::open(broker.address());
+        let mut stuck = broker.connect();
         let request = produce_request("slow", partition, 1, batch(&[&[7; 100_000]]));
-        stuck.send_raw(&stuck.frame(7, &request));
+        stuck.send(7, &request);
         stuck
     });
     assert_eq!(topics::create_on(&mut connection, "again", &[busy]), 0);
@@ -142,9 +131,8 @@ fn a_late_deletion_leaves_the_successor_alone() {
     assert_eq!(topics::create_on(&mut connection, "after", &[busy]), 0);
     assert_eq!(connection.produce("after", 0, batch(&[b"next"])), (0, 0));
     assert_eq!(directories(&broker, "again"), ["again-0"]);
-    broker.kill();
-    broker.restart();
-    let mut connection = Connection::open(broker.address());
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
     assert_eq!(connection.fetch("again", 0, 0).1.len(), 1);
 }
 
@@ -155,7 +143,7 @@ fn a_deletion_in_use_takes_no_partition_out_of_service() {
     let broker = Broker::start(Options::default().set("log.segment.delete.delay.ms", 0));
     let done = &AtomicBool::new(false);
     let until_done = |mut work: Box<dyn FnMut(&mut Connection) + Send>| {
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         move || {
             while !done.load(Relaxed) {
                 work(&mut connection);
@@ -176,32 +164,29 @@ fn a_deletion_in_use_takes_no_partition_out_of_service() {
             topics::delete(connection, "again");
         })));
         let _done = Done(done); // Also stop if this thread panics.
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         for round in 0..ROUNDS {
             let other = format!("other-{round}");
             assert_eq!(topics::create(&mut connection, &other, 8), 0);
             for partition in 0..8 {
                 let request = produce_request(&other, partition, -1, batch(&[b"first"]));
-                connection.send_raw(&connection.frame(7, &request));
+                connection.send(7, &request);
             }
             for partition in 0..8 {
-                let Heard::Frame(frame) = connection.hear(LIMIT) else {
-                    panic!("no answer for {other}-{partition}");
-                };
-                let answer = decode_answer::<ProduceRequest>(7, &frame);
+                let answer = connection.answer::<ProduceRequest>(7, LIMIT);
                 let error = answer.responses[0].partition_responses[0].error_code;
                 assert_eq!(error, 0, "{other}-{partition}");
             }
         }
     });
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     topics::create(&mut connection, "again", 4);
     for partition in 0..4 {
         let (error, _) = connection.produce("again", partition, batch(&[b"last"]));
         assert_eq!(error, 0, "partition {partition}");
     }
     if is_ringlog() {
-        assert_none_poisoned(&broker);
+        assert_eq!(broker.metric("ringlog_partitions_offline"), 0);
     }
 }
 
@@ -221,9 +206,4 @@ fn directories(broker: &Broker, topic: &str) -> Vec<String> {
         .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
         .filter(|name| name.starts_with(&format!("{topic}-")))
         .collect()
-}
-
-fn assert_none_poisoned(broker: &Broker) {
-    let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
-    assert_eq!(page.total("ringlog_partitions_offline"), 0);
 }

@@ -8,20 +8,17 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use kafka_protocol::messages::ProduceRequest;
-use ringlog::base::TimestampMs;
-use ringlog::protocol::records::BatchBuilder;
 
-use crate::common::history::{Producer, judge, now_ms};
-use crate::common::metrics::{Page, get};
+use crate::common::codes::{
+    KAFKA_STORAGE_ERROR, REQUEST_TIMED_OUT, TOPIC_RESOURCE, UNKNOWN_TOPIC_OR_PARTITION,
+};
+use crate::common::history::{Producer, judge};
+use crate::common::metrics::get;
 use crate::common::mount::{self, broker_on};
 use crate::common::wire::{Connection, Heard, LATEST, batch, decode_answer, produce_request};
-use crate::common::{Broker, Options, announce, is_ringlog, topics, wait_for};
+use crate::common::{Broker, Options, announce, is_ringlog, topics, wait_for, wait_until};
 
-const KAFKA_STORAGE_ERROR: i16 = 56;
-const REQUEST_TIMED_OUT: i16 = 7;
-const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
 const TOPIC_ALREADY_EXISTS: i16 = 36;
-const TOPIC_RESOURCE: i8 = 2;
 const DISK_MIB: u32 = 64;
 const LIMIT: Duration = Duration::from_secs(30);
 
@@ -31,7 +28,7 @@ fn a_full_disk_refuses_produce_until_a_topic_is_deleted() {
     let Some((mut broker, _mount)) = small_disk(test) else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("kept", 1, &[]);
     connection.create_topic("filler", 2, &[]);
     let mut kept = Producer::new(&mut connection, "kept", 0);
@@ -48,13 +45,12 @@ fn a_full_disk_refuses_produce_until_a_topic_is_deleted() {
 
     assert_eq!(topics::delete(&mut connection, "filler"), 0);
     wait_until_accepted(&mut connection, "kept");
-    broker.kill();
-    broker.restart();
-    let mut connection = Connection::open(broker.address());
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
     let end = connection.list_offset("kept", 0, LATEST);
     kept.repeat_last(&mut connection);
     assert_eq!(connection.list_offset("kept", 0, LATEST), end);
-    assert_none_poisoned(&broker);
+    assert_eq!(broker.metric("ringlog_partitions_offline"), 0);
 }
 
 #[test]
@@ -63,7 +59,7 @@ fn a_full_disk_takes_records_again_when_somebody_frees_space() {
     let Some((mut broker, _mount)) = small_disk(test) else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("kept", 1, &[("segment.bytes", "1048576")]);
     let mut kept = Producer::new(&mut connection, "kept", 0);
     kept.produce_next(&mut connection);
@@ -79,10 +75,9 @@ fn a_full_disk_takes_records_again_when_somebody_frees_space() {
         kept.produce_next(&mut connection);
         kept.repeat_last(&mut connection);
     }
-    assert_none_poisoned(&broker);
-    broker.kill();
-    broker.restart();
-    let mut connection = Connection::open(broker.address());
+    assert_eq!(broker.metric("ringlog_partitions_offline"), 0);
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
     kept.repeat_last(&mut connection);
     kept.produce_next(&mut connection);
 }
@@ -93,17 +88,16 @@ fn a_disk_that_is_full_at_the_end_of_a_segment_refuses_produce() {
     let Some((mut broker, _mount)) = small_disk(test) else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("kept", 1, &[("segment.bytes", "1048576")]);
     let ballast = fill_disk_before_the_roll(&broker, &mut connection, "kept");
     assert_eq!(connection.fetch("kept", 0, 0).0, 0);
     std::fs::remove_file(ballast).expect("a file of ours");
     wait_until_accepted(&mut connection, "kept");
     let end = connection.list_offset("kept", 0, LATEST);
-    assert_none_poisoned(&broker);
-    broker.kill();
-    broker.restart();
-    let mut connection = Connection::open(broker.address());
+    assert_eq!(broker.metric("ringlog_partitions_offline"), 0);
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
     assert_eq!(connection.list_offset("kept", 0, LATEST), end);
 }
 
@@ -121,17 +115,16 @@ fn records_that_expire_make_room_on_a_full_disk() {
     let Some((mut broker, _mount)) = broker_on(test, mount::Kind::Ext4(DISK_MIB), options) else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("short", 1, &[("segment.bytes", "1048576")]);
     fill_disk_before_the_roll(&broker, &mut connection, "short");
     // Records that expire earlier would make room before the refusal.
     connection.configure(TOPIC_RESOURCE, "short", "retention.ms", Some("3000"));
     wait_until_accepted(&mut connection, "short");
-    assert_none_poisoned(&broker);
+    assert_eq!(broker.metric("ringlog_partitions_offline"), 0);
     let end = connection.list_offset("short", 0, LATEST);
-    broker.kill();
-    broker.restart();
-    let mut connection = Connection::open(broker.address());
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
     assert_eq!(connection.list_offset("short", 0, LATEST), end);
 }
 
@@ -141,14 +134,14 @@ fn a_broker_on_a_full_disk_stops_in_order() {
     let Some((mut broker, _mount)) = small_disk(test) else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("filler", 1, &[]);
     let [stored] = fill_until_refused(&mut connection, "filler");
     let ballast = mount::fill(&broker.data_dir());
     assert_stops_in_order(&mut broker);
     std::fs::remove_file(ballast).expect("a file of ours");
     broker.restart();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     assert!(count_batches(&mut connection, "filler", 0) >= stored);
     wait_until_accepted(&mut connection, "filler");
 }
@@ -160,7 +153,7 @@ fn a_batch_without_space_holds_up_neither_readers_nor_a_stop() {
     let Some((mut broker, _mount)) = small_disk(test) else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("kept", 1, &[]);
     let before = produce_request("kept", 0, 1, batch(&[b"before"]));
     let answer = connection.call(7, &before);
@@ -186,7 +179,7 @@ fn on_a_full_disk_topics_can_be_deleted_and_not_made() {
     let Some((mut broker, _mount)) = small_disk(test) else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     for name in ["kept", "filler"] {
         connection.create_topic(name, 1, &[]);
         for _ in 0..8 {
@@ -218,16 +211,15 @@ fn on_a_full_disk_topics_can_be_deleted_and_not_made() {
             0 => assert_eq!(topics::delete(&mut connection, "filler"), 0),
             _ => std::fs::remove_file(&ballast).expect("a file of ours"),
         }
-        wait_for("topics to be made again", LIMIT, || {
+        wait_until("topics to be made again", LIMIT, || {
             let error = topics::create(&mut connection, &format!("after-{round}"), 1);
             assert!(matches!(error, 0 | KAFKA_STORAGE_ERROR), "{error}");
-            (error == 0).then_some(())
+            error == 0
         });
         let _ = std::fs::remove_file(ballast);
     }
-    broker.kill();
-    broker.restart();
-    let mut connection = Connection::open(broker.address());
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
     for (name, expected) in [
         ("kept", 0),
         ("after-0", 0),
@@ -247,7 +239,7 @@ fn a_topic_with_deleted_records_frees_a_full_disk() {
     let Some((broker, _mount)) = small_disk(test) else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("kept", 1, &[]);
     connection.create_topic("filler", 1, &[]);
     for _ in 0..8 {
@@ -257,8 +249,8 @@ fn a_topic_with_deleted_records_frees_a_full_disk() {
     let ballast = mount::fill(&broker.data_dir());
     assert_eq!(topics::delete(&mut connection, "filler"), 0);
     wait_until_accepted(&mut connection, "kept");
-    wait_for("the partition's directory to go", LIMIT, || {
-        (!broker.data_dir().join("filler-0").exists()).then_some(())
+    wait_until("the partition's directory to go", LIMIT, || {
+        !broker.data_dir().join("filler-0").exists()
     });
     std::fs::remove_file(ballast).expect("a file of ours");
 }
@@ -269,7 +261,7 @@ fn the_first_records_of_a_partition_wait_for_space() {
     let Some((mut broker, _mount)) = small_disk(test) else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("new", 2, &[]);
     let ballast = mount::fill(&broker.data_dir());
     for partition in 0..2 {
@@ -277,17 +269,15 @@ fn the_first_records_of_a_partition_wait_for_space() {
         assert_eq!(error, KAFKA_STORAGE_ERROR, "partition {partition}");
     }
     // An incomplete partition does not prevent a start.
-    broker.kill();
-    broker.restart();
-    let mut connection = Connection::open(broker.address());
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
     let (error, _) = connection.produce("new", 0, batch(&[b"no room"]));
     assert_eq!(error, KAFKA_STORAGE_ERROR);
     std::fs::remove_file(ballast).expect("a file of ours");
     wait_until_accepted(&mut connection, "new");
-    assert_none_poisoned(&broker);
-    broker.kill();
-    broker.restart();
-    let mut connection = Connection::open(broker.address());
+    assert_eq!(broker.metric("ringlog_partitions_offline"), 0);
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
     assert!(connection.list_offset("new", 0, LATEST) > 0);
 }
 
@@ -297,7 +287,7 @@ fn a_start_finds_the_disk_full() {
     let Some((mut broker, _mount)) = small_disk(test) else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("kept", 1, &[("segment.bytes", "1048576")]);
     connection.create_topic("empty", 1, &[]);
     for _ in 0..8 {
@@ -310,9 +300,9 @@ fn a_start_finds_the_disk_full() {
     let more = broker.data_dir().join("more-ballast");
     std::fs::rename(mount::fill(&broker.data_dir().join("kept-0")), &more).expect("files of ours");
     broker.restart();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     assert_eq!(count_batches(&mut connection, "kept", 0), end);
-    assert_none_poisoned(&broker);
+    assert_eq!(broker.metric("ringlog_partitions_offline"), 0);
     for ballast in [ballast, more] {
         std::fs::remove_file(ballast).expect("a file of ours");
     }
@@ -327,7 +317,7 @@ fn a_start_on_a_full_disk_spreads_partitions() {
     let Some((mut broker, _mount)) = small_disk(test) else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     for topic in ["a", "b", "c", "d"] {
         connection.create_topic(topic, 1, &[]);
         assert_eq!(connection.produce(topic, 0, batch(&[b"kept"])).0, 0);
@@ -337,9 +327,8 @@ fn a_start_on_a_full_disk_spreads_partitions() {
         assert_eq!(topics::delete(&mut connection, topic), 0);
     }
     let _ballast = mount::fill(&broker.data_dir());
-    broker.kill();
-    broker.restart();
-    let mut connection = Connection::open(broker.address());
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
     for topic in ["a", "c"] {
         assert_eq!(connection.list_offset(topic, 0, LATEST), 1, "{topic}");
     }
@@ -357,26 +346,20 @@ fn records_that_no_disk_takes_are_bounded() {
     let Some(mount) = mount::Mount::new(test, mount::Kind::Ext4(DISK_MIB), place.path()) else {
         return;
     };
-    let options = Options {
-        shards: 1,
-        ..Options::default()
-    };
+    let options = Options::default().one_shard();
     let broker = Broker::start(options);
     let own = broker.data_dir().join("hung-0");
     std::os::unix::fs::symlink(place.path(), own).expect("a directory of ours");
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("hung", 1, &[("max.message.bytes", "8000000")]);
     connection.create_topic("well", 1, &[]);
     assert_eq!(connection.produce("hung", 0, batch(&[b"before"])), (0, 0));
     let before = broker.rss_kib();
     let frozen = mount.freeze();
     let frame = connection.frame(7, &produce_request("hung", 0, 1, batch(&[&[7; BYTES]])));
-    let appended = || {
-        let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
-        page.total("ringlog_appended_bytes_total") as usize
-    };
+    let appended = || broker.metric("ringlog_appended_bytes_total") as usize;
     let refused = wait_for("a refusal", LIMIT, || {
-        let mut leaving = Connection::open(broker.address());
+        let mut leaving = broker.connect();
         let enough = appended() + BYTES;
         leaving.send_raw(&frame);
         // The client disconnects once its records are in the broker's memory.
@@ -412,11 +395,11 @@ fn a_broker_whose_disk_hangs_is_alive() {
     let Some((broker, mount)) = broker_on(test, kind, Options::default()) else {
         return;
     };
-    let admin = broker.admin().expect("Ringlog has an admin port");
+    let admin = broker.admin();
     let frozen = mount.freeze();
-    let mut asking = Connection::open(broker.address());
+    let mut asking = broker.connect();
     let request = topics::create_request("new", 1);
-    asking.send_raw(&asking.frame(5, &request));
+    asking.send(5, &request);
     assert_eq!(asking.hear(Duration::from_millis(300)), Heard::Silence);
     assert_eq!(get(admin, "/health/live"), "live\n");
     drop(frozen);
@@ -447,10 +430,10 @@ fn memory_serves_as_a_disk() {
             assert!(!warned(), "{kind:?}: {}", broker.log());
         } else {
             // The log uses another pipe than the ready line.
-            wait_for("the warning", LIMIT, || warned().then_some(()));
+            wait_until("the warning", LIMIT, warned);
         }
 
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         connection.create_topic("volatile", 2, &[("segment.bytes", "1048576")]);
         let mut producers =
             [0, 1].map(|partition| Producer::new(&mut connection, "volatile", partition));
@@ -459,9 +442,8 @@ fn memory_serves_as_a_disk() {
                 (0..300).for_each(|_| producer.produce_next(&mut connection));
             }
             judge(&mut connection, &producers);
-            broker.kill();
-            broker.restart();
-            connection = Connection::open(broker.address());
+            broker.kill_and_restart();
+            connection = broker.connect();
             judge(&mut connection, &producers);
         }
     }
@@ -533,10 +515,10 @@ fn first_refusal(connection: &mut Connection, topic: &str) -> i16 {
 /// Waits until partition 0 accepts a batch again, without a restart.
 fn wait_until_accepted(connection: &mut Connection, topic: &str) {
     let since = Instant::now();
-    wait_for("produce to be accepted again", LIMIT, || {
+    wait_until("produce to be accepted again", LIMIT, || {
         let (error, _) = connection.produce(topic, 0, batch(&[b"space"]));
         assert!(matches!(error, 0 | KAFKA_STORAGE_ERROR), "{topic}: {error}");
-        (error == 0).then_some(())
+        error == 0
     });
     announce(&format!(
         "{topic} takes records again after {:.1?}",
@@ -546,10 +528,7 @@ fn wait_until_accepted(connection: &mut Connection, topic: &str) {
 
 /// A record of half a MiB.
 fn large_batch() -> Bytes {
-    let value = vec![7; 512 << 10];
-    let mut builder = BatchBuilder::new();
-    builder.push(TimestampMs(now_ms()), None, Some(&value), &[]);
-    builder.build().expect("a batch").into()
+    batch(&[&vec![7; 512 << 10]])
 }
 
 /// Reads a partition to its end, and returns the number of [`large_batch`]es.
@@ -575,9 +554,4 @@ fn takes_direct_writes(probe: &Path) -> bool {
     let opened = options.custom_flags(libc::O_DIRECT).open(probe).is_ok();
     let _ = std::fs::remove_file(probe);
     opened
-}
-
-fn assert_none_poisoned(broker: &Broker) {
-    let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
-    assert_eq!(page.total("ringlog_partitions_offline"), 0);
 }

@@ -12,21 +12,19 @@ use std::time::Duration;
 use ringlog::protocol::records::Batches;
 
 use crate::common::broker::Kind;
+use crate::common::codes::{CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR, UNKNOWN_TOPIC_OR_PARTITION};
+use crate::common::files::segments;
 use crate::common::history::{Producer, judge};
-use crate::common::metrics::Page;
-use crate::common::wire::{Connection, EARLIEST, Heard, LATEST, batch, produce_request};
-use crate::common::{Broker, Options, announce, client, topics, wait_for};
+use crate::common::wire::{Connection, EARLIEST, Heard, LATEST, batch, produce_to_all};
+use crate::common::{Broker, Options, announce, client, is_ringlog, topics, wait_for, wait_until};
 
 const ROUNDS: u64 = 10;
-const KAFKA_STORAGE_ERROR: i16 = 56;
-const CORRUPT_MESSAGE: i16 = 2;
-const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);
 
 #[test]
 fn kills_lose_nothing_and_duplicate_nothing() {
     let mut broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     // Small segments, so that some kills happen when a segment is closed.
     connection.create_topic("kept", 2, &[("segment.bytes", "1048576")]);
     let mut producers: Vec<_> = [0, 1, 0, 1]
@@ -35,7 +33,7 @@ fn kills_lose_nothing_and_duplicate_nothing() {
     for round in 0..ROUNDS {
         produce_until_killed(&mut broker, &mut producers, pause_ms(round));
         broker.restart();
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         for producer in &mut producers {
             producer.settle(&mut connection);
             producer.repeat_last(&mut connection);
@@ -53,11 +51,11 @@ fn kills_lose_nothing_and_duplicate_nothing() {
 #[test]
 fn stops_lose_nothing_and_duplicate_nothing() {
     let mut broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("kept", 1, &[("segment.bytes", "1048576")]);
     let mut producers = [(); 2].map(|()| Producer::new(&mut connection, "kept", 0));
     for round in 0..3 {
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         for _ in 0..7 {
             for producer in &mut producers {
                 producer.produce_next(&mut connection);
@@ -65,7 +63,7 @@ fn stops_lose_nothing_and_duplicate_nothing() {
         }
         broker.terminate(if round % 2 == 0 { "TERM" } else { "INT" });
         broker.restart();
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         for producer in &mut producers {
             match broker.kind() {
                 Kind::Ringlog => producer.repeat_last(&mut connection),
@@ -85,7 +83,7 @@ fn kills_while_topics_come_and_go_keep_what_was_answered() {
     for round in 0..5 {
         let storms: Vec<_> = (0..3)
             .map(|storm| {
-                let connection = Connection::open(broker.address());
+                let connection = broker.connect();
                 thread::spawn(move || create_and_delete(connection, round, storm))
             })
             .collect();
@@ -95,7 +93,7 @@ fn kills_while_topics_come_and_go_keep_what_was_answered() {
             answered.extend(storm.join().expect("the storm's thread"));
         }
         broker.restart();
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         for (topic, partitions) in &answered {
             assert_exists(&mut connection, topic, *partitions);
         }
@@ -110,7 +108,7 @@ fn kills_while_topics_come_and_go_keep_what_was_answered() {
 
 #[test]
 fn a_torn_end_is_cut_off_with_a_warning() {
-    if Kind::under_test() != Kind::Ringlog {
+    if !is_ringlog() {
         return;
     }
     type Tear = fn(&mut Vec<u8>, &[usize]);
@@ -142,7 +140,7 @@ fn a_torn_end_is_cut_off_with_a_warning() {
     ];
     for (what, left, tear) in table {
         let mut broker = Broker::start(Options::default());
-        five_batches(&mut Connection::open(broker.address()), "torn");
+        five_batches(&mut broker.connect(), "torn");
         broker.kill();
         let path = segment(&broker.data_dir().join("torn-0"));
         let mut log = fs::read(&path).expect("a segment");
@@ -164,15 +162,14 @@ fn a_torn_end_is_cut_off_with_a_warning() {
             assert!(!warned(), "{what}: {}", broker.log());
         } else {
             // The log line may arrive later, because it uses another pipe than the ready line.
-            wait_for("a warning", ANSWER_LIMIT, || warned().then_some(()));
+            wait_until("a warning", ANSWER_LIMIT, warned);
         }
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         assert_values(&mut connection, "torn", left, what);
         let (error, offset) = connection.produce("torn", 0, batch(&[b"next"]));
         assert_eq!((error, offset), (0, left as i64), "{what}");
-        broker.kill();
-        broker.restart();
-        let mut connection = Connection::open(broker.address());
+        broker.kill_and_restart();
+        let mut connection = broker.connect();
         assert_eq!(
             connection.list_offset("torn", 0, LATEST),
             left as i64 + 1,
@@ -184,45 +181,40 @@ fn a_torn_end_is_cut_off_with_a_warning() {
 /// A disk changes a byte of an old segment.
 #[test]
 fn damaged_records_are_not_sent_and_all_others_are() {
-    if Kind::under_test() != Kind::Ringlog {
+    if !is_ringlog() {
         return;
     }
     let options = Options::default()
         .set("ringlog.scrub.interval.ms", 1)
         .set("ringlog.scrub.max.bytes.per.second", 1 << 30);
     let mut broker = Broker::start(options);
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("old", 1, &[("segment.bytes", "1048576")]);
     let large = batch(&[&[7; 300 << 10]]);
     for offset in 0..8 {
         assert_eq!(connection.produce("old", 0, large.clone()), (0, offset));
     }
-    let total = |broker: &Broker, name: &str| {
-        Page::read(broker.admin().expect("Ringlog has an admin port")).total(name)
-    };
-    wait_for("a search for damage", ANSWER_LIMIT, || {
-        (total(&broker, "ringlog_scrubbed_bytes_total") > 0).then_some(())
+    wait_until("a search for damage", ANSWER_LIMIT, || {
+        broker.metric("ringlog_scrubbed_bytes_total") > 0
     });
-    assert_eq!(total(&broker, "ringlog_damaged_partitions"), 0);
+    assert_eq!(broker.metric("ringlog_damaged_partitions"), 0);
 
     let path = broker.data_dir().join("old-0/00000000000000000000.log");
     let file = fs::File::options().write(true).open(path);
     let file = file.expect("the first segment");
     let position = large.len() + large.len() / 2;
     file.write_all_at(&[8], position as u64).expect("writable");
-    let is_found = |broker: &Broker| total(broker, "ringlog_damaged_partitions") == 1;
+    let is_found = |broker: &Broker| broker.metric("ringlog_damaged_partitions") == 1;
     let marked = broker.data_dir().join("old-0/damaged");
-    wait_for("damage", ANSWER_LIMIT, || {
-        (is_found(&broker) && marked.exists()).then_some(())
+    wait_until("damage", ANSWER_LIMIT, || {
+        is_found(&broker) && marked.exists()
     });
     // The next start knows the place, also without a search.
     broker.kill();
     broker.configure("ringlog.scrub.interval.ms", "0");
     broker.restart();
-    wait_for("known damage", ANSWER_LIMIT, || {
-        is_found(&broker).then_some(())
-    });
-    let mut connection = Connection::open(broker.address());
+    wait_until("known damage", ANSWER_LIMIT, || is_found(&broker));
+    let mut connection = broker.connect();
     let mut offsets = |from| {
         let (error, records) = connection.fetch("old", 0, from);
         let offsets = records.iter().map(|record| record.offset);
@@ -239,10 +231,8 @@ fn damaged_records_are_not_sent_and_all_others_are() {
     broker.kill();
     file.write_all_at(&[7], position as u64).expect("writable");
     broker.restart();
-    wait_for("the end of the damage", ANSWER_LIMIT, || {
-        (!marked.exists()).then_some(())
-    });
-    let mut connection = Connection::open(broker.address());
+    wait_until("the end of the damage", ANSWER_LIMIT, || !marked.exists());
+    let mut connection = broker.connect();
     let (error, found) = connection.fetch("old", 0, 1);
     assert_eq!((error, found[0].offset), (0, 1));
 }
@@ -250,11 +240,11 @@ fn damaged_records_are_not_sent_and_all_others_are() {
 /// The lost sector looks like one after a crash. But a crash cannot remove synced records.
 #[test]
 fn a_lost_sector_of_synced_records_takes_one_partition_out_of_service() {
-    if Kind::under_test() != Kind::Ringlog {
+    if !is_ringlog() {
         return;
     }
     let mut broker = Broker::start(Options::default());
-    five_batches(&mut Connection::open(broker.address()), "lost");
+    five_batches(&mut broker.connect(), "lost");
     let point = broker.data_dir().join("lost-0/recovery-point");
     wait_for("a recovery point", ANSWER_LIMIT, || {
         let point = fs::read_to_string(&point).ok()?;
@@ -267,7 +257,7 @@ fn a_lost_sector_of_synced_records_takes_one_partition_out_of_service() {
     log[512..1024].fill(0);
     fs::write(&path, &log).expect("a file of ours");
     broker.restart();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let (error, _) = connection.produce("lost", 0, batch(&[b"more"]));
     assert_eq!(error, KAFKA_STORAGE_ERROR);
     assert_eq!(
@@ -278,17 +268,17 @@ fn a_lost_sector_of_synced_records_takes_one_partition_out_of_service() {
     broker.kill();
     fs::write(&path, &sound).expect("a file of ours");
     broker.restart();
-    assert_values(&mut Connection::open(broker.address()), "lost", 5, "mended");
+    assert_values(&mut broker.connect(), "lost", 5, "mended");
 }
 
 /// A crash does not explain intact batches after damaged ones. If the broker cut the log there, it would lose them.
 #[test]
 fn damage_in_the_middle_takes_one_partition_out_of_service() {
-    if Kind::under_test() != Kind::Ringlog {
+    if !is_ringlog() {
         return;
     }
     let mut broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     five_batches(&mut connection, "damaged");
     five_batches(&mut connection, "sound");
     broker.kill();
@@ -298,7 +288,7 @@ fn damage_in_the_middle_takes_one_partition_out_of_service() {
     log[ends[2] - 1] ^= 1;
     fs::write(&path, &log).expect("a file of ours");
     broker.restart();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let (error, records) = connection.fetch("damaged", 0, 0);
     assert_eq!((error, records.len()), (KAFKA_STORAGE_ERROR, 0));
     let (error, _) = connection.produce("damaged", 0, batch(&[b"more"]));
@@ -314,38 +304,26 @@ fn damage_in_the_middle_takes_one_partition_out_of_service() {
     broker.kill();
     fs::write(&path, &log).expect("a file of ours");
     broker.restart();
-    assert_values(
-        &mut Connection::open(broker.address()),
-        "damaged",
-        5,
-        "mended",
-    );
+    assert_values(&mut broker.connect(), "damaged", 5, "mended");
 }
 
 /// After a crash each partition has a new leader epoch with its first record. The files of those cost syncs.
 #[test]
 fn first_records_after_a_crash_do_not_wait_for_epochs() {
     const PARTITIONS: i32 = 600;
-    if Kind::under_test() != Kind::Ringlog {
+    if !is_ringlog() {
         return;
     }
-    let mut broker = Broker::start(Options {
-        shards: 1,
-        ..Options::default()
-    });
-    Connection::open(broker.address()).create_topic("many", PARTITIONS, &[]);
-    let mut request = produce_request("many", 0, 1, batch(&[b"record"]));
-    let partitions = &mut request.topic_data[0].partition_data;
-    let all = (0..PARTITIONS).map(|index| partitions[0].clone().with_index(index));
-    *partitions = all.collect();
+    let mut broker = Broker::start(Options::default().one_shard());
+    broker.connect().create_topic("many", PARTITIONS, &[]);
+    let request = produce_to_all("many", PARTITIONS, 1, batch(&[b"record"]));
     let produce = |broker: &Broker| {
-        let answer = Connection::open(broker.address()).call(7, &request);
+        let answer = broker.connect().call(7, &request);
         let mut answers = answer.responses[0].partition_responses.iter();
         assert!(answers.all(|partition| partition.error_code == 0));
     };
     produce(&broker);
-    broker.kill();
-    broker.restart();
+    broker.kill_and_restart();
     let data_dir = broker.data_dir();
     let with_epoch = |epoch: i32| {
         let files = (0..PARTITIONS).map(|index| format!("many-{index}/leader-epoch-checkpoint"));
@@ -365,8 +343,8 @@ fn first_records_after_a_crash_do_not_wait_for_epochs() {
     drafts.for_each(|draft| fs::remove_file(data_dir.join(draft)).expect("a pipe of ours"));
     broker.restart();
     produce(&broker);
-    wait_for("the epochs", ANSWER_LIMIT, || {
-        (with_epoch(2) == PARTITIONS as usize).then_some(())
+    wait_until("the epochs", ANSWER_LIMIT, || {
+        with_epoch(2) == PARTITIONS as usize
     });
 }
 
@@ -390,8 +368,7 @@ fn create_and_delete(mut connection: Connection, round: u64, storm: u64) -> BTre
     for at in 0.. {
         let name = format!("storm-{round}-{storm}-{at}");
         let partitions = 1 + at % 8;
-        let frame = connection.frame(5, &topics::create_request(&name, partitions));
-        connection.send_raw(&frame);
+        connection.send(5, &topics::create_request(&name, partitions));
         match connection.hear(ANSWER_LIMIT) {
             Heard::Frame(frame) => assert_eq!(topics::created(&frame), 0, "{name}"),
             Heard::Closed => break,
@@ -401,8 +378,7 @@ fn create_and_delete(mut connection: Connection, round: u64, storm: u64) -> BTre
             answered.insert(name, partitions);
             continue;
         }
-        let frame = connection.frame(4, &topics::delete_request(&name));
-        connection.send_raw(&frame);
+        connection.send(4, &topics::delete_request(&name));
         match connection.hear(ANSWER_LIMIT) {
             Heard::Frame(frame) => assert_eq!(topics::deleted(&frame), 0, "{name}"),
             Heard::Closed => break,
@@ -466,13 +442,9 @@ fn value(at: usize) -> Vec<u8> {
 
 /// The only segment of a partition.
 fn segment(directory: &Path) -> PathBuf {
-    let entries = fs::read_dir(directory).expect("a partition's directory");
-    let mut logs = entries
-        .filter_map(|entry| Some(entry.ok()?.path()))
-        .filter(|path| path.extension().is_some_and(|end| end == "log"));
-    let path = logs.next().expect("a segment");
-    assert!(logs.next().is_none(), "more than one segment");
-    path
+    let mut all = segments(directory);
+    assert_eq!(all.len(), 1, "{all:?}");
+    all.remove(0)
 }
 
 /// The ends of the batches in a segment.

@@ -10,8 +10,8 @@ use crate::common::broker::ringlog_command;
 use crate::common::refusal::{
     REFUSAL_LIMIT, assert_nothing_created, finish, one_line_and_exit_one,
 };
-use crate::common::wire::{Connection, Heard, LATEST, batch, produce_request};
-use crate::common::{Broker, Options, announce, deps, is_ringlog, proc, wait_for};
+use crate::common::wire::{Connection, Heard, LATEST, batch, produce_to_all};
+use crate::common::{Broker, Options, announce, deps, is_ringlog, proc, wait_until};
 
 /// A Python program that starts another program in which io_uring_setup(2) fails. Its arguments are the error and the
 /// command. It calls prctl(PR_SET_NO_NEW_PRIVS), and then prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER) with a filter of
@@ -86,7 +86,7 @@ fn soft_limits_are_raised_to_the_hard_ones() {
         "--fsize=4096:unlimited",
     ] {
         let broker = Broker::start(Options::default().started_by(&["prlimit", limit]));
-        Connection::open(broker.address()).create_topic("served", 2, &[]);
+        broker.connect().create_topic("served", 2, &[]);
     }
 }
 
@@ -96,17 +96,13 @@ fn out_of_descriptors_those_that_are_there_are_served_and_others_wait() {
         return;
     }
     let mut broker = Broker::start(Options::default());
-    let mut inside = Connection::open(broker.address());
+    let mut inside = broker.connect();
     inside.create_topic("served", 1, &[]);
     assert_eq!(inside.produce("served", 0, batch(&[b"before"])), (0, 0));
     limit_open_files(&broker, proc::open_files(broker.pid()));
 
-    let mut outside: Vec<Connection> = (0..20)
-        .map(|_| Connection::open(broker.address()))
-        .collect();
-    wait_for("the broker to say it", REFUSAL_LIMIT, || {
-        broker.log().contains("cannot accept").then_some(())
-    });
+    let mut outside: Vec<Connection> = (0..20).map(|_| broker.connect()).collect();
+    broker.await_log(&["cannot accept"]);
     let (cpu_ms, watched) = (proc::cpu_ms(broker.pid()), Instant::now());
     for offset in 1..21 {
         let answer = inside.produce("served", 0, batch(&[b"meanwhile"]));
@@ -148,14 +144,9 @@ fn more_partitions_than_descriptors_are_served_and_recovered() {
     }
     const PARTITIONS: i32 = 800;
     let mut broker = Broker::start(Options::default().started_by(&["prlimit", "--nofile=1024"]));
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("wide", PARTITIONS, &[]);
-    let mut request = produce_request("wide", 0, -1, batch(&[b"one"]));
-    for partition in 1..PARTITIONS {
-        let mut one = produce_request("wide", partition, -1, batch(&[b"one"]));
-        let data = one.topic_data.remove(0).partition_data;
-        request.topic_data[0].partition_data.extend(data);
-    }
+    let request = produce_to_all("wide", PARTITIONS, -1, batch(&[b"one"]));
     for round in 0..2 {
         let answer = connection.call(7, &request);
         let answers = &answer.responses[0].partition_responses;
@@ -169,9 +160,8 @@ fn more_partitions_than_descriptors_are_served_and_recovered() {
             "{PARTITIONS} partitions take {open} of 1024 descriptors"
         ));
         assert!(open < 1024);
-        broker.kill();
-        broker.restart();
-        connection = Connection::open(broker.address());
+        broker.kill_and_restart();
+        connection = broker.connect();
         for partition in 0..PARTITIONS {
             let end = connection.list_offset("wide", partition, LATEST);
             assert_eq!(end, round + 1, "partition {partition}");
@@ -186,21 +176,19 @@ fn connections_leave_the_partitions_their_descriptors() {
         return;
     }
     let mut broker = Broker::start(Options::default().started_by(&["prlimit", "--nofile=300"]));
-    let mut inside = Connection::open(broker.address());
+    let mut inside = broker.connect();
     inside.create_topic("served", 16, &[]);
-    let crowd: Vec<Connection> = (0..300)
-        .map(|_| Connection::open(broker.address()))
-        .collect();
+    let crowd: Vec<Connection> = (0..300).map(|_| broker.connect()).collect();
     for partition in 0..16 {
         let answer = inside.produce("served", partition, batch(&[b"meanwhile"]));
         assert_eq!(answer, (0, 0), "partition {partition}\n{}", broker.log());
     }
     drop(crowd);
-    wait_for("a place for another connection", REFUSAL_LIMIT, || {
-        let mut connection = Connection::open(broker.address());
+    wait_until("a place for another connection", REFUSAL_LIMIT, || {
+        let mut connection = broker.connect();
         let request = ApiVersionsRequest::default();
-        connection.send_raw(&connection.frame(0, &request));
-        matches!(connection.hear(REFUSAL_LIMIT), Heard::Frame(_)).then_some(())
+        connection.send(0, &request);
+        matches!(connection.hear(REFUSAL_LIMIT), Heard::Frame(_))
     });
     broker.assert_alive();
 }

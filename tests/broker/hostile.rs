@@ -6,11 +6,7 @@ use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
-use kafka_protocol::messages::offset_commit_request::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use kafka_protocol::messages::{
     ApiKey, ApiVersionsRequest, DeleteGroupsRequest, DeleteTopicsRequest, DescribeConfigsRequest,
@@ -20,11 +16,12 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use crate::common::broker::Kind;
-use crate::common::metrics::Page;
+use crate::common::codes::{CORRUPT_MESSAGE, TOPIC_RESOURCE};
+use crate::common::groups::commit_request;
 use crate::common::wire::{
-    Connection, Heard, batch, decode_answer, decode_records, fetch_request, produce_request,
+    Connection, Heard, all_configs_of, batch, decode_records, fetch_request, produce_request,
 };
-use crate::common::{Broker, Options, announce, proc, wait_for};
+use crate::common::{Broker, Options, announce, is_ringlog, proc, wait_for, wait_until};
 
 /// `socket.request.max.bytes` by default.
 const REQUEST_BYTES_MAX: i32 = 104_857_600;
@@ -32,8 +29,6 @@ const REQUEST_BYTES_MAX: i32 = 104_857_600;
 const CLOSE_LIMIT: Duration = Duration::from_secs(10);
 /// UNSUPPORTED_VERSION.
 const UNSUPPORTED_VERSION: i16 = 35;
-/// CORRUPT_MESSAGE.
-const CORRUPT_MESSAGE: i16 = 2;
 
 #[test]
 fn a_frame_is_refused_by_its_header() {
@@ -57,7 +52,7 @@ fn a_frame_is_refused_by_its_header() {
         ("zero length", vec![0; 4]),
     ];
     for (what, bytes) in table {
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         connection.send_raw(&bytes);
         assert_eq!(connection.hear(CLOSE_LIMIT), Heard::Closed, "{what}");
     }
@@ -66,16 +61,14 @@ fn a_frame_is_refused_by_its_header() {
 
 #[test]
 fn a_claim_costs_what_was_sent() {
-    if Kind::under_test() == Kind::Kafka {
+    if !is_ringlog() {
         // Kafka allocates memory for the claimed length. A thousand of these requests end it with an OutOfMemoryError.
         return;
     }
     let mut broker = Broker::start(Options::default());
     assert_serves(&mut broker, "before");
     let before = broker.rss_kib();
-    let mut claims: Vec<Connection> = (0..1000)
-        .map(|_| Connection::open(broker.address()))
-        .collect();
+    let mut claims: Vec<Connection> = (0..1000).map(|_| broker.connect()).collect();
     for claim in &mut claims {
         claim.send_raw(&REQUEST_BYTES_MAX.to_be_bytes());
         claim.send_raw(&[0; 10]);
@@ -93,14 +86,11 @@ fn a_claim_costs_what_was_sent() {
 #[test]
 fn a_new_api_versions_request_is_answered_in_version_0() {
     let broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let mut frame = connection.frame(3, &ApiVersionsRequest::default());
     frame[6..8].copy_from_slice(&99_i16.to_be_bytes());
     connection.send_raw(&frame);
-    let Heard::Frame(answer) = connection.hear(CLOSE_LIMIT) else {
-        panic!("no answer")
-    };
-    let answer = decode_answer::<ApiVersionsRequest>(0, &answer);
+    let answer = connection.answer::<ApiVersionsRequest>(0, CLOSE_LIMIT);
     assert_eq!(answer.error_code, UNSUPPORTED_VERSION);
     let own = answer
         .api_keys
@@ -126,7 +116,7 @@ fn unknown_keys_and_versions_close_the_connection() {
         (1, 3),
         (11, 12),
     ] {
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         let mut frame = connection.frame(4, &MetadataRequest::default());
         frame[4..6].copy_from_slice(&key.to_be_bytes());
         frame[6..8].copy_from_slice(&version.to_be_bytes());
@@ -143,8 +133,8 @@ fn unknown_keys_and_versions_close_the_connection() {
 #[test]
 fn a_request_cut_anywhere_harms_nobody() {
     let mut broker = Broker::start(Options::default());
-    Connection::open(broker.address()).create_topic("cut", 1, &[]);
-    let probe = Connection::open(broker.address());
+    broker.connect().create_topic("cut", 1, &[]);
+    let probe = broker.connect();
     let frames = [
         probe.frame(9, &MetadataRequest::default()),
         probe.frame(7, &produce_request("cut", 0, -1, batch(&[b"never"]))),
@@ -154,13 +144,15 @@ fn a_request_cut_anywhere_harms_nobody() {
     for frame in frames {
         for cut in 8..frame.len() {
             // Once from a client that disconnects in the middle, and once with a correct length.
-            Connection::open(broker.address()).send_raw(&frame[..cut]);
-            let mut honest = Connection::open(broker.address());
+            broker.connect().send_raw(&frame[..cut]);
+            let mut honest = broker.connect();
             honest.send_raw(&(cut as i32 - 4).to_be_bytes());
             honest.send_raw(&frame[4..cut]);
         }
     }
-    let end = Connection::open(broker.address()).list_offset("cut", 0, crate::common::wire::LATEST);
+    let end = broker
+        .connect()
+        .list_offset("cut", 0, crate::common::wire::LATEST);
     assert_eq!(end, 0, "a cut produce request appended something");
     assert_serves(&mut broker, "after-cuts");
 }
@@ -181,7 +173,7 @@ fn noise_behind_any_header_harms_nobody() {
         frame.extend((next() as i16 % 76).abs().to_be_bytes());
         frame.extend((next() as i16 % 14).abs().to_be_bytes());
         frame.extend((0..length - 4).map(|_| (next() >> 24) as u8 & [0xff, 0x0f, 0x01][round % 3]));
-        Connection::open(broker.address()).send_raw(&frame);
+        broker.connect().send_raw(&frame);
     }
     assert_serves(&mut broker, "after-noise");
 }
@@ -189,7 +181,7 @@ fn noise_behind_any_header_harms_nobody() {
 #[test]
 fn a_damaged_batch_is_not_appended() {
     let broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("damaged", 1, &[]);
     let mut bytes = batch(&[b"one", b"two"]).to_vec();
     *bytes.last_mut().expect("a batch") ^= 0x40;
@@ -201,9 +193,9 @@ fn a_damaged_batch_is_not_appended() {
 #[test]
 fn a_request_may_come_in_any_pieces() {
     let broker = Broker::start(Options::default());
-    let frame = Connection::open(broker.address()).frame(3, &named_client());
+    let frame = broker.connect().frame(3, &named_client());
     for cut in 1..frame.len() {
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         connection.send_raw(&frame[..cut]);
         connection.send_raw(&frame[cut..]);
         assert!(
@@ -211,7 +203,7 @@ fn a_request_may_come_in_any_pieces() {
             "cut at {cut}"
         );
     }
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     frame.iter().for_each(|byte| connection.send_raw(&[*byte]));
     assert!(
         matches!(connection.hear(CLOSE_LIMIT), Heard::Frame(_)),
@@ -222,7 +214,7 @@ fn a_request_may_come_in_any_pieces() {
 #[test]
 fn requests_sent_at_once_are_answered_in_their_order() {
     let broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("order", 12, &[]);
     let mut together = Vec::new();
     for id in 0..300_i32 {
@@ -253,7 +245,7 @@ fn requests_sent_at_once_are_answered_in_their_order() {
 #[test]
 fn a_request_sees_what_those_before_it_did() {
     let broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("seen", 12, &[]);
     for round in 0..4_i64 {
         for partition in 0..12 {
@@ -264,10 +256,7 @@ fn a_request_sees_what_those_before_it_did() {
             let both = [connection.frame(7, &produce), connection.frame(11, &fetch)];
             connection.send_raw(&both.concat());
             assert!(matches!(connection.hear(CLOSE_LIMIT), Heard::Frame(_)));
-            let Heard::Frame(frame) = connection.hear(CLOSE_LIMIT) else {
-                panic!("no answer to the fetch")
-            };
-            let fetched = decode_answer::<FetchRequest>(11, &frame);
+            let fetched = connection.answer::<FetchRequest>(11, CLOSE_LIMIT);
             let records = fetched.responses[0].partitions[0].records.clone();
             let records = decode_records(records.unwrap_or_default());
             assert_eq!(records.len(), 1, "round {round}, partition {partition}");
@@ -280,47 +269,29 @@ fn a_request_sees_what_those_before_it_did() {
 fn commits_sent_at_once_share_their_syncs_and_keep_their_order() {
     const COMMITS: usize = 256;
     let broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("read", 1, &[]);
     let group = FindCoordinatorRequest::default().with_key("reader".into());
     assert_eq!(connection.call(3, &group).error_code, 0);
-    wait_for("the coordinators to load", CLOSE_LIMIT, || {
+    wait_until("the coordinators to load", CLOSE_LIMIT, || {
         let listed = connection.call(4, &ListGroupsRequest::default());
-        (listed.error_code == 0).then_some(())
+        listed.error_code == 0
     });
-    let syncs = |broker: &Broker| {
-        let admin = broker.admin()?;
-        Some(Page::read(admin).total("ringlog_disk_syncs_total"))
-    };
+    let syncs = |broker: &Broker| is_ringlog().then(|| broker.metric("ringlog_disk_syncs_total"));
     let before = syncs(&broker);
 
-    let group_id = GroupId("reader".into());
-    let commit = |at: usize| {
-        let partition = OffsetCommitRequestPartition::default().with_committed_offset(at as i64);
-        let topic = OffsetCommitRequestTopic::default()
-            .with_name(TopicName("read".into()))
-            .with_partitions(vec![partition]);
-        OffsetCommitRequest::default()
-            .with_group_id(group_id.clone())
-            .with_topics(vec![topic])
-    };
-    let question = OffsetFetchRequest::default().with_group_id(group_id.clone());
+    let commit = |at: usize| commit_request("reader", "read", at as i64, "");
+    let question = OffsetFetchRequest::default().with_group_id(GroupId("reader".into()));
     let mut together: Vec<Vec<u8>> = (0..COMMITS)
         .map(|at| connection.frame(7, &commit(at)))
         .collect();
     together.push(connection.frame(5, &question.with_topics(None)));
     connection.send_raw(&together.concat());
     for at in 0..COMMITS {
-        let Heard::Frame(frame) = connection.hear(CLOSE_LIMIT) else {
-            panic!("no answer to commit {at}")
-        };
-        let answer = decode_answer::<OffsetCommitRequest>(7, &frame);
+        let answer = connection.answer::<OffsetCommitRequest>(7, CLOSE_LIMIT);
         assert_eq!(answer.topics[0].partitions[0].error_code, 0, "commit {at}");
     }
-    let Heard::Frame(frame) = connection.hear(CLOSE_LIMIT) else {
-        panic!("no answer to the question")
-    };
-    let found = decode_answer::<OffsetFetchRequest>(5, &frame);
+    let found = connection.answer::<OffsetFetchRequest>(5, CLOSE_LIMIT);
     let offset = found.topics[0].partitions[0].committed_offset;
     assert_eq!(offset, COMMITS as i64 - 1);
     if let (Some(before), Some(after)) = (before, syncs(&broker)) {
@@ -332,11 +303,11 @@ fn commits_sent_at_once_share_their_syncs_and_keep_their_order() {
 #[test]
 fn a_request_that_closes_lets_answers_before_it_go() {
     let broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("last", 1, &[]);
     let produce = connection.frame(7, &produce_request("last", 0, -1, batch(&[b"value"])));
     for closing in [&[0, 0, 0, 4, 0x7f, 0, 0, 0][..], &[0xff; 8][..]] {
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         connection.send_raw(&[&produce, closing].concat());
         assert!(matches!(connection.hear(CLOSE_LIMIT), Heard::Frame(_)));
         assert!(matches!(connection.hear(CLOSE_LIMIT), Heard::Closed));
@@ -348,12 +319,12 @@ fn a_request_that_closes_lets_answers_before_it_go() {
 fn unfinished_requests_cost_a_bounded_amount() {
     const SENDERS: usize = 24;
     const CLAIMED: i32 = 25 << 20;
-    if Kind::under_test() == Kind::Kafka {
+    if !is_ringlog() {
         // Kafka limits only the number of connections.
         return;
     }
     let mut broker = Broker::start(Options::default());
-    Connection::open(broker.address()).create_topic("others", 4, &[]);
+    broker.connect().create_topic("others", 4, &[]);
     let before = broker.rss_kib();
     let mut senders: Vec<TcpStream> = (0..SENDERS)
         .map(|_| {
@@ -377,7 +348,7 @@ fn unfinished_requests_cost_a_bounded_amount() {
     ));
     assert_serves(&mut broker, "small-while-they-are-there");
     let value = vec![b'x'; 900_000];
-    let mut honest: Vec<Connection> = (0..4).map(|_| Connection::open(broker.address())).collect();
+    let mut honest: Vec<Connection> = (0..4).map(|_| broker.connect()).collect();
     for (partition, connection) in honest.iter_mut().enumerate() {
         let answer = connection.produce("others", partition as i32, batch(&[&value]));
         assert_eq!(answer, (0, 0), "a large request among them");
@@ -409,7 +380,7 @@ fn send_until_refused(senders: &mut [TcpStream], each: usize) -> usize {
 fn a_request_that_names_much_is_answered_in_time() {
     const NAMES: usize = 100_000;
     let mut broker = Broker::start(Options::default().set("auto.create.topics.enable", "true"));
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("real", 100, &[]);
     let many: Vec<StrBytes> = (0..NAMES)
         .map(|at| StrBytes::from_string(format!("name-{at}")))
@@ -443,10 +414,7 @@ fn a_request_that_names_much_is_answered_in_time() {
 
     let asked = ListGroupsRequest::default().with_states_filter(twice().collect());
     assert_eq!(connection.call(4, &asked).groups.len(), 0);
-    let settings = DescribeConfigsResource::default()
-        .with_resource_type(2)
-        .with_resource_name("real".into())
-        .with_configuration_keys(None);
+    let settings = all_configs_of(TOPIC_RESOURCE, "real");
     let asked = DescribeConfigsRequest::default().with_resources(vec![settings; NAMES]);
     assert_eq!(connection.call(1, &asked).results.len(), 1);
     let offsets = OffsetFetchRequestGroup::default()
@@ -460,25 +428,22 @@ fn a_request_that_names_much_is_answered_in_time() {
 #[test]
 fn readers_that_do_not_read_cost_a_bounded_amount() {
     let mut broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("big", 1, &[]);
     let value = vec![b'x'; 900_000];
     for at in 0..60 {
         assert_eq!(connection.produce("big", 0, batch(&[&value])), (0, at));
     }
     let before = broker.rss_kib();
-    let mut lazy: Vec<Connection> = (0..100)
-        .map(|_| Connection::open(broker.address()))
-        .collect();
+    let mut lazy: Vec<Connection> = (0..100).map(|_| broker.connect()).collect();
     for reader in &mut lazy {
         for _ in 0..4 {
-            reader.send_raw(&reader.frame(11, &fetch_request("big", 0, 0, 52_428_800)));
+            reader.send(11, &fetch_request("big", 0, 0, 52_428_800));
         }
     }
-    wait_for("the answers to be on their way", CLOSE_LIMIT, || {
+    wait_until("the answers to be on their way", CLOSE_LIMIT, || {
         lazy.iter()
             .all(|reader| reader.stream().peek(&mut [0; 4]).is_ok_and(|n| n > 0))
-            .then_some(())
     });
     assert_serves(&mut broker, "while-they-sleep");
     let grown = broker.rss_kib().saturating_sub(before);
@@ -493,10 +458,7 @@ fn readers_that_do_not_read_cost_a_bounded_amount() {
 
 /// Checks that a slow client still gets its complete response.
 fn reads_all(mut reader: Connection, bytes_min: usize) {
-    let Heard::Frame(frame) = reader.hear(Duration::from_secs(60)) else {
-        panic!("no answer")
-    };
-    let answer = decode_answer::<FetchRequest>(11, &frame);
+    let answer = reader.answer::<FetchRequest>(11, Duration::from_secs(60));
     let records = answer.responses[0].partitions[0]
         .records
         .clone()
@@ -520,9 +482,9 @@ fn idle_connections_cost_little() {
     let idle: Vec<TcpStream> = (0..count)
         .map(|_| TcpStream::connect(broker.address()).expect("the broker listens"))
         .collect();
-    wait_for("all connections to be accepted", CLOSE_LIMIT, || {
+    wait_until("all connections to be accepted", CLOSE_LIMIT, || {
         // Some of the earlier ones belonged to jobs that have ended.
-        (proc::open_files(broker.pid()) + 20 >= before.1 + idle.len()).then_some(())
+        proc::open_files(broker.pid()) + 20 >= before.1 + idle.len()
     });
     let grown = broker.rss_kib().saturating_sub(before.0);
     announce(&format!(
@@ -536,8 +498,8 @@ fn idle_connections_cost_little() {
     }
     assert_serves(&mut broker, "beside-the-idle");
     drop(idle);
-    wait_for("the descriptors to come back", CLOSE_LIMIT, || {
-        (proc::open_files(broker.pid()) < before.1 + 100).then_some(())
+    wait_until("the descriptors to come back", CLOSE_LIMIT, || {
+        proc::open_files(broker.pid()) < before.1 + 100
     });
 }
 
@@ -560,7 +522,7 @@ fn an_idle_connection_is_closed_in_the_end() {
 /// Checks that a correct client can still use the broker.
 fn assert_serves(broker: &mut Broker, topic: &str) {
     broker.assert_alive();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic(topic, 2, &[]);
     for partition in 0..2 {
         assert_eq!(

@@ -8,12 +8,14 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
-use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest, ProduceRequest, TopicName};
+use kafka_protocol::messages::{ApiVersionsRequest, ProduceRequest};
 
 use crate::common::broker::{Kind, Log, field, ringlog_binary, ringlog_command, spawn_logged};
+use crate::common::codes::{BROKER_RESOURCE, MESSAGE_TOO_LARGE};
 use crate::common::refusal::{REFUSAL_LIMIT, assert_nothing_created, refused, start};
-use crate::common::wire::{Connection, Heard, LATEST, batch, decode_answer, produce_request, text};
+use crate::common::wire::{
+    Connection, Heard, LATEST, batch, decode_answer, metadata_request, produce_request, text,
+};
 use crate::common::{Broker, Options, announce, is_ringlog, proc, wait_for};
 
 #[test]
@@ -147,10 +149,8 @@ fn clients_get_the_address_of_the_listener_that_they_use() {
 
 #[test]
 fn settings_that_change_at_run_time_survive_a_restart() {
-    const MESSAGE_TOO_LARGE: i16 = 10;
-    const BROKER: i8 = 4;
     let mut broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("free", 1, &[]);
     connection.create_topic("fixed", 1, &[("max.message.bytes", "1000000")]);
     let produce = |connection: &mut Connection| {
@@ -158,30 +158,30 @@ fn settings_that_change_at_run_time_survive_a_restart() {
         ["free", "fixed"].map(|topic| connection.produce(topic, 0, batch.clone()).0)
     };
     assert_eq!(produce(&mut connection), [0, 0]);
-    connection.configure(BROKER, "", "message.max.bytes", Some("300"));
+    connection.configure(BROKER_RESOURCE, "", "message.max.bytes", Some("300"));
     assert_eq!(produce(&mut connection), [MESSAGE_TOO_LARGE, 0]);
-    broker.kill();
-    broker.restart();
-    let mut connection = Connection::open(broker.address());
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
     assert_eq!(produce(&mut connection), [MESSAGE_TOO_LARGE, 0]);
-    connection.configure(BROKER, "", "message.max.bytes", None);
+    connection.configure(BROKER_RESOURCE, "", "message.max.bytes", None);
     assert_eq!(produce(&mut connection), [0, 0]);
 }
 
 #[test]
 fn a_kill_loses_nothing_acknowledged() {
     let mut broker = Broker::start(Options::default());
-    Connection::open(broker.address()).create_topic("kept", 3, &[("retention.ms", "86400000")]);
+    broker
+        .connect()
+        .create_topic("kept", 3, &[("retention.ms", "86400000")]);
     for round in 0..3 {
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         for partition in 0..3 {
             let answer = connection.produce("kept", partition, batch(&[b"a", b"b"]));
             assert_eq!(answer, (0, 2 * round), "partition {partition}");
         }
-        broker.kill();
-        broker.restart();
+        broker.kill_and_restart();
     }
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     for partition in 0..3 {
         let (error, records) = connection.fetch("kept", partition, 0);
         assert_eq!((error, records.len()), (0, 6), "partition {partition}");
@@ -195,12 +195,12 @@ fn a_signal_ends_in_order_and_keeps_everything() {
         // The process that runs the tests may ignore SIGHUP, and child processes inherit that.
         let starter = ["env", "--default-signal=HUP"];
         let mut broker = Broker::start(Options::default().started_by(&starter));
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         connection.create_topic("kept", 1, &[]);
         assert_eq!(connection.produce("kept", 0, batch(&[b"before"])), (0, 0));
         let request = produce_request("kept", 0, -1, batch(&[b"in flight"]));
         for _ in 0..50 {
-            connection.send_raw(&connection.frame(7, &request));
+            connection.send(7, &request);
         }
         let status = broker.terminate(signal);
         let answered = answered(&mut connection);
@@ -213,7 +213,7 @@ fn a_signal_ends_in_order_and_keeps_everything() {
         };
         assert_eq!(status.code(), Some(expected), "{signal}\n{}", broker.log());
         broker.restart();
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         let end = connection.list_offset("kept", 0, LATEST);
         assert!(
             end > answered,
@@ -285,7 +285,7 @@ fn a_data_directory_in_use_is_said() {
     let output = refused(home.path(), &["--data-dir", directory]);
     assert!(output.contains(directory), "{output}");
     broker.assert_alive();
-    Connection::open(broker.address()).create_topic("undisturbed", 1, &[]);
+    broker.connect().create_topic("undisturbed", 1, &[]);
 }
 
 #[test]
@@ -397,12 +397,8 @@ fn a_file_made_for_a_cluster_works_on_one_node() {
         .set("offsets.topic.replication.factor", 3)
         .set("min.insync.replicas", 2);
     let broker = Broker::start(options);
-    let mut connection = Connection::open(broker.address());
-    let topic = MetadataRequestTopic::default().with_name(Some(TopicName(text("first-used"))));
-    let create = MetadataRequest::default()
-        .with_topics(Some(vec![topic]))
-        .with_allow_auto_topic_creation(true);
-    connection.call(8, &create);
+    let mut connection = broker.connect();
+    connection.call(8, &metadata_request("first-used"));
     assert_eq!(connection.produce("first-used", 0, batch(&[b"a"])), (0, 0));
     let log = whole_log(broker);
     let said = log.matches("but there is one node: ").count();
@@ -415,13 +411,13 @@ fn the_log_names_the_mistakes_of_clients() {
         return;
     }
     let broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let introduction = ApiVersionsRequest::default()
         .with_client_software_name(text("some-library"))
         .with_client_software_version(text("1.2"));
     connection.create_topic("latest", 3, &[("min.insync.replicas", "2")]);
 
-    let mut consumer = Connection::open(broker.address());
+    let mut consumer = broker.connect();
     consumer.call(3, &introduction);
     // LeaderAndIsr, which Kafka 4 has removed, has the key 4.
     consumer.send_raw(&[0, 0, 0, 10, 0, 4, 0, 0, 0, 0, 0, 9, 0, 0]);
@@ -430,15 +426,10 @@ fn the_log_names_the_mistakes_of_clients() {
         (&b"GET / HTTP/1.1\r\n"[..], "HTTP"),
         (&[22, 3, 1, 2, 0], "TLS"),
     ] {
-        let mut other = Connection::open(broker.address());
+        let mut other = broker.connect();
         other.send_raw(first_bytes);
         assert_eq!(other.hear(REFUSAL_LIMIT), Heard::Closed);
-        wait_for("a line", REFUSAL_LIMIT, || {
-            broker
-                .log()
-                .contains(&format!("it speaks {protocol}"))
-                .then_some(())
-        });
+        broker.await_log(&[&format!("it speaks {protocol}")]);
     }
     let log = broker.log();
     let lines =
@@ -502,7 +493,7 @@ fn partitions_without_the_metadata_log_are_left_alone() {
         return;
     }
     let mut broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("orphan", 1, &[]);
     assert_eq!(connection.produce("orphan", 0, batch(&[b"kept"])), (0, 0));
     broker.kill();
@@ -523,7 +514,7 @@ fn partitions_without_the_metadata_log_are_left_alone() {
     assert_eq!(names(&data), before);
     fs::rename(&aside, &metadata).expect("a directory of ours");
     broker.restart();
-    let (error, records) = Connection::open(broker.address()).fetch("orphan", 0, 0);
+    let (error, records) = broker.connect().fetch("orphan", 0, 0);
     assert_eq!((error, records.len()), (0, 1));
 }
 

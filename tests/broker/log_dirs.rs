@@ -5,25 +5,21 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use kafka_protocol::messages::alter_replica_log_dirs_request::{
-    AlterReplicaLogDir, AlterReplicaLogDirTopic,
-};
+use kafka_protocol::messages::DescribeLogDirsRequest;
 use kafka_protocol::messages::describe_log_dirs_response::DescribeLogDirsResult;
-use kafka_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest};
-use kafka_protocol::protocol::StrBytes;
 
 use crate::common::broker::{Kind, ringlog_binary};
-use crate::common::topics::{self, delete_records};
+use crate::common::codes::{
+    BROKER_RESOURCE, KAFKA_STORAGE_ERROR, OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC_OR_PARTITION,
+};
+use crate::common::topics::{self, ask_to_move, delete_records};
 use crate::common::wire::{Connection, EARLIEST, LATEST, batch};
-use crate::common::{Broker, Options, deps, refusal, wait_for};
+use crate::common::{Broker, Options, deps, refusal, wait_for, wait_until};
 
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);
 
 const PARTITIONS: i32 = 6;
 
-const OFFSET_OUT_OF_RANGE: i16 = 1;
-
-const BROKER: i8 = 4;
 const RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
 
 /// Three directories that do not exist yet.
@@ -43,6 +39,12 @@ impl Disks {
         self.paths()
             .map(|path| path.display().to_string())
             .join(",")
+    }
+
+    /// Starts Ringlog on them.
+    fn start(&self) -> Broker {
+        let options = Options::default().set("log.dirs", self.setting());
+        Broker::start_kind(Kind::Ringlog, options)
     }
 
     /// The number of partitions in each directory.
@@ -70,12 +72,12 @@ fn move_to(partition: &Path, log_dir: &Path) {
 
 /// Checks that each partition has this number of records, and adds one.
 fn continue_all(broker: &Broker, topic: &str, records: usize) {
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     for partition in 0..PARTITIONS {
         // After a crash, Kafka's high watermark reaches the end of the log only soon after the start.
-        wait_for("all records", ANSWER_LIMIT, || {
+        wait_until("all records", ANSWER_LIMIT, || {
             let (error, found) = connection.fetch(topic, partition, 0);
-            (error == 0 && found.len() == records).then_some(())
+            error == 0 && found.len() == records
         });
         let answer = connection.produce(topic, partition, batch(&[b"more"]));
         assert_eq!(answer, (0, records as i64), "{topic}-{partition}");
@@ -85,10 +87,9 @@ fn continue_all(broker: &Broker, topic: &str, records: usize) {
 #[test]
 fn partitions_are_served_from_wherever_they_are() {
     let disks = Disks::new();
-    let options = Options::default().set("log.dirs", disks.setting());
-    let mut broker = Broker::start_kind(Kind::Ringlog, options);
+    let mut broker = disks.start();
     let topic = |broker: &Broker, name: &str| {
-        Connection::open(broker.address()).create_topic(name, PARTITIONS, &[]);
+        broker.connect().create_topic(name, PARTITIONS, &[]);
         continue_all(broker, name, 0);
     };
     topic(&broker, "t");
@@ -129,11 +130,9 @@ fn partitions_are_served_from_wherever_they_are() {
 
 #[test]
 fn a_directory_that_was_left_out_comes_back_with_its_records() {
-    const KAFKA_STORAGE_ERROR: i16 = 56;
     let disks = Disks::new();
-    let options = Options::default().set("log.dirs", disks.setting());
-    let mut broker = Broker::start_kind(Kind::Ringlog, options);
-    Connection::open(broker.address()).create_topic("t", PARTITIONS, &[]);
+    let mut broker = disks.start();
+    broker.connect().create_topic("t", PARTITIONS, &[]);
     continue_all(&broker, "t", 0);
     broker.terminate("TERM");
     let [a, b, c] = disks.paths();
@@ -149,7 +148,7 @@ fn a_directory_that_was_left_out_comes_back_with_its_records() {
     broker.configure("log.dirs", &without_c);
     for _ in 0..2 {
         broker.restart();
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         for path in partitions_in(&c) {
             let name = path.to_string_lossy();
             let index = name.rsplit('-').next().and_then(|index| index.parse().ok());
@@ -176,11 +175,11 @@ fn a_directory_that_was_left_out_comes_back_with_its_records() {
 
 #[test]
 fn kafka_uses_the_same_directories() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("log_dirs", "Apache Kafka");
+    if deps::skips_without_kafka("log_dirs") {
+        return;
     }
     let mut broker = Broker::start_kind(Kind::Kafka, Options::default());
-    Connection::open(broker.address()).create_topic("t", PARTITIONS, &[]);
+    broker.connect().create_topic("t", PARTITIONS, &[]);
     continue_all(&broker, "t", 0);
     broker.terminate("TERM");
 
@@ -202,7 +201,7 @@ fn kafka_uses_the_same_directories() {
     move_to(&partitions_in(&a)[0], &b);
     broker.restart_as(Kind::Ringlog);
     continue_all(&broker, "t", 1);
-    Connection::open(broker.address()).create_topic("ringlogs", PARTITIONS, &[]);
+    broker.connect().create_topic("ringlogs", PARTITIONS, &[]);
     continue_all(&broker, "ringlogs", 0);
     broker.terminate("TERM");
 
@@ -222,7 +221,7 @@ fn kafka_uses_the_same_directories() {
 /// The directories as DescribeLogDirs shows them, each with the bytes of its partitions.
 fn described(broker: &Broker) -> Vec<(PathBuf, Vec<i64>)> {
     let all = DescribeLogDirsRequest::default().with_topics(None);
-    let answer = Connection::open(broker.address()).call(4, &all);
+    let answer = broker.connect().call(4, &all);
     let directory = |it: &DescribeLogDirsResult| {
         assert_eq!(it.error_code, 0);
         assert!(it.usable_bytes > 0 && it.total_bytes >= it.usable_bytes);
@@ -236,9 +235,8 @@ fn described(broker: &Broker) -> Vec<(PathBuf, Vec<i64>)> {
 #[test]
 fn each_directory_is_described_with_its_partitions() {
     let disks = Disks::new();
-    let options = Options::default().set("log.dirs", disks.setting());
-    let broker = Broker::start_kind(Kind::Ringlog, options);
-    Connection::open(broker.address()).create_topic("t", PARTITIONS, &[]);
+    let broker = disks.start();
+    broker.connect().create_topic("t", PARTITIONS, &[]);
     continue_all(&broker, "t", 0);
     let bytes = batch(&[b"more"]).len() as i64;
     let expected = disks.paths().map(|path| (path, vec![bytes; 2]));
@@ -248,49 +246,43 @@ fn each_directory_is_described_with_its_partitions() {
 /// The start of the log is on the disk before the answer, where both brokers look for it.
 #[test]
 fn records_that_ringlog_has_deleted_stay_deleted_in_kafka() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("log_dirs", "Apache Kafka");
+    if deps::skips_without_kafka("log_dirs") {
+        return;
     }
     let mut broker = Broker::start_kind(Kind::Kafka, Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("t", 1, &[]);
     for _ in 0..3 {
         connection.produce("t", 0, batch(&[b"a", b"b"]));
     }
     broker.terminate("TERM");
     broker.restart_as(Kind::Ringlog);
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     assert_eq!(delete_records(&mut connection, "t", 3), (0, 3));
     for kind in [Kind::Kafka, Kind::Ringlog] {
         broker.kill();
         broker.restart_as(kind);
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         assert_eq!(connection.list_offset("t", 0, EARLIEST), 3);
         assert_eq!(connection.fetch("t", 0, 2).0, OFFSET_OUT_OF_RANGE);
         assert_eq!(connection.fetch("t", 0, 3).0, 0);
     }
 }
 
-/// Asks for a move of a partition. Returns the error code.
-fn ask_to_move(connection: &mut Connection, topic: &str, partition: i32, to: &Path) -> i16 {
-    let topic = AlterReplicaLogDirTopic::default()
-        .with_name(StrBytes::from_string(topic.to_owned()).into())
-        .with_partitions(vec![partition]);
-    let path = StrBytes::from_string(to.display().to_string());
-    let dir = AlterReplicaLogDir::default()
-        .with_path(path)
-        .with_topics(vec![topic]);
-    let request = AlterReplicaLogDirsRequest::default().with_dirs(vec![dir]);
-    connection.call(2, &request).results[0].partitions[0].error_code
+/// Appends records of this size to a partition of `t`.
+fn fill(connection: &mut Connection, partition: i32, records: i64, bytes: usize) {
+    let value = vec![b'x'; bytes];
+    for _ in 0..records {
+        assert_eq!(connection.produce("t", partition, batch(&[&value])).0, 0);
+    }
 }
 
 /// Starts a broker with three directories and a topic with one partition.
 fn start_with_one_partition() -> (Disks, Broker, PathBuf) {
     let disks = Disks::new();
-    let options = Options::default().set("log.dirs", disks.setting());
-    let broker = Broker::start_kind(Kind::Ringlog, options);
+    let broker = disks.start();
     let settings = [("segment.bytes", "1048576"), ("file.delete.delay.ms", "0")];
-    Connection::open(broker.address()).create_topic("t", 1, &settings);
+    broker.connect().create_topic("t", 1, &settings);
     let paths = disks.paths();
     let place = paths.iter().find(|path| path.join("t-0").exists());
     let place = place.unwrap_or(&paths[0]).clone();
@@ -301,7 +293,7 @@ fn start_with_one_partition() -> (Disks, Broker, PathBuf) {
 fn a_partition_moves_while_clients_use_it() {
     let (disks, mut broker, from) = start_with_one_partition();
     let [a, b, _] = disks.paths();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let value = vec![b'x'; 100_000];
     let mut next = 0;
     let mut produce = |connection: &mut Connection| {
@@ -344,7 +336,7 @@ fn a_partition_moves_while_clients_use_it() {
             false => drop(broker.terminate("TERM")),
         }
         broker.restart();
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         assert_eq!(connection.list_offset("t", 0, LATEST), written as i64);
         for offset in 0..written as i64 {
             let (error, found) = connection.fetch("t", 0, offset);
@@ -359,11 +351,8 @@ fn the_last_of_many_requests_decides_and_no_record_is_lost() {
     const RECORDS: i64 = 15;
     let (disks, broker, _) = start_with_one_partition();
     let paths = disks.paths();
-    let mut connection = Connection::open(broker.address());
-    let value = vec![b'x'; 100_000];
-    for _ in 0..RECORDS {
-        assert_eq!(connection.produce("t", 0, batch(&[value.as_slice()])).0, 0);
-    }
+    let mut connection = broker.connect();
+    fill(&mut connection, 0, RECORDS, 100_000);
     for round in 0..60 {
         // The requests meet the moves in all their stages.
         let mut to = &paths[0];
@@ -372,10 +361,10 @@ fn the_last_of_many_requests_decides_and_no_record_is_lost() {
             assert_eq!(ask_to_move(&mut connection, "t", 0, to), 0);
             std::thread::sleep(Duration::from_micros(round * step * 200));
         }
-        wait_for("the last move", ANSWER_LIMIT, || {
+        wait_until("the last move", ANSWER_LIMIT, || {
             let places = described(&broker).into_iter();
             let used = places.filter(|(_, sizes)| !sizes.is_empty());
-            used.map(|(path, _)| path).eq([to.clone()]).then_some(())
+            used.map(|(path, _)| path).eq([to.clone()])
         });
         for offset in [0, RECORDS - 1] {
             let (error, found) = connection.fetch("t", 0, offset);
@@ -389,31 +378,25 @@ fn the_last_of_many_requests_decides_and_no_record_is_lost() {
 #[test]
 fn a_move_is_no_faster_than_its_quota() {
     let (disks, broker, _) = start_with_one_partition();
-    let mut connection = Connection::open(broker.address());
-    let value = vec![b'x'; 100_000];
+    let mut connection = broker.connect();
     // More than one step of a move.
-    for _ in 0..60 {
-        assert_eq!(connection.produce("t", 0, batch(&[value.as_slice()])).0, 0);
-    }
-    connection.configure(BROKER, "", RATE, Some("1000"));
+    fill(&mut connection, 0, 60, 100_000);
+    connection.configure(BROKER_RESOURCE, "", RATE, Some("1000"));
     let mut others = disks.paths().into_iter();
     let to = others.find(|path| !path.join("t-0").exists());
     let to = to.expect("another directory");
     assert_eq!(ask_to_move(&mut connection, "t", 0, &to), 0);
     std::thread::sleep(Duration::from_secs(1));
     assert!(!to.join("t-0").exists());
-    connection.configure(BROKER, "", RATE, None);
-    wait_for("the move", ANSWER_LIMIT, || {
-        to.join("t-0").exists().then_some(())
-    });
+    connection.configure(BROKER_RESOURCE, "", RATE, None);
+    wait_until("the move", ANSWER_LIMIT, || to.join("t-0").exists());
 }
 
 #[test]
 fn an_impossible_move_is_refused() {
-    const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
     const LOG_DIR_NOT_FOUND: i16 = 57;
     let (disks, broker, _) = start_with_one_partition();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let elsewhere = disks.0.path().join("elsewhere");
     let mut ask = |partition, to| ask_to_move(&mut connection, "t", partition, to);
     assert_eq!(ask(0, &elsewhere), LOG_DIR_NOT_FOUND);
@@ -424,13 +407,13 @@ fn an_impossible_move_is_refused() {
 fn a_move_survives_the_end_of_the_process() {
     let (disks, mut broker, _) = start_with_one_partition();
     let [a, b, _] = disks.paths();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.produce("t", 0, batch(&[b"one"]));
     let from = disks.paths().into_iter().find(|it| it.join("t-0").exists());
     let from = from.expect("the partition has files");
     let to = if from == a { &b } else { &a };
     let is_served = |broker: &Broker| {
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         assert_eq!(connection.fetch("t", 0, 0).1.len(), 1);
     };
 
@@ -441,8 +424,8 @@ fn a_move_survives_the_end_of_the_process() {
     fs::write(copy.join("00000000000000000000.log"), "a part").expect("writable");
     broker.restart();
     is_served(&broker);
-    wait_for("the rest of the move", ANSWER_LIMIT, || {
-        (to.join("t-0").exists() && !from.join("t-0").exists()).then_some(())
+    wait_until("the rest of the move", ANSWER_LIMIT, || {
+        to.join("t-0").exists() && !from.join("t-0").exists()
     });
     assert!(!copy.exists());
     is_served(&broker);
@@ -465,22 +448,19 @@ fn a_move_survives_the_end_of_the_process() {
 #[test]
 fn a_partition_without_files_moves_before_others() {
     let (disks, broker, _) = start_with_one_partition();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("empty", 1, &[]);
-    let value = vec![b'x'; 100_000];
-    for _ in 0..60 {
-        assert_eq!(connection.produce("t", 0, batch(&[value.as_slice()])).0, 0);
-    }
-    connection.configure(BROKER, "", RATE, Some("1000"));
+    fill(&mut connection, 0, 60, 100_000);
+    connection.configure(BROKER_RESOURCE, "", RATE, Some("1000"));
     let is_elsewhere = |path: &PathBuf| !path.join("t-0").exists();
     let to = disks.paths().into_iter().find(is_elsewhere);
     let to = to.expect("another directory");
     for topic in ["t", "empty"] {
         assert_eq!(ask_to_move(&mut connection, topic, 0, &to), 0);
     }
-    wait_for("the partition without files", ANSWER_LIMIT, || {
+    wait_until("the partition without files", ANSWER_LIMIT, || {
         let is_copy = |it: &PathBuf| it.to_string_lossy().contains("empty-0.");
-        (!partitions_in(&to).iter().any(is_copy)).then_some(())
+        !partitions_in(&to).iter().any(is_copy)
     });
     assert!(is_elsewhere(&to), "the other one is slow");
     assert_eq!(connection.produce("empty", 0, batch(&[b"one"])), (0, 0));
@@ -491,26 +471,17 @@ fn a_partition_without_files_moves_before_others() {
 #[test]
 fn waiting_moves_survive_the_end_of_the_process() {
     let disks = Disks::new();
-    let options = Options::default().set("log.dirs", disks.setting());
-    let mut broker = Broker::start_kind(Kind::Ringlog, options);
+    let mut broker = disks.start();
     let [a, b, c] = disks.paths();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("t", 4 * PARTITIONS, &[("file.delete.delay.ms", "0")]);
-    let value = vec![b'x'; 900_000];
     for partition in 0..4 * PARTITIONS {
-        for _ in 0..3 {
-            assert_eq!(
-                connection
-                    .produce("t", partition, batch(&[value.as_slice()]))
-                    .0,
-                0
-            );
-        }
+        fill(&mut connection, partition, 3, 900_000);
     }
     let all = (0..4 * PARTITIONS).map(|partition| format!("t-{partition}"));
     let all: Vec<_> = all.collect();
     // No move may end before the kill, however fast the disk is.
-    connection.configure(BROKER, "", RATE, Some("1000"));
+    connection.configure(BROKER_RESOURCE, "", RATE, Some("1000"));
     for partition in 0..4 * PARTITIONS {
         assert_eq!(ask_to_move(&mut connection, "t", partition, &a), 0);
     }
@@ -525,41 +496,37 @@ fn waiting_moves_survive_the_end_of_the_process() {
         })
         .expect("the last partitions still wait");
     assert_eq!(ask_to_move(&mut connection, "t", index, place), 0);
-    broker.kill();
-    broker.restart();
-    Connection::open(broker.address()).configure(BROKER, "", RATE, None);
+    broker.kill_and_restart();
+    broker.connect().configure(BROKER_RESOURCE, "", RATE, None);
     let stays = &all[index as usize];
-    wait_for("all moves", ANSWER_LIMIT, || {
+    wait_until("all moves", ANSWER_LIMIT, || {
         let moved = all.iter().filter(|name| a.join(name).exists()).count();
-        (moved == all.len() - 1).then_some(())
+        moved == all.len() - 1
     });
     assert!(place.join(stays).exists() && !a.join(stays).exists());
-    wait_for("no copies to be left", ANSWER_LIMIT, || {
+    wait_until("no copies to be left", ANSWER_LIMIT, || {
         let is_copy = |it: &PathBuf| it.to_string_lossy().ends_with("-future");
-        (!partitions_in(&a).iter().any(is_copy)).then_some(())
+        !partitions_in(&a).iter().any(is_copy)
     });
 }
 
 #[test]
 fn a_deleted_topic_leaves_no_move_to_its_successor() {
     let disks = Disks::new();
-    let options = Options::default().set("log.dirs", disks.setting());
-    let broker = Broker::start_kind(Kind::Ringlog, options);
-    let mut connection = Connection::open(broker.address());
+    let broker = disks.start();
+    let mut connection = broker.connect();
     connection.create_topic("t", 4 * PARTITIONS, &[]);
-    let value = vec![b'x'; 900_000];
     for partition in 0..4 * PARTITIONS {
-        let (error, _) = connection.produce("t", partition, batch(&[value.as_slice()]));
-        assert_eq!(error, 0);
+        fill(&mut connection, partition, 1, 900_000);
     }
     let [a, ..] = disks.paths();
     for partition in 0..4 * PARTITIONS {
         assert_eq!(ask_to_move(&mut connection, "t", partition, &a), 0);
     }
     assert_eq!(topics::delete(&mut connection, "t"), 0);
-    wait_for("no copies to be left", ANSWER_LIMIT, || {
+    wait_until("no copies to be left", ANSWER_LIMIT, || {
         let is_copy = |it: &PathBuf| it.to_string_lossy().ends_with("-future");
-        (!partitions_in(&a).iter().any(is_copy)).then_some(())
+        !partitions_in(&a).iter().any(is_copy)
     });
     assert!(!broker.log().contains("cannot move"), "{}", broker.log());
 }

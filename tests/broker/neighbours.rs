@@ -5,16 +5,13 @@ use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use kafka_protocol::messages::create_topics_request::CreatableTopic;
-use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::{
     CreateTopicsRequest, DescribeConfigsRequest, ElectLeadersRequest, FindCoordinatorRequest,
-    GroupId, ListOffsetsRequest, MetadataRequest, OffsetFetchRequest, ProduceRequest, TopicName,
+    GroupId, ListOffsetsRequest, OffsetFetchRequest, ProduceRequest, TopicName,
 };
 use kafka_protocol::protocol::Request;
 use kafka_protocol::records::Compression;
@@ -24,33 +21,20 @@ use ringlog::base::limits::{
 };
 
 use crate::common::broker::Kind;
-use crate::common::metrics::Page;
+use crate::common::codes::{INVALID_REQUEST, REQUEST_TIMED_OUT, UNKNOWN_TOPIC_OR_PARTITION};
 use crate::common::wire::{
-    Connection, Heard, LATEST, batch, compressed_batch, decode_answer, fetch_request,
-    produce_request, text,
+    Connection, Heard, LATEST, all_configs_of, batch, compressed_batch, fetch_request,
+    metadata_request, produce_request, produce_to_all, text,
 };
-use crate::common::{Broker, Options, announce, proc, topics, wait_for};
+use crate::common::{Broker, Options, announce, is_ringlog, proc, topics, wait_until};
 
 /// The time limit for requests that need no wait.
 const LIMIT: Duration = Duration::from_secs(20);
 /// The wait time of a fetch that must not be answered during a test.
 const LONG_MS: i32 = 600_000;
 
-/// REQUEST_TIMED_OUT.
-const REQUEST_TIMED_OUT: i16 = 7;
-/// INVALID_REQUEST.
-const INVALID_REQUEST: i16 = 42;
-/// UNKNOWN_TOPIC_OR_PARTITION.
-const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
 /// INVALID_TOPIC_EXCEPTION.
 const INVALID_TOPIC_EXCEPTION: i16 = 17;
-
-fn one_shard() -> Options {
-    Options {
-        shards: 1,
-        ..Options::default()
-    }
-}
 
 #[test]
 fn a_slow_reader_gets_its_whole_answer() {
@@ -58,14 +42,15 @@ fn a_slow_reader_gets_its_whole_answer() {
     const STEP: usize = 128 << 10;
     // The answer takes more than twice this time. No sync, and no pause between two full socket buffers, may take as long.
     const IDLE_MS: u64 = 5000;
-    let broker = Broker::start(one_shard().set("connections.max.idle.ms", IDLE_MS));
-    let mut connection = Connection::open(broker.address());
+    let options = Options::default().set("connections.max.idle.ms", IDLE_MS);
+    let broker = Broker::start(options.one_shard());
+    let mut connection = broker.connect();
     connection.create_topic("big", 1, &[]);
     for at in 0..20 {
         let answer = connection.produce("big", 0, batch(&[&[b'x'; VALUE]]));
         assert_eq!(answer, (0, at));
     }
-    connection.send_raw(&connection.frame(11, &fetch_request("big", 0, 0, 52_428_800)));
+    connection.send(11, &fetch_request("big", 0, 0, 52_428_800));
     let mut stream: &TcpStream = connection.stream();
     let mut length = [0; 4];
     stream.read_exact(&mut length).expect("an answer");
@@ -84,8 +69,8 @@ fn a_slow_reader_gets_its_whole_answer() {
 #[test]
 fn recompressed_batches_keep_their_order_and_the_core_free() {
     const VALUE: usize = 100 << 20;
-    let broker = Broker::start(one_shard());
-    let mut connection = Connection::open(broker.address());
+    let broker = Broker::start(Options::default().one_shard());
+    let mut connection = broker.connect();
     connection.create_topic("own", 1, &[("compression.type", "zstd")]);
     let large = compressed_batch(&[&vec![0; VALUE]], Compression::Gzip);
     let batches = [large, batch(&[b"2"]), batch(&[b"3"]), batch(&[b"4"])];
@@ -98,10 +83,7 @@ fn recompressed_batches_keep_their_order_and_the_core_free() {
     };
     let before = cpu_ms();
     connection.send_raw(&together.concat());
-    let answers = [0; 4].map(|_| match connection.hear(LIMIT) {
-        Heard::Frame(frame) => decode_answer::<ProduceRequest>(7, &frame),
-        other => panic!("{other:?} for an answer"),
-    });
+    let answers = [0; 4].map(|_| connection.answer::<ProduceRequest>(7, LIMIT));
     let after = cpu_ms();
     let (of_core, all) = (after[0] - before[0], after[1] - before[1]);
     assert!(
@@ -117,8 +99,8 @@ fn recompressed_batches_keep_their_order_and_the_core_free() {
 /// The core checks small batches, and a blocking thread the others.
 #[test]
 fn batches_keep_their_order_wherever_they_are_checked() {
-    let broker = Broker::start(one_shard());
-    let mut connection = Connection::open(broker.address());
+    let broker = Broker::start(Options::default().one_shard());
+    let mut connection = broker.connect();
     connection.create_topic("mixed", 1, &[]);
     let large = compressed_batch(&[&vec![0; 4 << 20]], Compression::Gzip);
     let small = compressed_batch(&[b"small"], Compression::Gzip);
@@ -133,10 +115,7 @@ fn batches_keep_their_order_wherever_they_are_checked() {
         batches.map(|batch| connection.frame(7, &produce_request("mixed", 0, -1, batch)));
     connection.send_raw(&together.concat());
     for offset in 0..5 {
-        let Heard::Frame(frame) = connection.hear(LIMIT) else {
-            panic!("no answer for offset {offset}");
-        };
-        let answer = decode_answer::<ProduceRequest>(7, &frame);
+        let answer = connection.answer::<ProduceRequest>(7, LIMIT);
         let partition = &answer.responses[0].partition_responses[0];
         assert_eq!((partition.error_code, partition.base_offset), (0, offset));
     }
@@ -147,18 +126,18 @@ fn batches_keep_their_order_wherever_they_are_checked() {
 fn what_a_client_sent_before_it_left_is_appended() {
     const CLIENTS: usize = 10;
     const EACH: usize = 5;
-    let broker = Broker::start(one_shard());
-    let mut connection = Connection::open(broker.address());
+    let broker = Broker::start(Options::default().one_shard());
+    let mut connection = broker.connect();
     connection.create_topic("own", 1, &[("compression.type", "zstd")]);
     for _ in 0..CLIENTS {
-        let mut client = Connection::open(broker.address());
+        let mut client = broker.connect();
         let compressed = compressed_batch(&[b"value"], Compression::Gzip);
         let frame = client.frame(7, &produce_request("own", 0, 0, compressed));
         client.send_raw(&frame.repeat(EACH));
     }
-    wait_for("the records of all clients", LIMIT, || {
+    wait_until("the records of all clients", LIMIT, || {
         let end = connection.list_offset("own", 0, LATEST);
-        (end == (CLIENTS * EACH) as i64).then_some(())
+        end == (CLIENTS * EACH) as i64
     });
 }
 
@@ -167,18 +146,14 @@ fn what_a_client_sent_before_it_left_is_appended() {
 fn what_the_batches_of_a_request_grow_to_is_bounded() {
     const PARTITIONS: i32 = 200;
     const VALUE: usize = 1_000_000;
-    if Kind::under_test() == Kind::Kafka {
+    if !is_ringlog() {
         return;
     }
-    let broker = Broker::start(one_shard());
-    let mut connection = Connection::open(broker.address());
+    let broker = Broker::start(Options::default().one_shard());
+    let mut connection = broker.connect();
     connection.create_topic("own", PARTITIONS, &[("compression.type", "uncompressed")]);
     let small = compressed_batch(&[&vec![0; VALUE]], Compression::Gzip);
-    let mut request = produce_request("own", 0, 1, small);
-    let first = request.topic_data[0].partition_data[0].clone();
-    request.topic_data[0].partition_data = (0..PARTITIONS)
-        .map(|index| first.clone().with_index(index))
-        .collect();
+    let request = produce_to_all("own", PARTITIONS, 1, small);
     let answer = connection.call(7, &request);
     let partitions = &answer.responses[0].partition_responses;
     let taken = partitions.iter().take_while(|p| p.error_code == 0).count();
@@ -195,19 +170,15 @@ fn what_the_batches_of_a_request_grow_to_is_bounded() {
 #[test]
 fn refused_records_are_named_to_a_bound() {
     const PARTITIONS: i32 = 30;
-    if Kind::under_test() == Kind::Kafka {
+    if !is_ringlog() {
         return;
     }
-    let broker = Broker::start(one_shard());
-    let mut connection = Connection::open(broker.address());
+    let broker = Broker::start(Options::default().one_shard());
+    let mut connection = broker.connect();
     connection.create_topic("keyed", PARTITIONS, &[("cleanup.policy", "compact")]);
     for compression in [Compression::None, Compression::Gzip] {
         let without_keys = compressed_batch(&[&b"value"[..]; 600], compression);
-        let mut request = produce_request("keyed", 0, -1, without_keys);
-        let first = request.topic_data[0].partition_data[0].clone();
-        request.topic_data[0].partition_data = (0..PARTITIONS)
-            .map(|index| first.clone().with_index(index))
-            .collect();
+        let request = produce_to_all("keyed", PARTITIONS, -1, without_keys);
         let answer = connection.call(8, &request);
         let partitions = &answer.responses[0].partition_responses;
         assert!(partitions.iter().all(|partition| partition.error_code != 0));
@@ -222,21 +193,21 @@ fn refused_records_are_named_to_a_bound() {
 #[test]
 fn large_requests_that_wait_leave_room_for_others() {
     const IGNORED_BYTES: usize = 95 << 20;
-    if Kind::under_test() == Kind::Kafka {
+    if !is_ringlog() {
         return;
     }
-    let broker = Broker::start(one_shard());
-    Connection::open(broker.address()).create_topic("quiet", 1, &[]);
+    let broker = Broker::start(Options::default().one_shard());
+    broker.connect().create_topic("quiet", 1, &[]);
     let ignored = Bytes::from(vec![0; IGNORED_BYTES]);
     let mut fetch = fetch_request("quiet", 0, 0, 1 << 20).with_max_wait_ms(LONG_MS);
     fetch.unknown_tagged_fields.insert(99, ignored);
     let mut waiting = Vec::new();
     for number in 1..=3 {
-        let mut connection = Connection::open(broker.address());
-        connection.send_raw(&connection.frame(12, &fetch));
+        let mut connection = broker.connect();
+        connection.send(12, &fetch);
         waiting.push(connection);
-        wait_for("the fetch to wait", LIMIT, || {
-            (parked_fetches(&broker) == number).then_some(())
+        wait_until("the fetch to wait", LIMIT, || {
+            broker.metric("ringlog_parked_fetches") == number
         });
     }
     assert_serves(&broker, "quiet");
@@ -249,24 +220,24 @@ fn large_requests_that_wait_leave_room_for_others() {
 #[test]
 fn large_requests_behind_one_that_waits_leave_room_for_others() {
     const IGNORED_BYTES: usize = 95 << 20;
-    if Kind::under_test() == Kind::Kafka {
+    if !is_ringlog() {
         return;
     }
-    let broker = Broker::start(one_shard());
-    Connection::open(broker.address()).create_topic("quiet", 1, &[]);
+    let broker = Broker::start(Options::default().one_shard());
+    broker.connect().create_topic("quiet", 1, &[]);
     let fetch = fetch_request("quiet", 0, 0, 1 << 20).with_max_wait_ms(LONG_MS);
     let ignored = produce_request("quiet", 0, 1, Bytes::from(vec![0; IGNORED_BYTES]));
     let waiting: Vec<Connection> = (0..4)
         .map(|_| {
-            let mut connection = Connection::open(broker.address());
-            connection.send_raw(&connection.frame(11, &fetch));
+            let mut connection = broker.connect();
+            connection.send(11, &fetch);
             let unread = Some(Duration::from_millis(500));
             connection.stream().set_write_timeout(unread).expect("TCP");
-            connection.send_raw(&connection.frame(7, &ignored));
+            connection.send(7, &ignored);
             connection
         })
         .collect();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("others", 1, &[]);
     let answer = connection.produce("others", 0, batch(&[&[b'x'; 900_000]]));
     assert_eq!(answer, (0, 0));
@@ -279,11 +250,11 @@ fn large_requests_behind_one_that_waits_leave_room_for_others() {
 fn fetches_of_many_partitions_hold_a_bounded_amount() {
     const PARTITIONS: i32 = 50_000;
     const WAITING: i32 = 30;
-    if Kind::under_test() == Kind::Kafka {
+    if !is_ringlog() {
         return;
     }
-    let broker = Broker::start(one_shard());
-    let mut connection = Connection::open(broker.address());
+    let broker = Broker::start(Options::default().one_shard());
+    let mut connection = broker.connect();
     connection.create_topic("quiet", 1, &[]);
     let partitions = (0..PARTITIONS).map(|index| {
         FetchPartition::default()
@@ -303,7 +274,7 @@ fn fetches_of_many_partitions_hold_a_bounded_amount() {
     let mut last_sent = Instant::now();
     let mut waiting: Vec<Connection> = (1..=WAITING)
         .map(|epoch| {
-            let mut waiting = Connection::open(broker.address());
+            let mut waiting = broker.connect();
             last_sent = Instant::now();
             let next = first
                 .clone()
@@ -311,7 +282,7 @@ fn fetches_of_many_partitions_hold_a_bounded_amount() {
                 .with_session_id(answer.session_id)
                 .with_session_epoch(epoch)
                 .with_max_wait_ms(LONG_MS);
-            waiting.send_raw(&waiting.frame(11, &next));
+            waiting.send(11, &next);
             connection.metadata("quiet");
             waiting
         })
@@ -331,11 +302,11 @@ fn fetches_of_many_partitions_hold_a_bounded_amount() {
 
 #[test]
 fn settings_of_invented_resources_are_bounded() {
-    if Kind::under_test() == Kind::Kafka {
+    if !is_ringlog() {
         return;
     }
-    let broker = Broker::start(one_shard());
-    let mut connection = Connection::open(broker.address());
+    let broker = Broker::start(Options::default().one_shard());
+    let mut connection = broker.connect();
     // Any name is valid for a group, and the broker's id may have leading zeros.
     type NameAt = fn(usize) -> String;
     let names: [(i8, usize, NameAt); 2] = [
@@ -343,12 +314,7 @@ fn settings_of_invented_resources_are_bounded() {
         (4, 500, |at| format!("{}1", "0".repeat(at))),
     ];
     for (kind, count, name) in names {
-        let resource = |at: usize| {
-            DescribeConfigsResource::default()
-                .with_resource_type(kind)
-                .with_resource_name(text(&name(at % count)))
-                .with_configuration_keys(None)
-        };
+        let resource = |at: usize| all_configs_of(kind, &name(at % count));
         let resources = (0..2 * count).map(resource).collect();
         let asked = DescribeConfigsRequest::default().with_resources(resources);
         let results = connection.call(1, &asked).results;
@@ -366,12 +332,9 @@ fn settings_of_invented_resources_are_bounded() {
 /// Java reads any bytes as a string, with replacement characters.
 #[test]
 fn a_topic_name_that_is_not_utf8_is_answered() {
-    let broker = Broker::start(one_shard());
-    let mut connection = Connection::open(broker.address());
-    let topic = MetadataRequestTopic::default().with_name(Some(TopicName(text("caf~"))));
-    let metadata = MetadataRequest::default()
-        .with_topics(Some(vec![topic]))
-        .with_allow_auto_topic_creation(false);
+    let broker = Broker::start(Options::default().one_shard());
+    let mut connection = broker.connect();
+    let metadata = metadata_request("caf~").with_allow_auto_topic_creation(false);
     let answer = call_in_latin1(&mut connection, 8, &metadata);
     let topic = &answer.topics[0];
     assert_eq!(topic.error_code, INVALID_TOPIC_EXCEPTION);
@@ -401,19 +364,11 @@ fn call_in_latin1<R: Request>(
         .expect("the name");
     frame[tilde] = 0xe9;
     connection.send_raw(&frame);
-    let Heard::Frame(answer) = connection.hear(LIMIT) else {
-        panic!("no answer to key {} version {version}", R::KEY)
-    };
-    decode_answer::<R>(version, &answer)
-}
-
-fn parked_fetches(broker: &Broker) -> u64 {
-    let admin = broker.admin().expect("Ringlog has an admin port");
-    Page::read(admin).total("ringlog_parked_fetches")
+    connection.answer::<R>(version, LIMIT)
 }
 
 fn assert_serves(broker: &Broker, topic: &str) {
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     if topic != "quiet" {
         connection.create_topic(topic, 1, &[]);
     }
@@ -426,10 +381,10 @@ fn assert_serves(broker: &Broker, topic: &str) {
 #[test]
 fn a_long_name_with_many_partitions_is_refused() {
     const PARTITIONS: i32 = 100_000;
-    if Kind::under_test() == Kind::Kafka {
+    if !is_ringlog() {
         return;
     }
-    let broker = Broker::start(one_shard());
+    let broker = Broker::start(Options::default().one_shard());
     let name = TopicName(text(&"n".repeat(30_000)));
     let partitions = TopicPartitions::default()
         .with_topic(name.clone())
@@ -445,14 +400,14 @@ fn a_long_name_with_many_partitions_is_refused() {
         .with_topic(name)
         .with_partitions((0..PARTITIONS).map(partition).collect());
     let fetch = fetch_request("any", 0, 0, 1).with_topics(vec![topic]);
-    let client = Connection::open(broker.address());
+    let client = broker.connect();
     let frames = [
         client.frame(0, &elect),
         client.frame(4, &offsets),
         client.frame(11, &fetch),
     ];
     for (place, frame) in frames.iter().enumerate() {
-        let mut client = Connection::open(broker.address());
+        let mut client = broker.connect();
         client.send_raw(frame);
         assert_eq!(client.hear(LIMIT), Heard::Closed, "request {place}");
     }
@@ -463,8 +418,8 @@ fn a_long_name_with_many_partitions_is_refused() {
 #[test]
 fn a_long_group_id_with_many_topics_is_read_once() {
     const TOPICS: usize = 20_000;
-    let broker = Broker::start(one_shard());
-    let mut connection = Connection::open(broker.address());
+    let broker = Broker::start(Options::default().one_shard());
+    let mut connection = broker.connect();
     let group = GroupId(text(&"g".repeat(30_000)));
     let find = FindCoordinatorRequest::default().with_key(group.0.clone());
     assert_eq!(connection.call(3, &find).error_code, 0);
@@ -484,13 +439,8 @@ fn a_long_group_id_with_many_topics_is_read_once() {
 fn changes_and_signals_get_their_turn_among_many_requests() {
     const CLIENTS: usize = 12;
     const TOPICS: usize = 300;
-    let mut broker = Broker::start(one_shard());
-    let topic = |number| {
-        CreatableTopic::default()
-            .with_name(TopicName(text(&format!("checked-{number}"))))
-            .with_num_partitions(1)
-            .with_replication_factor(1)
-    };
+    let mut broker = Broker::start(Options::default().one_shard());
+    let topic = |number| topics::creatable(&format!("checked-{number}"), 1, 1);
     let check = CreateTopicsRequest::default()
         .with_topics((0..TOPICS).map(topic).collect())
         .with_validate_only(true);

@@ -5,19 +5,16 @@ use std::net::SocketAddr;
 use std::process::Command;
 use std::time::Duration;
 
-use kafka_protocol::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::{
-    ApiVersionsRequest, BrokerId, CreateTopicsRequest, DescribeClusterRequest,
-    DescribeConfigsRequest, DescribeLogDirsRequest, DescribeTopicPartitionsRequest,
-    FindCoordinatorRequest, GroupId, JoinGroupRequest, ListGroupsRequest, TopicName,
+    ApiVersionsRequest, DescribeClusterRequest, DescribeConfigsRequest, DescribeLogDirsRequest,
+    DescribeTopicPartitionsRequest, FindCoordinatorRequest, GroupId, JoinGroupRequest,
+    ListGroupsRequest,
 };
 use kafka_protocol::protocol::StrBytes;
 
-use crate::common::broker::Kind;
-use crate::common::metrics::Page;
 use crate::common::wire::{Connection, batch, text};
-use crate::common::{Broker, Options, client, deps, wait_for};
+use crate::common::{Broker, Options, client, deps, is_ringlog, topics, wait_until};
 
 /// The ids of the two cores of node 1.
 const CORES: [i32; 2] = [1, 10_001];
@@ -25,7 +22,7 @@ const CORES: [i32; 2] = [1, 10_001];
 #[test]
 fn every_api_names_the_core_that_owns() {
     let Some(broker) = start() else { return };
-    let mut shared = Connection::open(broker.address());
+    let mut shared = broker.connect();
     shared.create_topic("spread", 4, &[]);
     let metadata = shared.metadata("spread");
     let mut nodes: Vec<i32> = metadata.brokers.iter().map(|b| b.node_id.0).collect();
@@ -69,7 +66,7 @@ fn every_api_names_the_core_that_owns() {
 #[test]
 fn leaders_answer_without_a_hop_and_everyone_else_with_one() {
     let Some(broker) = start() else { return };
-    let mut shared = Connection::open(broker.address());
+    let mut shared = broker.connect();
     shared.create_topic("routed", 4, &[]);
     let mut cores = CORES.map(|core| Connection::open(address_of(&mut shared, core)));
     for (index, leader) in leaders(&mut shared, "routed") {
@@ -91,36 +88,33 @@ fn leaders_answer_without_a_hop_and_everyone_else_with_one() {
 #[test]
 fn connections_to_a_core_stay_there() {
     let Some(broker) = start() else { return };
-    let mut shared = Connection::open(broker.address());
+    let mut shared = broker.connect();
     let address = address_of(&mut shared, CORES[1]);
     drop(shared);
-    wait_for(
+    wait_until(
         "the end of that connection",
         Duration::from_secs(20),
-        || {
-            let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
-            (page.total("ringlog_connections") == 0).then_some(())
-        },
+        || broker.metric("ringlog_connections") == 0,
     );
     let mut connections: Vec<_> = (0..6).map(|_| Connection::open(address)).collect();
     for connection in &mut connections {
         connection.call(3, &ApiVersionsRequest::default());
     }
-    let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
+    let page = broker.metrics();
     assert_eq!(page.of_shard(1, "ringlog_connections"), 6);
     // The next connections on the shared port go to the core without any.
-    let mut next: Vec<_> = (0..6).map(|_| Connection::open(broker.address())).collect();
+    let mut next: Vec<_> = (0..6).map(|_| broker.connect()).collect();
     for connection in &mut next {
         connection.call(3, &ApiVersionsRequest::default());
     }
-    let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
+    let page = broker.metrics();
     assert_eq!(page.of_shard(0, "ringlog_connections"), 6);
 }
 
 #[test]
 fn groups_are_found_on_the_core_that_has_them() {
     let Some(broker) = start() else { return };
-    let mut shared = Connection::open(broker.address());
+    let mut shared = broker.connect();
     let mut listed = Vec::new();
     for name in ["one", "two", "three", "four", "five", "six"] {
         let request =
@@ -150,25 +144,12 @@ fn groups_are_found_on_the_core_that_has_them() {
 #[test]
 fn what_is_assigned_to_a_core_stays_on_it() {
     let Some(mut broker) = start() else { return };
-    let mut shared = Connection::open(broker.address());
-    let assign = |(index, core)| {
-        CreatableReplicaAssignment::default()
-            .with_partition_index(index)
-            .with_broker_ids(vec![BrokerId(core)])
-    };
-    let topic = CreatableTopic::default()
-        .with_name(TopicName(text("pinned")))
-        .with_num_partitions(-1)
-        .with_replication_factor(-1)
-        .with_assignments((0..3).map(|index| assign((index, CORES[1]))).collect());
-    let request = CreateTopicsRequest::default().with_topics(vec![topic]);
-    let created = shared.call(5, &request);
-    assert_eq!(created.topics[0].error_code, 0);
+    let mut shared = broker.connect();
+    assert_eq!(topics::create_on(&mut shared, "pinned", &[CORES[1]; 3]), 0);
     let pinned = [0, 1, 2].map(|index| (index, CORES[1]));
     assert_eq!(leaders(&mut shared, "pinned"), pinned);
-    broker.terminate("TERM");
-    broker.restart();
-    let mut shared = Connection::open(broker.address());
+    broker.stop_and_restart();
+    let mut shared = broker.connect();
     assert_eq!(leaders(&mut shared, "pinned"), pinned);
     for core in CORES {
         let resource = DescribeConfigsResource::default()
@@ -183,7 +164,7 @@ fn what_is_assigned_to_a_core_stays_on_it() {
 #[test]
 fn each_core_describes_its_own_partitions() {
     let Some(broker) = start() else { return };
-    let mut shared = Connection::open(broker.address());
+    let mut shared = broker.connect();
     shared.create_topic("sizes", 4, &[]);
     let described = |connection: &mut Connection| {
         let all = DescribeLogDirsRequest::default().with_topics(None);
@@ -211,7 +192,7 @@ fn kcat_makes_no_hop() {
         return deps::skip("per_core::kcat_makes_no_hop", "kcat");
     }
     let Some(broker) = start() else { return };
-    Connection::open(broker.address()).create_topic("straight", 4, &[]);
+    broker.connect().create_topic("straight", 4, &[]);
     let kcat = |arguments: &[&str], input: &str| {
         let mut command = Command::new("kcat");
         command.args(["-b", &broker.bootstrap(), "-t", "straight"]);
@@ -227,7 +208,7 @@ fn kcat_makes_no_hop() {
     kcat(&["-P", "-K:"], &records);
     let read = kcat(&["-C", "-e", "-q", "-o", "beginning"], "");
     assert_eq!(read.lines().count(), 1000);
-    let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
+    let page = broker.metrics();
     assert_eq!(page.total("ringlog_appended_records_total"), 1000);
     for shard in 0..2 {
         assert!(page.of_shard(shard, "ringlog_appended_records_total") > 0);
@@ -237,13 +218,11 @@ fn kcat_makes_no_hop() {
 
 /// Starts a broker with two shards. `None` if Kafka is the broker under test.
 fn start() -> Option<Broker> {
-    let ours = Kind::under_test() == Kind::Ringlog;
-    ours.then(|| Broker::start(Options::quick_groups().per_core()))
+    is_ringlog().then(|| Broker::start(Options::quick_groups().per_core()))
 }
 
 fn hops(broker: &Broker) -> u64 {
-    let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
-    page.total("ringlog_requests_forwarded_total")
+    broker.metric("ringlog_requests_forwarded_total")
 }
 
 fn leaders(connection: &mut Connection, topic: &str) -> Vec<(i32, i32)> {

@@ -14,19 +14,18 @@ use kafka_protocol::messages::{FetchRequest, ProduceRequest};
 use ringlog::base::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, TimestampMs};
 use ringlog::protocol::records::{BatchBuilder, Batches};
 
-use crate::common::broker::Kind;
 use crate::common::history::{Producer, judge, now_ms, read_all};
 use crate::common::mount::{self, Mount, broker_on};
 use crate::common::wire::{
     Connection, Heard, batch, decode_answer, decode_records, fetch_request, produce_request,
 };
-use crate::common::{Broker, Options, announce, deps, topics};
+use crate::common::{Broker, Options, announce, deps, is_ringlog, topics};
 
 const ROUNDS: u64 = 6;
 
 #[test]
 fn a_power_cut_loses_nothing_acknowledged() {
-    if Kind::under_test() != Kind::Ringlog {
+    if !is_ringlog() {
         return;
     }
     let test = "a_power_cut_loses_nothing_acknowledged";
@@ -34,7 +33,7 @@ fn a_power_cut_loses_nothing_acknowledged() {
     let Some((mut broker, mount)) = start(test, disk) else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("kept", 2, &[("segment.bytes", "1048576")]);
     let mut producers: Vec<_> = [0, 1, 0, 1]
         .map(|partition| Producer::new(&mut connection, "kept", partition))
@@ -58,7 +57,7 @@ fn a_power_cut_loses_nothing_acknowledged() {
         });
         mount.remount();
         broker.restart();
-        connection = Connection::open(broker.address());
+        connection = broker.connect();
         for producer in &mut producers {
             producer.settle(&mut connection);
             producer.repeat_last(&mut connection);
@@ -92,14 +91,14 @@ fn a_power_cut_takes_back_nothing_that_was_read_on_xfs() {
 /// acknowledged with acks=all, must exist afterwards. An offset must not have two different records in one leader
 /// epoch.
 fn reads_survive_power_cuts(test: &str, disk: mount::Kind) {
-    if Kind::under_test() != Kind::Ringlog {
+    if !is_ringlog() {
         return;
     }
     let Some((mut broker, mount)) = start(test, disk) else {
         return;
     };
     let cuts = std::env::var("RINGLOG_POWER_CUTS").map_or(3, |n| n.parse().expect("a number"));
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("read", PARTITIONS, &[("segment.bytes", "4194304")]);
     let mut seen = BTreeMap::new();
     let mut lost = 0;
@@ -135,7 +134,7 @@ fn reads_survive_power_cuts(test: &str, disk: mount::Kind) {
         });
         mount.remount();
         broker.restart();
-        connection = Connection::open(broker.address());
+        connection = broker.connect();
         lost += judge_round(&mut connection, &heard, &mut seen);
     }
     let promised = seen.values().filter(|(_, promised)| *promised).count();
@@ -202,7 +201,7 @@ fn produce_until_cut(
     for n in 0.. {
         let value = Bytes::from(format!("{name}/{n}/{:.>1$}", "", n * 37 % 900));
         let request = produce_request("read", partition, acks, batch(&[&value]));
-        connection.send_raw(&connection.frame(7, &request));
+        connection.send(7, &request);
         if acks == 0 {
             // There are no responses, so pause, or the disk would fill up.
             thread::sleep(Duration::from_micros(500));
@@ -228,7 +227,7 @@ fn read_until_cut(mut connection: Connection, partition: i32) -> Vec<Record> {
     let mut next = 0;
     loop {
         let request = fetch_request("read", partition, next, 1 << 20);
-        connection.send_raw(&connection.frame(11, &request));
+        connection.send(11, &request);
         let Heard::Frame(frame) = connection.hear(Duration::from_secs(20)) else {
             return read;
         };
@@ -253,7 +252,7 @@ fn read_until_cut(mut connection: Connection, partition: i32) -> Vec<Record> {
 /// cache, if the file system does not support direct writes.
 #[test]
 fn a_retry_after_a_kill_is_durable_once_answered() {
-    if Kind::under_test() != Kind::Ringlog {
+    if !is_ringlog() {
         return;
     }
     let test = "a_retry_after_a_kill_is_durable_once_answered";
@@ -261,7 +260,7 @@ fn a_retry_after_a_kill_is_durable_once_answered() {
     let Some((mut broker, mount)) = start(test, disk) else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("kept", 1, &[]);
     assert_eq!(connection.produce("kept", 0, batch(&[b"first"])), (0, 0));
     broker.kill();
@@ -282,13 +281,13 @@ fn a_retry_after_a_kill_is_durable_once_answered() {
     written.expect("a file of ours");
 
     broker.restart();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     assert_eq!(connection.produce("kept", 0, second(0)), (0, 1));
     mount.cut_power();
     broker.kill();
     mount.remount();
     broker.restart();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let (error, records) = connection.fetch("kept", 0, 0);
     assert_eq!((error, records.len()), (0, 2));
 }

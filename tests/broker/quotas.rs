@@ -6,19 +6,16 @@ mod sizes;
 
 use std::time::{Duration, Instant};
 
-use kafka_protocol::messages::create_topics_request::CreatableTopic;
-use kafka_protocol::messages::{CreateTopicsRequest, MetadataRequest, TopicName};
+use kafka_protocol::messages::MetadataRequest;
 
-use crate::common::metrics::{self, Page};
+use crate::common::codes::{BROKER_RESOURCE, THROTTLING_QUOTA_EXCEEDED};
+use crate::common::metrics;
 use crate::common::quotas::{self, Entity};
-use crate::common::wire::{Connection, Heard, batch, fetch_request, produce_request, text};
-use crate::common::{Broker, Options, wait_for};
+use crate::common::wire::{Connection, Heard, batch, fetch_request, produce_request};
+use crate::common::{Broker, Options, topics, wait_for, wait_until};
 
 /// How long the broker may take to do what it does at once.
 const LIMIT: Duration = Duration::from_secs(20);
-const BROKER: i8 = 4;
-/// THROTTLING_QUOTA_EXCEEDED.
-const THROTTLING_QUOTA_EXCEEDED: i16 = 89;
 
 fn set_quota(broker: &Broker, entity: Entity<'_>, quota: &str, value: Option<f64>) {
     quotas::set(&mut open(broker, "admin"), entity, quota, value);
@@ -34,7 +31,7 @@ fn produce(connection: &mut Connection, bytes: usize) -> i32 {
 }
 
 fn open(broker: &Broker, client_id: &'static str) -> Connection {
-    Connection::open(broker.address()).with_client_id(client_id)
+    broker.connect().with_client_id(client_id)
 }
 
 fn with_topic(options: Options) -> Broker {
@@ -52,8 +49,7 @@ fn a_producer_over_its_quota_is_answered_at_once_and_then_muted() {
         "producer_byte_rate",
         Some(100_000.0),
     );
-    broker.terminate("TERM");
-    broker.restart();
+    broker.stop_and_restart();
     // Connections are spread over the cores, and share the quota.
     let mut busy: Vec<_> = (0..4).map(|_| open(&broker, "busy")).collect();
     let start = Instant::now();
@@ -76,8 +72,7 @@ fn a_producer_over_its_quota_is_answered_at_once_and_then_muted() {
         assert!(produce(other, 90_000) > 0);
     }
     assert_eq!(produce(&mut open(&broker, "other"), 500_000), 0);
-    let page = Page::read(broker.admin().expect("Ringlog has an admin address"));
-    assert!(page.total("ringlog_throttled_total") >= 2);
+    assert!(broker.metric("ringlog_throttled_total") >= 2);
 }
 
 #[test]
@@ -87,7 +82,7 @@ fn a_muted_connection_goes_on_when_its_quota_is_removed() {
     set_quota(&broker, default, "producer_byte_rate", Some(10.0));
     let mut muted = open(&broker, "busy");
     assert!(produce(&mut muted, 100_000) > 1_000_000);
-    muted.send_raw(&muted.frame(8, &MetadataRequest::default()));
+    muted.send(8, &MetadataRequest::default());
     assert_eq!(muted.hear(Duration::from_millis(200)), Heard::Silence);
     set_quota(&broker, default, "producer_byte_rate", None);
     assert!(matches!(muted.hear(LIMIT), Heard::Frame(_)));
@@ -163,14 +158,7 @@ fn creating_topics_is_refused_or_throttled_once_the_quota_is_used_up() {
     );
     let mut client = open(&broker, "creator");
     let mut create = |version, name: &str, partitions| {
-        let topic = CreatableTopic::default()
-            .with_name(TopicName(text(name)))
-            .with_num_partitions(partitions)
-            .with_replication_factor(1);
-        let request = CreateTopicsRequest::default()
-            .with_topics(vec![topic])
-            .with_timeout_ms(10_000);
-        let response = client.call(version, &request);
+        let response = client.call(version, &topics::create_request(name, partitions));
         (response.topics[0].error_code, response.throttle_time_ms)
     };
     // 11 windows of a second have 1.1 tokens, and the last request may take more.
@@ -197,7 +185,7 @@ fn an_address_with_too_many_new_connections_is_refused_for_a_while() {
     set_quota(&broker, here, "connection_creation_rate", Some(1.0));
     let ask = || {
         let mut connection = open(&broker, "many");
-        connection.send_raw(&connection.frame(8, &MetadataRequest::default()));
+        connection.send(8, &MetadataRequest::default());
         connection
     };
     let mut all: Vec<_> = (0..60).map(|_| ask()).collect();
@@ -207,15 +195,15 @@ fn an_address_with_too_many_new_connections_is_refused_for_a_while() {
         .count();
     // Ten windows of a second, and what came in while the connections were opened.
     assert!((10..60).contains(&served), "{served} of 60 connections");
-    wait_for("a connection that is served", LIMIT, || {
-        matches!(ask().hear(LIMIT), Heard::Frame(_)).then_some(())
+    wait_until("a connection that is served", LIMIT, || {
+        matches!(ask().hear(LIMIT), Heard::Frame(_))
     });
 }
 
 /// A new connection, unless the broker closes it.
 fn served(broker: &Broker) -> Option<Connection> {
     let mut connection = open(broker, "many");
-    connection.send_raw(&connection.frame(8, &MetadataRequest::default()));
+    connection.send(8, &MetadataRequest::default());
     match connection.hear(LIMIT) {
         Heard::Frame(_) => Some(connection),
         Heard::Closed => None,
@@ -233,16 +221,15 @@ fn connections_beyond_a_limit_are_closed_on_all_cores() {
         ("max.connections.per.ip.overrides", "localhost:3"),
     ] {
         let mut broker = Broker::start(Options::default());
-        open(&broker, "admin").configure(BROKER, "", name, Some(value));
-        broker.terminate("TERM");
-        broker.restart();
+        open(&broker, "admin").configure(BROKER_RESOURCE, "", name, Some(value));
+        broker.stop_and_restart();
         let next = || wait_for("a connection that is served", LIMIT, || served(&broker));
         let [mut admin, _second, third] = [next(), next(), next()];
         assert!(served(&broker).is_none(), "{name}={value}");
         drop(third);
         let _third = next();
         assert!(served(&broker).is_none(), "{name}={value}");
-        admin.configure(BROKER, "", name, None);
+        admin.configure(BROKER_RESOURCE, "", name, None);
         assert!(served(&broker).is_some(), "{name}={value}");
     }
 }
@@ -254,7 +241,7 @@ fn connections_beyond_the_rate_wait() {
         "listener.name.plaintext.max.connection.creation.rate",
     ] {
         let broker = Broker::start(Options::default().set("quota.window.num", 2));
-        open(&broker, "admin").configure(BROKER, "", name, Some("10"));
+        open(&broker, "admin").configure(BROKER_RESOURCE, "", name, Some("10"));
         let start = Instant::now();
         assert!((0..20).all(|_| served(&broker).is_some()), "{name}");
         // Ten were saved up, and ten need a second.
@@ -282,12 +269,12 @@ fn requests_take_no_more_time_than_they_may() {
 fn producers_that_want_no_answer_are_muted_too() {
     let broker = with_topic(Options::default());
     set_quota(&broker, &[("user", None)], "request_percentage", Some(0.01));
-    let admin = broker.admin().expect("Ringlog has an admin address");
+    let admin = broker.admin();
     let mut client = open(&broker, "busy");
     let request = produce_request("t", 0, 0, batch(&[b"x"]));
-    wait_for("a muted producer", LIMIT, || {
-        client.send_raw(&client.frame(7, &request));
+    wait_until("a muted producer", LIMIT, || {
+        client.send(7, &request);
         let page = metrics::get(admin, "/metrics");
-        page.contains("ringlog_throttled_total{").then_some(())
+        page.contains("ringlog_throttled_total{")
     });
 }

@@ -8,20 +8,20 @@ use ringlog::base::TimestampMs;
 use ringlog::protocol::records::{BatchBuilder, BatchHeader, Batches, Codec, HEADER_BYTES};
 
 use crate::common::broker::Kind;
+use crate::common::codes::{OFFSET_OUT_OF_RANGE, TOPIC_RESOURCE};
+use crate::common::files::{log_bytes, segments, with_extension};
 use crate::common::history::now_ms;
 use crate::common::topics::delete_records;
 use crate::common::wire::{Connection, EARLIEST, LATEST};
-use crate::common::{Broker, Options, wait_for};
+use crate::common::{Broker, Options, is_ringlog, wait_for, wait_until};
 
-const OFFSET_OUT_OF_RANGE: i16 = 1;
-const TOPIC_RESOURCE: i8 = 2;
 const LIMIT: Duration = Duration::from_secs(30);
 const HOUR_MS: i64 = 3_600_000;
 
 #[test]
 fn by_size_the_oldest_segments_go() {
     let mut broker = Broker::start(eager());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let config = [("segment.bytes", "1048576"), ("retention.bytes", "2097152")];
     connection.create_topic("small", 1, &config);
     for at in 0..100 {
@@ -42,16 +42,14 @@ fn by_size_the_oldest_segments_go() {
     let (error, records) = connection.fetch("small", 0, start);
     assert_eq!((error, records[0].offset), (0, start));
     // A segment whose file is still there at the kill is part of the log again.
-    let first = broker.data_dir().join(format!("small-0/{start:020}.log"));
-    wait_for("their files to go", LIMIT, || {
-        let oldest = files(&broker, "small-0", "log").into_iter().min();
-        let are_gone = oldest.as_ref() == Some(&first);
-        (are_gone && log_bytes(&broker, "small-0") <= 4 << 20).then_some(())
+    let partition = broker.data_dir().join("small-0");
+    let first = partition.join(format!("{start:020}.log"));
+    wait_until("their files to go", LIMIT, || {
+        segments(&partition).first() == Some(&first) && log_bytes(&partition) <= 4 << 20
     });
     for _ in 0..2 {
-        broker.kill();
-        broker.restart();
-        let mut connection = Connection::open(broker.address());
+        broker.kill_and_restart();
+        let mut connection = broker.connect();
         assert_eq!(connection.list_offset("small", 0, EARLIEST), start);
         assert_eq!(connection.list_offset("small", 0, LATEST), 100);
     }
@@ -62,7 +60,7 @@ fn by_size_the_oldest_segments_go() {
 fn deleted_records_stay_deleted() {
     for durability in ["fsync", "write"] {
         let mut broker = Broker::start(eager());
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         let mut config = vec![("segment.bytes", "1048576")];
         if broker.kind() == Kind::Ringlog {
             config.push(("ringlog.durability", durability));
@@ -77,25 +75,23 @@ fn deleted_records_stay_deleted() {
             (OFFSET_OUT_OF_RANGE, -1)
         );
         assert_eq!(delete_records(&mut connection, "cut", 40), (0, 40));
-        broker.kill();
-        broker.restart();
-        let mut connection = Connection::open(broker.address());
+        broker.kill_and_restart();
+        let mut connection = broker.connect();
         assert_eq!(connection.list_offset("cut", 0, EARLIEST), 40);
         assert_eq!(connection.fetch("cut", 0, 39).0, OFFSET_OUT_OF_RANGE);
         assert_eq!(connection.fetch("cut", 0, 40).1[0].offset, 40);
-        wait_for("the segments before the start to go", LIMIT, || {
-            (log_bytes(&broker, "cut-0") <= 3 << 20).then_some(())
+        wait_until("the segments before the start to go", LIMIT, || {
+            log_bytes(&broker.data_dir().join("cut-0")) <= 3 << 20
         });
         assert_eq!(delete_records(&mut connection, "cut", -1), (0, 60));
         terminate(&mut broker);
         broker.restart();
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         assert_eq!(connection.list_offset("cut", 0, EARLIEST), 60);
         let answer = connection.produce("cut", 0, batch(&[now_ms()], 100));
         assert_eq!(answer, (0, 60));
-        broker.kill();
-        broker.restart();
-        let mut connection = Connection::open(broker.address());
+        broker.kill_and_restart();
+        let mut connection = broker.connect();
         assert_eq!(connection.fetch("cut", 0, 60).1.len(), 1);
     }
 }
@@ -105,7 +101,7 @@ fn deleted_records_stay_deleted() {
 fn by_age_everything_goes_but_the_offsets_go_on() {
     for stop in [Broker::kill, terminate] {
         let mut broker = Broker::start(eager());
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         let config = [("segment.bytes", "1048576"), ("retention.ms", "60000")];
         connection.create_topic("old", 1, &config);
         let times = [now_ms() - HOUR_MS];
@@ -113,20 +109,20 @@ fn by_age_everything_goes_but_the_offsets_go_on() {
             let answer = connection.produce("old", 0, batch(&times, 64 << 10));
             assert_eq!(answer, (0, at));
         }
-        wait_for("all segments to go", LIMIT, || {
-            (connection.list_offset("old", 0, EARLIEST) == 40).then_some(())
+        wait_until("all segments to go", LIMIT, || {
+            connection.list_offset("old", 0, EARLIEST) == 40
         });
-        wait_for("their files to go", LIMIT, || {
-            (log_bytes(&broker, "old-0") < 500 << 10).then_some(())
+        wait_until("their files to go", LIMIT, || {
+            log_bytes(&broker.data_dir().join("old-0")) < 500 << 10
         });
         stop(&mut broker);
         broker.restart();
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         assert_eq!(connection.list_offset("old", 0, LATEST), 40);
         // A kill may come between the decision and the deletion of the file. Then the broker deletes it after the
         // restart.
-        wait_for("all segments to go again", LIMIT, || {
-            (connection.list_offset("old", 0, EARLIEST) == 40).then_some(())
+        wait_until("all segments to go again", LIMIT, || {
+            connection.list_offset("old", 0, EARLIEST) == 40
         });
         let answer = connection.produce("old", 0, batch(&[now_ms()], 100));
         assert_eq!(answer, (0, 40));
@@ -140,7 +136,7 @@ fn new_limits_take_effect_at_once() {
     if broker.kind() == Kind::Kafka {
         return;
     }
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     for (topic, name, limit) in [
         ("many", "retention.bytes", "1"),
         ("old", "retention.ms", "1"),
@@ -151,8 +147,8 @@ fn new_limits_take_effect_at_once() {
             assert_eq!(answer, (0, at));
         }
         connection.configure(TOPIC_RESOURCE, topic, name, Some(limit));
-        wait_for("the oldest segments to go", LIMIT, || {
-            (connection.list_offset(topic, 0, EARLIEST) > 0).then_some(())
+        wait_until("the oldest segments to go", LIMIT, || {
+            connection.list_offset(topic, 0, EARLIEST) > 0
         });
     }
 }
@@ -161,7 +157,7 @@ fn new_limits_take_effect_at_once() {
 #[test]
 fn by_age_only_the_old_go() {
     let broker = Broker::start(eager());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let config = [("segment.bytes", "1048576"), ("retention.ms", "600000")];
     connection.create_topic("mixed", 1, &config);
     for at in 0..60 {
@@ -184,7 +180,7 @@ fn by_age_only_the_old_go() {
 #[test]
 fn times_come_from_the_records_and_not_from_the_header() {
     let broker = Broker::start(eager());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let mut topics = vec![("default", None)];
     if broker.kind() == Kind::Ringlog {
         topics.push(("unchecked", Some(("ringlog.validate.compressed", "false"))));
@@ -205,8 +201,8 @@ fn times_come_from_the_records_and_not_from_the_header() {
     connection.create_topic("old", 1, &[("retention.ms", "600000")]);
     let answer = connection.produce("old", 0, claiming(now, &[now - HOUR_MS; 2], Codec::Gzip));
     assert_eq!(answer, (0, 0));
-    wait_for("the old records to go", LIMIT, || {
-        (connection.list_offset("old", 0, EARLIEST) == 2).then_some(())
+    wait_until("the old records to go", LIMIT, || {
+        connection.list_offset("old", 0, EARLIEST) == 2
     });
     for (topic, _) in topics {
         assert_eq!(connection.list_offset(topic, 0, EARLIEST), 0, "{topic}");
@@ -216,11 +212,11 @@ fn times_come_from_the_records_and_not_from_the_header() {
 /// The indexes of these segments say that all their records are old.
 #[test]
 fn stored_batches_that_were_not_checked_expire_by_their_records() {
-    if Kind::under_test() == Kind::Kafka {
+    if !is_ringlog() {
         return;
     }
     let mut broker = Broker::start(eager().set("ringlog.validate.compressed", false));
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("stored", 1, &[("segment.bytes", "1048576")]);
     let (now, old) = (now_ms(), now_ms() - HOUR_MS);
     // Two segments of old records. The third has a young one among them.
@@ -234,10 +230,10 @@ fn stored_batches_that_were_not_checked_expire_by_their_records() {
     }
     terminate(&mut broker);
     broker.restart();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.configure(TOPIC_RESOURCE, "stored", "retention.ms", Some("600000"));
-    wait_for("the old segments to go", LIMIT, || {
-        (connection.list_offset("stored", 0, EARLIEST) >= 2).then_some(())
+    wait_until("the old segments to go", LIMIT, || {
+        connection.list_offset("stored", 0, EARLIEST) >= 2
     });
     std::thread::sleep(Duration::from_secs(2));
     assert_eq!(connection.list_offset("stored", 0, EARLIEST), 2);
@@ -246,12 +242,12 @@ fn stored_batches_that_were_not_checked_expire_by_their_records() {
 /// Earlier releases stored sarama's batches as they were, and made the time index from their headers.
 #[test]
 fn stored_batches_without_a_maximum_are_found_by_time_and_compacted_late() {
-    if Kind::under_test() == Kind::Kafka {
+    if !is_ringlog() {
         return;
     }
     let options = eager().set("log.cleaner.backoff.ms", 100);
     let mut broker = Broker::start(options.set("ringlog.validate.compressed", false));
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("stored", 1, &[("segment.bytes", "1048576")]);
     let (now, old) = (now_ms(), now_ms() - HOUR_MS);
     let large = |key| keyed(&[(old, key)], 600 << 10, Codec::None);
@@ -268,7 +264,7 @@ fn stored_batches_without_a_maximum_are_found_by_time_and_compacted_late() {
         assert_eq!(connection.produce("stored", 0, batch).0, 0);
     }
     terminate(&mut broker);
-    for path in files(&broker, "stored-0", "log") {
+    for path in segments(&broker.data_dir().join("stored-0")) {
         let stored = fs::read(&path).expect("a segment");
         let batches = Batches::new(&stored).flatten().map(|batch| {
             let bytes = Bytes::copy_from_slice(batch.bytes());
@@ -280,7 +276,7 @@ fn stored_batches_without_a_maximum_are_found_by_time_and_compacted_late() {
         fs::write(&path, batches.collect::<Vec<_>>().concat()).expect("a segment");
     }
     broker.restart();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let by_time = |connection: &mut Connection| {
         [now, now + 1, now + 2].map(|time| connection.list_offset("stored", 0, time))
     };
@@ -305,7 +301,7 @@ fn stored_batches_without_a_maximum_are_found_by_time_and_compacted_late() {
 #[test]
 fn times_find_their_records_in_every_segment_and_after_every_end() {
     let mut broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let config = [("segment.bytes", "1048576"), ("retention.ms", "-1")];
     connection.create_topic("timed", 1, &config);
     let base = now_ms() - 100 * HOUR_MS;
@@ -319,14 +315,13 @@ fn times_find_their_records_in_every_segment_and_after_every_end() {
     for stop in [Broker::kill, terminate] {
         stop(&mut broker);
         broker.restart();
-        assert_times(&mut Connection::open(broker.address()), base);
+        assert_times(&mut broker.connect(), base);
     }
-    for index in files(&broker, "timed-0", "timeindex") {
+    for index in with_extension(&broker.data_dir().join("timed-0"), "timeindex") {
         fs::remove_file(index).expect("a file of the broker's");
     }
-    broker.kill();
-    broker.restart();
-    assert_times(&mut Connection::open(broker.address()), base);
+    broker.kill_and_restart();
+    assert_times(&mut broker.connect(), base);
 }
 
 fn assert_times(connection: &mut Connection, base: i64) {
@@ -395,19 +390,4 @@ fn with_maximum(max: i64, batch: Bytes) -> Bytes {
     header.crc = header.checksum(&batch[HEADER_BYTES..]);
     batch[..HEADER_BYTES].copy_from_slice(&header.encode());
     batch.into()
-}
-
-/// The size of a partition's segments on disk.
-fn log_bytes(broker: &Broker, partition: &str) -> u64 {
-    let logs = files(broker, partition, "log").into_iter();
-    logs.filter_map(|path| Some(fs::metadata(path).ok()?.len()))
-        .sum()
-}
-
-fn files(broker: &Broker, partition: &str, end: &str) -> Vec<std::path::PathBuf> {
-    let entries = fs::read_dir(broker.data_dir().join(partition)).expect("a directory");
-    entries
-        .filter_map(|entry| Some(entry.ok()?.path()))
-        .filter(|path| path.extension().is_some_and(|found| found == end))
-        .collect()
 }

@@ -4,24 +4,22 @@ use std::time::Duration;
 
 use kafka_protocol::messages::ApiVersionsRequest;
 
-use crate::common::broker::Kind;
-use crate::common::metrics::Page;
-use crate::common::wire::{Connection, batch};
-use crate::common::{Broker, Options, announce, wait_for};
+use crate::common::wire::batch;
+use crate::common::{Broker, Options, announce, is_ringlog, wait_for};
 
 const COUNTS: [usize; 4] = [2, 4, 6, 10];
 const LIMIT: Duration = Duration::from_secs(10);
 
 #[test]
 fn connections_made_one_after_the_other_are_spread_evenly() {
-    if Kind::under_test() != Kind::Ringlog {
+    if !is_ringlog() {
         return;
     }
     let broker = Broker::start(Options::default());
     for count in COUNTS {
         let mut connections = Vec::new();
         for _ in 0..count {
-            let mut connection = Connection::open(broker.address());
+            let mut connection = broker.connect();
             connection.call(3, &ApiVersionsRequest::default());
             connections.push(connection);
         }
@@ -34,15 +32,13 @@ fn connections_made_one_after_the_other_are_spread_evenly() {
 /// A client opens all its connections at once, before it sends anything.
 #[test]
 fn connections_made_at_once_are_spread_evenly() {
-    if Kind::under_test() != Kind::Ringlog {
+    if !is_ringlog() {
         return;
     }
     let broker = Broker::start(Options::default());
     for _ in 0..5 {
         for count in COUNTS {
-            let mut connections: Vec<_> = (0..count)
-                .map(|_| Connection::open(broker.address()))
-                .collect();
+            let mut connections: Vec<_> = (0..count).map(|_| broker.connect()).collect();
             assert_even(&broker, count);
             for connection in &mut connections {
                 connection.call(3, &ApiVersionsRequest::default());
@@ -58,9 +54,7 @@ fn every_connection_reaches_every_partition() {
     const PARTITIONS: i32 = 12;
     const CONNECTIONS: i64 = 4;
     let broker = Broker::start(Options::default());
-    let mut connections: Vec<_> = (0..CONNECTIONS)
-        .map(|_| Connection::open(broker.address()))
-        .collect();
+    let mut connections: Vec<_> = (0..CONNECTIONS).map(|_| broker.connect()).collect();
     connections[0].create_topic("wide", PARTITIONS, &[]);
     for (at, connection) in (0..).zip(&mut connections) {
         for partition in 0..PARTITIONS {
@@ -92,9 +86,8 @@ fn assert_even(broker: &Broker, count: usize) {
 
 /// Waits for this number of connections, and returns the number on each shard.
 fn settled(broker: &Broker, count: u64) -> [u64; 2] {
-    let admin = broker.admin().expect("Ringlog has an admin port");
     wait_for("all connections to be counted", LIMIT, || {
-        let page = Page::read(admin);
+        let page = broker.metrics();
         let spread = [0, 1].map(|shard| page.of_shard(shard, "ringlog_connections"));
         (spread.iter().sum::<u64>() == count).then_some(spread)
     })

@@ -8,31 +8,27 @@ use std::time::Duration;
 
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use kafka_protocol::messages::leave_group_request::MemberIdentity;
-use kafka_protocol::messages::{
-    ConsumerGroupHeartbeatRequest, GroupId, JoinGroupRequest, LeaveGroupRequest, TopicName,
-};
+use kafka_protocol::messages::{GroupId, JoinGroupRequest, LeaveGroupRequest};
 use serde_json::{Value, json};
 
-use crate::common::broker::{Kind, ringlog_binary};
+use crate::common::broker::Kind;
 use crate::common::client::Program;
+use crate::common::groups::consumer_join;
 use crate::common::wire::{Connection, batch, text};
-use crate::common::{Broker, Options, client, deps, kafka, metrics, topics, wait_for};
+use crate::common::{Broker, Options, client, deps, kafka, metrics, topics, wait_for, wait_until};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
 /// Runs a command of `ringlog` that must succeed, and returns its output.
 fn ringlog(broker: &Broker, line: &str) -> String {
-    let mut command = Command::new(ringlog_binary());
-    command
-        .args(line.split(' '))
-        .env("RINGLOG_SERVER", broker.bootstrap());
-    let done = command.output().expect("ringlog starts");
+    let done = broker.command(line.split(' ')).output();
+    let done = done.expect("ringlog starts");
     assert!(done.status.success(), "{line}: {done:?}");
     String::from_utf8(done.stdout).expect("text")
 }
 
 fn page(broker: &Broker) -> String {
-    metrics::get(broker.admin().expect("an admin address"), "/metrics")
+    metrics::get(broker.admin(), "/metrics")
 }
 
 fn value(page: &str, series: &str) -> Option<f64> {
@@ -50,7 +46,7 @@ fn wait_for_value(broker: &Broker, series: &str, fits: impl Fn(Option<f64>) -> b
 /// A broker whose group `shop` has not read the eight records in the four partitions of `orders`.
 fn broker_with_lag() -> (Broker, Connection) {
     let broker = Broker::start_kind(Kind::Ringlog, Options::quick_groups());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("orders", 4, &[("max.message.bytes", "1000")]);
     for partition in 0..4 {
         assert_eq!(
@@ -102,7 +98,7 @@ fn the_page_shows_traffic_errors_and_lag() {
         assert_eq!(value(&page, series), Some(expected), "{series} in\n{page}");
     }
     assert!(value(&page, "ringlog_disk_sync_seconds_count") >= Some(4.0));
-    let admin = broker.admin().expect("an address");
+    let admin = broker.admin();
     // Without an admin port, the figures come from Kafka's protocol alone.
     for (admin, has_requests) in [(admin.to_string(), true), ("127.0.0.1:1".to_owned(), false)] {
         let screen = ringlog(&broker, &format!("top --interval 1 --admin {admin}"));
@@ -118,25 +114,21 @@ fn the_page_shows_traffic_errors_and_lag() {
         assert_eq!(screen.contains("REQUEST"), has_requests, "{screen}");
     }
 
-    broker.terminate("TERM");
-    broker.restart();
+    broker.stop_and_restart();
     let page = wait_for_value(&broker, SECONDS, |it| it > Some(0.0));
     assert_eq!(value(&page, RECORDS), Some(8.0));
     ringlog(&broker, "group reset shop --topic orders --to latest --yes");
     let page = wait_for_value(&broker, RECORDS, |it| it == Some(0.0));
     assert_eq!(value(&page, SECONDS), Some(0.0));
-    assert_eq!(
-        topics::delete(&mut Connection::open(broker.address()), "orders"),
-        0
-    );
+    assert_eq!(topics::delete(&mut broker.connect(), "orders"), 0);
     let page = wait_for_value(&broker, RECORDS, |it| it.is_none());
     assert!(!page.contains("orders"), "{page}");
 }
 
 #[test]
 fn clients_push_the_metrics_that_a_tool_asks_for() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("telemetry", "Java and Kafka's jars");
+    if deps::skips_without_kafka("telemetry") {
+        return;
     }
     let broker = Broker::start(Options::quick_groups());
     let subscribe = [
@@ -157,7 +149,7 @@ fn clients_push_the_metrics_that_a_tool_asks_for() {
     );
     let described = tool(&broker, "ClientMetricsCommand", &["--describe"]);
     assert!(described.contains("interval.ms=100"), "{described}");
-    Connection::open(broker.address()).create_topic("pushed", 1, &[]);
+    broker.connect().create_topic("pushed", 1, &[]);
     // A record that is sent again counts twice, and this tool waits only briefly for an answer.
     let produce = [
         "--topic",
@@ -288,14 +280,9 @@ fn come_and_go(connection: &mut Connection) {
         .with_reason(Some(text("poll timeout")));
     let leave = LeaveGroupRequest::default().with_group_id(join.group_id);
     connection.call(5, &leave.with_members(vec![member]));
-    let beat = ConsumerGroupHeartbeatRequest::default()
-        .with_group_id(GroupId(text("new")))
-        .with_member_id(text("silent"))
-        .with_rebalance_timeout_ms(300_000)
-        .with_subscribed_topic_names(Some(vec![TopicName(text("orders"))]))
-        .with_topic_partitions(Some(Vec::new()));
-    wait_for("a coordinator", LIMIT, || {
-        (connection.call(1, &beat).error_code == 0).then_some(())
+    let beat = consumer_join("new", "silent", "orders").with_rebalance_timeout_ms(300_000);
+    wait_until("a coordinator", LIMIT, || {
+        connection.call(1, &beat).error_code == 0
     });
 }
 
@@ -315,7 +302,7 @@ fn the_log_tells_the_story() {
         &broker,
         "group reset shop --topic orders --to earliest --yes",
     );
-    let mut connection = Connection::open(broker.address()).with_client_id("till");
+    let mut connection = broker.connect().with_client_id("till");
     assert_eq!(connection.produce("orders", 0, batch(&[&[0; 2000]])).0, 10);
     come_and_go(&mut connection);
     assert_eq!(topics::delete(&mut connection, "orders"), 0);
@@ -349,11 +336,11 @@ fn a_bundle_has_the_facts_but_no_secrets() {
         .set("ssl.key.password", "sesame")
         .set("num.partitions", 7);
     let mut broker = Broker::start_kind(Kind::Ringlog, options);
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("orders", 1, &[]);
     assert_eq!(connection.produce("orders", 0, batch(&[b"sesame"])), (0, 0));
     let home = tempfile::tempdir().expect("a directory");
-    let (home, admin) = (home.path().display(), broker.admin().expect("an address"));
+    let (home, admin) = (home.path().display(), broker.admin());
     std::fs::write(format!("{home}/log"), "the last line").expect("a file");
     std::fs::write(format!("{home}/settings"), "ssl.key.password=sesame").expect("a file");
     let bundle = |broker: &Broker, name: &str| {

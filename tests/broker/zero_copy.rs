@@ -14,8 +14,7 @@ use ringlog::base::TimestampMs;
 use ringlog::protocol::records::{BatchBuilder, BatchView};
 
 use crate::common::history::now_ms;
-use crate::common::metrics::Page;
-use crate::common::wire::{Connection, Heard, decode_answer, fetch_request, produce_request};
+use crate::common::wire::{Connection, fetch_request, produce_request};
 use crate::common::{Broker, Options, announce, is_ringlog, wait_for};
 
 const MIB: usize = 1 << 20;
@@ -33,7 +32,7 @@ fn a_cold_fetch_goes_from_file_to_socket_in_the_kernel() {
     for (batch_bytes, total_bytes) in [(64 << 10, 100 * MIB), (1 << 10, 100 * MIB)] {
         let broker = cold_broker(batch_bytes, total_bytes);
         let before = Moved::total(&broker);
-        let bytes = read_through(&mut Connection::open(broker.address()), 0);
+        let bytes = read_through(&mut broker.connect(), 0);
         assert!(bytes.whole >= total_bytes as u64, "{bytes:?}");
         let moved = Moved::settled(&broker, before, bytes.all);
         announce(&format!(
@@ -51,9 +50,9 @@ fn a_slow_reader_of_cold_records_is_waited_for_without_a_copy() {
     }
     let broker = cold_broker(64 << 10, 32 * MIB);
     let before = Moved::total(&broker);
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let request = fetch_request("records", 0, 0, 32 << 20);
-    connection.send_raw(&connection.frame(11, &request));
+    connection.send(11, &request);
     let mut stream = connection.stream();
     let mut length = [0; 4];
     stream.read_exact(&mut length).expect("an answer");
@@ -77,7 +76,7 @@ fn the_hot_tail_is_sent_from_memory() {
     }
     for (batch_bytes, total_bytes) in [(64 << 10, 8 * MIB), (1 << 10, MIB)] {
         let broker = Broker::start(Options::default());
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         connection.create_topic("records", 1, &[]);
         fill(&mut connection, 0, batch_bytes, total_bytes);
         let before = Moved::at_rest(&broker, connection.heard_bytes());
@@ -101,11 +100,12 @@ fn no_record_byte_is_copied_between_cores() {
         return;
     }
     let mut broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("records", 4, &[]);
     let mut owners = Vec::new();
     for partition in 0..4 {
-        let appended = |shard| pages(&broker).of_shard(shard, "ringlog_appended_bytes_total");
+        let counter = "ringlog_appended_bytes_total";
+        let appended = |shard| broker.metrics().of_shard(shard, counter);
         let before = [appended(0), appended(1)];
         fill(&mut connection, partition, 16 << 10, MIB);
         owners.push(usize::from(appended(1) > before[1]));
@@ -115,8 +115,7 @@ fn no_record_byte_is_copied_between_cores() {
     let crossed = read_from_both_cores(&broker, &owners, heard_bytes, Source::Memory);
     assert_eq!(crossed, 4, "hot reads through the other core");
 
-    broker.terminate("TERM");
-    broker.restart();
+    broker.stop_and_restart();
     let crossed = read_from_both_cores(&broker, &owners, 0, Source::Files);
     assert_eq!(crossed, 4, "cold reads through the other core");
 }
@@ -136,7 +135,7 @@ fn read_from_both_cores(
     mut heard_bytes: u64,
     source: Source,
 ) -> usize {
-    let mut connections = [(); 2].map(|()| Connection::open(broker.address()));
+    let mut connections = [(); 2].map(|()| broker.connect());
     let mut crossed = 0;
     for connection in &mut connections {
         for (partition, owner) in (0..).zip(owners) {
@@ -189,7 +188,7 @@ struct Moved {
 
 impl Moved {
     fn total(broker: &Broker) -> Moved {
-        let page = pages(broker);
+        let page = broker.metrics();
         Moved::from(|name| page.total(name))
     }
 
@@ -202,7 +201,7 @@ impl Moved {
     }
 
     fn of_shard(broker: &Broker, shard: usize) -> Moved {
-        let page = pages(broker);
+        let page = broker.metrics();
         Moved::from(|name| page.of_shard(shard, name))
     }
 
@@ -310,11 +309,10 @@ fn read_through(connection: &mut Connection, partition: i32) -> ReadBytes {
 /// A broker with records in partition 0 of `records`. None of them is in memory or in the page cache.
 fn cold_broker(batch_bytes: usize, total_bytes: usize) -> Broker {
     let mut broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("records", 1, &[]);
     fill(&mut connection, 0, batch_bytes, total_bytes);
-    broker.terminate("TERM");
-    broker.restart();
+    broker.stop_and_restart();
     for entry in std::fs::read_dir(broker.data_dir().join("records-0")).expect("a directory") {
         drop_from_page_cache(&entry.expect("an entry").path());
     }
@@ -349,10 +347,7 @@ fn fill(connection: &mut Connection, partition: i32, batch_bytes: usize, total_b
 }
 
 fn hear_success(connection: &mut Connection) {
-    let Heard::Frame(frame) = connection.hear(LIMIT) else {
-        panic!("no answer to a produce");
-    };
-    let answer = decode_answer::<ProduceRequest>(7, &frame);
+    let answer = connection.answer::<ProduceRequest>(7, LIMIT);
     assert_eq!(answer.responses[0].partition_responses[0].error_code, 0);
 }
 
@@ -371,8 +366,4 @@ fn batch_of(bytes: usize) -> Bytes {
         builder.push(TimestampMs(now_ms()), None, Some(&value), &[]);
     }
     builder.build().expect("a batch").into()
-}
-
-fn pages(broker: &Broker) -> Page {
-    Page::read(broker.admin().expect("Ringlog has an admin port"))
 }

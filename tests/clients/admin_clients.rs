@@ -10,8 +10,8 @@ const LIMIT: Duration = Duration::from_secs(120);
 
 #[test]
 fn java() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("admin_clients::java", "Java and Kafka's jars");
+    if deps::skips_without_kafka("admin_clients::java") {
+        return;
     }
     let mut command = kafka::java();
     command.arg(deps::root().join("tests/clients/java/Admin.java"));
@@ -30,11 +30,9 @@ fn kafka_python() {
 
 #[test]
 fn franz_go() {
-    let path = deps::dir().join("bin/franz-go");
-    if !path.exists() {
+    let Some(mut command) = deps::built("franz-go") else {
         return deps::skip("admin_clients::franz_go", "the Go toolchain");
-    }
-    let mut command = Command::new(path);
+    };
     command.arg("admin");
     run(command);
 }

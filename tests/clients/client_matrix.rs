@@ -6,7 +6,6 @@ use std::process::Command;
 use std::time::Duration;
 
 use crate::common::broker::{Kind, ringlog_binary};
-use crate::common::wire::Connection;
 use crate::common::{Broker, Options, client, deps, kafka};
 
 /// The time limit of a client program. It normally takes 10 to 40 s on two busy cores.
@@ -73,8 +72,8 @@ fn java_client_with_cores_as_nodes() {
 }
 
 fn java_client_on(options: Options) {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("client_matrix::java_client", "Java and Kafka's jars");
+    if deps::skips_without_kafka("client_matrix::java_client") {
+        return;
     }
     let mut command = kafka::java();
     command.arg(client_dir("java").join("Matrix.java"));
@@ -100,15 +99,10 @@ fn rdkafka_crate() {
 
 #[test]
 fn kafkajs() {
-    let modules = deps::dir().join("node/node_modules");
-    if !(deps::on_path("node") && modules.join("kafkajs").exists()) {
+    let Some(mut command) = deps::kafkajs("matrix.js") else {
         return deps::skip("client_matrix::kafkajs", "Node and kafkajs");
-    }
-    let mut command = Command::new("node");
-    command
-        .env("NODE_PATH", modules)
-        .env("KAFKAJS_NO_PARTITIONER_WARNING", "1");
-    command.arg(client_dir("node").join("matrix.js"));
+    };
+    command.env("KAFKAJS_NO_PARTITIONER_WARNING", "1");
     walk(command, Options::quick_groups());
 }
 
@@ -127,7 +121,7 @@ fn console() {
         .env("NODE_PATH", env::join_paths(modules).expect("plain paths"))
         .env("KAFKAJS_NO_PARTITIONER_WARNING", "1")
         .env("CHROMIUM", chromium)
-        .env("ADMIN", broker.admin().expect("an admin port").to_string());
+        .env("ADMIN", broker.admin().to_string());
     client::run(&mut broker, command, LIMIT);
     broker.assert_alive();
 }
@@ -144,10 +138,9 @@ fn chromium() -> Option<PathBuf> {
 
 /// A program that `scripts/test.sh` has compiled into `.test-deps/bin`.
 fn built(program: &str, needs: &str, options: Options) {
-    let path = deps::dir().join("bin").join(program);
-    match path.exists() {
-        true => walk(Command::new(path), options),
-        false => deps::skip(&format!("client_matrix::{program}"), needs),
+    match deps::built(program) {
+        Some(command) => walk(command, options),
+        None => deps::skip(&format!("client_matrix::{program}"), needs),
     }
 }
 
@@ -171,7 +164,7 @@ fn walk(command: Command, options: Options) {
 }
 
 fn create_topics(broker: &Broker) {
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     for (name, partitions) in TOPICS {
         connection.create_topic(name, partitions, &[]);
     }

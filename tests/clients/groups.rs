@@ -5,31 +5,29 @@ mod queues;
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
-use kafka_protocol::messages::offset_commit_request::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, FindCoordinatorRequest, GroupId,
-    HeartbeatRequest, JoinGroupRequest, OffsetCommitRequest, OffsetFetchRequest,
-    OffsetFetchResponse, SyncGroupRequest, TopicName,
+    HeartbeatRequest, JoinGroupRequest, SyncGroupRequest, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
 use ringlog::protocol::messages::streams_group_heartbeat as streams;
-use ringlog::protocol::{ApiKey, Message, Reader, decode_response_header, encode_request};
 
 use crate::common::broker::{Kind, send_signal};
-use crate::common::groups::{await_coordinator, streams_join};
-use crate::common::metrics::Page;
-use crate::common::wire::{Connection, Heard, decode_answer, text};
-use crate::common::{Broker, Options, announce, client, deps, kafka, topics, wait_for};
+use crate::common::codes::NOT_COORDINATOR;
+use crate::common::files::segments;
+use crate::common::groups::{
+    await_coordinator, await_offset, commit, consumer_join, offset, offsets_request, streams_join,
+};
+use crate::common::wire::{Connection, decode_own, text};
+use crate::common::{
+    Broker, Options, announce, client, deps, is_ringlog, kafka, topics, wait_for, wait_until,
+};
 
-const NOT_COORDINATOR: i16 = 16;
 const LIMIT: Duration = Duration::from_secs(30);
 
 fn group_id(id: &str) -> GroupId {
@@ -41,53 +39,7 @@ fn find_coordinator(connection: &mut Connection) {
     await_coordinator(connection, "any", 0);
     // The hashes of these ids are consecutive, so each of the 50 partitions has one.
     for group in ('A'..).take(50).map(String::from) {
-        wait_for("a loaded coordinator", LIMIT, || {
-            (fetch(connection, &group, "any", vec![0]).error_code == 0).then_some(())
-        });
-    }
-}
-
-/// Commits an offset for partition 0 of a topic, with this metadata. Returns the error code.
-fn commit(
-    connection: &mut Connection,
-    group: &str,
-    topic: &str,
-    offset: i64,
-    metadata: &str,
-) -> i16 {
-    let partition = OffsetCommitRequestPartition::default()
-        .with_committed_offset(offset)
-        .with_committed_metadata(Some(text(metadata)));
-    let topic = OffsetCommitRequestTopic::default()
-        .with_name(TopicName(text(topic)))
-        .with_partitions(vec![partition]);
-    let request = OffsetCommitRequest::default()
-        .with_group_id(group_id(group))
-        .with_topics(vec![topic]);
-    connection.call(7, &request).topics[0].partitions[0].error_code
-}
-
-fn fetch(
-    connection: &mut Connection,
-    group: &str,
-    topic: &str,
-    partitions: Vec<i32>,
-) -> OffsetFetchResponse {
-    let topic = OffsetFetchRequestTopic::default()
-        .with_name(TopicName(text(topic)))
-        .with_partition_indexes(partitions);
-    let request = OffsetFetchRequest::default()
-        .with_group_id(group_id(group))
-        .with_topics(Some(vec![topic]));
-    connection.call(5, &request)
-}
-
-/// The committed offset of partition 0, or the error code.
-fn offset(connection: &mut Connection, group: &str, topic: &str) -> Result<i64, i16> {
-    let answer = fetch(connection, group, topic, vec![0]);
-    match answer.error_code {
-        0 => Ok(answer.topics[0].partitions[0].committed_offset),
-        error => Err(error),
+        await_offset(connection, &group, "any");
     }
 }
 
@@ -95,7 +47,7 @@ fn offset(connection: &mut Connection, group: &str, topic: &str) -> Result<i64, 
 fn a_topic_created_again_has_no_offsets() {
     const ROUNDS: i64 = 20;
     let mut broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     find_coordinator(&mut connection);
     for round in 0..ROUNDS {
         connection.create_topic("again", 1, &[]);
@@ -117,12 +69,9 @@ fn a_topic_created_again_has_no_offsets() {
     assert_eq!(topics::delete(&mut connection, "again"), 0);
     connection.create_topic("again", 1, &[]);
     // The old offsets still exist at this time.
-    broker.kill();
-    broker.restart();
-    let mut connection = Connection::open(broker.address());
-    let found = wait_for("the coordinator", LIMIT, || {
-        offset(&mut connection, "reader", "again").ok()
-    });
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
+    let found = await_offset(&mut connection, "reader", "again");
     assert_eq!(found, -1);
 }
 
@@ -130,12 +79,12 @@ fn a_topic_created_again_has_no_offsets() {
 #[test]
 fn a_partition_that_is_named_often_is_answered_once() {
     let broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     find_coordinator(&mut connection);
     connection.create_topic("named", 1, &[]);
     let metadata = "m".repeat(4_000);
     assert_eq!(commit(&mut connection, "reader", "named", 5, &metadata), 0);
-    let answer = fetch(&mut connection, "reader", "named", vec![0; 100_000]);
+    let answer = connection.call(5, &offsets_request("reader", "named", vec![0; 100_000]));
     let partitions = &answer.topics[0].partitions;
     assert_eq!((partitions.len(), partitions[0].committed_offset), (1, 5));
     let keys = vec![StrBytes::from_static_str("reader"); 100_000];
@@ -149,12 +98,12 @@ fn members_whose_heartbeats_have_arrived_do_not_expire() {
     const MEMBERS: usize = 24;
     let options = Options::quick_groups().set("group.min.session.timeout.ms", 100);
     let broker = Broker::start(options);
-    find_coordinator(&mut Connection::open(broker.address()));
+    find_coordinator(&mut broker.connect());
     let mut session = Duration::from_millis(1_500);
     let mut members = loop {
         let begun = Instant::now();
         let members = Vec::from_iter((0..MEMBERS).map(|at| {
-            let mut connection = Connection::open(broker.address());
+            let mut connection = broker.connect();
             let group = format!("group-{session:?}-{at}");
             let heartbeat = enter(&mut connection, &group, session);
             (connection, heartbeat)
@@ -168,16 +117,12 @@ fn members_whose_heartbeats_have_arrived_do_not_expire() {
         session *= 2;
     };
     for (connection, heartbeat) in &mut members {
-        let frame = connection.frame(3, heartbeat);
-        connection.send_raw(&frame);
+        connection.send(3, heartbeat);
     }
     std::thread::sleep(session + Duration::from_millis(500));
     send_signal(broker.pid(), "CONT");
     for (at, (connection, _)) in members.iter_mut().enumerate() {
-        let Heard::Frame(frame) = connection.hear(LIMIT) else {
-            panic!("no answer to member {at}")
-        };
-        let answer = decode_answer::<HeartbeatRequest>(3, &frame);
+        let answer = connection.answer::<HeartbeatRequest>(3, LIMIT);
         assert_eq!(answer.error_code, 0, "member {at} has been expelled");
     }
 }
@@ -223,7 +168,7 @@ fn a_coordinator_with_a_damaged_log_serves_no_half_of_it() {
 /// `spoil` returns false if it lacks the permission.
 fn check_retry(spoil: fn(&Path) -> bool, mend: fn(&Path) -> bool) {
     const COMMITS: i64 = 300;
-    if Kind::under_test() != Kind::Ringlog {
+    if !is_ringlog() {
         return;
     }
     // A compaction could replace the segment first. If that fails, the partition is offline.
@@ -232,7 +177,7 @@ fn check_retry(spoil: fn(&Path) -> bool, mend: fn(&Path) -> bool) {
         .set("offsets.topic.num.partitions", 1)
         .set("offsets.topic.segment.bytes", 1 << 20);
     let mut broker = Broker::start(options);
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     find_coordinator(&mut connection);
     connection.create_topic("read", 1, &[]);
     for offset in 0..COMMITS {
@@ -243,41 +188,29 @@ fn check_retry(spoil: fn(&Path) -> bool, mend: fn(&Path) -> bool) {
         );
     }
     broker.terminate("TERM");
-    let oldest = oldest_segment(&broker.data_dir().join("__consumer_offsets-0"));
-    if !spoil(&oldest) {
+    let segments = segments(&broker.data_dir().join("__consumer_offsets-0"));
+    assert!(segments.len() > 1, "the test needs a sealed segment");
+    let oldest = &segments[0];
+    if !spoil(oldest) {
         return announce("SKIPPED a test of the group log: chattr is refused");
     }
     broker.restart();
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     await_unreadable(&broker, 1);
     let refused = offset(&mut connection, "reader", "read");
-    assert!(mend(&oldest));
+    assert!(mend(oldest));
     assert_eq!(refused, Err(NOT_COORDINATOR));
     let said = "consumer groups of this partition are unavailable";
-    wait_for("the line in the log", LIMIT, || broker.log().find(said));
-    let found = wait_for("the coordinator", LIMIT, || {
-        offset(&mut connection, "reader", "read").ok()
-    });
+    broker.await_log(&[said]);
+    let found = await_offset(&mut connection, "reader", "read");
     assert_eq!(found, COMMITS - 1);
     await_unreadable(&broker, 0);
 }
 
 fn await_unreadable(broker: &Broker, count: u64) {
-    wait_for(&format!("{count} unreadable coordinators"), LIMIT, || {
-        let page = Page::read(broker.admin().expect("Ringlog has an admin port"));
-        (page.total("ringlog_unreadable_coordinators") == count).then_some(())
+    wait_until(&format!("{count} unreadable coordinators"), LIMIT, || {
+        broker.metric("ringlog_unreadable_coordinators") == count
     });
-}
-
-fn oldest_segment(directory: &Path) -> PathBuf {
-    let entries = std::fs::read_dir(directory).expect("a partition");
-    let files = entries.map(|entry| entry.expect("a file").path());
-    let mut segments: Vec<_> = files
-        .filter(|path| path.extension().is_some_and(|end| end == "log"))
-        .collect();
-    segments.sort();
-    assert!(segments.len() > 1, "the test needs a sealed segment");
-    segments.swap_remove(0)
 }
 
 /// Makes a file immutable, or reverts that. Not even root can open an immutable file for writing.
@@ -301,7 +234,7 @@ fn flip_a_bit(path: &Path) -> bool {
 #[test]
 fn a_streams_application_learns_why_its_topic_is_missing() {
     let broker = Broker::start(Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     find_coordinator(&mut connection);
     connection.create_topic("lines", 1, &[]);
     let subtopology = streams::Subtopology {
@@ -315,15 +248,9 @@ fn a_streams_application_learns_why_its_topic_is_missing() {
         ..Default::default()
     };
     let joining = streams_join("counters", subtopology);
-    let request = encode_request(0, None, 0, &joining).expect("a request");
     wait_for("the reason in the status", LIMIT, || {
-        connection.send_raw(&request.buf);
-        let Heard::Frame(frame) = connection.hear(LIMIT) else {
-            panic!("no answer to a heartbeat")
-        };
-        let mut r = Reader::new(&frame);
-        decode_response_header(&mut r, ApiKey::StreamsGroupHeartbeat, 0).expect("a header");
-        let heard = streams::StreamsGroupHeartbeatResponse::decode(&mut r, 0).expect("a response");
+        let frame = connection.call_own(0, &joining);
+        let heard: streams::StreamsGroupHeartbeatResponse<'_> = decode_own(0, &frame);
         let mut details = heard.status?.into_iter().map(|it| it.status_detail);
         let is_reason =
             |it: &str| it.contains("Creation failed: counts (") && it.contains("factor");
@@ -355,7 +282,7 @@ fn run_group(test: &str, protocols: &str) {
             .set("group.consumer.min.heartbeat.interval.ms", 200)
             .set("group.consumer.heartbeat.interval.ms", 500),
     );
-    Connection::open(broker.address()).create_topic("jobs", 12, &[]);
+    broker.connect().create_topic("jobs", 12, &[]);
     let verdict = client::run(&mut broker, command, 6 * LIMIT);
     assert_eq!(verdict, r#"{"read": 1440}"#);
 }
@@ -379,24 +306,20 @@ fn members_with_both_protocols_share_a_group() {
 /// Kafka and Ringlog take turns with a data directory. The members of a group do not notice.
 #[test]
 fn members_keep_their_partitions_after_a_change_of_the_broker() {
-    if deps::kafka_class_path().is_none() {
-        let test = "groups::members_keep_their_partitions_after_a_change_of_the_broker";
-        return deps::skip(test, "Java and Kafka's jars");
+    let test = "groups::members_keep_their_partitions_after_a_change_of_the_broker";
+    if deps::skips_without_kafka(test) {
+        return;
     }
     let steady = ConsumerGroupHeartbeatRequest::default()
         .with_group_id(group_id("workers"))
         .with_member_id(text("first"))
         .with_rebalance_timeout_ms(-1);
-    let joining = steady
-        .clone()
-        .with_rebalance_timeout_ms(60_000)
-        .with_subscribed_topic_names(Some(vec![TopicName(text("jobs"))]))
-        .with_topic_partitions(Some(Vec::new()));
+    let joining = consumer_join("workers", "first", "jobs");
     let question =
         ConsumerGroupDescribeRequest::default().with_group_ids(vec![group_id("workers")]);
     for (first, next) in [(Kind::Kafka, Kind::Ringlog), (Kind::Ringlog, Kind::Kafka)] {
         let mut broker = Broker::start_kind(first, Options::quick_groups());
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         connection.create_topic("jobs", 4, &[]);
         find_coordinator(&mut connection);
         let mut epoch = wait_for("the coordinator", LIMIT, || {
@@ -413,7 +336,7 @@ fn members_keep_their_partitions_after_a_change_of_the_broker() {
         });
         broker.terminate("TERM");
         broker.restart_as(next);
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         let heard = wait_for("the coordinator", LIMIT, || {
             let heard = connection.call(1, &steady.clone().with_member_epoch(epoch));
             (heard.error_code == 0).then_some(heard)

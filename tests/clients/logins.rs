@@ -10,15 +10,13 @@ use std::fs;
 use std::process::Command;
 use std::time::Duration;
 
-use bytes::Bytes;
-use kafka_protocol::messages::{
-    ApiVersionsRequest, MetadataRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
-};
-use kafka_protocol::protocol::StrBytes;
+use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest};
 
-use crate::common::broker::{Kind, ringlog_binary};
+use crate::common::broker::ringlog_binary;
+use crate::common::sasl::{choose, plain};
+use crate::common::tls::certificate;
 use crate::common::wire::{Connection, Heard};
-use crate::common::{Broker, Options, client, deps, kafka};
+use crate::common::{Broker, Options, client, deps, is_ringlog, kafka};
 
 /// The time limit of a client program.
 const LIMIT: Duration = Duration::from_secs(120);
@@ -76,22 +74,18 @@ fn python_clients_log_in_with_tls() {
             return deps::skip("logins::python_clients_log_in_with_tls", module);
         }
     }
-    let certificates = deps::root().join("tests/certificates");
     let options = with_logins()
         .set(
             "listener.security.protocol.map",
             "CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_SSL",
         )
         .set("ssl.keystore.type", "PEM")
-        .set(
-            "ssl.keystore.location",
-            certificates.join("broker.pem").display(),
-        );
+        .set("ssl.keystore.location", certificate("broker.pem"));
     let mut command = deps::python("kafka").expect("it was there");
     command
         .arg(deps::root().join("tests/clients/python/logins.py"))
         .env("PROTOCOL", "SASL_SSL")
-        .env("AUTHORITY", certificates.join("authority.pem"));
+        .env("AUTHORITY", certificate("authority.pem"));
     client::run(&mut Broker::start(options), command, LIMIT);
 }
 
@@ -100,10 +94,7 @@ fn users_do_what_their_acls_allow() {
     let Some(mut command) = deps::python("confluent_kafka") else {
         return deps::skip("logins::users_do_what_their_acls_allow", "confluent_kafka");
     };
-    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-    let options = with_logins()
-        .set("authorizer.class.name", authorizer)
-        .set("super.users", "User:admin");
+    let options = with_logins().with_acls().set("super.users", "User:admin");
     command.arg(deps::root().join("tests/clients/python/access.py"));
     client::run(&mut Broker::start(options), command, LIMIT);
 }
@@ -137,8 +128,8 @@ fn tool(broker: &Broker, class: &str, config: &str, arguments: &[&str]) -> Strin
 
 #[test]
 fn kafkas_tools_create_users_and_log_in() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("logins::kafkas_tools", "Java and Kafka's jars");
+    if deps::skips_without_kafka("logins::kafkas_tools") {
+        return;
     }
     let broker = Broker::start(with_logins());
     let home = tempfile::tempdir().expect("a temporary directory");
@@ -169,8 +160,8 @@ fn kafkas_tools_create_users_and_log_in() {
 
 #[test]
 fn the_first_user_comes_from_kafkas_tool() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("logins::the_first_user", "Java and Kafka's jars");
+    if deps::skips_without_kafka("logins::the_first_user") {
+        return;
     }
     let home = tempfile::tempdir().expect("a temporary directory");
     let data = home.path().join("data").display().to_string();
@@ -193,14 +184,13 @@ fn the_first_user_comes_from_kafkas_tool() {
             &["--create", "--if-not-exists", "--topic", "a"],
         );
         assert!(!said.contains("Error"), "{said}");
-        broker.kill();
-        broker.restart();
+        broker.kill_and_restart();
     }
 }
 
 #[test]
 fn a_user_is_added_while_the_broker_is_stopped() {
-    if deps::kafka_class_path().is_none() || Kind::under_test() != Kind::Ringlog {
+    if deps::kafka_class_path().is_none() || !is_ringlog() {
         return deps::skip("logins::a_user_is_added", "Java and Kafka's jars");
     }
     let home = tempfile::tempdir().expect("a temporary directory");
@@ -230,19 +220,10 @@ fn a_user_is_added_while_the_broker_is_stopped() {
     assert!(list(&broker, "first").contains("invalid credentials"));
 }
 
-fn choose(mechanism: &'static str) -> SaslHandshakeRequest {
-    SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str(mechanism))
-}
-
-fn plain(user: &str, password: &str) -> SaslAuthenticateRequest {
-    let message = format!("\0{user}\0{password}");
-    SaslAuthenticateRequest::default().with_auth_bytes(Bytes::from(message))
-}
-
 #[test]
 fn nothing_is_served_before_a_login() {
     let broker = Broker::start(with_logins());
-    let open = || Connection::open(broker.address());
+    let open = || broker.connect();
     let mut stranger = open();
     stranger.call(
         3,
@@ -250,8 +231,7 @@ fn nothing_is_served_before_a_login() {
             .with_client_software_name("a".into())
             .with_client_software_version("1".into()),
     );
-    let metadata = stranger.frame(9, &MetadataRequest::default());
-    stranger.send_raw(&metadata);
+    stranger.send(9, &MetadataRequest::default());
     assert_eq!(stranger.hear(END_LIMIT), Heard::Closed);
 
     let mut large = open();
@@ -294,7 +274,7 @@ fn old_clients_send_bare_messages() {
         ("admin-secret", Heard::Frame(Vec::new())),
         ("guess", Heard::Closed),
     ] {
-        let mut old = Connection::open(broker.address());
+        let mut old = broker.connect();
         assert_eq!(old.call(0, &choose("PLAIN")).error_code, 0);
         let message = format!("\0admin\0{password}");
         old.send_raw(&(message.len() as i32).to_be_bytes());
@@ -310,7 +290,7 @@ fn old_clients_send_bare_messages() {
 #[test]
 fn a_second_login_is_as_small_as_the_first() {
     let broker = Broker::start(with_logins().set("connections.max.reauth.ms", 3_600_000));
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     assert_eq!(connection.call(1, &choose("PLAIN")).error_code, 0);
     let first = connection.call(2, &plain("admin", "admin-secret"));
     assert_eq!(first.error_code, 0);
@@ -330,7 +310,7 @@ fn a_login_expires_unless_it_is_renewed() {
         assert_eq!(connection.call(1, &choose("PLAIN")).error_code, 0);
         connection.call(2, &plain(user, password))
     };
-    let [mut renewed, mut forgotten] = [0, 1].map(|_| Connection::open(broker.address()));
+    let [mut renewed, mut forgotten] = [0, 1].map(|_| broker.connect());
     for connection in [&mut renewed, &mut forgotten] {
         let answer = log_in(connection, "admin", "admin-secret");
         assert_eq!(answer.session_lifetime_ms, lifetime.as_millis() as i64);
@@ -344,7 +324,6 @@ fn a_login_expires_unless_it_is_renewed() {
         renewed.call(9, &MetadataRequest::default()).brokers.len(),
         1
     );
-    let metadata = forgotten.frame(9, &MetadataRequest::default());
-    forgotten.send_raw(&metadata);
+    forgotten.send(9, &MetadataRequest::default());
     assert_eq!(forgotten.hear(END_LIMIT), Heard::Closed);
 }

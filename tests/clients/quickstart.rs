@@ -40,8 +40,8 @@ arrived: invoice 17 at offset 1, redrive 1
 
 #[test]
 fn java_client() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("quickstart::java_client", "Java and Kafka's jars");
+    if deps::skips_without_kafka("quickstart::java_client") {
+        return;
     }
     let mut command = kafka::java();
     command.arg(example("KafkaQuickstart.java"));

@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use crate::common::wire::Connection;
 use crate::common::{Broker, Options, announce, client, deps};
 
 const KILLS: u64 = 20;
@@ -32,7 +31,7 @@ fn files_come_out_as_they_went_in() {
     let list = home.path().join("files");
     fs::write(&list, corpus.listing()).expect("writable");
     let mut broker = Broker::start(Options::default());
-    Connection::open(broker.address()).create_topic("files", PARTITIONS, &[]);
+    broker.connect().create_topic("files", PARTITIONS, &[]);
 
     let started = Instant::now();
     let mut command = Command::new(producer);
@@ -72,8 +71,7 @@ fn produce_under_kills(broker: &mut Broker, mut command: Command, records: u64) 
         };
         let acked: u64 = acked.parse().expect("a number");
         if acked > (kills + 1) * records / (KILLS + 2) {
-            broker.kill();
-            broker.restart();
+            broker.kill_and_restart();
             kills += 1;
         }
     }

@@ -4,22 +4,14 @@ mod truststores;
 
 use std::fs;
 use std::io::Read;
-use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::common::wire::{Connection, Heard};
-use crate::common::{Broker, Options, client, deps, kafka, wait_for};
+use crate::common::tls::{certificate, certificates};
+use crate::common::wire::Heard;
+use crate::common::{Broker, Options, client, deps, is_ringlog, kafka, wait_until};
 
 /// The time limit of a client program.
 const LIMIT: Duration = Duration::from_secs(120);
-
-fn certificates() -> PathBuf {
-    deps::root().join("tests/certificates")
-}
-
-fn certificate(file: &str) -> String {
-    certificates().join(file).display().to_string()
-}
 
 /// The listener is named PLAINTEXT, because that is the only one of a tested broker.
 fn with_tls(protocol: &str) -> Options {
@@ -52,8 +44,8 @@ fn python_clients_connect_with_certificates() {
 
 #[test]
 fn java_clients_connect() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("tls::java_clients", "Java and Kafka's jars");
+    if deps::skips_without_kafka("tls::java_clients") {
+        return;
     }
     let home = tempfile::tempdir().expect("a temporary directory");
     let config = home.path().join("client.properties");
@@ -86,7 +78,7 @@ fn java_clients_connect() {
 fn clients_without_tls_are_refused() {
     let options = with_tls("SSL").set("ssl.keystore.type", "PEM");
     let broker = Broker::start(options.set("ssl.keystore.location", certificate("broker.pem")));
-    let mut plain = Connection::open(broker.address());
+    let mut plain = broker.connect();
     plain.send_raw(&[0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 9, 0, 0]);
     // The broker may send an alert first.
     let mut rest = Vec::new();
@@ -97,9 +89,7 @@ fn clients_without_tls_are_refused() {
 
 #[test]
 fn a_renewed_certificate_needs_no_restart() {
-    if !deps::on_path("openssl")
-        || crate::common::broker::Kind::under_test() != crate::common::broker::Kind::Ringlog
-    {
+    if !deps::on_path("openssl") || !is_ringlog() {
         return deps::skip("tls::a_renewed_certificate", "openssl");
     }
     let home = tempfile::tempdir().expect("a temporary directory");
@@ -114,15 +104,10 @@ fn a_renewed_certificate_needs_no_restart() {
     };
     assert!(shown().contains("CN = broker"), "{}", shown());
     fs::write(&keystore, "half of a").expect("a writable directory");
-    wait_for("a warning", LIMIT, || {
-        broker
-            .log()
-            .contains("clients still get the old one")
-            .then_some(())
-    });
+    broker.await_log(&["clients still get the old one"]);
     assert!(shown().contains("CN = broker"));
     fs::copy(certificates().join("client.pem"), &keystore).expect("a writable directory");
-    wait_for("the other certificate", LIMIT, || {
-        shown().contains("CN = alice").then_some(())
+    wait_until("the other certificate", LIMIT, || {
+        shown().contains("CN = alice")
     });
 }

@@ -9,18 +9,16 @@ use kafka_protocol::messages::offset_fetch_request::{
 use kafka_protocol::messages::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
-use kafka_protocol::messages::write_txn_markers_request::{
-    WritableTxnMarker, WritableTxnMarkerTopic,
-};
 use kafka_protocol::messages::{
-    FindCoordinatorRequest, GroupId, InitProducerIdRequest, ListTransactionsRequest,
-    ListTransactionsResponse, OffsetFetchRequest, TopicName, TransactionalId,
-    TxnOffsetCommitRequest, WriteTxnMarkersRequest,
+    GroupId, ListTransactionsRequest, ListTransactionsResponse, OffsetFetchRequest, TopicName,
+    TransactionalId, TxnOffsetCommitRequest, WriteTxnMarkersRequest,
 };
 
 use crate::common::broker::Kind;
+use crate::common::groups::await_coordinator;
+use crate::common::transactions::{init_request, marker, new_producer};
 use crate::common::wire::{Connection, text};
-use crate::common::{Broker, Options, client, deps, kafka, wait_for};
+use crate::common::{Broker, Options, client, deps, kafka, wait_for, wait_until};
 
 const LIMIT: Duration = Duration::from_secs(180);
 
@@ -30,7 +28,7 @@ fn broker() -> Broker {
         500,
     );
     let broker = Broker::start(options);
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("in", 1, &[]);
     connection.create_topic("out", 3, &[]);
     broker
@@ -59,9 +57,8 @@ fn records_move_once_with_confluent_kafka() {
 /// Kafka's client leaves that to the broker, and gets an epoch for each transaction (KIP-890).
 #[test]
 fn records_move_once_with_kafkas_client() {
-    if deps::kafka_class_path().is_none() {
-        let test = "transactions::records_move_once_with_kafkas_client";
-        return deps::skip(test, "Java and Kafka's jars");
+    if deps::skips_without_kafka("transactions::records_move_once_with_kafkas_client") {
+        return;
     }
     let mut command = kafka::java();
     command.arg(deps::root().join("tests/clients/java/Transfer.java"));
@@ -71,12 +68,10 @@ fn records_move_once_with_kafkas_client() {
 /// The two members of the group get their partitions from the broker (KIP-848).
 #[test]
 fn records_move_once_with_franz_go() {
-    let program = deps::dir().join("bin/franz-go");
-    if !program.exists() {
+    let Some(mut command) = deps::built("franz-go") else {
         let test = "transactions::records_move_once_with_franz_go";
         return deps::skip(test, "the Go toolchain");
-    }
-    let mut command = Command::new(program);
+    };
     command.arg("transfer");
     transfer(command);
 }
@@ -86,24 +81,13 @@ fn records_move_once_with_franz_go() {
 fn offsets_are_committed_although_the_sender_of_their_marker_leaves() {
     let options = Options::quick_groups().set("offsets.topic.num.partitions", 1);
     let broker = Broker::start(options);
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("in", 1, &[]);
     for key_type in [0, 1] {
-        let find = FindCoordinatorRequest::default()
-            .with_key(text("mover"))
-            .with_key_type(key_type);
-        wait_for("a coordinator", LIMIT, || {
-            (connection.call(3, &find).error_code == 0).then_some(())
-        });
+        await_coordinator(&mut connection, "mover", key_type);
     }
     let id = TransactionalId(text("mover"));
-    let request = InitProducerIdRequest::default()
-        .with_transactional_id(Some(id.clone()))
-        .with_transaction_timeout_ms(60_000);
-    let producer = wait_for("a producer id", LIMIT, || {
-        let given = connection.call(4, &request);
-        (given.error_code == 0).then_some(given)
-    });
+    let producer = new_producer(&mut connection, Some("mover"));
     let partition = TxnOffsetCommitRequestPartition::default().with_committed_offset(5);
     let topic = TxnOffsetCommitRequestTopic::default()
         .with_name(TopicName(text("in")))
@@ -114,21 +98,16 @@ fn offsets_are_committed_although_the_sender_of_their_marker_leaves() {
         .with_producer_id(producer.producer_id)
         .with_producer_epoch(producer.producer_epoch)
         .with_topics(vec![topic]);
-    wait_for("the offset of the transaction", LIMIT, || {
+    wait_until("the offset of the transaction", LIMIT, || {
         let answer = connection.call(5, &request);
-        (answer.topics[0].partitions[0].error_code == 0).then_some(())
+        answer.topics[0].partitions[0].error_code == 0
     });
-    let partitions = WritableTxnMarkerTopic::default()
-        .with_name(TopicName(text("__consumer_offsets")))
-        .with_partition_indexes(vec![0]);
-    let marker = WritableTxnMarker::default()
-        .with_producer_id(producer.producer_id)
+    let marker = marker("__consumer_offsets", producer.producer_id.0)
         .with_producer_epoch(producer.producer_epoch)
-        .with_transaction_result(true)
-        .with_topics(vec![partitions]);
+        .with_transaction_result(true);
     let request = WriteTxnMarkersRequest::default().with_markers(vec![marker]);
-    let mut sender = Connection::open(broker.address());
-    sender.send_raw(&sender.frame(1, &request));
+    let mut sender = broker.connect();
+    sender.send(1, &request);
     drop(sender);
     let topic = OffsetFetchRequestTopics::default()
         .with_name(TopicName(text("in")))
@@ -139,9 +118,9 @@ fn offsets_are_committed_although_the_sender_of_their_marker_leaves() {
     let request = OffsetFetchRequest::default()
         .with_groups(vec![group])
         .with_require_stable(true);
-    wait_for("the committed offset", Duration::from_secs(30), || {
+    wait_until("the committed offset", Duration::from_secs(30), || {
         let answer = connection.call(8, &request);
-        (answer.groups[0].topics[0].partitions[0].committed_offset == 5).then_some(())
+        answer.groups[0].topics[0].partitions[0].committed_offset == 5
     });
 }
 
@@ -150,17 +129,10 @@ fn offsets_are_committed_although_the_sender_of_their_marker_leaves() {
 fn long_ids_leave_room_for_another_application() {
     let options = Options::quick_groups().set("transaction.state.log.num.partitions", 1);
     let broker = Broker::start(options);
-    let mut connection = Connection::open(broker.address());
-    let find = FindCoordinatorRequest::default()
-        .with_key(text("other"))
-        .with_key_type(1);
-    wait_for("a coordinator", LIMIT, || {
-        (connection.call(3, &find).error_code == 0).then_some(())
-    });
+    let mut connection = broker.connect();
+    await_coordinator(&mut connection, "other", 1);
     let mut init = |id: &str| {
-        let request = InitProducerIdRequest::default()
-            .with_transactional_id(Some(TransactionalId(text(id))))
-            .with_transaction_timeout_ms(60_000);
+        let request = init_request(Some(id));
         // These errors say that the coordinator is not ready.
         wait_for("the coordinator", LIMIT, || {
             Some(connection.call(4, &request).error_code).filter(|it| !(14..=16).contains(it))
@@ -200,14 +172,14 @@ fn transactions_end_after_a_change_of_the_broker() {
                 500,
             );
         let mut broker = Broker::start_kind(first, options);
-        Connection::open(broker.address()).create_topic("kept", 1, &[]);
+        broker.connect().create_topic("kept", 1, &[]);
         run(&mut broker, "write");
         let before = run(&mut broker, "read");
         assert!(before.ends_with(r#""plain"]}"#), "{before}");
         broker.terminate("TERM");
         broker.restart_as(next);
         assert_eq!(run(&mut broker, "read"), before);
-        let mut connection = Connection::open(broker.address());
+        let mut connection = broker.connect();
         let open = wait_for("the coordinators", LIMIT, || {
             let listed = states(&mut connection).transaction_states;
             let open = listed

@@ -8,7 +8,9 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use super::{kafka, proc, wait_for};
+use super::metrics::Page;
+use super::wire::Connection;
+use super::{PATIENCE, kafka, proc, wait_for, wait_until};
 
 /// The time limit of a start. Kafka is slow on a busy machine.
 const START_LIMIT: Duration = Duration::from_secs(60);
@@ -67,6 +69,18 @@ impl Options {
     pub fn per_core(mut self) -> Options {
         self.per_core = true;
         self
+    }
+
+    /// Puts all clients and partitions on the same core.
+    pub fn one_shard(mut self) -> Options {
+        self.shards = 1;
+        self
+    }
+
+    /// Turns the authorizer on.
+    pub fn with_acls(self) -> Options {
+        let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+        self.set("authorizer.class.name", authorizer)
     }
 
     /// Adds a line to the configuration file.
@@ -144,8 +158,30 @@ impl Broker {
     }
 
     /// The admin port, which only Ringlog has.
-    pub fn admin(&self) -> Option<SocketAddr> {
-        self.admin
+    pub fn admin(&self) -> SocketAddr {
+        self.admin.expect("Ringlog has an admin port")
+    }
+
+    /// Opens a raw connection.
+    pub fn connect(&self) -> Connection {
+        Connection::open(self.address)
+    }
+
+    /// A command of `ringlog` that uses this broker.
+    pub fn command<'a>(&self, words: impl IntoIterator<Item = &'a str>) -> Command {
+        let mut command = Command::new(ringlog_binary());
+        command.args(words).env("RINGLOG_SERVER", self.bootstrap());
+        command
+    }
+
+    /// The page at /metrics.
+    pub fn metrics(&self) -> Page {
+        Page::read(self.admin())
+    }
+
+    /// The sum of a metric over all its labels.
+    pub fn metric(&self, name: &str) -> u64 {
+        self.metrics().total(name)
     }
 
     /// Which broker this is.
@@ -173,6 +209,14 @@ impl Broker {
         self.log.text()
     }
 
+    /// Waits for a line of the log that has all these parts.
+    pub fn await_log(&self, parts: &[&str]) {
+        let is_it = |line: &str| parts.iter().all(|part| line.contains(part));
+        wait_until(&format!("{parts:?} in the log"), PATIENCE, || {
+            self.log().lines().any(is_it)
+        });
+    }
+
     /// Kills the process, as in a crash. Nothing is flushed.
     pub fn kill(&mut self) {
         let mut child = self.child.take().expect("the broker runs");
@@ -184,6 +228,18 @@ impl Broker {
     pub fn restart(&mut self) {
         assert!(self.child.is_none(), "the broker still runs");
         self.launch();
+    }
+
+    /// A crash, and the next start.
+    pub fn kill_and_restart(&mut self) {
+        self.kill();
+        self.restart();
+    }
+
+    /// A clean shutdown, and the next start.
+    pub fn stop_and_restart(&mut self) {
+        self.terminate("TERM");
+        self.restart();
     }
 
     /// Asks the broker to end with this signal (`TERM`, `INT`) and waits until it has.

@@ -5,7 +5,7 @@
 //! `restarted` once clients can connect.
 
 use std::io::{BufRead, BufReader, Write};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, Output, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
@@ -14,8 +14,7 @@ use super::Broker;
 /// Runs a client program against `broker` to its end and returns its verdict line.
 pub fn run(broker: &mut Broker, command: Command, limit: Duration) -> String {
     run_with(&broker.bootstrap(), command, limit, || {
-        broker.kill();
-        broker.restart();
+        broker.kill_and_restart();
     })
 }
 
@@ -83,18 +82,7 @@ impl Drop for Program {
 
 /// Runs a tool with `input` on its standard input, and returns what it printed.
 pub fn tool(mut command: Command, input: &str) -> String {
-    let mut child = command
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap_or_else(|error| panic!("cannot start {command:?}: {error}"));
-    let mut stdin = child.stdin.take().expect("a pipe");
-    stdin
-        .write_all(input.as_bytes())
-        .expect("the tool reads its input");
-    drop(stdin);
-    let output = child.wait_with_output().expect("a child of ours");
+    let output = feed(command.stderr(Stdio::piped()), input);
     let (out, err) = (
         String::from_utf8_lossy(&output.stdout),
         String::from_utf8_lossy(&output.stderr),
@@ -105,6 +93,17 @@ pub fn tool(mut command: Command, input: &str) -> String {
         output.status
     );
     out.into_owned()
+}
+
+/// Runs a command with `input` on its standard input, and collects its standard output.
+pub fn feed(command: &mut Command, input: &str) -> Output {
+    let child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
+    let mut child = child.unwrap_or_else(|error| panic!("cannot start {command:?}: {error}"));
+    let mut stdin = child.stdin.take().expect("a pipe");
+    // A command that reads nothing may have ended already.
+    let _ = stdin.write_all(input.as_bytes());
+    drop(stdin);
+    child.wait_with_output().expect("a child of ours")
 }
 
 /// Both outputs of a process, line by line; the channel closes when the process has closed both.

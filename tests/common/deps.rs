@@ -48,6 +48,21 @@ pub fn python(module: &str) -> Option<Command> {
     works.then(|| Command::new(interpreter))
 }
 
+/// A program that `scripts/test.sh` has compiled, if it is there.
+pub fn built(program: &str) -> Option<Command> {
+    let path = dir().join("bin").join(program);
+    path.exists().then(|| Command::new(path))
+}
+
+/// Node with a program of `tests/clients/node`, if kafkajs is installed.
+pub fn kafkajs(program: &str) -> Option<Command> {
+    let modules = dir().join("node/node_modules");
+    let mut command = Command::new("node");
+    command.arg(root().join("tests/clients/node").join(program));
+    command.env("NODE_PATH", &modules);
+    (on_path("node") && modules.join("kafkajs").exists()).then_some(command)
+}
+
 /// Reports that `test` is skipped, and why. With `CI=true`, a missing dependency is a failure.
 pub fn skip(test: &str, missing: &str) {
     let ci = std::env::var("CI").is_ok_and(|ci| ci == "true");
@@ -55,6 +70,15 @@ pub fn skip(test: &str, missing: &str) {
     super::announce(&format!(
         "SKIPPED {test}: needs {missing} (./scripts/test.sh installs it)"
     ));
+}
+
+/// True if Apache Kafka is not installed. `test` is then reported as skipped.
+pub fn skips_without_kafka(test: &str) -> bool {
+    let is_missing = kafka_class_path().is_none();
+    if is_missing {
+        skip(test, "Java and Kafka's jars");
+    }
+    is_missing
 }
 
 /// True if trials run in their long form, as with `.ci/run --long`.

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use bytes::Bytes;
-use kafka_protocol::messages::{InitProducerIdRequest, ProduceRequest};
+use kafka_protocol::messages::ProduceRequest;
 use kafka_protocol::records::Record;
 use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
 use ringlog::protocol::records::BatchBuilder;
 
-use super::wait_for;
+use super::transactions::new_producer;
 use super::wire::{Connection, EARLIEST, Heard, LATEST, decode_answer, produce_request};
 
 /// The maximum number of batches in flight, as in Java's producer. A broker remembers this number of batches.
@@ -33,13 +33,7 @@ pub struct Producer {
 impl Producer {
     /// A producer with a new id.
     pub fn new(connection: &mut Connection, topic: &str, partition: i32) -> Producer {
-        let request = InitProducerIdRequest::default()
-            .with_transactional_id(None)
-            .with_transaction_timeout_ms(60_000);
-        let given = wait_for("a producer id", ANSWER_LIMIT, || {
-            let given = connection.call(4, &request);
-            (given.error_code == 0).then_some(given)
-        });
+        let given = new_producer(connection, None);
         Producer {
             id: given.producer_id.0,
             epoch: given.producer_epoch,
@@ -111,8 +105,7 @@ impl Producer {
     fn send(&mut self, connection: &mut Connection) {
         let batch = self.batch(self.next_sequence);
         let request = produce_request(&self.topic, self.partition, -1, batch);
-        let frame = connection.frame(7, &request);
-        connection.send_raw(&frame);
+        connection.send(7, &request);
         self.unanswered.push_back(self.next_sequence);
         self.next_sequence += records_of(self.next_sequence);
     }

@@ -7,6 +7,7 @@ use std::process::Command;
 use std::sync::Mutex;
 
 use super::broker::{Options, free_address};
+use super::files::copy_dir;
 use super::{client, deps};
 
 /// Kafka logs to standard output, where the tests look for the ready line.
@@ -56,6 +57,17 @@ pub fn configure(home: &Path, name: &str, value: &str) {
     if let Ok(text) = fs::read_to_string(&config) {
         fs::write(&config, format!("{text}{name}={value}\n")).expect("writable");
     }
+}
+
+/// The warnings and errors in a broker's output, except for those with one of the `usual` texts.
+pub fn complaints<'a>(output: &'a str, usual: &[&str]) -> Vec<&'a str> {
+    let has_any = |line: &str, parts: &[&str]| parts.iter().any(|part| line.contains(part));
+    let is_complaint = |line: &&str| {
+        has_any(line, &[" WARN ", " ERROR ", " FATAL "])
+            && !has_any(line, usual)
+            && !is_by_chance(line)
+    };
+    output.lines().filter(is_complaint).collect()
 }
 
 /// True for an error in Kafka's log that depends only on the timing of its threads. Its controller may refuse a
@@ -118,18 +130,6 @@ fn properties(data: &Path, client: SocketAddr, control: SocketAddr, options: &Op
         text.push_str(&format!("{name}={value}\n"));
     }
     text
-}
-
-fn copy_dir(from: &Path, to: &Path) {
-    fs::create_dir_all(to).expect("writable");
-    for entry in fs::read_dir(from).expect("readable") {
-        let entry = entry.expect("readable");
-        let target = to.join(entry.file_name());
-        match entry.file_type().expect("readable").is_dir() {
-            true => copy_dir(&entry.path(), &target),
-            false => drop(fs::copy(entry.path(), target).expect("writable")),
-        }
-    }
 }
 
 /// The command that formats the data directories of a `server.properties`.

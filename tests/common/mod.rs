@@ -11,7 +11,9 @@
 
 pub mod broker;
 pub mod client;
+pub mod codes;
 pub mod deps;
+pub mod files;
 pub mod groups;
 pub mod history;
 pub mod kafka;
@@ -23,12 +25,18 @@ pub mod proc;
 pub mod provider;
 pub mod quotas;
 pub mod refusal;
+pub mod sasl;
+pub mod tls;
 pub mod topics;
+pub mod transactions;
 pub mod wire;
 
 use std::time::{Duration, Instant};
 
 pub use broker::{Broker, Options};
+
+/// The time after which a wait counts as hung. It says nothing about how fast the broker must be.
+pub const PATIENCE: Duration = Duration::from_secs(180);
 
 /// True if Ringlog is the broker under test. Kafka has other flags, limits and messages.
 pub fn is_ringlog() -> bool {
@@ -45,6 +53,11 @@ pub fn wait_for<T>(what: &str, limit: Duration, mut ready: impl FnMut() -> Optio
         assert!(Instant::now() < deadline, "waited {limit:?} for {what}");
         std::thread::sleep(Duration::from_millis(20));
     }
+}
+
+/// Polls `holds` until it is true. After `limit`, the test fails with `what`.
+pub fn wait_until(what: &str, limit: Duration, mut holds: impl FnMut() -> bool) {
+    wait_for(what, limit, || holds().then_some(()));
 }
 
 /// Prints a line to the real standard error. libtest hides the output of print macros if a test passes, but skipped

@@ -6,12 +6,9 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use ringlog::control::tls::client_session;
-use ringlog::metadata::config::client_security;
-use rustls::{ClientConnection, StreamOwned};
 use serde_json::Value;
 
-use super::{Broker, deps, wait_for};
+use super::{Broker, tls, wait_for};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -21,7 +18,7 @@ pub struct Visitor<'a>(pub &'a Broker, pub Option<&'a str>);
 impl Visitor<'_> {
     /// The status and the answer. A request with a body is a write.
     pub fn call(&self, path: &str, body: Option<Value>) -> (u16, Value) {
-        let admin = self.0.admin().expect("Ringlog has an admin port");
+        let admin = self.0.admin();
         let method = if body.is_some() { "POST" } else { "GET" };
         let body = body.map(|it| it.to_string()).unwrap_or_default();
         let login = BASE64_STANDARD.encode(self.1.unwrap_or_default());
@@ -30,11 +27,13 @@ impl Visitor<'_> {
              X-Ringlog-Console: 1\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
             body.len()
         );
-        let socket = TcpStream::connect(admin).expect("the admin port listens");
-        socket.set_read_timeout(Some(LIMIT)).expect("a socket");
         let answer = match self.1 {
-            Some(_) => exchange(StreamOwned::new(session(), socket), &request),
-            None => exchange(socket, &request),
+            Some(_) => exchange(tls::connect(admin, "authority.pem", None), &request),
+            None => {
+                let socket = TcpStream::connect(admin).expect("the admin port listens");
+                socket.set_read_timeout(Some(LIMIT)).expect("a socket");
+                exchange(socket, &request)
+            }
         };
         let (head, body) = answer.split_once("\r\n\r\n").expect(&answer);
         let status = head.split(' ').nth(1).and_then(|it| it.parse().ok());
@@ -66,15 +65,4 @@ impl Visitor<'_> {
 fn exchange(mut stream: impl Read + Write, request: &str) -> String {
     stream.write_all(request.as_bytes()).expect("a reader");
     std::io::read_to_string(stream).expect("an answer")
-}
-
-fn session() -> ClientConnection {
-    let file = deps::root().join("tests/certificates/authority.pem");
-    let file = file.display().to_string();
-    let settings = [
-        ("security.protocol", "SSL"),
-        ("ssl.truststore.location", &file),
-    ];
-    let tls = client_security(&settings).expect("valid").tls.expect("TLS");
-    client_session(&tls, "localhost").expect("readable")
 }

@@ -4,12 +4,15 @@ use std::fs;
 
 /// Resident memory in KiB.
 pub fn rss_kib(pid: u32) -> u64 {
-    status_kib(pid, "VmRSS:")
-}
-
-/// The highest resident memory so far, in KiB.
-pub fn peak_rss_kib(pid: u32) -> u64 {
-    status_kib(pid, "VmHWM:")
+    let status = fs::read_to_string(format!("/proc/{pid}/status")).expect("the process is alive");
+    let line = status
+        .lines()
+        .find(|line| line.starts_with("VmRSS:"))
+        .expect("a memory line");
+    line.split_whitespace()
+        .nth(1)
+        .and_then(|kib| kib.parse().ok())
+        .expect("a number of KiB")
 }
 
 /// The CPU time of all threads so far, user and system, in milliseconds.
@@ -38,16 +41,4 @@ fn cpu_ms_in(stat: &str) -> u64 {
 /// The number of open file descriptors.
 pub fn open_files(pid: u32) -> usize {
     fs::read_dir(format!("/proc/{pid}/fd")).map_or(0, Iterator::count)
-}
-
-fn status_kib(pid: u32, field: &str) -> u64 {
-    let status = fs::read_to_string(format!("/proc/{pid}/status")).expect("the process is alive");
-    let line = status
-        .lines()
-        .find(|line| line.starts_with(field))
-        .expect("a memory line");
-    line.split_whitespace()
-        .nth(1)
-        .and_then(|kib| kib.parse().ok())
-        .expect("a number of KiB")
 }

@@ -1,14 +1,19 @@
 //! Topics made and deleted by one request, whatever its answer is; and the same for their oldest records.
 
-use kafka_protocol::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
+use std::path::Path;
+
+use kafka_protocol::messages::alter_replica_log_dirs_request::{
+    AlterReplicaLogDir, AlterReplicaLogDirTopic,
+};
+use kafka_protocol::messages::create_topics_request::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
+};
 use kafka_protocol::messages::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
-use kafka_protocol::messages::write_txn_markers_request::{
-    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
-};
 use kafka_protocol::messages::{
-    CreateTopicsRequest, DeleteRecordsRequest, DeleteTopicsRequest, TopicName,
+    AlterReplicaLogDirsRequest, BrokerId, CreateTopicsRequest, DeleteRecordsRequest,
+    DeleteTopicsRequest, TopicName,
 };
 
 use super::wire::{Connection, decode_answer, text};
@@ -24,20 +29,8 @@ pub fn create(connection: &mut Connection, name: &str, partitions: i32) -> i16 {
 
 /// Creates a topic with a partition on each of these nodes. Returns the error code.
 pub fn create_on(connection: &mut Connection, name: &str, nodes: &[i32]) -> i16 {
-    let assignments = (0..).zip(nodes).map(|(index, node)| {
-        CreatableReplicaAssignment::default()
-            .with_partition_index(index)
-            .with_broker_ids(vec![(*node).into()])
-    });
-    let topic = CreatableTopic::default()
-        .with_name(TopicName(text(name)))
-        .with_num_partitions(-1)
-        .with_replication_factor(-1)
-        .with_assignments(assignments.collect());
-    let request = CreateTopicsRequest::default()
-        .with_topics(vec![topic])
-        .with_timeout_ms(TIMEOUT_MS);
-    connection.call(5, &request).topics[0].error_code
+    let topic = assigned(name, nodes.iter().map(|node| [*node]));
+    connection.call(5, &creation(vec![topic])).topics[0].error_code
 }
 
 /// Deletes a topic. Returns the error code.
@@ -48,25 +41,61 @@ pub fn delete(connection: &mut Connection, name: &str) -> i16 {
 
 /// Deletes the records of partition 0 before an offset; gives the error code and the log start offset.
 pub fn delete_records(connection: &mut Connection, topic: &str, offset: i64) -> (i16, i64) {
-    let partition = DeleteRecordsPartition::default().with_offset(offset);
-    let topic = DeleteRecordsTopic::default()
-        .with_name(TopicName(text(topic)))
-        .with_partitions(vec![partition]);
-    let request = DeleteRecordsRequest::default()
-        .with_topics(vec![topic])
-        .with_timeout_ms(TIMEOUT_MS);
-    let answer = connection.call(2, &request);
+    let answer = connection.call(2, &delete_records_request(topic, offset));
     let partition = &answer.topics[0].partitions[0];
     (partition.error_code, partition.low_watermark)
 }
 
 /// A request for one topic.
 pub fn create_request(name: &str, partitions: i32) -> CreateTopicsRequest {
-    let topic = CreatableTopic::default()
+    creation(vec![creatable(name, partitions, 1)])
+}
+
+/// A request to create these topics.
+pub fn creation(topics: Vec<CreatableTopic>) -> CreateTopicsRequest {
+    CreateTopicsRequest::default()
+        .with_topics(topics)
+        .with_timeout_ms(TIMEOUT_MS)
+}
+
+/// A new topic whose replicas the controller places.
+pub fn creatable(name: &str, partitions: i32, replicas: i16) -> CreatableTopic {
+    CreatableTopic::default()
         .with_name(TopicName(text(name)))
         .with_num_partitions(partitions)
-        .with_replication_factor(1);
-    CreateTopicsRequest::default()
+        .with_replication_factor(replicas)
+}
+
+/// A new topic with these replicas for each of its partitions.
+pub fn assigned<const N: usize>(
+    name: &str,
+    partitions: impl IntoIterator<Item = [i32; N]>,
+) -> CreatableTopic {
+    let assignments = (0..).zip(partitions).map(|(index, nodes)| {
+        CreatableReplicaAssignment::default()
+            .with_partition_index(index)
+            .with_broker_ids(nodes.map(BrokerId).into())
+    });
+    creatable(name, -1, -1).with_assignments(assignments.collect())
+}
+
+/// The settings of a new topic.
+pub fn configs(settings: &[(&str, &str)]) -> Vec<CreatableTopicConfig> {
+    let configs = settings.iter().map(|(name, value)| {
+        CreatableTopicConfig::default()
+            .with_name(text(name))
+            .with_value(Some(text(value)))
+    });
+    configs.collect()
+}
+
+/// A request to delete the records of partition 0 before an offset.
+pub fn delete_records_request(topic: &str, offset: i64) -> DeleteRecordsRequest {
+    let partition = DeleteRecordsPartition::default().with_offset(offset);
+    let topic = DeleteRecordsTopic::default()
+        .with_name(TopicName(text(topic)))
+        .with_partitions(vec![partition]);
+    DeleteRecordsRequest::default()
         .with_topics(vec![topic])
         .with_timeout_ms(TIMEOUT_MS)
 }
@@ -88,14 +117,14 @@ pub fn deleted(frame: &[u8]) -> i16 {
     decode_answer::<DeleteTopicsRequest>(4, frame).responses[0].error_code
 }
 
-/// Writes an abort marker into partition 0, as an administrator does. Returns the error code.
-pub fn abort(connection: &mut Connection, topic: &str, producer: i64) -> i16 {
-    let topic = WritableTxnMarkerTopic::default()
+/// Asks for the move of a partition to another data directory. Returns the error code.
+pub fn ask_to_move(connection: &mut Connection, topic: &str, partition: i32, to: &Path) -> i16 {
+    let topic = AlterReplicaLogDirTopic::default()
         .with_name(TopicName(text(topic)))
-        .with_partition_indexes(vec![0]);
-    let marker = WritableTxnMarker::default()
-        .with_producer_id(producer.into())
+        .with_partitions(vec![partition]);
+    let directory = AlterReplicaLogDir::default()
+        .with_path(text(&to.display().to_string()))
         .with_topics(vec![topic]);
-    let request = WriteTxnMarkersRequest::default().with_markers(vec![marker]);
-    connection.call(1, &request).markers[0].topics[0].partitions[0].error_code
+    let request = AlterReplicaLogDirsRequest::default().with_dirs(vec![directory]);
+    connection.call(2, &request).results[0].partitions[0].error_code
 }

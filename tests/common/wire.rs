@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::create_acls_request::{AclCreation, CreateAclsRequest};
-use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
@@ -16,15 +16,17 @@ use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListO
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{
-    CreateTopicsRequest, FetchRequest, IncrementalAlterConfigsRequest, ListOffsetsRequest,
-    MetadataRequest, MetadataResponse, ProduceRequest, RequestHeader, TopicName,
+    FetchRequest, IncrementalAlterConfigsRequest, ListOffsetsRequest, MetadataRequest,
+    MetadataResponse, ProduceRequest, RequestHeader, TopicName,
 };
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request, StrBytes};
 use kafka_protocol::records::{
     Compression, Record, RecordBatchDecoder, RecordBatchEncoder, RecordEncodeOptions, TimestampType,
 };
+use ringlog::protocol::{Message, Reader, decode_header_for, encode_request};
 
-use super::wait_for;
+use super::history::now_ms;
+use super::{topics, wait_for, wait_until};
 
 /// The time limit for an answer.
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);
@@ -82,12 +84,33 @@ impl Connection {
 
     /// Sends a request and waits for its answer.
     pub fn call<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
-        self.send_raw(&self.frame(version, request));
+        self.send(version, request);
         self.correlation_id += 1;
-        let Heard::Frame(frame) = self.hear(ANSWER_LIMIT) else {
-            panic!("no answer to key {} version {version}", R::KEY)
-        };
-        decode_answer::<R>(version, &frame)
+        self.answer::<R>(version, ANSWER_LIMIT)
+    }
+
+    /// Sends a request without waiting for its answer.
+    pub fn send<R: Request>(&mut self, version: i16, request: &R) {
+        self.send_raw(&self.frame(version, request));
+    }
+
+    /// Waits for the next frame, which must be the answer to an `R` of this version.
+    #[track_caller]
+    pub fn answer<R: Request>(&mut self, version: i16, limit: Duration) -> R::Response {
+        match self.hear(limit) {
+            Heard::Frame(frame) => decode_answer::<R>(version, &frame),
+            other => panic!("no answer to key {} version {version}: {other:?}", R::KEY),
+        }
+    }
+
+    /// Sends a request that only Ringlog's own codec knows. Returns the frame of the answer, for [`decode_own`].
+    pub fn call_own<'a>(&mut self, version: i16, request: &impl Message<'a>) -> Vec<u8> {
+        let frame = encode_request(self.correlation_id, Some(self.client_id), version, request);
+        self.send_raw(&frame.expect("a request").buf);
+        match self.hear(ANSWER_LIMIT) {
+            Heard::Frame(frame) => frame,
+            other => panic!("no answer: {other:?}"),
+        }
     }
 
     /// The complete frame of this request, including its length.
@@ -141,57 +164,41 @@ impl Connection {
 
     /// Creates a topic and waits until it has leaders.
     pub fn create_topic(&mut self, name: &str, partitions: i32, config: &[(&str, &str)]) {
-        let configs = config.iter().map(|(name, value)| {
-            CreatableTopicConfig::default()
-                .with_name(text(name))
-                .with_value(Some(text(value)))
-        });
-        let topic = CreatableTopic::default()
-            .with_name(TopicName(text(name)))
-            .with_num_partitions(partitions)
-            .with_replication_factor(1)
-            .with_configs(configs.collect());
-        let request = CreateTopicsRequest::default()
-            .with_topics(vec![topic])
-            .with_timeout_ms(10_000);
+        let topic = topics::creatable(name, partitions, 1).with_configs(topics::configs(config));
+        let request = topics::creation(vec![topic]);
         let response = self.call(5, &request);
         assert_eq!(
             response.topics[0].error_code, 0,
             "creating {name}: {response:?}"
         );
-        wait_for("leaders of a new topic", ANSWER_LIMIT, || {
+        wait_until("leaders of a new topic", ANSWER_LIMIT, || {
             let topic = &self.metadata(name).topics[0];
             let led = topic
                 .partitions
                 .iter()
                 .filter(|p| p.error_code == 0 && p.leader_id.0 >= 0);
-            (topic.error_code == 0 && led.count() == partitions as usize).then_some(())
+            topic.error_code == 0 && led.count() == partitions as usize
         });
     }
 
     /// Changes a setting of a topic (resource type 2), a broker or, without a name, all brokers (4). `None` removes it.
     pub fn configure(&mut self, kind: i8, resource: &str, name: &str, value: Option<&str>) {
-        let config = AlterableConfig::default()
-            .with_name(text(name))
-            .with_config_operation(i8::from(value.is_none()))
-            .with_value(value.map(text));
-        let resource = AlterConfigsResource::default()
-            .with_resource_type(kind)
-            .with_resource_name(text(resource))
-            .with_configs(vec![config]);
+        let resource = config_change(kind, resource, name, value);
         let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
         let response = self.call(1, &request);
         assert_eq!(response.responses[0].error_code, 0, "{response:?}");
     }
 
+    /// Sends changes of settings in one request. Returns their error codes.
+    pub fn alter_configs(&mut self, changes: &[AlterConfigsResource]) -> Vec<i16> {
+        let request = IncrementalAlterConfigsRequest::default().with_resources(changes.to_vec());
+        let responses = self.call(1, &request).responses;
+        responses.iter().map(|it| it.error_code).collect()
+    }
+
     /// Allows or denies an operation on the cluster, by its number in ACLs.
     pub fn add_cluster_rule(&mut self, principal: &str, operation: i8, allows: bool) {
-        let rule = AclCreation::default()
-            .with_resource_type(4)
-            .with_resource_name(text("kafka-cluster"))
-            .with_resource_pattern_type(3)
-            .with_principal(text(principal))
-            .with_host(text("*"))
+        let rule = acl(4, "kafka-cluster", principal)
             .with_operation(operation)
             .with_permission_type(if allows { 3 } else { 2 });
         let response = self.call(2, &CreateAclsRequest::default().with_creations(vec![rule]));
@@ -200,10 +207,7 @@ impl Connection {
 
     /// Requests the metadata of one topic, without creating it.
     pub fn metadata(&mut self, topic: &str) -> MetadataResponse {
-        let topic = MetadataRequestTopic::default().with_name(Some(TopicName(text(topic))));
-        let request = MetadataRequest::default()
-            .with_topics(Some(vec![topic]))
-            .with_allow_auto_topic_creation(false);
+        let request = metadata_request(topic).with_allow_auto_topic_creation(false);
         self.call(8, &request)
     }
 
@@ -233,16 +237,7 @@ impl Connection {
 
     /// The offset that ListOffsets returns for a timestamp, [`EARLIEST`] or [`LATEST`].
     pub fn list_offset(&mut self, topic: &str, index: i32, timestamp: i64) -> i64 {
-        let partition = ListOffsetsPartition::default()
-            .with_partition_index(index)
-            .with_current_leader_epoch(-1)
-            .with_timestamp(timestamp);
-        let topic = ListOffsetsTopic::default()
-            .with_name(TopicName(text(topic)))
-            .with_partitions(vec![partition]);
-        let request = ListOffsetsRequest::default()
-            .with_replica_id((-1).into())
-            .with_topics(vec![topic]);
+        let request = list_offsets_request(topic, index, timestamp);
         let (error, offset) = self.settled(|connection| {
             let response = connection.call(4, &request);
             let partition = &response.topics[0].partitions[0];
@@ -295,6 +290,72 @@ pub fn fetch_request(topic: &str, partition: i32, offset: i64, max_bytes: i32) -
         .with_topics(vec![topic])
 }
 
+/// A produce request with the same batch for each of a topic's partitions.
+pub fn produce_to_all(topic: &str, partitions: i32, acks: i16, batch: Bytes) -> ProduceRequest {
+    let mut request = produce_request(topic, 0, acks, batch);
+    let data = &mut request.topic_data[0].partition_data;
+    let all = (0..partitions).map(|index| data[0].clone().with_index(index));
+    *data = all.collect();
+    request
+}
+
+/// A consumer's request for the offset of a timestamp, [`EARLIEST`] or [`LATEST`].
+pub fn list_offsets_request(topic: &str, index: i32, timestamp: i64) -> ListOffsetsRequest {
+    let partition = ListOffsetsPartition::default()
+        .with_partition_index(index)
+        .with_current_leader_epoch(-1)
+        .with_timestamp(timestamp);
+    let topic = ListOffsetsTopic::default()
+        .with_name(TopicName(text(topic)))
+        .with_partitions(vec![partition]);
+    ListOffsetsRequest::default()
+        .with_replica_id((-1).into())
+        .with_topics(vec![topic])
+}
+
+/// A request for the metadata of one topic, which allows its creation.
+pub fn metadata_request(topic: &str) -> MetadataRequest {
+    let topic = MetadataRequestTopic::default().with_name(Some(TopicName(text(topic))));
+    MetadataRequest::default()
+        .with_topics(Some(vec![topic]))
+        .with_allow_auto_topic_creation(true)
+}
+
+/// The change of one setting of a resource. `None` removes it.
+pub fn config_change(
+    kind: i8,
+    resource: &str,
+    name: &str,
+    value: Option<&str>,
+) -> AlterConfigsResource {
+    let config = AlterableConfig::default()
+        .with_name(text(name))
+        .with_config_operation(i8::from(value.is_none()))
+        .with_value(value.map(text));
+    AlterConfigsResource::default()
+        .with_resource_type(kind)
+        .with_resource_name(text(resource))
+        .with_configs(vec![config])
+}
+
+/// The part of DescribeConfigs that asks for all settings of a resource.
+pub fn all_configs_of(kind: i8, resource: &str) -> DescribeConfigsResource {
+    DescribeConfigsResource::default()
+        .with_resource_type(kind)
+        .with_resource_name(text(resource))
+        .with_configuration_keys(None)
+}
+
+/// An ACL for exactly this resource and all hosts. It still needs its operation and its permission.
+pub fn acl(kind: i8, resource: &str, principal: &str) -> AclCreation {
+    AclCreation::default()
+        .with_resource_type(kind)
+        .with_resource_name(text(resource))
+        .with_resource_pattern_type(3)
+        .with_principal(text(principal))
+        .with_host(text("*"))
+}
+
 /// A batch of plain records with these values.
 pub fn batch(values: &[&[u8]]) -> Bytes {
     compressed_batch(values, Compression::None)
@@ -307,12 +368,17 @@ pub fn compressed_batch(values: &[&[u8]], compression: Compression) -> Bytes {
         .zip(0..)
         .map(|(value, at)| record(value, at))
         .collect();
+    encode_records(&records, compression)
+}
+
+/// One batch of these records.
+pub fn encode_records(records: &[Record], compression: Compression) -> Bytes {
     let options = RecordEncodeOptions {
         version: 2,
         compression,
     };
     let mut bytes = BytesMut::new();
-    RecordBatchEncoder::encode(&mut bytes, &records, &options).expect("a batch");
+    RecordBatchEncoder::encode(&mut bytes, records, &options).expect("a batch");
     bytes.freeze()
 }
 
@@ -323,6 +389,22 @@ pub fn decode_answer<R: Request>(version: i16, frame: &[u8]) -> R::Response {
     kafka_protocol::messages::ResponseHeader::decode(&mut bytes, header)
         .expect("a response header");
     R::Response::decode(&mut bytes, version).expect("a response body")
+}
+
+/// Decodes a response that only Ringlog's own codec knows.
+pub fn decode_own<'a, M: Message<'a>>(version: i16, frame: &'a [u8]) -> M {
+    let mut reader = Reader::new(frame);
+    decode_header_for::<M>(&mut reader, version).expect("a response header");
+    M::decode(&mut reader, version).expect("a response body")
+}
+
+/// Reads one frame, including its length.
+pub fn read_frame(stream: &mut impl Read) -> std::io::Result<Vec<u8>> {
+    let mut length = [0; 4];
+    stream.read_exact(&mut length)?;
+    let mut frame = vec![0; u32::from_be_bytes(length) as usize];
+    stream.read_exact(&mut frame)?;
+    Ok([&length[..], &frame].concat())
 }
 
 /// The records of a fetched partition. Like every client, this ignores an incomplete last batch.
@@ -349,9 +431,6 @@ pub fn text(text: &str) -> StrBytes {
 }
 
 fn record(value: &[u8], at: i64) -> Record {
-    let now = std::time::SystemTime::now()
-        .duration_since(std::time::UNIX_EPOCH)
-        .expect("after 1970");
     Record {
         transactional: false,
         control: false,
@@ -362,7 +441,7 @@ fn record(value: &[u8], at: i64) -> Record {
         timestamp_type: TimestampType::Creation,
         offset: at,
         sequence: at as i32 - 1,
-        timestamp: now.as_millis() as i64,
+        timestamp: now_ms(),
         key: None,
         value: Some(Bytes::copy_from_slice(value)),
         headers: Default::default(),

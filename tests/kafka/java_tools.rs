@@ -9,7 +9,6 @@ use std::process::Command;
 use std::time::Duration;
 
 use crate::common::broker::Kind;
-use crate::common::wire::Connection;
 use crate::common::{Broker, Options, client, deps, kafka};
 
 #[test]
@@ -49,9 +48,8 @@ fn features() {
 
 #[test]
 fn acls() {
-    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let options = Options::quick_groups()
-        .set("authorizer.class.name", authorizer)
+        .with_acls()
         .set("allow.everyone.if.no.acl.found", true);
     transcript_with("acls", options);
 }
@@ -62,8 +60,8 @@ fn transcript(name: &str) {
 
 /// Runs the commands of a file in `tests/tools`, and compares what they print.
 fn transcript_with(name: &str, options: Options) {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip(&format!("java_tools::{name}"), "Java and Kafka's jars");
+    if deps::skips_without_kafka(&format!("java_tools::{name}")) {
+        return;
     }
     let broker = Broker::start(options);
     let file = deps::root().join(format!("tests/tools/{name}.txt"));
@@ -97,8 +95,8 @@ fn differences(expected: &str, printed: &str) -> String {
 
 #[test]
 fn perf_tools() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("java_tools::perf_tools", "Java and Kafka's jars");
+    if deps::skips_without_kafka("java_tools::perf_tools") {
+        return;
     }
     let broker = Broker::start(Options::quick_groups());
     tool(
@@ -153,8 +151,8 @@ fn perf_tools() {
 
 #[test]
 fn verifiable_clients() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("java_tools::verifiable_clients", "Java and Kafka's jars");
+    if deps::skips_without_kafka("java_tools::verifiable_clients") {
+        return;
     }
     let broker = Broker::start(Options::quick_groups());
     let arguments = ["--topic", "verified", "--max-messages", "500"];
@@ -182,8 +180,8 @@ fn quick_share_groups() -> Options {
 
 #[test]
 fn share_consumers() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("java_tools::share_consumers", "Java and Kafka's jars");
+    if deps::skips_without_kafka("java_tools::share_consumers") {
+        return;
     }
     let options =
         quick_share_groups().set("errors.deadletterqueue.auto.create.topics.enable", true);
@@ -196,11 +194,11 @@ fn share_consumers() {
 
 #[test]
 fn share_tools() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("java_tools::share_tools", "Java and Kafka's jars");
+    if deps::skips_without_kafka("java_tools::share_tools") {
+        return;
     }
     let broker = Broker::start(quick_share_groups());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("jobs", 4, &[]);
     for group in ["console-share-consumer", "perf-share-consumer"] {
         connection.configure(32, group, "share.auto.offset.reset", Some("earliest"));

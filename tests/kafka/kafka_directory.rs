@@ -10,21 +10,15 @@ use std::process::Command;
 use std::time::Duration;
 
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
-use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
-use kafka_protocol::messages::offset_commit_request::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
-use kafka_protocol::messages::{
-    DescribeConfigsRequest, FindCoordinatorRequest, GroupId, InitProducerIdRequest,
-    MetadataRequest, OffsetCommitRequest, OffsetFetchRequest, TopicName, TransactionalId,
-};
+use kafka_protocol::messages::{DescribeConfigsRequest, FindCoordinatorRequest, GroupId};
 
+use crate::cluster::run_trial;
 use crate::common::broker::{Kind, ringlog_binary};
-use crate::common::wire::{Connection, LATEST, batch, text};
-use crate::common::{Broker, Options, deps, kafka, quotas, refusal, topics, wait_for};
-
-const TOPIC_RESOURCE: i8 = 2;
+use crate::common::codes::TOPIC_RESOURCE;
+use crate::common::groups::{await_commit, await_coordinator, commit_request, offsets_request};
+use crate::common::transactions::init_request;
+use crate::common::wire::{Connection, LATEST, batch, metadata_request, text};
+use crate::common::{Broker, Options, deps, kafka, quotas, refusal, topics, wait_for, wait_until};
 
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);
 
@@ -36,22 +30,9 @@ const USUAL: [&str; 4] = [
     "is not recommended",
 ];
 
-/// The warnings and errors in Kafka's output.
-fn complaints(output: &str) -> Vec<&str> {
-    let is_complaint = |line: &&str| {
-        [" WARN ", " ERROR ", " FATAL "]
-            .iter()
-            .any(|level| line.contains(level))
-            && !USUAL.iter().any(|usual| line.contains(usual))
-            && !kafka::is_by_chance(line)
-    };
-    output.lines().filter(is_complaint).collect()
-}
-
 fn topic_id(connection: &mut Connection, name: &str) -> String {
-    let topic = MetadataRequestTopic::default().with_name(Some(TopicName(text(name))));
-    let request = MetadataRequest::default().with_topics(Some(vec![topic]));
-    connection.call(12, &request).topics[0].topic_id.to_string()
+    let answer = connection.call(12, &metadata_request(name));
+    answer.topics[0].topic_id.to_string()
 }
 
 /// The overrides of a topic, by name.
@@ -85,9 +66,9 @@ fn setting(name: &str, value: &str) -> (String, String) {
 /// Checks the records of a topic with one partition, and adds one.
 fn continue_topic(connection: &mut Connection, topic: &str, records: usize) {
     // After a crash, Kafka's high watermark reaches the end of the log only soon after the start.
-    wait_for("all records", ANSWER_LIMIT, || {
+    wait_until("all records", ANSWER_LIMIT, || {
         let (error, found) = connection.fetch(topic, 0, 0);
-        (error == 0 && found.len() == records).then_some(())
+        error == 0 && found.len() == records
     });
     let answer = connection.produce(topic, 0, batch(&[b"more"]));
     assert_eq!(answer, (0, records as i64), "{topic}");
@@ -95,11 +76,11 @@ fn continue_topic(connection: &mut Connection, topic: &str, records: usize) {
 
 #[test]
 fn kafka_and_ringlog_continue_what_the_other_left() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("kafka_directory", "Apache Kafka");
+    if deps::skips_without_kafka("kafka_directory") {
+        return;
     }
     let mut broker = Broker::start_kind(Kind::Kafka, Options::default());
-    let mut kafka = Connection::open(broker.address());
+    let mut kafka = broker.connect();
     kafka.create_topic("ours", 3, &[("retention.ms", "86400000")]);
     kafka.create_topic("gone", 1, &[]);
     quotas::set(
@@ -113,7 +94,7 @@ fn kafka_and_ringlog_continue_what_the_other_left() {
     broker.terminate("TERM");
 
     broker.restart_as(Kind::Ringlog);
-    let mut ringlog = Connection::open(broker.address());
+    let mut ringlog = broker.connect();
     assert_eq!(topic_id(&mut ringlog, "ours"), id);
     assert_eq!(ringlog.metadata("ours").topics[0].partitions.len(), 3);
     assert_eq!(
@@ -136,8 +117,8 @@ fn kafka_and_ringlog_continue_what_the_other_left() {
     broker.terminate("TERM");
 
     let output = broker.restart_as(Kind::Kafka);
-    assert_eq!(complaints(&output), Vec::<&str>::new());
-    let mut kafka = Connection::open(broker.address());
+    assert_eq!(kafka::complaints(&output, &USUAL), Vec::<&str>::new());
+    let mut kafka = broker.connect();
     assert_eq!(topic_id(&mut kafka, "ours"), id);
     assert_eq!(topic_id(&mut kafka, "new"), new);
     assert_eq!(kafka.metadata("gone").topics[0].error_code, 3);
@@ -156,41 +137,28 @@ fn kafka_and_ringlog_continue_what_the_other_left() {
     broker.kill();
 
     broker.restart_as(Kind::Ringlog);
-    let mut ringlog = Connection::open(broker.address());
+    let mut ringlog = broker.connect();
     continue_topic(&mut ringlog, "ours", 3);
     assert_eq!(ringlog.list_offset("new", 0, LATEST), 2);
     ringlog.create_topic("newest", 1, &[]);
     broker.kill();
 
     broker.restart_as(Kind::Kafka);
-    let mut kafka = Connection::open(broker.address());
+    let mut kafka = broker.connect();
     continue_topic(&mut kafka, "ours", 4);
     continue_topic(&mut kafka, "newest", 0);
 }
 
-fn group(number: i64) -> GroupId {
-    GroupId(text(&format!("consumers-of-{}", number * 7919)))
+fn group(number: i64) -> String {
+    format!("consumers-of-{}", number * 7919)
 }
 
 /// Has each group commit its number.
 fn commit(connection: &mut Connection, topic: &str, groups: Range<i64>) {
-    let first = FindCoordinatorRequest::default().with_key(text("any"));
-    wait_for("a coordinator", ANSWER_LIMIT, || {
-        (connection.call(2, &first).error_code == 0).then_some(())
-    });
+    await_coordinator(connection, "any", 0);
     for number in groups {
-        let partition = OffsetCommitRequestPartition::default().with_committed_offset(number);
-        let topic = OffsetCommitRequestTopic::default()
-            .with_name(TopicName(text(topic)))
-            .with_partitions(vec![partition]);
-        let request = OffsetCommitRequest::default()
-            .with_group_id(group(number))
-            .with_generation_id_or_member_epoch(-1)
-            .with_topics(vec![topic]);
-        wait_for("a commit", ANSWER_LIMIT, || {
-            let answer = connection.call(5, &request);
-            (answer.topics[0].partitions[0].error_code == 0).then_some(())
-        });
+        let request = commit_request(&group(number), topic, number, "");
+        await_commit(connection, 5, &request);
     }
 }
 
@@ -202,12 +170,7 @@ fn check_committed(connection: &mut Connection, topic: &str, groups: Range<i64>)
 
 /// The offset of a group, or -1.
 fn committed(connection: &mut Connection, topic: &str, number: i64) -> i64 {
-    let topic = OffsetFetchRequestTopic::default()
-        .with_name(TopicName(text(topic)))
-        .with_partition_indexes(vec![0]);
-    let request = OffsetFetchRequest::default()
-        .with_group_id(group(number))
-        .with_topics(Some(vec![topic]));
+    let request = offsets_request(&group(number), topic, vec![0]);
     wait_for("the offsets of a group", ANSWER_LIMIT, || {
         let answer = connection.call(5, &request);
         // Kafka names no topic while it loads the group.
@@ -217,11 +180,11 @@ fn committed(connection: &mut Connection, topic: &str, number: i64) -> i64 {
 
 #[test]
 fn kafka_continues_a_cluster_that_ringlog_began() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("kafka_directory", "Apache Kafka");
+    if deps::skips_without_kafka("kafka_directory") {
+        return;
     }
     let mut broker = Broker::start_formatted(Options::default());
-    let mut ringlog = Connection::open(broker.address());
+    let mut ringlog = broker.connect();
     ringlog.create_topic("kept", 1, &[]);
     continue_topic(&mut ringlog, "kept", 0);
     commit(&mut ringlog, "kept", 0..200);
@@ -236,7 +199,7 @@ fn kafka_continues_a_cluster_that_ringlog_began() {
     broker.kill();
 
     broker.restart_as(Kind::Kafka);
-    let mut kafka = Connection::open(broker.address());
+    let mut kafka = broker.connect();
     continue_topic(&mut kafka, "kept", 1);
     continue_topic(&mut kafka, "again", 1);
     check_committed(&mut kafka, "kept", 0..200);
@@ -247,7 +210,7 @@ fn kafka_continues_a_cluster_that_ringlog_began() {
     broker.terminate("TERM");
 
     broker.restart_as(Kind::Ringlog);
-    let mut ringlog = Connection::open(broker.address());
+    let mut ringlog = broker.connect();
     continue_topic(&mut ringlog, "kept", 2);
     check_committed(&mut ringlog, "kept", 0..400);
 }
@@ -255,11 +218,11 @@ fn kafka_continues_a_cluster_that_ringlog_began() {
 /// Kafka finds the lock only after it has written to the metadata log.
 #[test]
 fn a_kafka_that_is_started_by_mistake_does_no_harm() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("kafka_directory", "Apache Kafka");
+    if deps::skips_without_kafka("kafka_directory") {
+        return;
     }
     let mut broker = Broker::start_formatted(Options::default());
-    let mut ringlog = Connection::open(broker.address());
+    let mut ringlog = broker.connect();
     ringlog.create_topic("kept", 1, &[]);
     continue_topic(&mut ringlog, "kept", 0);
     let kafka = broker.kafka_command().output();
@@ -271,12 +234,9 @@ fn a_kafka_that_is_started_by_mistake_does_no_harm() {
     continue_topic(&mut ringlog, "kept", 1);
     assert_ne!(topics::create(&mut ringlog, "new", 1), 0);
     let part = "another broker has written to the metadata log";
-    wait_for(part, ANSWER_LIMIT, || {
-        broker.log().contains(part).then_some(())
-    });
-    broker.terminate("TERM");
-    broker.restart();
-    let mut ringlog = Connection::open(broker.address());
+    broker.await_log(&[part]);
+    broker.stop_and_restart();
+    let mut ringlog = broker.connect();
     continue_topic(&mut ringlog, "kept", 2);
     ringlog.create_topic("new", 1, &[]);
     continue_topic(&mut ringlog, "new", 0);
@@ -287,18 +247,8 @@ fn clients_lose_nothing_when_the_brokers_change() {
     if deps::skips_long("clients_lose_nothing_when_the_brokers_change") {
         return;
     }
-    let python = deps::python("confluent_kafka").filter(|_| deps::kafka_class_path().is_some());
-    let Some(mut python) = python else {
-        return deps::skip("kafka_directory", "Apache Kafka and confluent-kafka");
-    };
-    let done = python
-        .arg(deps::root().join("scripts/swap-brokers.py"))
-        .args(["--rounds", "2", "--seconds", "1", "--ringlog"])
-        .arg(ringlog_binary())
-        .output()
-        .expect("Python starts");
-    let said = [done.stdout, done.stderr].concat();
-    assert!(done.status.success(), "{}", String::from_utf8_lossy(&said));
+    let arguments = ["--rounds", "2", "--seconds", "1"];
+    run_trial("kafka_directory", "swap-brokers.py", &arguments);
 }
 
 /// The output of `ringlog check` for the data directory of a broker.
@@ -339,11 +289,11 @@ fn files(directory: &Path) -> BTreeMap<PathBuf, u64> {
 
 #[test]
 fn a_check_says_beforehand_if_ringlog_can_use_kafkas_directory() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("kafka_directory", "Apache Kafka");
+    if deps::skips_without_kafka("kafka_directory") {
+        return;
     }
     let mut broker = Broker::start_kind(Kind::Kafka, Options::default());
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("ours", 1, &[]);
     let (is_fine, said) = check(&broker, 1);
     assert!(is_fine && said.contains("(topics: 1)"), "{said}");
@@ -402,21 +352,19 @@ fn check_decoded(data: &Path, topic: &str, decoder: &str, parts: &[&str]) {
 
 #[test]
 fn kafka_and_its_tools_read_a_directory_that_ringlog_created() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("kafka_directory", "Apache Kafka");
+    if deps::skips_without_kafka("kafka_directory") {
+        return;
     }
     let mut broker = Broker::start_kind(Kind::Ringlog, Options::default());
-    let mut ringlog = Connection::open(broker.address());
+    let mut ringlog = broker.connect();
     ringlog.create_topic("first", 1, &[]);
     commit(&mut ringlog, "first", 7..8);
     let coordinator = FindCoordinatorRequest::default().with_key_type(1);
     let coordinator = coordinator.with_key(text("writer"));
-    let producer = InitProducerIdRequest::default()
-        .with_transactional_id(Some(TransactionalId(text("writer"))))
-        .with_transaction_timeout_ms(54_321);
-    wait_for("a producer id", ANSWER_LIMIT, || {
+    let producer = init_request(Some("writer")).with_transaction_timeout_ms(54_321);
+    wait_until("a producer id", ANSWER_LIMIT, || {
         ringlog.call(2, &coordinator);
-        (ringlog.call(4, &producer).error_code == 0).then_some(())
+        ringlog.call(4, &producer).error_code == 0
     });
     broker.terminate("TERM");
 
@@ -474,8 +422,8 @@ fn kafka_and_its_tools_read_a_directory_that_ringlog_created() {
     );
 
     let output = broker.restart_as(Kind::Kafka);
-    assert_eq!(complaints(&output), Vec::<&str>::new());
-    let mut kafka = Connection::open(broker.address());
+    assert_eq!(kafka::complaints(&output, &USUAL), Vec::<&str>::new());
+    let mut kafka = broker.connect();
     continue_topic(&mut kafka, "first", 0);
     check_committed(&mut kafka, "first", 7..8);
 }

@@ -10,14 +10,12 @@ use std::process::Command;
 use std::time::Duration;
 
 use kafka_protocol::messages::describe_producers_request::TopicRequest;
-use kafka_protocol::messages::write_txn_markers_request::{
-    WritableTxnMarker, WritableTxnMarkerTopic,
-};
-use kafka_protocol::messages::{DescribeProducersRequest, TopicName, WriteTxnMarkersRequest};
+use kafka_protocol::messages::{DescribeProducersRequest, TopicName};
 
 use crate::common::broker::Kind;
 use crate::common::history::{Producer, judge};
-use crate::common::wire::{Connection, text};
+use crate::common::transactions::{marker, write_marker};
+use crate::common::wire::text;
 use crate::common::{Broker, Options, client, deps, kafka};
 
 /// Files at the top of a data directory with a line for each partition.
@@ -52,7 +50,7 @@ impl Pair {
     fn start(topics: &[&str]) -> Pair {
         let start = |kind| {
             let broker = Broker::start_kind(kind, Options::default());
-            let mut connection = Connection::open(broker.address());
+            let mut connection = broker.connect();
             for topic in topics {
                 connection.create_topic(topic, 1, &[SMALL_SEGMENTS]);
             }
@@ -111,14 +109,7 @@ fn stop(broker: &mut Broker) {
 /// Fails if the broker's last start gave a warning or an error.
 fn check_no_complaints(broker: &Broker, log_before: usize) {
     let log = broker.log();
-    let new = &log[log_before..];
-    let is_complaint = |line: &&str| {
-        let level = [" WARN ", " ERROR ", " FATAL "];
-        level.iter().any(|level| line.contains(level))
-            && !USUAL.iter().any(|it| line.contains(it))
-            && !kafka::is_by_chance(line)
-    };
-    let complaints: Vec<_> = new.lines().filter(is_complaint).collect();
+    let complaints = kafka::complaints(&log[log_before..], &USUAL);
     assert!(complaints.is_empty(), "{complaints:#?}");
 }
 
@@ -146,26 +137,16 @@ fn change_early_bytes(broker: &Broker, topic: &str) {
     }
 }
 
-fn has_java(test: &str) -> bool {
-    let there = deps::kafka_class_path().is_some();
-    if !there {
-        deps::skip(
-            &format!("kafka_directory_partitions::{test}"),
-            "Java and Kafka's jars",
-        );
-    }
-    there
-}
-
 /// Records, epochs and the sequences of producers survive each change, and no broker has to repair anything.
 #[test]
 fn partitions_go_on_after_each_clean_stop() {
-    if !has_java("partitions_go_on_after_each_clean_stop") {
+    let test = "kafka_directory_partitions::partitions_go_on_after_each_clean_stop";
+    if deps::skips_without_kafka(test) {
         return;
     }
     let Pair { kafka, ringlog } = Pair::start(&["kept"]);
     let (mut serving, mut waiting) = (ringlog, kafka);
-    let mut connection = Connection::open(serving.address());
+    let mut connection = serving.connect();
     let mut producer = Producer::new(&mut connection, "kept", 0);
     stop(&mut waiting);
     for round in 0..4 {
@@ -185,7 +166,7 @@ fn partitions_go_on_after_each_clean_stop() {
         hand_over(&serving, &waiting, "kept");
         std::mem::swap(&mut serving, &mut waiting);
         start_without_reading(&mut serving, "kept");
-        connection = Connection::open(serving.address());
+        connection = serving.connect();
         judge(&mut connection, std::slice::from_ref(&producer));
         // Kafka's snapshots have only the last batch of each producer.
         producer.repeat_last_one(&mut connection);
@@ -195,7 +176,7 @@ fn partitions_go_on_after_each_clean_stop() {
 
 /// Aborts the open transaction of a partition, as `kafka-transactions.sh abort` does.
 fn abort_the_open_one(broker: &Broker, topic: &str) {
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let asked = TopicRequest::default()
         .with_name(TopicName(text(topic)))
         .with_partition_indexes(vec![0]);
@@ -206,28 +187,21 @@ fn abort_the_open_one(broker: &Broker, topic: &str) {
         .iter()
         .find(|it| it.current_txn_start_offset >= 0)
         .expect("an open transaction");
-    let topic = WritableTxnMarkerTopic::default()
-        .with_name(TopicName(text(topic)))
-        .with_partition_indexes(vec![0]);
-    let marker = WritableTxnMarker::default()
-        .with_producer_id(open.producer_id)
+    let marker = marker(topic, open.producer_id.0)
         .with_producer_epoch(open.producer_epoch as i16)
-        .with_coordinator_epoch(open.coordinator_epoch.max(0))
-        .with_topics(vec![topic]);
-    let request = WriteTxnMarkersRequest::default().with_markers(vec![marker]);
-    let answer = connection.call(1, &request);
-    assert_eq!(answer.markers[0].topics[0].partitions[0].error_code, 0);
+        .with_coordinator_epoch(open.coordinator_epoch.max(0));
+    assert_eq!(write_marker(&mut connection, marker), 0);
 }
 
 /// Consumers must not see aborted and open transactions, whoever runs.
 #[test]
 fn consumers_never_see_what_was_aborted() {
     let interpreter = deps::dir().join("python/bin/python");
-    if !has_java("consumers_never_see_what_was_aborted") {
+    let test = "kafka_directory_partitions::consumers_never_see_what_was_aborted";
+    if deps::skips_without_kafka(test) {
         return;
     }
     if !interpreter.exists() {
-        let test = "kafka_directory_partitions::consumers_never_see_what_was_aborted";
         return deps::skip(test, "Python with confluent-kafka");
     }
     let run = |broker: &mut Broker, what: &str| {
@@ -246,8 +220,7 @@ fn consumers_never_see_what_was_aborted() {
     start_without_reading(&mut pair.ringlog, "kept");
     assert_eq!(run(&mut pair.ringlog, "read"), expected);
     // After a kill, the state is read from the batches.
-    pair.ringlog.kill();
-    pair.ringlog.restart();
+    pair.ringlog.kill_and_restart();
     assert_eq!(run(&mut pair.ringlog, "read"), expected);
     abort_the_open_one(&pair.ringlog, "kept");
     let expected = expected.replace("]}", r#", "behind"]}"#);

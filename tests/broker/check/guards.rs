@@ -2,17 +2,11 @@
 
 use std::fs;
 use std::io::{Read, Write};
-use std::net::TcpStream;
-use std::time::Duration;
-
-use ringlog::control::tls::client_session;
-use ringlog::metadata::config::client_security;
-use rustls::StreamOwned;
 
 use crate::check::{ringlog, run};
 use crate::common::broker::Kind;
-use crate::common::wire::Connection;
-use crate::common::{Broker, Options, deps, refusal};
+use crate::common::tls::certificate;
+use crate::common::{Broker, Options, refusal, tls};
 
 #[test]
 fn settings_whose_meaning_ringlog_cannot_keep_fail_the_check_and_the_start() {
@@ -41,29 +35,18 @@ fn the_variables_of_bitnamis_image_apply() {
         "KAFKA_CFG_SUPER_USERS=User:admin",
     ]);
     let broker = Broker::start_kind(Kind::Ringlog, options);
-    let metadata = Connection::open(broker.address()).metadata("t");
+    let metadata = broker.connect().metadata("t");
     assert_eq!(metadata.topics[0].error_code, 29);
 }
 
 fn store(name: &str) -> String {
-    let path = deps::root().join("tests/certificates/trust").join(name);
-    path.display().to_string()
+    certificate(&format!("trust/{name}"))
 }
 
 /// True if the owner of a keystore gets an answer to ApiVersions.
 fn gets_in(broker: &Broker, keystore: &str) -> bool {
-    let settings = [
-        ("security.protocol", "SSL"),
-        ("ssl.truststore.location", &store("root.pem")),
-        ("ssl.keystore.location", &store(keystore)),
-    ];
-    let tls = client_security(&settings).expect("valid").tls.expect("TLS");
-    let session = client_session(&tls, "localhost").expect("readable");
-    let socket = TcpStream::connect(broker.address()).expect("it listens");
-    socket
-        .set_read_timeout(Some(Duration::from_secs(60)))
-        .expect("a socket");
-    let mut stream = StreamOwned::new(session, socket);
+    let keystore = format!("trust/{keystore}");
+    let mut stream = tls::connect(broker.address(), "trust/root.pem", Some(&keystore));
     let sent = stream.write_all(&[0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0, 0]);
     sent.and_then(|()| stream.read_exact(&mut [0; 8])).is_ok()
 }

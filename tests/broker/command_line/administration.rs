@@ -3,12 +3,12 @@
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use kafka_protocol::messages::{ApiKey, GroupId, ShareGroupHeartbeatRequest, TopicName};
+use kafka_protocol::messages::ApiKey;
 use serde_json::Value;
 
 use crate::command_line::{proxy, run};
 use crate::common::broker::{Kind, ringlog_binary};
-use crate::common::wire::{Connection, text};
+use crate::common::groups::share_join;
 use crate::common::{Broker, Options, wait_for};
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -50,11 +50,8 @@ fn a_share_group_has_members_a_lag_and_a_reset() {
     let run = |line: &str| run(&broker, line, "");
     // The first group creates the topic of the coordinators.
     run("group reset other --topic jobs --to latest --yes");
-    let mut connection = Connection::open(broker.address());
-    let mut heartbeat = ShareGroupHeartbeatRequest::default()
-        .with_group_id(GroupId(text("workers")))
-        .with_member_id(text("one"))
-        .with_subscribed_topic_names(Some(vec![TopicName(text("jobs"))]));
+    let mut connection = broker.connect();
+    let mut heartbeat = share_join("workers", "one", "jobs");
     wait_for("an assignment", LIMIT, || {
         let answer = connection.call(1, &heartbeat);
         heartbeat.member_epoch = answer.member_epoch;
@@ -146,9 +143,8 @@ fn log_finds_partitions_and_decodes_offsets() {
 
 #[test]
 fn lists_leave_out_only_what_the_user_may_not_see() {
-    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let options = Options::quick_groups()
-        .set("authorizer.class.name", authorizer)
+        .with_acls()
         .set("allow.everyone.if.no.acl.found", "true");
     let broker = Broker::start_kind(Kind::Ringlog, options);
     for (line, part) in [

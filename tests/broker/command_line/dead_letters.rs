@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use kafka_protocol::messages::ApiKey;
 
 use super::{proxy, run};
-use crate::common::wire::Connection;
 use crate::common::{Broker, Options};
 
 /// A broker with the topics `jobs` and `dlq.jobs`.
@@ -76,7 +75,7 @@ fn letters_are_listed_redriven_once_and_purged() {
     queue.must("produce jobs --json", two);
     queue.must("topic trim jobs --before 2 --yes", "");
     queue.letters(0, "g", &[(0, "null"), (1, r#""one""#), (2, "null")]);
-    let mut connection = Connection::open(queue.0.address());
+    let mut connection = queue.0.connect();
     for (group, topic) in [("g", "dlq.jobs"), ("h", "dlq.jobs"), ("i", "dlq.typo")] {
         connection.configure(32, group, "errors.deadletterqueue.topic.name", Some(topic));
     }

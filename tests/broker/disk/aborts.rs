@@ -1,20 +1,23 @@
 //! Aborted transactions on a full disk.
 
-use ringlog::base::{ProducerEpoch, ProducerId};
+use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
+use ringlog::protocol::records::BatchBuilder;
 
 use super::*;
+use crate::common::codes::BROKER_RESOURCE;
+use crate::common::history::now_ms;
+use crate::common::transactions::{marker, write_marker};
 use crate::common::wire::{fetch_request, text};
 
 /// Only a roll or a shutdown writes the aborts of the newest segment, so a start after a crash needs space for them.
 #[test]
 fn a_start_on_a_full_disk_knows_the_aborts() {
-    const BROKER: i8 = 4;
     let Some((mut broker, _mount)) = small_disk("a_start_on_a_full_disk_knows_the_aborts") else {
         return;
     };
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let verification = "transaction.partition.verification.enable";
-    connection.configure(BROKER, "", verification, Some("false"));
+    connection.configure(BROKER_RESOURCE, "", verification, Some("false"));
     connection.create_topic("t", 1, &[]);
     let open = BatchBuilder::new().producer(ProducerId(7), ProducerEpoch(0), 0);
     let mut open = open.transactional();
@@ -22,7 +25,7 @@ fn a_start_on_a_full_disk_knows_the_aborts() {
     let request = produce_request("t", 0, -1, open.build().expect("a batch").into());
     let response = connection.call(7, &request.with_transactional_id(Some(text("id").into())));
     assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
-    assert_eq!(topics::abort(&mut connection, "t", 7), 0);
+    assert_eq!(write_marker(&mut connection, marker("t", 7)), 0);
     broker.kill();
     let ballast = mount::fill(&broker.data_dir());
     for has_space in [false, true] {
@@ -31,7 +34,7 @@ fn a_start_on_a_full_disk_knows_the_aborts() {
         }
         broker.restart();
         let request = fetch_request("t", 0, 0, 1 << 20).with_isolation_level(1);
-        let response = Connection::open(broker.address()).call(11, &request);
+        let response = broker.connect().call(11, &request);
         let part = &response.responses[0].partitions[0];
         let aborted = part.aborted_transactions.iter().flatten();
         let aborted: Vec<_> = aborted

@@ -1,24 +1,25 @@
 //! The limits that clients can use up, with more than one principal.
 
-use bytes::BytesMut;
-use kafka_protocol::messages::alter_share_group_offsets_request as alter;
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::{
-    AlterShareGroupOffsetsRequest, ApiVersionsRequest, ConsumerGroupDescribeRequest,
-    ConsumerGroupHeartbeatRequest, FindCoordinatorRequest, GroupId, InitProducerIdRequest,
-    ListTransactionsRequest, SaslAuthenticateRequest, SaslHandshakeRequest, ShareFetchRequest,
-    TopicName, TransactionalId,
+    ApiVersionsRequest, ConsumerGroupDescribeRequest, FindCoordinatorRequest, GroupId,
+    ListTransactionsRequest, ShareFetchRequest,
 };
-use kafka_protocol::records::{Compression, RecordBatchEncoder, RecordEncodeOptions};
+use kafka_protocol::records::Compression;
 
-use super::{BROKER, LIMIT};
+use super::LIMIT;
 use crate::common::broker::Kind;
+use crate::common::codes::{BROKER_RESOURCE, SHARE_SESSION_LIMIT_REACHED};
+use crate::common::groups::{consumer_join, share_reset_request};
 use crate::common::metrics::get;
-use crate::common::wire::{Connection, Heard, batch, decode_records, fetch_request, text};
-use crate::common::{Broker, Options, wait_for};
+use crate::common::sasl::log_in;
+use crate::common::transactions::init_request;
+use crate::common::wire::{
+    Connection, Heard, batch, decode_records, encode_records, fetch_request, text,
+};
+use crate::common::{Broker, Options, wait_for, wait_until};
 
 pub const POLICY_VIOLATION: i16 = 44;
-const SHARE_SESSION_LIMIT_REACHED: i16 = 133;
 const IDS: &str = "ringlog.transactional.ids.max.bytes";
 
 pub fn with_logins(setting: &str, value: usize) -> Broker {
@@ -38,24 +39,12 @@ pub fn logins() -> Options {
         .set("group.share.max.size", 10)
 }
 
-pub fn log_in(broker: &Broker, user: &str) -> Connection {
-    let mut connection = Connection::open(broker.address());
-    let choice = SaslHandshakeRequest::default().with_mechanism(text("PLAIN"));
-    assert_eq!(connection.call(1, &choice).error_code, 0);
-    let message = format!("\0{user}\0secret");
-    let login = SaslAuthenticateRequest::default().with_auth_bytes(message.into());
-    assert_eq!(connection.call(1, &login).error_code, 0);
-    connection
-}
-
 /// Waits until the coordinator has loaded.
 fn init(connection: &mut Connection, id: &str) -> i16 {
     let find = FindCoordinatorRequest::default()
         .with_key(text("any"))
         .with_key_type(1);
-    let request = InitProducerIdRequest::default()
-        .with_transactional_id(Some(TransactionalId(text(id))))
-        .with_transaction_timeout_ms(60_000);
+    let request = init_request(Some(id));
     wait_for("the coordinator", LIMIT, || {
         connection.call(3, &find);
         Some(connection.call(4, &request).error_code).filter(|it| !(14..=16).contains(it))
@@ -70,10 +59,10 @@ fn take_all(connection: &mut Connection, prefix: &str) -> usize {
 }
 
 pub fn await_metric(broker: &Broker, line: &str) {
-    let admin = broker.admin().expect("an admin port");
-    wait_for(line, LIMIT, || {
+    let admin = broker.admin();
+    wait_until(line, LIMIT, || {
         let page = get(admin, "/metrics");
-        page.lines().any(|it| it == line).then_some(())
+        page.lines().any(|it| it == line)
     });
 }
 
@@ -88,25 +77,17 @@ fn one_tenant_cannot_use_up_the_transactional_ids() {
         &broker,
         r#"ringlog_limit_refusals_total{limit="transactional_ids"} 1"#,
     );
-    await_log(&broker, &["of a limit is in use", "User:ann", IDS]);
-    await_log(&broker, &["is reached", "User:ann", IDS]);
+    broker.await_log(&["of a limit is in use", "User:ann", IDS]);
+    broker.await_log(&["is reached", "User:ann", IDS]);
 
-    broker.kill();
-    broker.restart();
+    broker.kill_and_restart();
     let (mut ann, mut admin) = (log_in(&broker, "ann"), log_in(&broker, "admin"));
     assert_eq!(take_all(&mut ann, "b"), 3);
     assert_eq!(init(&mut admin, "second"), 0);
 
-    admin.configure(BROKER, "", IDS, Some("2000000"));
-    wait_for("the new limit", LIMIT, || {
-        (init(&mut ann, &"c".repeat(30_000)) == 0).then_some(())
-    });
-}
-
-pub fn await_log(broker: &Broker, parts: &[&str]) {
-    wait_for(&format!("{parts:?}"), LIMIT, || {
-        let is_it = |line: &str| parts.iter().all(|it| line.contains(it));
-        broker.log().lines().any(is_it).then_some(())
+    admin.configure(BROKER_RESOURCE, "", IDS, Some("2000000"));
+    wait_until("the new limit", LIMIT, || {
+        init(&mut ann, &"c".repeat(30_000)) == 0
     });
 }
 
@@ -117,7 +98,7 @@ fn all_budgets_together_have_a_limit() {
     await_metric(&broker, r#"ringlog_limit_max{limit="state"} 1000000"#);
     assert!((1..30).contains(&take_all(&mut log_in(&broker, "ann"), "a")));
     assert_eq!(init(&mut log_in(&broker, "admin"), "first"), 0);
-    await_log(&broker, &["is reached", "transactional_ids", STATE]);
+    broker.await_log(&["is reached", "transactional_ids", STATE]);
 }
 
 #[test]
@@ -126,15 +107,10 @@ fn the_size_of_responses_is_a_setting() {
     let broker = with_logins(RESPONSE, 1_000);
     let (mut ann, long) = (log_in(&broker, "ann"), "x".repeat(1_001));
     assert_eq!(init(&mut ann, &long), 0);
-    let joining = ConsumerGroupHeartbeatRequest::default()
-        .with_group_id(GroupId(text("g")))
-        .with_member_id(text(&long))
-        .with_rebalance_timeout_ms(60_000)
-        .with_subscribed_topic_names(Some(vec![TopicName(text("t"))]))
-        .with_topic_partitions(Some(Vec::new()));
-    wait_for("a member", LIMIT, || {
+    let joining = consumer_join("g", &long, "t");
+    wait_until("a member", LIMIT, || {
         ann.call(3, &FindCoordinatorRequest::default().with_key(text("g")));
-        (ann.call(1, &joining).error_code == 0).then_some(())
+        ann.call(1, &joining).error_code == 0
     });
     let describe = ConsumerGroupDescribeRequest::default().with_group_ids(vec![GroupId(text("g"))]);
     let mut errors = || {
@@ -145,12 +121,10 @@ fn the_size_of_responses_is_a_setting() {
         ]
     };
     assert_eq!(errors(), [POLICY_VIOLATION; 2]);
-    await_log(&broker, &["is reached", "User:ann", RESPONSE]);
-    log_in(&broker, "admin").configure(BROKER, "", RESPONSE, Some("1200"));
-    wait_for("the new limit", LIMIT, || {
-        (errors() == [0; 2]).then_some(())
-    });
-    await_log(&broker, &["of a limit is in use", "User:ann", RESPONSE]);
+    broker.await_log(&["is reached", "User:ann", RESPONSE]);
+    log_in(&broker, "admin").configure(BROKER_RESOURCE, "", RESPONSE, Some("1200"));
+    wait_until("the new limit", LIMIT, || errors() == [0; 2]);
+    broker.await_log(&["of a limit is in use", "User:ann", RESPONSE]);
 }
 
 #[test]
@@ -159,7 +133,7 @@ fn the_log_warns_of_subscriptions_to_client_metrics() {
     const SUBSCRIPTIONS: &str = "ringlog.client.metrics.subscriptions.max";
     let broker = with_logins(SUBSCRIPTIONS, 1);
     log_in(&broker, "admin").configure(CLIENT_METRICS, "all", "interval.ms", Some("1000"));
-    await_log(&broker, &["100% of a limit is in use", SUBSCRIPTIONS]);
+    broker.await_log(&["100% of a limit is in use", SUBSCRIPTIONS]);
 }
 
 #[test]
@@ -186,12 +160,7 @@ fn one_tenant_cannot_use_up_the_share_sessions() {
 fn one_tenant_cannot_use_up_the_share_partitions() {
     let broker = with_logins("ringlog.share.partitions.max.bytes", 100_000);
     let start = |connection: &mut Connection, number: usize| {
-        let topic = alter::AlterShareGroupOffsetsRequestTopic::default()
-            .with_topic_name(TopicName(text("t")))
-            .with_partitions(vec![Default::default()]);
-        let request = AlterShareGroupOffsetsRequest::default()
-            .with_group_id(GroupId(text(&format!("{number:x>5000}"))))
-            .with_topics(vec![topic]);
+        let request = share_reset_request(&format!("{number:x>5000}"), "t", 0);
         wait_for("the coordinators", LIMIT, || {
             connection.call(3, &FindCoordinatorRequest::default().with_key(text("any")));
             let answer = connection.call(0, &request);
@@ -228,11 +197,12 @@ fn one_tenant_cannot_use_up_the_fetch_sessions() {
 
 #[test]
 fn one_tenant_cannot_use_up_the_connections() {
-    let mut options = logins().started_by(&["prlimit", "--nofile=700:700"]);
-    options.shards = 1;
+    let options = logins()
+        .started_by(&["prlimit", "--nofile=700:700"])
+        .one_shard();
     let broker = Broker::start_kind(Kind::Ringlog, options);
     let is_served = |connection: &mut Connection| {
-        connection.send_raw(&connection.frame(0, &ApiVersionsRequest::default()));
+        connection.send(0, &ApiVersionsRequest::default());
         matches!(connection.hear(LIMIT), Heard::Frame(_))
     };
     let another = || {
@@ -240,15 +210,15 @@ fn one_tenant_cannot_use_up_the_connections() {
         is_served(&mut connection).then_some(connection)
     };
     let mut taken = Vec::from_iter(std::iter::from_fn(another).take(700));
-    await_log(&broker, &["is reached", "connections", "User:ann"]);
+    broker.await_log(&["is reached", "connections", "User:ann"]);
 
     // Nor with connections that never log in.
-    let mut silent = Vec::from_iter((0..100).map(|_| Connection::open(broker.address())));
+    let mut silent = Vec::from_iter((0..100).map(|_| broker.connect()));
     // Whatever the last one hears, the broker has accepted all of them by then.
     is_served(&mut silent[99]);
     assert!(is_served(&mut log_in(&broker, "admin")));
     assert!(taken.iter_mut().all(is_served));
-    await_log(&broker, &["is reached", "unfinished logins", "open files"]);
+    broker.await_log(&["is reached", "unfinished logins", "open files"]);
     drop((silent, taken.pop()));
     wait_for("the place that is free again", LIMIT, another);
 }
@@ -256,26 +226,19 @@ fn one_tenant_cannot_use_up_the_connections() {
 #[test]
 fn the_number_of_unfinished_logins_is_a_setting() {
     const LOGINS: &str = "ringlog.unfinished.logins.max";
-    let mut options = logins().set(LOGINS, 2);
-    options.shards = 1;
+    let options = logins().set(LOGINS, 2).one_shard();
     let broker = Broker::start_kind(Kind::Ringlog, options);
-    let mut silent = [(); 3].map(|()| Connection::open(broker.address()));
+    let mut silent = [(); 3].map(|()| broker.connect());
     assert_eq!(silent[0].hear(LIMIT), Heard::Closed);
-    await_log(&broker, &["100% of a limit is in use", LOGINS]);
-    await_log(&broker, &["is reached", LOGINS]);
+    broker.await_log(&["100% of a limit is in use", LOGINS]);
+    broker.await_log(&["is reached", LOGINS]);
 }
 
 fn first_batch_of(connection: &mut Connection, producer_id: i64) -> (i16, i64) {
     let mut records = decode_records(batch(&[b"x"]));
     let record = &mut records[0];
     (record.producer_id, record.producer_epoch, record.sequence) = (producer_id, 0, 0);
-    let options = RecordEncodeOptions {
-        version: 2,
-        compression: Compression::None,
-    };
-    let mut bytes = BytesMut::new();
-    RecordBatchEncoder::encode(&mut bytes, &records, &options).expect("a batch");
-    connection.produce("t", 0, bytes.freeze())
+    connection.produce("t", 0, encode_records(&records, Compression::None))
 }
 
 #[test]
@@ -299,10 +262,11 @@ fn a_partition_forgets_the_producers_of_the_tenant_with_the_most() {
 #[test]
 fn a_fetch_leaves_open_files_for_others() {
     const PARTITIONS: i32 = 200;
-    let mut options = Options::default().started_by(&["prlimit", "--nofile=700:700"]);
-    options.shards = 1;
+    let options = Options::default()
+        .started_by(&["prlimit", "--nofile=700:700"])
+        .one_shard();
     let mut broker = Broker::start_kind(Kind::Ringlog, options);
-    let mut client = Connection::open(broker.address());
+    let mut client = broker.connect();
     client.create_topic("t", PARTITIONS, &[]);
     let mut request = fetch_request("t", 0, 0, 1 << 20);
     let first = request.topics[0].partitions.remove(0);
@@ -310,9 +274,8 @@ fn a_fetch_leaves_open_files_for_others() {
         assert_eq!(client.produce("t", index, batch(&[b"x"])), (0, 0));
         (request.topics[0].partitions).push(first.clone().with_partition(index));
     }
-    broker.kill();
-    broker.restart();
-    let (mut client, mut responses) = (Connection::open(broker.address()), 0);
+    broker.kill_and_restart();
+    let (mut client, mut responses) = (broker.connect(), 0);
     while !request.topics[0].partitions.is_empty() {
         let parts = client.call(11, &request).responses.remove(0).partitions;
         assert!(parts.iter().all(|it| it.error_code == 0));

@@ -3,16 +3,13 @@
 use kafka_protocol::messages::share_fetch_request::{
     AcknowledgementBatch, FetchPartition, FetchTopic,
 };
-use kafka_protocol::messages::{
-    FindCoordinatorRequest, GroupId, ShareFetchRequest, ShareGroupHeartbeatRequest, TopicName,
-};
+use kafka_protocol::messages::{FindCoordinatorRequest, GroupId, ShareFetchRequest};
 
 use super::{LIMIT, open, produce, set_quota, with_topic};
+use crate::common::codes::SHARE_SESSION_LIMIT_REACHED;
+use crate::common::groups::share_join;
 use crate::common::wire::{Connection, text};
-use crate::common::{Options, wait_for};
-
-/// SHARE_SESSION_LIMIT_REACHED.
-const LIMIT_REACHED: i16 = 133;
+use crate::common::{Options, wait_for, wait_until};
 
 /// A fetch of the group `g` without partitions, which does not wait.
 fn request(member: &str, epoch: i32) -> ShareFetchRequest {
@@ -30,10 +27,7 @@ fn a_member_over_its_quota_acknowledges_but_locks_nothing() {
     let broker = with_topic(options);
     let mut free = open(&broker, "free");
     free.configure(32, "g", "share.auto.offset.reset", Some("earliest"));
-    let join = ShareGroupHeartbeatRequest::default()
-        .with_group_id(GroupId(text("g")))
-        .with_member_id(text("a"))
-        .with_subscribed_topic_names(Some(vec![TopicName(text("t"))]));
+    let join = share_join("g", "a", "t");
     let assigned = wait_for("the assignment", LIMIT, || {
         free.call(0, &FindCoordinatorRequest::default().with_key(text("g")));
         free.call(1, &join).assignment?.topic_partitions.pop()
@@ -77,12 +71,12 @@ fn all_cores_share_the_limit_of_sessions() {
     let [mut a, mut b, mut c] = ["a", "b", "c"].map(|name| open(&broker, name));
     let fetch = |on: &mut Connection, member, epoch| on.call(1, &request(member, epoch)).error_code;
     assert_eq!([fetch(&mut a, "a", 0), fetch(&mut b, "b", 0)], [0, 0]);
-    assert_eq!(fetch(&mut c, "c", 0), LIMIT_REACHED);
+    assert_eq!(fetch(&mut c, "c", 0), SHARE_SESSION_LIMIT_REACHED);
     assert_eq!(fetch(&mut a, "a", 0), 0, "a member replaces its session");
     assert_eq!([fetch(&mut a, "a", -1), fetch(&mut c, "c", 0)], [0, 0]);
-    assert_eq!(fetch(&mut a, "a", 0), LIMIT_REACHED);
+    assert_eq!(fetch(&mut a, "a", 0), SHARE_SESSION_LIMIT_REACHED);
     drop(b);
-    wait_for("the session to end with its connection", LIMIT, || {
-        (fetch(&mut a, "a", 0) == 0).then_some(())
+    wait_until("the session to end with its connection", LIMIT, || {
+        fetch(&mut a, "a", 0) == 0
     });
 }

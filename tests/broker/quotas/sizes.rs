@@ -2,32 +2,32 @@
 
 use std::fs;
 
-use kafka_protocol::messages::create_acls_request::AclCreation;
 use kafka_protocol::messages::create_delegation_token_request::CreatableRenewers;
 use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;
-use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_share_group_offsets_request as shares;
-use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::{
     CreateAclsRequest, CreateDelegationTokenRequest, DeleteAclsRequest, DescribeConfigsRequest,
     DescribeShareGroupOffsetsRequest, FindCoordinatorRequest, GroupId, ListGroupsRequest,
-    OffsetFetchRequest, TopicName,
+    TopicName,
 };
 use kafka_protocol::protocol::Request;
 use kafka_protocol::records::Compression;
 use ringlog::base::TimestampMs;
 use ringlog::protocol::messages::streams_group_heartbeat as streams;
 use ringlog::protocol::records::{BatchBuilder, Codec};
-use ringlog::protocol::{Message, Reader, decode_header_for, encode_request};
 use tempfile::NamedTempFile;
 
-use super::limits::{POLICY_VIOLATION, await_log, await_metric, log_in, logins, with_logins};
-use super::{BROKER, LIMIT};
+use super::LIMIT;
+use super::limits::{POLICY_VIOLATION, await_metric, logins, with_logins};
 use crate::common::broker::Kind;
-use crate::common::groups::streams_join;
+use crate::common::codes::{BROKER_RESOURCE, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, TOPIC_RESOURCE};
+use crate::common::groups::{offsets_request, streams_join};
 use crate::common::history::now_ms;
-use crate::common::wire::{Connection, Heard, compressed_batch, text};
-use crate::common::{Broker, Options, topics, wait_for};
+use crate::common::sasl::log_in;
+use crate::common::wire::{
+    Connection, Heard, acl, all_configs_of, compressed_batch, decode_own, text,
+};
+use crate::common::{Broker, Options, topics, wait_for, wait_until};
 
 const REQUEST: &str = "ringlog.request.decoded.max.bytes";
 
@@ -36,10 +36,10 @@ fn assert_raised(options: Options, is_served: impl Fn(&Broker) -> bool) -> Broke
     let broker = Broker::start_kind(Kind::Ringlog, options);
     log_in(&broker, "admin").create_topic("t", 1, &[]);
     assert!(!is_served(&broker));
-    await_log(&broker, &["is reached", "User:admin", REQUEST]);
-    log_in(&broker, "admin").configure(BROKER, "", REQUEST, Some("16777216"));
+    broker.await_log(&["is reached", "User:admin", REQUEST]);
+    log_in(&broker, "admin").configure(BROKER_RESOURCE, "", REQUEST, Some("16777216"));
     await_metric(&broker, r#"ringlog_limit_max{limit="request"} 16777216"#);
-    wait_for("the new limit", LIMIT, || is_served(&broker).then_some(()));
+    wait_until("the new limit", LIMIT, || is_served(&broker));
     broker
 }
 
@@ -47,15 +47,8 @@ fn assert_raised(options: Options, is_served: impl Fn(&Broker) -> bool) -> Broke
 fn the_size_of_requests_is_a_setting() {
     let broker = with_logins(REQUEST, 8 << 20);
     let offsets = |count| {
-        let topic = OffsetFetchRequestTopic::default()
-            .with_name(TopicName(text("t")))
-            .with_partition_indexes(vec![0; count]);
-        let request = OffsetFetchRequest::default().with_group_id(GroupId(text("g")));
-        is_answered(
-            log_in(&broker, "ann"),
-            7,
-            &request.with_topics(Some(vec![topic])),
-        )
+        let request = offsets_request("g", "t", vec![0; count]);
+        is_answered(log_in(&broker, "ann"), 7, &request)
     };
     // One byte for each on the wire, and 16 in memory.
     let filter = |count| {
@@ -64,7 +57,7 @@ fn the_size_of_requests_is_a_setting() {
     };
     assert!(offsets(375_000));
     await_metric(&broker, r#"ringlog_limit_used{limit="request"} 6291456"#);
-    await_log(&broker, &["75% of a limit is in use", "User:ann", REQUEST]);
+    broker.await_log(&["75% of a limit is in use", "User:ann", REQUEST]);
     assert!(offsets(500_000) && filter(524_288));
     assert!(!offsets(500_001) && !filter(524_289));
     await_metric(
@@ -72,14 +65,14 @@ fn the_size_of_requests_is_a_setting() {
         r#"ringlog_limit_refusals_total{limit="request"} 2"#,
     );
 
-    log_in(&broker, "admin").configure(BROKER, "", REQUEST, Some("16777216"));
-    wait_for("the new limit", LIMIT, || {
-        (offsets(500_001) && filter(524_289)).then_some(())
+    log_in(&broker, "admin").configure(BROKER_RESOURCE, "", REQUEST, Some("16777216"));
+    wait_until("the new limit", LIMIT, || {
+        offsets(500_001) && filter(524_289)
     });
 }
 
 fn is_answered<R: Request>(mut client: Connection, version: i16, request: &R) -> bool {
-    client.send_raw(&client.frame(version, request));
+    client.send(version, request);
     match client.hear(LIMIT) {
         Heard::Silence => panic!("neither an answer nor a refusal"),
         heard => heard != Heard::Closed,
@@ -125,12 +118,7 @@ fn a_token_may_have_more_renewers() {
 
 #[test]
 fn more_settings_may_be_described() {
-    let group = |number: usize| {
-        DescribeConfigsResource::default()
-            .with_resource_type(32)
-            .with_resource_name(text(&number.to_string()))
-            .with_configuration_keys(None)
-    };
+    let group = |number: usize| all_configs_of(32, &number.to_string());
     let describe = |broker: &Broker, groups| {
         let request = DescribeConfigsRequest::default();
         let request = request.with_resources((0..groups).map(group).collect());
@@ -160,17 +148,9 @@ fn more_offsets_of_share_groups_may_be_described() {
 
 #[test]
 fn filters_may_be_compared_with_more_acls() {
-    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-    let options = logins()
-        .set("authorizer.class.name", authorizer)
-        .set("super.users", "User:admin");
+    let options = logins().with_acls().set("super.users", "User:admin");
     let rule = |number: usize| {
-        AclCreation::default()
-            .with_resource_type(2)
-            .with_resource_name(text(&number.to_string()))
-            .with_resource_pattern_type(3)
-            .with_principal(text("User:ann"))
-            .with_host(text("*"))
+        acl(TOPIC_RESOURCE, &number.to_string(), "User:ann")
             .with_operation(3)
             .with_permission_type(3)
     };
@@ -201,33 +181,25 @@ fn a_topology_may_name_more_topics() {
         ..Default::default()
     };
     let join = streams_join("g", subtopology);
-    let frame = encode_request(1, None, 0, &join).expect("a request");
     assert_raised(logins(), |broker| {
         type Response<'a> = streams::StreamsGroupHeartbeatResponse<'a>;
         let mut admin = log_in(broker, "admin");
         admin.call(3, &FindCoordinatorRequest::default().with_key(text("g")));
-        admin.send_raw(&frame.buf);
-        let Heard::Frame(answer) = admin.hear(LIMIT) else {
-            panic!("no response");
-        };
-        let mut reader = Reader::new(&answer);
-        decode_header_for::<Response<'_>>(&mut reader, 0).expect("a header");
-        Response::decode(&mut reader, 0).expect("a body").error_code == 0
+        let frame = admin.call_own(0, &join);
+        decode_own::<Response<'_>>(0, &frame).error_code == 0
     });
 }
 
 #[test]
 fn the_decompressed_size_of_batches_is_a_setting() {
     const BATCH: &str = "ringlog.batch.decompressed.max.bytes";
-    const CORRUPT_MESSAGE: i16 = 2;
-    const MESSAGE_TOO_LARGE: i16 = 10;
     const INVALID_RECORD: i16 = 87;
     let broker = with_logins(BATCH, 1 << 20);
     let mut ann = log_in(&broker, "ann");
     ann.create_topic("t", 1, &[]);
     let zeros = |bytes| compressed_batch(&[&vec![0; bytes]], Compression::Zstd);
     assert_eq!(ann.produce("t", 0, zeros(900 << 10)), (0, 0));
-    await_log(&broker, &["87% of a limit is in use", "User:ann", BATCH]);
+    broker.await_log(&["87% of a limit is in use", "User:ann", BATCH]);
     assert_eq!(ann.produce("t", 0, zeros(1 << 20)).0, INVALID_RECORD);
     let mut damaged = zeros(1 << 20).to_vec();
     damaged[17] ^= 1; // The checksum.
@@ -237,7 +209,7 @@ fn the_decompressed_size_of_batches_is_a_setting() {
         r#"ringlog_limit_refusals_total{limit="decompressed_batch"} 1"#,
     );
 
-    ann.configure(BROKER, "", BATCH, Some("300000000"));
+    ann.configure(BROKER_RESOURCE, "", BATCH, Some("300000000"));
     await_metric(
         &broker,
         r#"ringlog_limit_max{limit="decompressed_batch"} 300000000"#,

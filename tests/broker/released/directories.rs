@@ -6,26 +6,20 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use bytes::{Bytes, BytesMut};
-use kafka_protocol::messages::offset_commit_request::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use kafka_protocol::messages::{
-    AlterShareGroupOffsetsRequest, EndTxnRequest, GroupId, InitProducerIdRequest,
-    InitProducerIdResponse, OffsetCommitRequest, TopicName, TransactionalId,
-    alter_share_group_offsets_request as share,
-};
-use kafka_protocol::records::{Compression, RecordBatchEncoder, RecordEncodeOptions};
+use bytes::Bytes;
+use kafka_protocol::messages::{EndTxnRequest, InitProducerIdResponse, TransactionalId};
+use kafka_protocol::records::Compression;
 use serde_json::{Value, json};
 
 use crate::common::broker::Kind;
-use crate::common::groups::await_coordinator;
+use crate::common::groups::{await_commit, await_coordinator, commit_request, reset_share_group};
+use crate::common::transactions::new_producer;
 use crate::common::wire::{
-    Connection, EARLIEST, LATEST, batch, compressed_batch, decode_records, fetch_request,
-    produce_request, text,
+    Connection, EARLIEST, LATEST, batch, compressed_batch, decode_records, encode_records,
+    fetch_request, produce_request, text,
 };
-use crate::common::{Broker, Options, deps, topics, wait_for};
-use crate::released::{AUTHORIZER, LIMIT, ringlog};
+use crate::common::{Broker, Options, deps, topics, wait_for, wait_until};
+use crate::released::{LIMIT, ringlog};
 
 /// The format that this build writes.
 const FORMAT: u32 = 2;
@@ -56,7 +50,7 @@ fn the_directories_of_all_releases_open_whole() {
                 broker.kill();
             }
             broker.restart();
-            let mut connection = Connection::open(broker.address());
+            let mut connection = broker.connect();
             assert_eq!(
                 connection.produce("orders", 0, batch(&[b"new"])),
                 (0, BATCHES)
@@ -97,7 +91,7 @@ fn options(format: u32) -> Options {
     options
         .set("transaction.state.log.num.partitions", 1)
         .set("share.coordinator.state.topic.num.partitions", 1)
-        .set("authorizer.class.name", AUTHORIZER)
+        .with_acls()
         .set("super.users", "User:ANONYMOUS")
 }
 
@@ -120,7 +114,7 @@ fn value(partition: i32, offset: i64) -> Vec<u8> {
 }
 
 fn fill(broker: &Broker, format: u32) {
-    let connection = &mut Connection::open(broker.address());
+    let connection = &mut broker.connect();
     // The first topic of this name must not return.
     connection.create_topic("orders", 1, &[]);
     assert_eq!(connection.produce("orders", 0, batch(&[b"deleted"])).0, 0);
@@ -142,7 +136,7 @@ fn fill(broker: &Broker, format: u32) {
     assert_eq!(topics::delete_records(connection, "payments", 1), (0, 1));
     transact(connection, false);
     transact(connection, true);
-    reset_share_group(connection);
+    reset_share_group(connection, "workers", "orders", 9);
     connection.configure(32, "workers", "share.delivery.count.limit", Some("7"));
     connection.configure(4, "", "message.max.bytes", Some("2000000"));
     let added = ringlog(broker, "user add shop --can-read orders --json", "");
@@ -150,7 +144,7 @@ fn fill(broker: &Broker, format: u32) {
 }
 
 fn check(broker: &Broker, format: u32) {
-    let connection = &mut Connection::open(broker.address());
+    let connection = &mut broker.connect();
     for partition in 0..2 {
         assert_eq!(connection.list_offset("orders", partition, LATEST), BATCHES);
         for offset in 0..BATCHES {
@@ -225,45 +219,24 @@ fn shows(broker: &Broker, line: &str, fields: Value) {
     });
 }
 
-fn new_producer(
-    connection: &mut Connection,
-    id: Option<TransactionalId>,
-) -> InitProducerIdResponse {
-    let request = InitProducerIdRequest::default()
-        .with_transactional_id(id)
-        .with_transaction_timeout_ms(600_000);
-    wait_for("a producer id", LIMIT, || {
-        Some(connection.call(4, &request)).filter(|it| it.error_code == 0)
-    })
-}
-
 fn commit(connection: &mut Connection) {
     await_coordinator(connection, "shop", 0);
-    let partition = OffsetCommitRequestPartition::default()
-        .with_partition_index(1)
-        .with_committed_offset(7);
-    let topic = OffsetCommitRequestTopic::default()
-        .with_name(TopicName(text("orders")))
-        .with_partitions(vec![partition]);
-    let request = OffsetCommitRequest::default()
-        .with_group_id(GroupId(text("shop")))
-        .with_topics(vec![topic]);
-    wait_for("a commit", LIMIT, || {
-        (connection.call(7, &request).topics[0].partitions[0].error_code == 0).then_some(())
-    });
+    let mut request = commit_request("shop", "orders", 7, "");
+    request.topics[0].partitions[0].partition_index = 1;
+    await_commit(connection, 7, &request);
 }
 
 /// Writes one record to `payments` in a transaction, and waits for its marker.
 fn transact(connection: &mut Connection, is_committed: bool) {
     await_coordinator(connection, "shop", 1);
     let id = TransactionalId(text("shop"));
-    let producer = new_producer(connection, Some(id.clone()));
+    let producer = new_producer(connection, Some("shop"));
     let end = connection.list_offset("payments", 0, LATEST);
     let request = produce_request("payments", 0, -1, transactional(&producer))
         .with_transactional_id(Some(id.clone()));
-    wait_for("the record of a transaction", LIMIT, || {
+    wait_until("the record of a transaction", LIMIT, || {
         let answer = connection.call(12, &request);
-        (answer.responses[0].partition_responses[0].error_code == 0).then_some(())
+        answer.responses[0].partition_responses[0].error_code == 0
     });
     let request = EndTxnRequest::default()
         .with_transactional_id(id)
@@ -271,8 +244,8 @@ fn transact(connection: &mut Connection, is_committed: bool) {
         .with_producer_epoch(producer.producer_epoch)
         .with_committed(is_committed);
     assert_eq!(connection.call(5, &request).error_code, 0);
-    wait_for("the marker", LIMIT, || {
-        (connection.list_offset("payments", 0, LATEST) == end + 2).then_some(())
+    wait_until("the marker", LIMIT, || {
+        connection.list_offset("payments", 0, LATEST) == end + 2
     });
 }
 
@@ -280,25 +253,5 @@ fn transactional(producer: &InitProducerIdResponse) -> Bytes {
     let mut record = decode_records(batch(&[b"paid"])).remove(0);
     (record.transactional, record.sequence) = (true, 0);
     (record.producer_id, record.producer_epoch) = (producer.producer_id.0, producer.producer_epoch);
-    let options = RecordEncodeOptions {
-        version: 2,
-        compression: Compression::None,
-    };
-    let mut bytes = BytesMut::new();
-    RecordBatchEncoder::encode(&mut bytes, [&record], &options).expect("a batch");
-    bytes.freeze()
-}
-
-fn reset_share_group(connection: &mut Connection) {
-    let partition = share::AlterShareGroupOffsetsRequestPartition::default().with_start_offset(9);
-    let topic = share::AlterShareGroupOffsetsRequestTopic::default()
-        .with_topic_name(TopicName(text("orders")))
-        .with_partitions(vec![partition]);
-    let request = AlterShareGroupOffsetsRequest::default()
-        .with_group_id(GroupId(text("workers")))
-        .with_topics(vec![topic]);
-    wait_for("a share group", LIMIT, || {
-        let answer = connection.call(0, &request);
-        (answer.responses.first()?.partitions[0].error_code == 0).then_some(())
-    });
+    encode_records(&[record], Compression::None)
 }

@@ -8,13 +8,12 @@ use std::net::TcpStream;
 
 use clap::CommandFactory;
 use kafka_protocol::messages::DescribeConfigsRequest;
-use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use serde_json::Value;
 
 use crate::common::broker::Kind;
-use crate::common::wire::{Connection, text};
+use crate::common::wire::all_configs_of;
 use crate::common::{Broker, Options, deps, metrics};
-use crate::released::{AUTHORIZER, LIMIT, ringlog};
+use crate::released::{LIMIT, ringlog};
 
 const LETTER: &str = r#"{"value":"a","headers":[["__dlq.errors.topic","orders"],["__dlq.errors.partition","0"],["__dlq.errors.offset","0"],["__dlq.errors.group","shop"]]}"#;
 
@@ -90,10 +89,10 @@ fn released_names_stay() {
 pub fn broker_with_topics() -> Broker {
     let options = Options::quick_groups()
         .set("offsets.topic.num.partitions", 1)
-        .set("authorizer.class.name", AUTHORIZER)
+        .with_acls()
         .set("super.users", "User:ANONYMOUS");
     let broker = Broker::start_kind(Kind::Ringlog, options);
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     connection.create_topic("orders", 1, &[]);
     let takes_letters = ("errors.deadletterqueue.group.enable", "true");
     connection.create_topic("dlq.orders", 1, &[takes_letters]);
@@ -132,7 +131,7 @@ fn of_command(command: &clap::Command, path: &str, found: &mut BTreeSet<String>)
 }
 
 fn of_settings(broker: &Broker, found: &mut BTreeSet<String>) {
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let node = connection.metadata("orders").brokers[0]
         .node_id
         .0
@@ -143,10 +142,7 @@ fn of_settings(broker: &Broker, found: &mut BTreeSet<String>) {
         ("setting of groups", 32, "shop"),
         ("logger", 8, &*node),
     ] {
-        let resource = DescribeConfigsResource::default()
-            .with_resource_type(kind)
-            .with_resource_name(text(name))
-            .with_configuration_keys(None);
+        let resource = all_configs_of(kind, name);
         let request = DescribeConfigsRequest::default().with_resources(vec![resource]);
         let answer = connection.call(4, &request);
         let settings = answer.results[0].configs.iter();
@@ -183,14 +179,14 @@ fn fields(value: &Value, path: &str, found: &mut BTreeSet<String>) {
 }
 
 fn of_metrics(broker: &Broker, found: &mut BTreeSet<String>) {
-    let page = metrics::get(broker.admin().expect("an admin address"), "/metrics");
+    let page = metrics::get(broker.admin(), "/metrics");
     let types = page.lines().filter_map(|line| line.strip_prefix("# TYPE "));
     found.extend(types.map(|name_and_type| format!("metric {name_and_type}")));
 }
 
 /// True if the admin port knows a method and a path. A request without arguments may still be refused.
 fn serves(broker: &Broker, route: &str) -> bool {
-    let admin = broker.admin().expect("an admin address");
+    let admin = broker.admin();
     let mut stream = TcpStream::connect(admin).expect("the admin port listens");
     stream.set_read_timeout(Some(LIMIT)).expect("a TCP socket");
     let head = format!("Host: {admin}\r\nX-Ringlog-Console: 1");

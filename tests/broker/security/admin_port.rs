@@ -7,10 +7,10 @@ use serde_json::{Value, json};
 
 use crate::common::broker::ringlog_binary;
 use crate::common::node::Visitor;
-use crate::common::wire::Connection;
+use crate::common::tls::certificate;
 use crate::common::{Broker, client, wait_for};
 use crate::security::users::run;
-use crate::security::{LIMIT, certificate, protected, start};
+use crate::security::{LIMIT, protected, start};
 
 const ADMIN: (&str, &str) = ("admin", "secret");
 
@@ -23,7 +23,7 @@ fn broker() -> Broker {
 fn top_the_bundle_and_bench_log_in() {
     let (home, broker) = (tempfile::tempdir().expect("a directory"), broker());
     let (home, server) = (home.path(), broker.bootstrap());
-    let admin = broker.admin().expect("an admin port");
+    let admin = broker.admin();
     let top = format!("top --interval 1 --admin {admin}");
     let screen = run(home, &server, ADMIN, &top);
     assert!(screen.contains("fdatasync"), "{screen}");
@@ -57,7 +57,7 @@ fn the_console_has_the_rights_of_its_user_and_shows_denials() {
     run(ADMIN, "user add shop --password-file password");
     run(("shop", "a long password"), "topic create orders");
     run(("shop", "guess"), "topic");
-    let mut stranger = Connection::open(broker.address());
+    let mut stranger = broker.connect();
     stranger.send_raw(&[0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff]);
 
     let admin = Visitor(&broker, Some("admin:secret"));

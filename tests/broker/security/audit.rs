@@ -4,9 +4,10 @@ use std::fs;
 
 use serde_json::Value;
 
-use crate::common::wire::{Connection, batch};
-use crate::common::{topics, wait_for};
-use crate::security::{LIMIT, begin, log_in, protected, start};
+use crate::common::sasl::{choose, log_in, plain};
+use crate::common::wire::batch;
+use crate::common::{topics, wait_until};
+use crate::security::{LIMIT, protected, start};
 
 /// The fields that say who did what with which result.
 fn summary(line: &str) -> String {
@@ -30,14 +31,14 @@ fn file_and_topic_say_who_did_what() {
     let written = || fs::read_to_string(&file).expect("the start creates it");
 
     // This client does not wait for the refusal.
-    let mut guesser = Connection::open(broker.address());
-    let guess = begin(&mut guesser, "admin", "guess");
-    guesser.send_raw(&guesser.frame(1, &guess));
+    let mut guesser = broker.connect();
+    assert_eq!(guesser.call(1, &choose("PLAIN")).error_code, 0);
+    guesser.send(1, &plain("admin", "guess"));
     drop(guesser);
-    wait_for(
+    wait_until(
         "the first event, and the creation of its topic",
         LIMIT,
-        || (written().matches('\n').count() == 2).then_some(()),
+        || written().matches('\n').count() == 2,
     );
     let mut admin = log_in(&broker, "admin");
     assert_eq!(topics::create(&mut admin, "orders", 1), 0);
@@ -76,10 +77,10 @@ fn file_and_topic_say_who_did_what() {
     broker.restart();
     let mut admin = log_in(&broker, "admin");
     let mut stored = Vec::new();
-    wait_for("all events in the topic", LIMIT, || {
+    wait_until("all events in the topic", LIMIT, || {
         let (_, records) = admin.fetch("audit", 0, stored.len() as i64);
         stored.extend(records.into_iter().filter_map(|record| record.value));
-        (stored.len() >= expected.len()).then_some(())
+        stored.len() >= expected.len()
     });
     assert_eq!(
         stored[..expected.len()],
@@ -92,9 +93,6 @@ fn a_full_disk_delays_no_request() {
     let options = protected("SASL_PLAINTEXT").set("ringlog.audit.file", "/dev/full");
     let broker = start(options);
     let mut admin = log_in(&broker, "admin");
-    wait_for("an error in the log", LIMIT, || {
-        let log = broker.log();
-        log.contains("cannot write the audit file").then_some(())
-    });
+    broker.await_log(&["cannot write the audit file"]);
     assert_eq!(topics::create(&mut admin, "orders", 1), 0);
 }

@@ -2,16 +2,16 @@
 
 use std::fs;
 
-use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
-use kafka_protocol::messages::{FindCoordinatorRequest, MetadataRequest, TopicName};
+use kafka_protocol::messages::FindCoordinatorRequest;
 use ringlog::protocol::encode_request;
 use ringlog::protocol::messages::streams_group_heartbeat::{Subtopology, TopicInfo};
 use serde_json::Value;
 use tempfile::NamedTempFile;
 
 use crate::common::groups::streams_join;
-use crate::common::wire::{Connection, Heard, batch, text};
-use crate::common::{Broker, Options, quotas, topics, wait_for};
+use crate::common::transactions::{marker, write_marker};
+use crate::common::wire::{Connection, Heard, batch, metadata_request, text};
+use crate::common::{Broker, Options, quotas, wait_for};
 use crate::security::{LIMIT, run, start};
 
 /// A broker with the topic `jobs`, and its audit file.
@@ -29,7 +29,7 @@ impl Audited {
             .set("errors.deadletterqueue.auto.create.topics.enable", true)
             .set("ringlog.audit.file", file.path().display());
         let broker = start(options);
-        let mut client = Connection::open(broker.address());
+        let mut client = broker.connect();
         client.create_topic("jobs", 1, &[]);
         Audited {
             broker,
@@ -125,9 +125,9 @@ fn topics_of_streams_and_of_a_first_use_are_audited_and_limited() {
         it.join_streams("second")["result"],
         "THROTTLING_QUOTA_EXCEEDED"
     );
-    let named = MetadataRequestTopic::default().with_name(Some(TopicName(text("named"))));
-    let request = MetadataRequest::default().with_topics(Some(vec![named]));
-    assert_eq!(it.client.call(8, &request).topics[0].error_code, 3);
+
+    let answer = it.client.call(8, &metadata_request("named"));
+    assert_eq!(answer.topics[0].error_code, 3);
     assert_eq!(
         it.event("Metadata", "named")["result"],
         "THROTTLING_QUOTA_EXCEEDED"
@@ -159,8 +159,8 @@ fn topics_of_dead_letters_are_audited_and_limited() {
 fn an_abort_by_an_administrator_is_audited() {
     let it = Audited::start();
     // A node of its own has no other brokers, whatever a client calls itself.
-    let mut admin = Connection::open(it.broker.address()).with_client_id("broker-2-txn");
-    assert_eq!(topics::abort(&mut admin, "jobs", 7), 0);
+    let mut admin = it.broker.connect().with_client_id("broker-2-txn");
+    assert_eq!(write_marker(&mut admin, marker("jobs", 7)), 0);
     let event = it.event("WriteTxnMarkers", "jobs");
     assert_eq!(
         [&event["result"], &event["details"]["marker"]],

@@ -3,8 +3,9 @@
 use std::process::Command;
 
 use crate::common::broker::ringlog_binary;
+use crate::common::tls::certificate;
 use crate::common::{client, deps};
-use crate::security::{certificate, protected, start};
+use crate::security::{protected, start};
 
 /// `program` takes a mechanism, a user, a password and a topic.
 fn log_in_with(program: impl Fn() -> Command, denial: &str) {
@@ -62,15 +63,9 @@ fn franz_go() {
 
 #[test]
 fn kafkajs() {
-    let modules = deps::dir().join("node/node_modules");
-    if !(deps::on_path("node") && modules.join("kafkajs").exists()) {
+    if deps::kafkajs("login.js").is_none() {
         return deps::skip("security::kafkajs", "Node and kafkajs");
     }
-    let program = || {
-        let mut command = Command::new("node");
-        command.env("NODE_PATH", &modules);
-        command.arg(deps::root().join("tests/clients/node/login.js"));
-        command
-    };
+    let program = || deps::kafkajs("login.js").expect("it was there");
     log_in_with(program, "Not authorized to access topics");
 }

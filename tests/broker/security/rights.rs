@@ -1,18 +1,15 @@
 //! The rights that requests need, with the error codes of Kafka.
 
-use kafka_protocol::messages::IncrementalAlterConfigsRequest;
 use kafka_protocol::messages::fetch_request::ReplicaState;
-use kafka_protocol::messages::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig,
+
+use crate::common::codes::{
+    CLUSTER_AUTHORIZATION_FAILED, INVALID_REQUEST, TOPIC_AUTHORIZATION_FAILED,
 };
-
+use crate::common::sasl::log_in;
 use crate::common::topics;
-use crate::common::wire::{Connection, batch, fetch_request, produce_request, text};
-use crate::security::{log_in, protected, start};
+use crate::common::wire::{Connection, batch, config_change, fetch_request, produce_request};
+use crate::security::{protected, start};
 
-const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
-const CLUSTER_AUTHORIZATION_FAILED: i16 = 31;
-const INVALID_REQUEST: i16 = 42;
 const UNKNOWN_TOPIC_ID: i16 = 100;
 
 #[test]
@@ -21,24 +18,15 @@ fn loggers_need_the_right_to_alter_configs() {
     const CLUSTER_ACTION: i8 = 9;
     let broker = start(protected("SASL_PLAINTEXT"));
     let (mut admin, mut ann) = (log_in(&broker, "admin"), log_in(&broker, "ann"));
-    let level = AlterableConfig::default()
-        .with_name(text("root"))
-        .with_value(Some(text("INFO")));
-    let loggers = AlterConfigsResource::default()
-        .with_resource_type(8)
-        .with_resource_name(text("1"))
-        .with_configs(vec![level]);
-    let request = IncrementalAlterConfigsRequest::default().with_resources(vec![loggers]);
+    let level = || config_change(8, "1", "root", Some("INFO"));
     for (right, expected) in [
         (CLUSTER_ACTION, CLUSTER_AUTHORIZATION_FAILED),
         (ALTER_CONFIGS, 0),
     ] {
         admin.add_cluster_rule("User:ann", right, true);
-        assert_eq!(ann.call(1, &request).responses[0].error_code, expected);
+        assert_eq!(ann.alter_configs(&[level()]), [expected]);
     }
-    let twice = vec![request.resources[0].clone(); 2];
-    let responses = ann.call(1, &request.with_resources(twice)).responses;
-    let errors: Vec<i16> = responses.iter().map(|it| it.error_code).collect();
+    let errors = ann.alter_configs(&[level(), level()]);
     assert_eq!(errors, [INVALID_REQUEST; 2]);
 }
 

@@ -1,6 +1,6 @@
 //! Floods of connections, core dumps, and new certificates.
 
-use std::io::{Read, Write};
+use std::io::Write;
 use std::net::TcpStream;
 use std::os::unix::process::ExitStatusExt;
 
@@ -8,21 +8,21 @@ use kafka_protocol::messages::IncrementalAlterConfigsRequest;
 use kafka_protocol::messages::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use ringlog::control::tls::client_session;
-use ringlog::metadata::config::client_security;
-use rustls::{ClientConnection, StreamOwned};
 
-use crate::common::wire::{Connection, Heard, decode_answer, text};
-use crate::common::{Broker, Options, wait_for};
-use crate::security::{LIMIT, begin, certificate, log_in, protected, start};
+use crate::common::sasl::{authenticate, log_in};
+use crate::common::tls::{TlsStream, certificate};
+use crate::common::wire::{Heard, decode_answer, read_frame, text};
+use crate::common::{Broker, Options, tls, wait_for};
+use crate::security::{LIMIT, protected, start};
 
 #[test]
 fn silent_connections_lock_nobody_out() {
-    let mut options = protected("SASL_PLAINTEXT").started_by(&["prlimit", "--nofile=400:400"]);
-    options.shards = 1;
+    let options = protected("SASL_PLAINTEXT")
+        .started_by(&["prlimit", "--nofile=400:400"])
+        .one_shard();
     let broker = start(options);
     let mut early = log_in(&broker, "admin");
-    let mut oldest = Connection::open(broker.address());
+    let mut oldest = broker.connect();
     let connect = |_| TcpStream::connect(broker.address()).expect("it listens");
     let _flood: Vec<_> = (0..400).map(connect).collect();
     assert_eq!(oldest.hear(LIMIT), Heard::Closed);
@@ -34,26 +34,20 @@ fn silent_connections_lock_nobody_out() {
 fn large_logins_share_a_bounded_memory() {
     let password = "x".repeat(30_000);
     let users = format!("a.PlainLoginModule required user_ann=\"{password}\";");
-    let mut options = protected("SASL_PLAINTEXT");
-    options = options.set("listener.name.plaintext.plain.sasl.jaas.config", users);
-    options.shards = 1;
-    let broker = start(options);
+    let options = protected("SASL_PLAINTEXT").one_shard();
+    let broker = start(options.set("listener.name.plaintext.plain.sasl.jaas.config", users));
     let log_in = || {
-        let mut connection = Connection::open(broker.address());
-        let login = begin(&mut connection, "ann", &password);
-        assert_eq!(connection.call(1, &login).error_code, 0);
+        let mut connection = broker.connect();
+        authenticate(&mut connection, "ann", &password);
         connection
     };
     let mut early = log_in();
-    let mut flood = [(); 40].map(|()| Connection::open(broker.address()));
+    let mut flood = [(); 40].map(|()| broker.connect());
     for stranger in &mut flood {
         stranger.send_raw(&500_000_i32.to_be_bytes());
     }
     assert_eq!(flood[0].hear(LIMIT), Heard::Closed);
-    wait_for("the report", LIMIT, || {
-        let report = "a limit is reached, so the oldest unfinished logins";
-        broker.log().contains(report).then_some(())
-    });
+    broker.await_log(&["a limit is reached, so the oldest unfinished logins"]);
     log_in().metadata("a");
     early.metadata("a");
 }
@@ -69,18 +63,11 @@ fn a_broker_with_secrets_dumps_no_core() {
     assert!(!start(options).terminate("ABRT").core_dumped());
 }
 
-fn connect(broker: &Broker) -> StreamOwned<ClientConnection, TcpStream> {
-    let authority = certificate("authority.pem");
-    let settings = [
-        ("security.protocol", "SSL"),
-        ("ssl.truststore.location", &authority),
-    ];
-    let tls = client_security(&settings).expect("valid").tls.expect("TLS");
-    let mut session = client_session(&tls, "localhost").expect("readable");
-    let mut socket = TcpStream::connect(broker.address()).expect("it listens");
-    socket.set_read_timeout(Some(LIMIT)).expect("a socket");
-    session.complete_io(&mut socket).expect("a handshake");
-    StreamOwned::new(session, socket)
+fn connect(broker: &Broker) -> TlsStream {
+    let mut stream = tls::connect(broker.address(), "authority.pem", None);
+    let handshake = stream.conn.complete_io(&mut stream.sock);
+    handshake.expect("a handshake");
+    stream
 }
 
 /// Sets the keystore of the listener. Returns the error message.
@@ -98,13 +85,11 @@ fn set_keystore(broker: &Broker, file: &str, password: &str) -> String {
         .with_resource_name(text("1"))
         .with_configs(settings.to_vec());
     let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
-    let frame = Connection::open(broker.address()).frame(1, &request);
-    let (mut stream, mut length) = (connect(broker), [0; 4]);
+    let frame = broker.connect().frame(1, &request);
+    let mut stream = connect(broker);
     stream.write_all(&frame).expect("it is open");
-    stream.read_exact(&mut length).expect("a response");
-    let mut frame = vec![0; u32::from_be_bytes(length) as usize];
-    stream.read_exact(&mut frame).expect("a response");
-    let mut response = decode_answer::<IncrementalAlterConfigsRequest>(1, &frame);
+    let frame = read_frame(&mut stream).expect("a response");
+    let mut response = decode_answer::<IncrementalAlterConfigsRequest>(1, &frame[4..]);
     let message = response.responses.remove(0).error_message;
     message.unwrap_or_default().to_string()
 }
@@ -133,7 +118,6 @@ fn a_listener_gets_another_keystore_while_it_runs() {
     wait_for("the new chain", LIMIT, || {
         chain(&broker).filter(|len| *len == 2)
     });
-    broker.kill();
-    broker.restart();
+    broker.kill_and_restart();
     assert_eq!(chain(&broker), Some(2));
 }

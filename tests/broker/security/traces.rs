@@ -4,10 +4,9 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use kafka_protocol::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
-
-use crate::common::wire::{Connection, batch, text};
-use crate::common::{Options, topics, wait_for};
+use crate::common::sasl::authenticate;
+use crate::common::wire::batch;
+use crate::common::{Options, topics, wait_until};
 use crate::security::{LIMIT, protected, run, start};
 
 const NAME: &str = "a\u{1b}[2J\u{7f}\u{9b}\u{202e}\u{2028}\nforged";
@@ -34,18 +33,12 @@ fn a_principal_stays_text_in_the_logs() {
             .set("ringlog.audit.file", file.path().display())
             .started_by(&["env", format]);
         let broker = start(options);
-        let mut client = Connection::open(broker.address());
-        client.call(
-            1,
-            &SaslHandshakeRequest::default().with_mechanism(text("PLAIN")),
-        );
-        let message = format!("\0{NAME}\0secret").into();
-        let login = SaslAuthenticateRequest::default().with_auth_bytes(message);
-        assert_eq!(client.call(1, &login).error_code, 0);
+        let mut client = broker.connect();
+        authenticate(&mut client, NAME, "secret");
         assert_eq!(topics::create(&mut client, "orders", 1), 29);
         let audit = || fs::read_to_string(file.path()).expect("readable");
-        wait_for("the denial", LIMIT, || {
-            (broker.log().contains("denied") && audit().contains("denial")).then_some(())
+        wait_until("the denial", LIMIT, || {
+            broker.log().contains("denied") && audit().contains("denial")
         });
         assert_is_text(&broker.log());
         assert_is_text(&audit());
@@ -56,7 +49,7 @@ fn a_principal_stays_text_in_the_logs() {
 fn names_stay_text_in_commands() {
     let broker = start(Options::quick_groups().set("offsets.topic.num.partitions", 1));
     let run = |words: &[&str]| run(&broker, words);
-    let mut client = Connection::open(broker.address());
+    let mut client = broker.connect();
     client.create_topic("jobs", 1, &[]);
     client.produce("jobs", 0, batch(&[NAME.as_bytes()]));
     run(&[
@@ -70,7 +63,7 @@ fn names_stay_text_in_commands() {
         Some(&letters),
     );
     let home = tempfile::tempdir().expect("a temporary directory");
-    let (bundle, admin) = (home.path().join("bundle"), broker.admin().expect("a port"));
+    let (bundle, admin) = (home.path().join("bundle"), broker.admin());
     let (path, admin) = (bundle.display().to_string(), admin.to_string());
     for words in [
         &["group"][..],

@@ -5,7 +5,8 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::common::broker::ringlog_binary;
-use crate::security::{certificate, protected, start};
+use crate::common::tls::certificate;
+use crate::security::{protected, start};
 
 /// Runs a command as a user, and returns all that it prints.
 pub fn run(home: &Path, server: &str, (user, password): (&str, &str), line: &str) -> String {

@@ -4,8 +4,8 @@ use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest};
 use serde_json::{Value, json};
 
 use crate::common::node::Visitor;
-use crate::common::wait_for;
-use crate::common::wire::{Connection, Heard, batch, text};
+use crate::common::wait_until;
+use crate::common::wire::{Heard, batch, text};
 use crate::telemetry::{LIMIT, broker_with_lag, ringlog};
 
 const BENCH_TOPIC: &str = "__ringlog_bench_";
@@ -14,7 +14,7 @@ const BENCH_TOPIC: &str = "__ringlog_bench_";
 fn clients_are_listed_with_their_refusals_also_when_they_are_gone() {
     let (broker, _) = broker_with_lag();
     let visitor = Visitor(&broker, None);
-    let mut shop = Connection::open(broker.address()).with_client_id("till");
+    let mut shop = broker.connect().with_client_id("till");
     let hello = ApiVersionsRequest::default().with_client_software_name(text("abacus"));
     shop.call(3, &hello.with_client_software_version(text("1.2")));
     for _ in 0..2 {
@@ -40,7 +40,7 @@ fn clients_are_listed_with_their_refusals_also_when_they_are_gone() {
         (&b"GET / HTTP/1.1\r\n"[..], "speaks+HTTP", "protocol"),
         (&produce_99, "Produce+version+99", "version"),
     ] {
-        let mut stranger = Connection::open(broker.address());
+        let mut stranger = broker.connect();
         stranger.send_raw(bytes);
         assert_eq!(stranger.hear(LIMIT), Heard::Closed);
         assert_eq!(visitor.refusal(search)["kind"], kind);
@@ -105,13 +105,12 @@ fn a_benchmark_leaves_no_topic_however_it_ends() {
     assert_eq!(start(long()), 200);
     visitor.until("bench", has_sample);
     assert!(ringlog(&broker, "topic").contains(BENCH_TOPIC));
-    broker.kill();
-    broker.restart();
-    let mut connection = Connection::open(broker.address());
-    wait_for("the topic to go", LIMIT, || {
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
+    wait_until("the topic to go", LIMIT, || {
         let all = MetadataRequest::default().with_topics(None);
         let topics = connection.call(9, &all).topics;
         let mut names = topics.iter().flat_map(|it| &it.name);
-        (!names.any(|it| it.starts_with(BENCH_TOPIC))).then_some(())
+        !names.any(|it| it.starts_with(BENCH_TOPIC))
     });
 }

@@ -8,6 +8,7 @@ use kafka_protocol::messages::{DescribeGroupsRequest, JoinGroupResponse};
 use ringlog::protocol::records::{Batches, Codec};
 
 use super::*;
+use crate::common::groups::share_join;
 
 const MEMBERS: usize = 30;
 const UNKNOWN_SERVER_ERROR: i16 = -1;
@@ -27,9 +28,7 @@ fn subscription() -> Bytes {
 
 /// All members join, and the leader sends the assignments. Returns its error code.
 fn rebalance(broker: &Broker) -> i16 {
-    let mut connections: Vec<_> = (0..MEMBERS)
-        .map(|_| Connection::open(broker.address()))
-        .collect();
+    let mut connections: Vec<_> = (0..MEMBERS).map(|_| broker.connect()).collect();
     find_coordinator(&mut connections[0]);
     let protocol = JoinGroupRequestProtocol::default().with_name("range".into());
     let join = JoinGroupRequest::default()
@@ -50,13 +49,9 @@ fn rebalance(broker: &Broker) -> i16 {
     let alone = connections[0].call(5, &alone.with_protocols(vec![protocol]));
     assert_eq!((alone.error_code, alone.generation_id), (0, 1));
     for (connection, id) in connections.iter_mut().zip(&ids) {
-        let frame = connection.frame(5, &join.clone().with_member_id(id.clone()));
-        connection.send_raw(&frame);
+        connection.send(5, &join.clone().with_member_id(id.clone()));
     }
-    let hear = |connection: &mut Connection| match connection.hear(LIMIT) {
-        Heard::Frame(frame) => decode_answer::<JoinGroupRequest>(5, &frame),
-        _ => panic!("no answer to JoinGroup"),
-    };
+    let hear = |connection: &mut Connection| connection.answer::<JoinGroupRequest>(5, LIMIT);
     let joined: Vec<JoinGroupResponse> = connections.iter_mut().map(hear).collect();
     assert!(
         joined
@@ -80,7 +75,7 @@ fn rebalance(broker: &Broker) -> i16 {
 
 /// The state of the group, and the number of its members.
 fn described(broker: &Broker) -> (String, usize) {
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let question = DescribeGroupsRequest::default().with_groups(vec![group_id("sink")]);
     wait_for("the loaded group", 4 * LIMIT, || {
         let group = connection.call(4, &question).groups.remove(0);
@@ -89,9 +84,7 @@ fn described(broker: &Broker) -> (String, usize) {
 }
 
 fn options() -> Options {
-    Options::default()
-        .set("group.initial.rebalance.delay.ms", 0)
-        .set("offsets.topic.num.partitions", 1)
+    Options::quick_groups().set("offsets.topic.num.partitions", 1)
 }
 
 /// The codecs in the first partition of an internal topic, after a clean shutdown.
@@ -107,12 +100,7 @@ fn codecs(broker: &Broker, topic: &str) -> BTreeSet<i16> {
 fn the_log_says_why_a_large_group_does_not_become_stable() {
     let broker = Broker::start(options());
     assert_eq!(rebalance(&broker), UNKNOWN_SERVER_ERROR);
-    wait_for("the advice in the log", LIMIT, || {
-        broker
-            .log()
-            .contains("set offsets.topic.compression.codec")
-            .then_some(())
-    });
+    broker.await_log(&["set offsets.topic.compression.codec"]);
 }
 
 #[test]
@@ -121,8 +109,7 @@ fn a_large_group_becomes_stable_with_each_codec_and_loads_again() {
     for codec in 1..=4 {
         let mut broker = Broker::start(options().set("offsets.topic.compression.codec", codec));
         assert_eq!(rebalance(&broker), 0);
-        broker.kill();
-        broker.restart();
+        broker.kill_and_restart();
         assert_eq!(described(&broker), stable);
         broker.terminate("TERM");
         assert_eq!(codecs(&broker, "__consumer_offsets"), [codec].into());
@@ -131,11 +118,8 @@ fn a_large_group_becomes_stable_with_each_codec_and_loads_again() {
 
 #[test]
 fn kafka_loads_a_large_compressed_group() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip(
-            "groups::kafka_loads_a_large_compressed_group",
-            "Java and Kafka's jars",
-        );
+    if deps::skips_without_kafka("groups::kafka_loads_a_large_compressed_group") {
+        return;
     }
     let mut broker = Broker::start_formatted(options().set("offsets.topic.compression.codec", 3));
     assert_eq!(rebalance(&broker), 0);
@@ -150,13 +134,10 @@ fn the_share_coordinator_has_a_codec_of_its_own() {
         .set("share.coordinator.state.topic.num.partitions", 1)
         .set("share.coordinator.state.topic.compression.codec", 4);
     let mut broker = Broker::start(options);
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     find_coordinator(&mut connection);
     connection.create_topic("jobs", 1, &[]);
-    let joining = kafka_protocol::messages::ShareGroupHeartbeatRequest::default()
-        .with_group_id(group_id("workers"))
-        .with_member_id(text("first"))
-        .with_subscribed_topic_names(Some(vec![TopicName(text("jobs"))]));
+    let joining = share_join("workers", "first", "jobs");
     wait_for("an initialized share-partition", LIMIT, || {
         let assignment = connection.call(1, &joining).assignment?;
         (!assignment.topic_partitions.is_empty()).then_some(())
@@ -174,13 +155,11 @@ fn the_memory_of_members_and_offsets_counts_for_the_client() {
         .set("ringlog.group.members.max.bytes", 20_000)
         .set("ringlog.group.offsets.max.bytes", 20_000);
     let broker = Broker::start(options);
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     find_coordinator(&mut connection);
     connection.create_topic("jobs", 1, &[]);
     let mut groups = (0..1_000).map(|it| it.to_string());
-    wait_for("the loaded coordinator", LIMIT, || {
-        offset(&mut connection, "any", "jobs").ok()
-    });
+    await_offset(&mut connection, "any", "jobs");
     let mut commits = groups
         .clone()
         .map(|group| commit(&mut connection, &group, "jobs", 1, ""));
@@ -189,23 +168,11 @@ fn the_memory_of_members_and_offsets_counts_for_the_client() {
         Some(INVALID_COMMIT_OFFSET_SIZE)
     );
     let refusal = groups.find_map(|group| {
-        let joining = ConsumerGroupHeartbeatRequest::default()
-            .with_group_id(group_id(&group))
-            .with_member_id(text("first"))
-            .with_rebalance_timeout_ms(60_000)
-            .with_subscribed_topic_names(Some(vec![TopicName(text("jobs"))]))
-            .with_topic_partitions(Some(Vec::new()));
+        let joining = consumer_join(&group, "first", "jobs");
         Some(connection.call(1, &joining).error_code).filter(|error| *error != 0)
     });
     assert_eq!(refusal, Some(COORDINATOR_NOT_AVAILABLE));
     for limit in ["group_members", "group_offsets"] {
-        let is_report = |line: &str| {
-            [limit, "is reached", "User:ANONYMOUS"]
-                .iter()
-                .all(|it| line.contains(it))
-        };
-        wait_for(limit, LIMIT, || {
-            broker.log().lines().any(is_report).then_some(())
-        });
+        broker.await_log(&[limit, "is reached", "User:ANONYMOUS"]);
     }
 }

@@ -1,20 +1,20 @@
 //! Dead letters across kills, delayed delivery, and resets. The members of share groups here send no heartbeats.
 
 use std::collections::BTreeMap;
-use std::time::{SystemTime, UNIX_EPOCH};
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use kafka_protocol::messages::leave_group_request::MemberIdentity;
 use kafka_protocol::messages::{
-    AlterShareGroupOffsetsRequest, DeleteGroupsRequest, LeaveGroupRequest, MetadataRequest,
-    ReadShareGroupStateSummaryRequest, ShareFetchRequest,
-    alter_share_group_offsets_request as alter, read_share_group_state_summary_request as summary,
+    DeleteGroupsRequest, LeaveGroupRequest, MetadataRequest, ReadShareGroupStateSummaryRequest,
+    ShareFetchRequest, read_share_group_state_summary_request as summary,
     share_fetch_request as share,
 };
-use kafka_protocol::records::{Compression, Record, RecordBatchEncoder, RecordEncodeOptions};
+use kafka_protocol::records::{Compression, Record};
 
 use super::*;
-use crate::common::wire::{LATEST, batch, decode_records};
+use crate::common::groups::{await_commit, commit_request, reset_share_group};
+use crate::common::history::now_ms;
+use crate::common::wire::{LATEST, batch, decode_records, encode_records};
 
 const GROUP: &str = "workers";
 const JOBS: &str = "jobs";
@@ -50,7 +50,7 @@ impl Queue {
             .set("offsets.topic.num.partitions", 2)
             .set("share.coordinator.state.topic.num.partitions", 1);
         let broker = Broker::start_kind(Kind::Ringlog, options);
-        let mut admin = Connection::open(broker.address());
+        let mut admin = broker.connect();
         admin.create_topic(JOBS, 1, &[]);
         let takes_letters = ("errors.deadletterqueue.group.enable", "true");
         admin.create_topic(LETTERS, 1, &[takes_letters, of_letters]);
@@ -65,24 +65,13 @@ impl Queue {
     }
 
     fn kill_and_restart(&mut self) {
-        self.broker.kill();
-        self.broker.restart();
-        self.admin = Connection::open(self.broker.address());
+        self.broker.kill_and_restart();
+        self.admin = self.broker.connect();
     }
 
     /// Creates the share-partition, or replaces its state.
     fn reset(&mut self, offset: i64) {
-        let partition = alter::AlterShareGroupOffsetsRequestPartition::default();
-        let topic = alter::AlterShareGroupOffsetsRequestTopic::default()
-            .with_topic_name(TopicName(text(JOBS)))
-            .with_partitions(vec![partition.with_start_offset(offset)]);
-        let request = AlterShareGroupOffsetsRequest::default()
-            .with_group_id(group_id(GROUP))
-            .with_topics(vec![topic]);
-        wait_for("a reset", LIMIT, || {
-            let answer = self.admin.call(0, &request);
-            (answer.responses.first()?.partitions[0].error_code == 0).then_some(())
-        });
+        reset_share_group(&mut self.admin, GROUP, JOBS, offset);
     }
 
     fn jobs(&mut self) -> share::FetchTopic {
@@ -102,7 +91,7 @@ impl Queue {
             .with_max_bytes(1 << 20)
             .with_batch_size(500)
             .with_topics(vec![self.jobs()]);
-        let connection = Connection::open(self.broker.address());
+        let connection = self.broker.connect();
         Member {
             connection,
             request,
@@ -125,14 +114,16 @@ impl Queue {
     }
 
     fn await_start(&mut self, offset: i64) {
-        wait_for("the start offset", LIMIT, || {
-            (self.start_offset() == offset).then_some(())
-        });
+        wait_until("the start offset", LIMIT, || self.start_offset() == offset);
+    }
+
+    fn commit(&mut self, offset: i64) {
+        await_commit(&mut self.admin, 7, &commit_request(GROUP, JOBS, offset, ""));
     }
 
     fn await_commit(&mut self, group: &str, expected: i64) {
-        wait_for("the committed offset", LIMIT, || {
-            (offset(&mut self.admin, group, JOBS) == Ok(expected)).then_some(())
+        wait_until("the committed offset", LIMIT, || {
+            offset(&mut self.admin, group, JOBS) == Ok(expected)
         });
     }
 
@@ -223,18 +214,7 @@ impl Member {
 }
 
 fn encode(records: &[Record]) -> Bytes {
-    let options = RecordEncodeOptions {
-        version: 2,
-        compression: Compression::Gzip,
-    };
-    let mut bytes = BytesMut::new();
-    RecordBatchEncoder::encode(&mut bytes, records, &options).expect("a batch");
-    bytes.freeze()
-}
-
-fn now_ms() -> i64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH);
-    now.expect("after 1970").as_millis() as i64
+    encode_records(records, Compression::Gzip)
 }
 
 /// The kills go on until each step was hit. The state after the restart shows which one it was.
@@ -342,17 +322,14 @@ fn a_group_that_has_seen_no_record_keeps_its_start_across_a_kill() {
 #[test]
 fn an_unavailable_share_coordinator_does_not_delay_each_fetch() {
     // One shard takes the requests of two connections in the order of their arrival.
-    let options = Options {
-        shards: 1,
-        ..Options::quick_groups()
-    };
+    let options = Options::quick_groups().one_shard();
     let mut queue = Queue::start_with(options, SMALL_BATCHES);
     queue.reset(0);
     queue.broker.terminate("TERM");
     let segment = format!("__share_group_state-0/{:020}.log", 0);
     assert!(flip_a_bit(&queue.broker.data_dir().join(segment)));
     queue.broker.restart();
-    queue.admin = Connection::open(queue.broker.address());
+    queue.admin = queue.broker.connect();
     await_unreadable(&queue.broker, 1);
     let mut member = queue.member("a");
     member.request.max_records = 500;
@@ -361,19 +338,16 @@ fn an_unavailable_share_coordinator_does_not_delay_each_fetch() {
     let mut lock_ms = 20_000;
     let mut ends_before_a_later_change = || {
         let connection = &mut member.connection;
-        connection.send_raw(&connection.frame(1, &member.request));
+        connection.send(1, &member.request);
         member.request.share_session_epoch += 1;
         lock_ms += 1;
         queue.set("share.record.lock.duration.ms", &lock_ms.to_string());
-        let Heard::Frame(frame) = connection.hear(LIMIT) else {
-            panic!("no response")
-        };
-        let answer = decode_answer::<ShareFetchRequest>(1, &frame);
+        let answer = connection.answer::<ShareFetchRequest>(1, LIMIT);
         assert_eq!(answer.error_code, 0);
         answer.acquisition_lock_timeout_ms != lock_ms
     };
-    wait_for("fetches that do not wait for the load", LIMIT, || {
-        (0..3).all(|_| ends_before_a_later_change()).then_some(())
+    wait_until("fetches that do not wait for the load", LIMIT, || {
+        (0..3).all(|_| ends_before_a_later_change())
     });
 }
 
@@ -387,12 +361,9 @@ fn delayed_records_hold_others_back_until_their_limit_is_raised() {
     queue.produce_at(&vec![(now, Some(now + HOUR_MS)); 10_001]);
     let mut member = queue.member("a");
     assert_eq!(member.fetch(), [0]);
-    wait_for("the warning", LIMIT, || {
-        let log = queue.broker.log();
-        let mut lines = log.lines().filter(|it| it.contains("workers in jobs-0"));
-        let is_it = |it: &str| it.contains("a limit is reached, so later records");
-        lines.any(is_it).then_some(())
-    });
+    queue
+        .broker
+        .await_log(&["workers in jobs-0", "a limit is reached, so later records"]);
     member.acknowledge(&[0], ACCEPT);
     queue.produce(1);
     let (state, setting) = ("__share_group_state", "max.message.bytes");
@@ -447,9 +418,7 @@ fn overdue_records_of_a_consumer_group_get_one_letter_each() {
     let now = now_ms();
     queue.produce_at(&[(now - HOUR_MS, None); 500]);
     queue.produce_at(&[(now + HOUR_MS / 2, None)]);
-    wait_for("a commit", LIMIT, || {
-        (commit(&mut queue.admin, GROUP, JOBS, 10, "") == 0).then_some(())
-    });
+    queue.commit(10);
     let given = format!("{GROUP}:{AFTER_MS}:1000");
     queue
         .admin
@@ -469,9 +438,7 @@ fn overdue_records_of_a_consumer_group_get_one_letter_each() {
 fn a_consumer_group_skips_overdue_records_only_without_members() {
     let mut queue = Queue::start(SMALL_BATCHES);
     queue.produce(3);
-    wait_for("a commit", LIMIT, || {
-        (commit(&mut queue.admin, GROUP, JOBS, 1, "") == 0).then_some(())
-    });
+    queue.commit(1);
     let member_id = enter(&mut queue.admin, GROUP, Duration::from_secs(600)).member_id;
     queue.set("ringlog.deadletterqueue.skip.enable", "true");
     queue.set(AFTER_MS, "1000");
@@ -506,8 +473,8 @@ fn offsets_that_compaction_has_emptied_get_no_letters() {
             std::thread::sleep(Duration::from_millis(5));
             assert_eq!(queue.admin.produce(JOBS, 0, encode(&records)).0, 0);
         }
-        wait_for("the compaction", LIMIT, || {
-            (queue.admin.fetch(JOBS, 0, 0).1.len() <= 3).then_some(())
+        wait_until("the compaction", LIMIT, || {
+            queue.admin.fetch(JOBS, 0, 0).1.len() <= 3
         });
         queue.reset(0);
         if is_by_age {
@@ -534,9 +501,9 @@ fn old_records_wait_for_a_topic_that_refuses_their_letters() {
     queue.reset(0);
     queue.produce_at(&[(now_ms() - HOUR_MS, None); 3]);
     queue.set(AFTER_MS, "1000");
-    wait_for("the warning", LIMIT, || {
-        queue.broker.log().find("dead letters wait for their topic")
-    });
+    queue
+        .broker
+        .await_log(&["dead letters wait for their topic"]);
     assert_eq!(queue.start_offset(), 0);
     queue.admin.configure(2, LETTERS, "cleanup.policy", None);
     queue.await_start(3);
@@ -549,21 +516,17 @@ fn a_consumer_group_without_its_progress_skips_no_record_without_a_letter() {
     let ledger = "ringlog-dead-letters workers";
     let mut queue = Queue::start(SMALL_BATCHES);
     queue.produce_at(&[(now_ms() - HOUR_MS, None); 5]);
-    wait_for("a commit", LIMIT, || {
-        (commit(&mut queue.admin, GROUP, JOBS, 4, "") == 0).then_some(())
-    });
+    queue.commit(4);
     queue.set("ringlog.deadletterqueue.skip.enable", "true");
     queue.set(AFTER_MS, "1000");
     queue.await_commit(GROUP, 5);
     queue.admin.configure(32, GROUP, AFTER_MS, None);
     queue.kill_and_restart();
     let delete = DeleteGroupsRequest::default().with_groups_names(vec![group_id(ledger)]);
-    wait_for("the deletion", LIMIT, || {
-        (queue.admin.call(2, &delete).results[0].error_code == 0).then_some(())
+    wait_until("the deletion", LIMIT, || {
+        queue.admin.call(2, &delete).results[0].error_code == 0
     });
-    wait_for("a commit", LIMIT, || {
-        (commit(&mut queue.admin, GROUP, JOBS, 0, "") == 0).then_some(())
-    });
+    queue.commit(0);
     queue.set(AFTER_MS, "1000");
     queue.await_commit(ledger, 5);
     // The next letter follows the decision about the earlier records.

@@ -5,8 +5,10 @@ use std::fs;
 use serde_json::{Value, json};
 
 use crate::common::provider::Provider;
-use crate::common::{Broker, Options, client, deps, wait_for};
+use crate::common::tls::{certificate, certificates};
+use crate::common::{Broker, Options, client, deps, wait_until};
 use crate::logins::LIMIT;
+use crate::logins::console::with_tls;
 use crate::logins::oauth::with_groups;
 
 /// `audited` has events that the audit log must have for the admin port.
@@ -14,26 +16,19 @@ fn run(options: Options, protocol: &str, tokens: &[(&str, String)], audited: &[&
     let Some(mut command) = deps::python("confluent_kafka") else {
         return deps::skip("logins::admin_port", "confluent_kafka");
     };
-    let certificates = deps::root().join("tests/certificates");
-    let map = format!("CONTROLLER:PLAINTEXT,PLAINTEXT:{protocol}");
-    let keystore = certificates.join("broker.pem");
     let home = tempfile::tempdir().expect("a temporary directory");
     let audit = home.path().join("audit");
-    let options = options
-        .set("ringlog.audit.file", audit.display())
-        .set("listener.security.protocol.map", map)
-        .set("ssl.keystore.location", keystore.display())
-        .set("ringlog.admin.listener.name", "PLAINTEXT");
+    let options = with_tls(options, protocol).set("ringlog.audit.file", audit.display());
     let mut broker = Broker::start(options);
-    let admin = broker.admin().expect("Ringlog has an admin port");
+    let admin = broker.admin();
     command
         .arg(deps::root().join("tests/clients/python/admin_port.py"))
         .arg(protocol)
         .env("ADMIN", admin.to_string())
-        .env("CERTIFICATES", certificates)
+        .env("CERTIFICATES", certificates())
         .envs(tokens.iter().cloned());
     client::run(&mut broker, command, LIMIT);
-    wait_for("the events of the admin port", LIMIT, || {
+    wait_until("the events of the admin port", LIMIT, || {
         let written = fs::read_to_string(&audit).expect("the start creates it");
         let events = written.lines().flat_map(serde_json::from_str::<Value>);
         let events = events.filter(|it| it["listener"] == "admin");
@@ -43,7 +38,7 @@ fn run(options: Options, protocol: &str, tokens: &[(&str, String)], audited: &[&
         };
         let events: Vec<String> = events.map(summary).collect();
         let is_there = |expected: &&str| events.iter().any(|it| it == expected);
-        audited.iter().all(is_there).then_some(())
+        audited.iter().all(is_there)
     });
 }
 
@@ -66,13 +61,11 @@ fn metrics_need_a_login_and_an_acl() {
 
 #[test]
 fn a_certificate_is_a_login() {
-    let authority = deps::root().join("tests/certificates/authority.pem");
-    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let options = Options::quick_groups()
         .set("ssl.client.auth", "requested")
-        .set("ssl.truststore.location", authority.display())
+        .set("ssl.truststore.location", certificate("authority.pem"))
         .set("ssl.principal.mapping.rules", "RULE:^CN=(.*?),.*$/$1/")
-        .set("authorizer.class.name", authorizer)
+        .with_acls()
         .set("super.users", "User:alice");
     run(options, "SSL", &[], &["login User:alice OK"]);
 }

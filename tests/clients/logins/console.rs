@@ -4,6 +4,7 @@ use serde_json::json;
 
 use crate::common::broker::Kind;
 use crate::common::provider::Provider;
+use crate::common::tls::{certificate, certificates};
 use crate::common::{Broker, Options, client, deps};
 use crate::logins::oauth::with_groups;
 use crate::logins::{LIMIT, with_logins};
@@ -17,24 +18,24 @@ fn run(options: Options, scenario: &str, token: &str) {
     let audit = home.path().join("audit");
     let options = options.set("ringlog.audit.file", audit.display());
     let mut broker = Broker::start_kind(Kind::Ringlog, options);
-    let admin = broker.admin().expect("Ringlog has an admin port");
+    let admin = broker.admin();
     command
         .arg(deps::root().join("tests/clients/python/console_api.py"))
         .arg(scenario)
         .env("ADMIN", admin.to_string())
         .env("AUDIT", audit)
         .env("TOKEN", token)
-        .env("CERTIFICATES", deps::root().join("tests/certificates"));
+        .env("CERTIFICATES", certificates());
     client::run(&mut broker, command, LIMIT);
     assert!(broker.log().contains("the console is at http"));
 }
 
-fn with_tls(options: Options, protocol: &str) -> Options {
-    let keystore = deps::root().join("tests/certificates/broker.pem");
+/// The listener and the admin port use this protocol.
+pub fn with_tls(options: Options, protocol: &str) -> Options {
     let map = format!("CONTROLLER:PLAINTEXT,PLAINTEXT:{protocol}");
     options
         .set("listener.security.protocol.map", map)
-        .set("ssl.keystore.location", keystore.display())
+        .set("ssl.keystore.location", certificate("broker.pem"))
         .set("ringlog.admin.listener.name", "PLAINTEXT")
 }
 
@@ -63,10 +64,9 @@ fn brokers_authorize_and_audit_the_visitor() {
 
 #[test]
 fn the_console_never_borrows_the_brokers_certificate() {
-    let authority = deps::root().join("tests/certificates/authority.pem");
     let options = with_tls(Options::quick_groups(), "SSL")
         .set("ssl.client.auth", "required")
-        .set("ssl.truststore.location", authority.display());
+        .set("ssl.truststore.location", certificate("authority.pem"));
     run(options, "without_cluster", "");
 }
 

@@ -1,7 +1,7 @@
 //! Clients log in with tickets from a real KDC.
 
 use std::fs;
-use std::io::{Read, Write};
+use std::io::Write;
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::Command;
 
@@ -12,9 +12,10 @@ use kafka_protocol::protocol::{Decodable, HeaderVersion};
 use crate::common::broker::{Kind, free_address, ringlog_command};
 use crate::common::client::Program;
 use crate::common::kdc::{BROKER, Kdc};
-use crate::common::wire::Connection;
-use crate::common::{Broker, Options, deps, kafka, wait_for};
-use crate::logins::{LIMIT, SASL_AUTHENTICATION_FAILED, choose};
+use crate::common::sasl::choose;
+use crate::common::wire::read_frame;
+use crate::common::{Broker, Options, deps, kafka};
+use crate::logins::SASL_AUTHENTICATION_FAILED;
 
 const JAAS: &str = "listener.name.plaintext.gssapi.sasl.jaas.config";
 
@@ -32,10 +33,6 @@ fn with_kerberos(kdc: &Kdc) -> Options {
         .set("delegation.token.secret.key", "the key");
     options.starter = ["env".to_owned()].into_iter().chain(environment).collect();
     options
-}
-
-fn wait_for_line(broker: &Broker, part: &str) {
-    wait_for(part, LIMIT, || broker.log().contains(part).then_some(()));
 }
 
 /// Java asks for no proof of the server, unlike librdkafka. The owner of a new token shows as whom it has logged in.
@@ -94,12 +91,9 @@ fn kcat(kdc: &Kdc, address: SocketAddr, principal: &str, service: &str) -> Comma
 /// Passes the requests of one connection on to the broker, and returns the messages of its login.
 fn eavesdrop(listener: &TcpListener, broker: SocketAddr) -> Vec<Bytes> {
     fn pass(from: &mut TcpStream, to: &mut TcpStream) -> Option<Bytes> {
-        let mut length = [0; 4];
-        from.read_exact(&mut length).ok()?;
-        let mut frame = vec![0; u32::from_be_bytes(length) as usize];
-        from.read_exact(&mut frame).ok()?;
-        to.write_all(&[&length[..], &frame].concat()).ok()?;
-        Some(frame.into())
+        let frame = read_frame(from).ok()?;
+        to.write_all(&frame).ok()?;
+        Some(Bytes::from(frame).slice(4..))
     }
     let (mut client, _) = listener.accept().expect("a client");
     let mut server = TcpStream::connect(broker).expect("the broker listens");
@@ -118,7 +112,7 @@ fn eavesdrop(listener: &TcpListener, broker: SocketAddr) -> Vec<Bytes> {
 }
 
 fn first_answer(broker: &Broker, token: &[u8]) -> i16 {
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     assert_eq!(connection.call(1, &choose("GSSAPI")).error_code, 0);
     let login = SaslAuthenticateRequest::default().with_auth_bytes(token.to_vec().into());
     connection.call(2, &login).error_code
@@ -146,22 +140,20 @@ fn librdkafka_logs_in_with_kerberos_and_others_are_refused() {
     assert_eq!(messages.len(), 3);
 
     // The replay cache outlasts the broker.
-    broker.kill();
-    broker.restart();
+    broker.kill_and_restart();
     let ticket = &messages[0];
     assert_eq!(first_answer(&broker, ticket), SASL_AUTHENTICATION_FAILED);
-    wait_for_line(&broker, "Request is a replay");
+    broker.await_log(&["Request is a replay"]);
 
     for (principal, service, reason) in [
         ("eve", "kafka", "may have no / or @"),
         ("ann", "other", "other/localhost"),
     ] {
         // A restart lets the log have the next refusal at once.
-        broker.kill();
-        broker.restart();
+        broker.kill_and_restart();
         let mut command = kcat(&kdc, address, principal, service);
         let _client = Program::start(&mut command, "");
-        wait_for_line(&broker, reason);
+        broker.await_log(&[reason]);
     }
 
     for at in (0..ticket.len()).step_by(7) {

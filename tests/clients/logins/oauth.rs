@@ -5,28 +5,27 @@ use std::process::Command;
 use std::time::Instant;
 
 use bytes::Bytes;
-use kafka_protocol::messages::create_acls_request::AclCreation;
-use kafka_protocol::messages::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig,
-};
 use kafka_protocol::messages::{
-    CreateAclsRequest, CreateDelegationTokenRequest, IncrementalAlterConfigsRequest,
-    MetadataRequest, SaslAuthenticateRequest, SaslAuthenticateResponse, ShareGroupHeartbeatRequest,
+    CreateAclsRequest, CreateDelegationTokenRequest, MetadataRequest, SaslAuthenticateRequest,
+    SaslAuthenticateResponse,
 };
 use serde_json::json;
 
+use crate::common::codes::{
+    CLUSTER_AUTHORIZATION_FAILED, DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, TOPIC_AUTHORIZATION_FAILED,
+    TOPIC_RESOURCE,
+};
+use crate::common::groups::share_join;
 use crate::common::provider::Provider;
 use crate::common::refusal::refused;
-use crate::common::wire::{Connection, Heard, text};
-use crate::common::{Broker, Options, client, deps, kafka, wait_for};
-use crate::logins::{LIMIT, SASL_AUTHENTICATION_FAILED, choose, with_logins};
+use crate::common::sasl::choose;
+use crate::common::wire::{Connection, Heard, acl, config_change};
+use crate::common::{Broker, Options, client, deps, kafka, wait_for, wait_until};
+use crate::logins::{LIMIT, SASL_AUTHENTICATION_FAILED, with_logins};
 
 const KEYS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
 const MODULE: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
 const INVALID_TOKEN: &str = r#"{"status":"invalid_token"}"#;
-const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
-const CLUSTER_AUTHORIZATION_FAILED: i16 = 31;
-const DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: i16 = 64;
 
 /// A listener that offers all mechanisms, and gets the keys with TLS.
 pub fn with_tokens(provider: &Provider) -> Options {
@@ -44,9 +43,8 @@ pub fn with_tokens(provider: &Provider) -> Options {
 
 /// The same with ACLs, groups and roles.
 pub fn with_groups(provider: &Provider) -> Options {
-    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     with_tokens(provider)
-        .set("authorizer.class.name", authorizer)
+        .with_acls()
         .set("super.users", "Role:root")
         .set("ringlog.oauthbearer.groups.claim.name", "groups")
         .set("ringlog.oauthbearer.roles.claim.name", "realm.roles")
@@ -64,7 +62,7 @@ fn show(connection: &mut Connection, token: &str) -> SaslAuthenticateResponse {
 
 /// A connection with a login, unless the token is refused.
 fn logged_in(broker: &Broker, token: &str) -> Option<Connection> {
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     let answer = show(&mut connection, token);
     assert_eq!(answer.error_code, 0);
     if answer.auth_bytes.is_empty() {
@@ -99,32 +97,25 @@ fn python_clients_show_tokens() {
 
 #[test]
 fn franz_go_shows_tokens() {
-    let program = deps::dir().join("bin/franz-go");
-    if !program.exists() {
+    let Some(mut command) = deps::built("franz-go") else {
         return deps::skip("logins::franz_go_shows_tokens", "the Go toolchain");
-    }
-    let mut command = Command::new(program);
+    };
     command.arg("oauth");
     run_client(command);
 }
 
 #[test]
 fn kafkajs_shows_tokens() {
-    let modules = deps::dir().join("node/node_modules");
-    if !(deps::on_path("node") && modules.join("kafkajs").exists()) {
+    let Some(command) = deps::kafkajs("oauth.js") else {
         return deps::skip("logins::kafkajs_shows_tokens", "Node and kafkajs");
-    }
-    let mut command = Command::new("node");
-    command
-        .arg(deps::root().join("tests/clients/node/oauth.js"))
-        .env("NODE_PATH", modules);
+    };
     run_client(command);
 }
 
 #[test]
 fn kafkas_tools_get_tokens() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("logins::kafkas_tools_get_tokens", "Java and Kafka's jars");
+    if deps::skips_without_kafka("logins::kafkas_tools_get_tokens") {
+        return;
     }
     let provider = Provider::start();
     let broker = Broker::start(with_tokens(&provider));
@@ -173,9 +164,9 @@ fn keys_rotate_and_outlast_their_provider() {
     provider.state().is_down = true;
     assert!(logged_in(&broker, &old).is_none());
     assert!(logged_in(&broker, &new).is_some());
-    wait_for("the reasons in the log", LIMIT, || {
+    wait_until("the reasons in the log", LIMIT, || {
         let log = broker.log();
-        (log.contains("has no key") && log.contains("it answers 503")).then_some(())
+        log.contains("has no key") && log.contains("it answers 503")
     });
     assert!(!broker.log().contains(&old));
 }
@@ -188,7 +179,7 @@ fn a_login_ends_with_its_token() {
     // The clock skew lets in a token that has just expired.
     provider.state().lifetime_seconds = 1;
     let brief = provider.token("ann", json!({}));
-    let [mut renewed, mut forgotten] = [0, 1].map(|_| Connection::open(broker.address()));
+    let [mut renewed, mut forgotten] = [0, 1].map(|_| broker.connect());
     for connection in [&mut renewed, &mut forgotten] {
         let lifetime_ms = show(connection, &brief).session_lifetime_ms;
         assert!((1..=1000).contains(&lifetime_ms), "{lifetime_ms}");
@@ -197,7 +188,7 @@ fn a_login_ends_with_its_token() {
     assert!(show(&mut renewed, &lasting).session_lifetime_ms > 3_000_000);
     let metadata = MetadataRequest::default();
     assert_eq!(renewed.call(9, &metadata).brokers.len(), 1);
-    forgotten.send_raw(&forgotten.frame(9, &metadata));
+    forgotten.send(9, &metadata);
     assert_eq!(forgotten.hear(LIMIT), Heard::Closed);
 }
 
@@ -209,7 +200,7 @@ fn each_login_is_audited_once() {
     let broker = Broker::start(with_tokens(&provider).set("ringlog.audit.file", audit.display()));
     let expired = provider.token("ann", json!({"exp": 1}));
     // This client leaves without an answer to the error.
-    show(&mut Connection::open(broker.address()), &expired);
+    show(&mut broker.connect(), &expired);
     assert!(logged_in(&broker, &expired).is_none());
     assert!(logged_in(&broker, &provider.token("ann", json!({}))).is_some());
     let written = wait_for("the last login", LIMIT, || {
@@ -229,12 +220,7 @@ fn acls_name_groups_and_roles() {
     let mut root = open(json!({"realm": {"roles": ["root"]}}));
     root.create_topic("a", 1, &[]);
     let describe = |principal: &str, permission| {
-        AclCreation::default()
-            .with_resource_type(2)
-            .with_resource_name(text("a"))
-            .with_resource_pattern_type(3)
-            .with_principal(text(principal))
-            .with_host(text("*"))
+        acl(TOPIC_RESOURCE, "a", principal)
             .with_operation(8)
             .with_permission_type(permission)
     };
@@ -266,12 +252,7 @@ fn dead_letters_show_no_topic_that_a_client_may_not_read() {
     let mut root = open(json!({"realm": {"roles": ["root"]}}));
     // Ann may write to the topic, and do everything with the group.
     let acls = [(2, 4), (3, 2)].map(|(resource, operation)| {
-        AclCreation::default()
-            .with_resource_type(resource)
-            .with_resource_name(text("a"))
-            .with_resource_pattern_type(3)
-            .with_principal(text("User:ann"))
-            .with_host(text("*"))
+        acl(resource, "a", "User:ann")
             .with_operation(operation)
             .with_permission_type(3)
     });
@@ -282,21 +263,10 @@ fn dead_letters_show_no_topic_that_a_client_may_not_read() {
         (AFTER_MS, "1000"),
         ("ringlog.deadletterqueue.skip.enable", "true"),
     ] {
-        let config = AlterableConfig::default()
-            .with_name(text(name))
-            .with_value(Some(text(value)));
-        let group = AlterConfigsResource::default()
-            .with_resource_type(32)
-            .with_resource_name(text("a"))
-            .with_configs(vec![config]);
-        let asked = IncrementalAlterConfigsRequest::default().with_resources(vec![group]);
-        let refusal = ann.call(1, &asked).responses[0].error_code;
-        assert_eq!(refusal, CLUSTER_AUTHORIZATION_FAILED);
+        let errors = ann.alter_configs(&[config_change(32, "a", name, Some(value))]);
+        assert_eq!(errors, [CLUSTER_AUTHORIZATION_FAILED]);
     }
-    let join = ShareGroupHeartbeatRequest::default()
-        .with_group_id(text("a").into())
-        .with_member_id(text("m"))
-        .with_subscribed_topic_names(Some(vec![text("a").into()]));
+    let join = share_join("a", "m", "a");
     assert_ne!(ann.call(1, &join).error_code, TOPIC_AUTHORIZATION_FAILED);
     root.configure(32, "a", AFTER_MS, Some("1000"));
     assert_eq!(ann.call(1, &join).error_code, TOPIC_AUTHORIZATION_FAILED);

@@ -14,21 +14,20 @@ use ring::{digest, hmac};
 use ringlog::sasl::scram::Hash;
 
 use crate::common::broker::Kind;
+use crate::common::codes::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
+use crate::common::sasl::{choose, plain};
 use crate::common::wire::Connection;
-use crate::common::{Broker, Options, deps, wait_for};
-use crate::logins::{
-    LIMIT, SASL_AUTHENTICATION_FAILED, choose, command_config, plain, tool, with_logins,
-};
+use crate::common::{Broker, Options, deps, wait_until};
+use crate::logins::{LIMIT, SASL_AUTHENTICATION_FAILED, command_config, tool, with_logins};
 
 const DELEGATION_TOKEN_AUTH_DISABLED: i16 = 61;
-const DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: i16 = 64;
 
 fn with_tokens() -> Options {
     with_logins().set("delegation.token.secret.key", "the key")
 }
 
 fn as_admin(broker: &Broker) -> Connection {
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     assert_eq!(connection.call(1, &choose("PLAIN")).error_code, 0);
     assert_eq!(
         connection
@@ -46,7 +45,7 @@ fn create(broker: &Broker, max_lifetime_ms: i64) -> CreateDelegationTokenRespons
 
 /// Logs in with a token. Returns the connection and the lifetime of the login, or the error.
 fn log_in(broker: &Broker, id: &str, hmac: &[u8]) -> Result<(Connection, i64), i16> {
-    let mut connection = Connection::open(broker.address());
+    let mut connection = broker.connect();
     assert_eq!(connection.call(1, &choose("SCRAM-SHA-256")).error_code, 0);
     let mut say = |message: String| {
         let asked = SaslAuthenticateRequest::default().with_auth_bytes(Bytes::from(message));
@@ -110,7 +109,7 @@ fn tokens_need_a_key_and_a_login() {
         [DELEGATION_TOKEN_AUTH_DISABLED; 4]
     );
     let open = Broker::start(Options::default().set("delegation.token.secret.key", "the key"));
-    let mut anonymous = Connection::open(open.address());
+    let mut anonymous = open.connect();
     assert_eq!(
         errors(&mut anonymous),
         [DELEGATION_TOKEN_REQUEST_NOT_ALLOWED; 4]
@@ -123,8 +122,8 @@ fn a_token_is_a_password_until_it_ends() {
     let broker = Broker::start(options);
     let (short, token) = (create(&broker, 1), create(&broker, 3_600_000));
     let id = token.token_id.as_str();
-    wait_for("the removal of the expired token", LIMIT, || {
-        (ids(&broker) == [id]).then_some(())
+    wait_until("the removal of the expired token", LIMIT, || {
+        ids(&broker) == [id]
     });
     let (mut connection, lifetime_ms) = log_in(&broker, id, &token.hmac).expect("a login");
     assert!((1..=3_600_000).contains(&lifetime_ms), "{lifetime_ms}");
@@ -140,9 +139,7 @@ fn a_token_is_a_password_until_it_ends() {
         .with_hmac(token.hmac.clone())
         .with_expiry_time_period_ms(-1);
     assert_eq!(as_admin(&broker).call(2, &removal).error_code, 0);
-    wait_for("the removal", LIMIT, || {
-        ids(&broker).is_empty().then_some(())
-    });
+    wait_until("the removal", LIMIT, || ids(&broker).is_empty());
     assert_eq!(log_in(&broker, id, &token.hmac).err(), refused);
 }
 
@@ -153,8 +150,7 @@ fn a_token_is_refused_after_its_expiry_and_without_the_key() {
     std::thread::sleep(Duration::from_millis(5));
     assert_eq!(ids(&broker).len(), 2);
     assert!(log_in(&broker, &short.token_id, &short.hmac).is_err());
-    broker.kill();
-    broker.restart();
+    broker.kill_and_restart();
     assert!(log_in(&broker, &token.token_id, &token.hmac).is_ok());
     broker.kill();
     broker.configure("delegation.token.secret.key", "");
@@ -166,8 +162,8 @@ fn a_token_is_refused_after_its_expiry_and_without_the_key() {
 
 #[test]
 fn tokens_go_to_kafka_and_back() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("logins::tokens_go_to_kafka", "Java and Kafka's jars");
+    if deps::skips_without_kafka("logins::tokens_go_to_kafka") {
+        return;
     }
     let mut broker = Broker::start_formatted(with_tokens());
     let home = tempfile::tempdir().expect("a temporary directory");

@@ -10,8 +10,9 @@ use ringlog::metadata::config::{Keystore, PeerTls, Place};
 
 use crate::common::broker::{Kind, ringlog_binary};
 use crate::common::refusal::refused;
+use crate::common::tls::certificate;
 use crate::common::{Broker, Options};
-use crate::tls::{LIMIT, certificate, with_tls};
+use crate::tls::{LIMIT, with_tls};
 
 const PASSWORD: &str = "secret";
 
@@ -51,7 +52,7 @@ fn metrics(broker: &Broker, keystore: &str) -> String {
         suites: Vec::new(),
     };
     let session = client_session(&settings, "localhost").expect("valid settings");
-    let socket = TcpStream::connect(broker.admin().expect("an admin port")).expect("it listens");
+    let socket = TcpStream::connect(broker.admin()).expect("it listens");
     socket.set_read_timeout(Some(LIMIT)).expect("a socket");
     let (mut stream, mut status) = (rustls::StreamOwned::new(session, socket), [0; 12]);
     let sent = stream.write_all(b"GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n");
@@ -104,7 +105,7 @@ fn commands_verify_the_broker() {
 fn the_broker_verifies_its_identity_provider() {
     for (trusted, peer, is_accepted) in CASES {
         let provider = Broker::start_kind(Kind::Ringlog, showing(peer));
-        let port = provider.admin().expect("an admin port").port();
+        let port = provider.admin().port();
         let settings = format!(
             "listeners=SASL_PLAINTEXT://127.0.0.1:0\nsasl.enabled.mechanisms=OAUTHBEARER\n\
              sasl.oauthbearer.jwks.endpoint.url=https://localhost:{port}/keys\n\

@@ -1,24 +1,16 @@
 //! Requests of administrators and their tools.
 
 use kafka_protocol::messages::describe_topic_partitions_request::TopicRequest;
-use kafka_protocol::messages::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig,
-};
-use kafka_protocol::messages::{
-    DescribeClusterRequest, DescribeTopicPartitionsRequest, IncrementalAlterConfigsRequest,
-};
+use kafka_protocol::messages::{DescribeClusterRequest, DescribeTopicPartitionsRequest};
 
 use super::*;
-use crate::common::wire::{batch, produce_request};
-
-const TOPIC: i8 = 2;
-const BROKER: i8 = 4;
-const KAFKA_STORAGE_ERROR: i16 = 56;
+use crate::common::codes::{BROKER_RESOURCE, KAFKA_STORAGE_ERROR, TOPIC_RESOURCE};
+use crate::common::wire::{batch, config_change, produce_request};
 
 #[test]
 fn tools_see_and_change_the_cluster() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("tools_see_and_change_the_cluster", "Java with Kafka's jars");
+    if deps::skips_without_kafka("tools_see_and_change_the_cluster") {
+        return;
     }
     let cluster = Cluster::with_settings("min.insync.replicas=3\n");
     cluster.create_topic();
@@ -26,9 +18,9 @@ fn tools_see_and_change_the_cluster() {
     for (cordoned, has_room) in [(Some("*"), false), (None, true)] {
         cluster
             .connect(3)
-            .configure(BROKER, "3", "cordoned.log.dirs", cordoned);
-        wait_for("the heartbeat", LIMIT, || {
-            (could_create(&cluster, 3) == has_room).then_some(())
+            .configure(BROKER_RESOURCE, "3", "cordoned.log.dirs", cordoned);
+        wait_until("the heartbeat", LIMIT, || {
+            could_create(&cluster, 3) == has_room
         });
     }
     cluster.script(&["stop", "3"]);
@@ -41,42 +33,27 @@ fn tools_see_and_change_the_cluster() {
 
 fn wrong_settings_are_refused(cluster: &Cluster) {
     let resources = [
-        (BROKER, "", "message.max.bytes", "10MB"),
-        (TOPIC, "t", "retention.ms", "-1"),
-        (TOPIC, "none", "retention.ms", "-1"),
+        (BROKER_RESOURCE, "", "message.max.bytes", "10MB"),
+        (TOPIC_RESOURCE, "t", "retention.ms", "-1"),
+        (TOPIC_RESOURCE, "none", "retention.ms", "-1"),
     ];
-    let resources = resources.map(|(kind, resource, name, value)| {
-        let config = AlterableConfig::default()
-            .with_name(text(name))
-            .with_value(Some(text(value)));
-        AlterConfigsResource::default()
-            .with_resource_type(kind)
-            .with_resource_name(text(resource))
-            .with_configs(vec![config])
-    });
-    let request = IncrementalAlterConfigsRequest::default().with_resources(resources.into());
-    let responses = cluster.connect(1).call(1, &request).responses;
-    let errors: Vec<i16> = responses.iter().map(|it| it.error_code).collect();
-    assert_eq!(errors, [42, 0, 3]);
+    let changes = resources
+        .map(|(kind, resource, name, value)| config_change(kind, resource, name, Some(value)));
+    assert_eq!(cluster.connect(1).alter_configs(&changes), [42, 0, 3]);
 }
 
 fn could_create(cluster: &Cluster, replicas: i16) -> bool {
-    let topic = CreatableTopic::default()
-        .with_name(TopicName(text("new")))
-        .with_num_partitions(1)
-        .with_replication_factor(replicas);
-    let request = CreateTopicsRequest::default()
-        .with_topics(vec![topic])
-        .with_validate_only(true);
+    let topic = topics::creatable("new", 1, replicas);
+    let request = creation(vec![topic]).with_validate_only(true);
     cluster.connect(1).call(7, &request).topics[0].error_code == 0
 }
 
 fn a_stopped_broker_is_shown(cluster: &Cluster) {
     let request = DescribeClusterRequest::default().with_include_fenced_brokers(true);
-    wait_for("the fenced broker", LIMIT, || {
+    wait_until("the fenced broker", LIMIT, || {
         let brokers = cluster.connect(1).call(2, &request).brokers;
         let fenced = brokers.iter().map(|it| it.is_fenced);
-        fenced.eq([false, false, true]).then_some(())
+        fenced.eq([false, false, true])
     });
     let topic = TopicRequest::default().with_name(name());
     let request = DescribeTopicPartitionsRequest::default().with_topics(vec![topic]);
@@ -89,11 +66,8 @@ fn a_stopped_broker_is_shown(cluster: &Cluster) {
 /// Only the controller has tiered storage, as while a cluster changes to it.
 #[test]
 fn replicas_of_a_tiered_topic_stay_offline() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip(
-            "replicas_of_a_tiered_topic_stay_offline",
-            "Java with Kafka's jars",
-        );
+    if deps::skips_without_kafka("replicas_of_a_tiered_topic_stay_offline") {
+        return;
     }
     let mut cluster = Cluster::stopped("remote.log.storage.system.enable=true\n");
     let without = (
@@ -102,27 +76,19 @@ fn replicas_of_a_tiered_topic_stay_offline() {
     );
     cluster.environment.push(without);
     cluster.script(&["up", "2"]);
-    let topics = [("t", 2), ("alone", 1)].map(|(name, replicas)| {
-        let topic = CreatableTopic::default().with_name(TopicName(text(name)));
-        topic
-            .with_num_partitions(1)
-            .with_replication_factor(replicas)
-    });
-    let request = CreateTopicsRequest::default()
-        .with_topics(topics.into())
-        .with_timeout_ms(30_000);
+    let both =
+        [("t", 2), ("alone", 1)].map(|(name, replicas)| topics::creatable(name, 1, replicas));
+    let request = creation(both.into());
     let created = cluster.connect(1).call(7, &request).topics;
     assert!(created.iter().all(|it| it.error_code == 0));
     let set = |topic, name, value| {
         cluster
             .connect(1)
-            .configure(TOPIC, topic, name, Some(value))
+            .configure(TOPIC_RESOURCE, topic, name, Some(value))
     };
     cluster.wait_for_isr(2);
     set("t", "remote.storage.enable", "true");
-    wait_for("a smaller ISR", LIMIT, || {
-        (cluster.partition(1).1 < 2).then_some(())
-    });
+    wait_until("a smaller ISR", LIMIT, || cluster.partition(1).1 < 2);
 
     let owner = wait_for("a leader", LIMIT, || {
         let topic = cluster.connect(1).metadata("alone").topics.remove(0);
@@ -130,9 +96,9 @@ fn replicas_of_a_tiered_topic_stay_offline() {
     });
     let write_until = |error: i16| {
         let request = produce_request("alone", 0, -1, batch(&[b"value"]));
-        wait_for("the answer of the replica", LIMIT, || {
+        wait_until("the answer of the replica", LIMIT, || {
             let topic = cluster.connect(owner).call(9, &request).responses.remove(0);
-            (topic.partition_responses[0].error_code == error).then_some(())
+            topic.partition_responses[0].error_code == error
         });
     };
     let restart = || {
@@ -146,9 +112,9 @@ fn replicas_of_a_tiered_topic_stay_offline() {
     restart();
     write_until(KAFKA_STORAGE_ERROR);
     let log = cluster.home.path().join(format!("broker-{owner}/log"));
-    wait_for("the reason", LIMIT, || {
+    wait_until("the reason", LIMIT, || {
         let log = std::fs::read_to_string(&log).expect("a log");
-        log.contains("tiered storage").then_some(())
+        log.contains("tiered storage")
     });
     set("alone", "remote.log.delete.on.disable", "true");
     set("alone", "remote.storage.enable", "false");

@@ -4,7 +4,7 @@ use std::os::unix::fs::FileExt;
 
 use crate::cluster::{Cluster, LIMIT};
 use crate::common::mount::{self, Mount};
-use crate::common::{deps, wait_for};
+use crate::common::{deps, wait_until};
 
 #[test]
 fn others_take_over_from_a_broker_whose_disk_fails() {
@@ -24,10 +24,8 @@ fn others_take_over_from_a_broker_whose_disk_fails() {
     cluster.wait_for_successor(leader);
     assert_eq!(cluster.read(), (0..written).collect::<Vec<_>>());
     let log = || std::fs::read_to_string(home.join("log")).expect("a log");
-    wait_for("the end of the broker", LIMIT, || {
-        log()
-            .contains("all data directories have failed")
-            .then_some(())
+    wait_until("the end of the broker", LIMIT, || {
+        log().contains("all data directories have failed")
     });
 }
 
@@ -84,9 +82,7 @@ fn damaged_records_are_copied_from_another_broker() {
         let file = file.expect("the first segment");
         let changed = file.write_all_at(&[!intact], 500_000);
         changed.expect("writable");
-        wait_for("the intact record", LIMIT, || {
-            (read() == Some(intact)).then_some(())
-        });
+        wait_until("the intact record", LIMIT, || read() == Some(intact));
         cluster.wait_for_isr(3);
     }
     assert_eq!(cluster.read(), (0..400_000).collect::<Vec<_>>());
@@ -121,10 +117,10 @@ fn a_replica_that_has_lost_records_never_leads() {
             cluster.script(&["stop", "1"]);
             cluster.script(&["start", "1"]);
         }
-        wait_for("the copy", LIMIT, || {
+        wait_until("the copy", LIMIT, || {
             let response = cluster.connect(1).metadata("t");
             let partition = &response.topics[0].partitions[0];
-            (partition.isr_nodes.len() == 2 && partition.offline_replicas.is_empty()).then_some(())
+            partition.isr_nodes.len() == 2 && partition.offline_replicas.is_empty()
         });
         assert_eq!(cluster.read(), (0..1000).collect::<Vec<_>>(), "{loss}");
     }

@@ -1,16 +1,16 @@
 //! Followers that serve consumers, are away, or lose their disk. All cases share one cluster, in which broker 1 leads.
 
-use bytes::BytesMut;
-use kafka_protocol::messages::create_topics_request::CreatableReplicaAssignment;
-use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use kafka_protocol::messages::FetchRequest;
 use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
-use kafka_protocol::messages::{FetchRequest, ListOffsetsRequest};
 use kafka_protocol::protocol::Request;
-use kafka_protocol::records::{Compression, RecordBatchEncoder, RecordEncodeOptions};
+use kafka_protocol::records::Compression;
 
 use super::*;
+use crate::common::codes::KAFKA_STORAGE_ERROR;
 use crate::common::mount::{self, Mount};
-use crate::common::wire::{Heard, LATEST, batch, decode_answer, decode_records, produce_request};
+use crate::common::wire::{
+    Heard, LATEST, batch, decode_records, encode_records, list_offsets_request, produce_request,
+};
 
 /// On a slow machine, the cases take longer than the five minutes after which the controller would move leaders.
 pub const SETTINGS: &str = "auto.leader.rebalance.enable=false\n\
@@ -21,13 +21,12 @@ pub const SETTINGS: &str = "auto.leader.rebalance.enable=false\n\
                         replica.high.watermark.checkpoint.interval.ms=1000\n";
 /// A segment takes two such values.
 const LARGE: usize = 400_000;
-const KAFKA_STORAGE_ERROR: i16 = 56;
 
 #[test]
 fn progress_and_health_of_replicas_depend_on_no_other_observer() {
     let test = "progress_and_health_of_replicas_depend_on_no_other_observer";
-    if deps::kafka_class_path().is_none() {
-        return deps::skip(test, "Java with Kafka's jars");
+    if deps::skips_without_kafka(test) {
+        return;
     }
     let cluster = Cluster::stopped(SETTINGS);
     std::fs::create_dir_all(cluster.data_dir(2)).expect("writable");
@@ -52,9 +51,9 @@ fn progress_and_health_of_replicas_depend_on_no_other_observer() {
 fn followers_serve_what_nobody_asks_the_leader_for(cluster: &Cluster) {
     create(cluster, "rack", 1, 2, &[]);
     append(cluster, "rack", 0, 1, value(10));
-    wait_for("the record at the follower", LIMIT, || {
+    wait_until("the record at the follower", LIMIT, || {
         let (_, records) = cluster.connect(2).fetch("rack", 0, 0);
-        (records.len() == 1).then_some(())
+        records.len() == 1
     });
 }
 
@@ -90,22 +89,18 @@ fn nobody_waits_for_a_high_watermark_that_stands_still(cluster: &Cluster) {
     cluster.script(&["stop", "3"]);
     wait_for_isr(cluster, "few", 1);
     append(cluster, "few", 0, 1, value(10));
-    let latest = ListOffsetsTopic::default()
-        .with_name(TopicName(text("few")))
-        .with_partitions(vec![ListOffsetsPartition::default().with_timestamp(LATEST)]);
-    let listing = ListOffsetsRequest::default().with_replica_id(BrokerId(-1));
-    let listed = send(cluster, 4, listing.with_topics(vec![latest]));
+    let listed = send(cluster, 4, list_offsets_request("few", 0, LATEST));
     let fetched = send(
         cluster,
         11,
         fetch_request("few", 0, 0, 1000).with_max_wait_ms(0),
     );
-    let deleted = send(cluster, 2, deletion_of_all("few"));
+    let deleted = send(cluster, 2, deletion("few", LATEST));
     // The leader has one core, which passes this on to the controller after it has read those requests.
     let mut leader = cluster.connect(1);
     leader.configure(2, "few", "min.insync.replicas", Some("1"));
-    wait_for("the high watermark to move", LIMIT, || {
-        (leader.list_offset("few", 0, LATEST) == 1).then_some(())
+    wait_until("the high watermark to move", LIMIT, || {
+        leader.list_offset("few", 0, LATEST) == 1
     });
     assert_eq!(listed().topics[0].partitions[0].offset, 0);
     assert_eq!(fetched().responses[0].partitions[0].high_watermark, 0);
@@ -141,13 +136,10 @@ fn a_follower_waits_for_its_min_bytes_in_silence(cluster: &Cluster) {
     append(cluster, "tuned", 0, -1, value(10));
     let request = fetch_request("tuned", 0, 0, 1 << 20).with_replica_id(BrokerId(2));
     let mut follower = cluster.connect(1);
-    follower.send_raw(&follower.frame(11, &patient(request, 10_000)));
+    follower.send(11, &patient(request, 10_000));
     assert_eq!(follower.hear(Duration::from_millis(200)), Heard::Silence);
     append(cluster, "tuned", 0, 1, value(10_000));
-    let Heard::Frame(frame) = follower.hear(LIMIT) else {
-        panic!("the fetch has enough bytes now")
-    };
-    let response = decode_answer::<FetchRequest>(11, &frame);
+    let response = follower.answer::<FetchRequest>(11, LIMIT);
     let records = response.responses[0].partitions[0].records.clone();
     assert_eq!(decode_records(records.unwrap_or_default()).len(), 2);
 }
@@ -174,13 +166,13 @@ fn replicas_in_a_failed_directory_stay_out_of_the_isr(cluster: &Cluster) {
         sizes == if is_lost { (1, 1) } else { (2, 0) }
     };
     let holds = || partitions(cluster, "disks").iter().all(is_as_expected);
-    wait_for("the offline replicas", LIMIT, || holds().then_some(()));
+    wait_until("the offline replicas", LIMIT, holds);
     // The follower would have fetched several times.
     std::thread::sleep(Duration::from_secs(2));
     assert!(holds(), "{:?}", partitions(cluster, "disks"));
-    wait_for("the error for consumers", LIMIT, || {
+    wait_until("the error for consumers", LIMIT, || {
         let (error, _) = cluster.connect(3).fetch("disks", lost[1], 0);
-        (error == KAFKA_STORAGE_ERROR).then_some(())
+        error == KAFKA_STORAGE_ERROR
     });
 }
 
@@ -190,7 +182,7 @@ fn deleted_records_free_a_full_follower(cluster: &Cluster) {
     mount::fill(&cluster.data_dir(2));
     (0..10).for_each(|_| append(cluster, "full", 0, 1, value(LARGE)));
     wait_for_isr(cluster, "full", 1);
-    let deleted = cluster.connect(1).call(2, &deletion_of_all("full"));
+    let deleted = cluster.connect(1).call(2, &deletion("full", LATEST));
     assert_eq!(deleted.topics[0].partitions[0].low_watermark, 40);
     wait_for_isr(cluster, "full", 2);
 }
@@ -203,24 +195,9 @@ pub fn create(
     follower: i32,
     settings: &[(&str, &str)],
 ) {
-    let settings = settings.iter().chain(&[("segment.bytes", "1048576")]);
-    let configs = settings.map(|(name, value)| {
-        let config = CreatableTopicConfig::default().with_name(text(name));
-        config.with_value(Some(text(value)))
-    });
-    let assignments = (0..count).map(|index| {
-        let assignment = CreatableReplicaAssignment::default().with_partition_index(index);
-        assignment.with_broker_ids(vec![BrokerId(1), BrokerId(follower)])
-    });
-    let creatable = CreatableTopic::default()
-        .with_name(TopicName(text(topic)))
-        .with_num_partitions(-1)
-        .with_replication_factor(-1)
-        .with_assignments(assignments.collect())
-        .with_configs(configs.collect());
-    let request = CreateTopicsRequest::default()
-        .with_topics(vec![creatable])
-        .with_timeout_ms(30_000);
+    let configs = topics::configs(&[settings, &[("segment.bytes", "1048576")]].concat());
+    let creatable = topics::assigned(topic, (0..count).map(|_| [1, follower]));
+    let request = creation(vec![creatable.with_configs(configs)]);
     assert_eq!(cluster.connect(1).call(7, &request).topics[0].error_code, 0);
     wait_for_isr(cluster, topic, 2);
 }
@@ -231,12 +208,12 @@ fn partitions(cluster: &Cluster, topic: &str) -> Vec<MetadataResponsePartition> 
 }
 
 fn wait_for_isr(cluster: &Cluster, topic: &str, size: usize) {
-    wait_for(
+    wait_until(
         &format!("{size} replicas of {topic} in sync"),
         LIMIT,
         || {
             let all = partitions(cluster, topic);
-            (!all.is_empty() && all.iter().all(|it| it.isr_nodes.len() == size)).then_some(())
+            !all.is_empty() && all.iter().all(|it| it.isr_nodes.len() == size)
         },
     );
 }
@@ -257,20 +234,8 @@ fn append(cluster: &Cluster, topic: &str, index: i32, acks: i16, batch: Bytes) {
 fn send<R: Request>(cluster: &Cluster, version: i16, request: R) -> impl FnOnce() -> R::Response {
     let mut leader = cluster.connect(1);
     leader.call(1, &MetadataRequest::default());
-    leader.send_raw(&leader.frame(version, &request));
-    move || match leader.hear(LIMIT) {
-        Heard::Frame(frame) => decode_answer::<R>(version, &frame),
-        other => panic!("no response: {other:?}"),
-    }
-}
-
-fn deletion_of_all(topic: &str) -> DeleteRecordsRequest {
-    let topic = DeleteRecordsTopic::default()
-        .with_name(TopicName(text(topic)))
-        .with_partitions(vec![DeleteRecordsPartition::default().with_offset(-1)]);
-    DeleteRecordsRequest::default()
-        .with_topics(vec![topic])
-        .with_timeout_ms(30_000)
+    leader.send(version, &request);
+    move || leader.answer::<R>(version, LIMIT)
 }
 
 /// A fetch that waits for longer than the test does.
@@ -290,11 +255,5 @@ fn keyed(producer_id: i64, sequence: i32, bytes: usize) -> Bytes {
     record.key = Some(Bytes::from_static(b"key"));
     (record.producer_id, record.producer_epoch) = (producer_id, 0);
     record.sequence = sequence;
-    let options = RecordEncodeOptions {
-        version: 2,
-        compression: Compression::None,
-    };
-    let mut encoded = BytesMut::new();
-    RecordBatchEncoder::encode(&mut encoded, &records, &options).expect("a batch");
-    encoded.freeze()
+    encode_records(&records, Compression::None)
 }

@@ -8,7 +8,7 @@ use kafka_protocol::messages::{
 use crate::cluster::{Cluster, LIMIT};
 use crate::common::kdc::{BROKER, Kdc};
 use crate::common::wire::batch;
-use crate::common::{deps, wait_for};
+use crate::common::{deps, wait_until};
 
 #[test]
 fn nodes_log_in_with_kerberos_and_share_tokens() {
@@ -32,9 +32,9 @@ fn nodes_log_in_with_kerberos_and_share_tokens() {
     cluster.script(&["up", "3"]);
     cluster.create_topic();
     // `acks=all` proves that the followers have logged in at their leader.
-    wait_for("an acknowledgement", LIMIT, || {
+    wait_until("an acknowledgement", LIMIT, || {
         let mut leader = cluster.connect(cluster.partition(1).0 as u16);
-        (leader.produce("t", 0, batch(&[b"a"])).0 == 0).then_some(())
+        leader.produce("t", 0, batch(&[b"a"])).0 == 0
     });
 
     let token = cluster
@@ -50,14 +50,14 @@ fn nodes_log_in_with_kerberos_and_share_tokens() {
         tokens.into_iter().map(|it| it.hmac).collect::<Vec<_>>()
     };
     let hmac = token.hmac;
-    wait_for("the token", LIMIT, || hmacs().contains(&hmac).then_some(()));
+    wait_until("the token", LIMIT, || hmacs().contains(&hmac));
     let renewal = RenewDelegationTokenRequest::default().with_hmac(hmac.clone());
-    wait_for("the renewal", LIMIT, || {
-        (cluster.connect(3).call(2, &renewal).error_code == 0).then_some(())
+    wait_until("the renewal", LIMIT, || {
+        cluster.connect(3).call(2, &renewal).error_code == 0
     });
     let removal = ExpireDelegationTokenRequest::default()
         .with_hmac(hmac)
         .with_expiry_time_period_ms(-1);
     assert_eq!(cluster.connect(3).call(2, &removal).error_code, 0);
-    wait_for("the removal", LIMIT, || hmacs().is_empty().then_some(()));
+    wait_until("the removal", LIMIT, || hmacs().is_empty());
 }

@@ -16,20 +16,17 @@ use bytes::Bytes;
 use kafka_protocol::messages::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
-use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
-use kafka_protocol::messages::delete_records_request::{
-    DeleteRecordsPartition, DeleteRecordsTopic,
-};
-use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
+use kafka_protocol::messages::create_topics_request::CreatableTopic;
 use kafka_protocol::messages::{
     AlterPartitionReassignmentsRequest, BrokerId, CreateTopicsRequest, DeleteRecordsRequest,
-    FindCoordinatorRequest, MetadataRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
-    TopicName,
+    FindCoordinatorRequest, MetadataRequest, SaslAuthenticateRequest, TopicName,
 };
 
 use crate::common::broker::{free_address, ringlog_binary};
-use crate::common::wire::{Connection, fetch_request, text};
-use crate::common::{client, deps, kafka, wait_for};
+use crate::common::codes::{BROKER_RESOURCE, TOPIC_RESOURCE};
+use crate::common::sasl::authenticate;
+use crate::common::wire::{Connection, fetch_request, metadata_request, text};
+use crate::common::{client, deps, kafka, topics, wait_for, wait_until};
 
 /// The controller notices a killed broker after 9 s.
 const LIMIT: Duration = Duration::from_secs(60);
@@ -125,11 +122,7 @@ impl Cluster {
     fn connect(&self, broker: u16) -> Connection {
         let mut connection = Connection::open(([127, 0, 0, 1], self.port + broker - 1).into());
         if self.has_logins {
-            let choice = SaslHandshakeRequest::default().with_mechanism(text("PLAIN"));
-            assert_eq!(connection.call(1, &choice).error_code, 0);
-            let message = Bytes::from_static(b"\0node\0secret");
-            let login = SaslAuthenticateRequest::default().with_auth_bytes(message);
-            assert_eq!(connection.call(1, &login).error_code, 0);
+            authenticate(&mut connection, "node", "secret");
         }
         connection
     }
@@ -142,25 +135,14 @@ impl Cluster {
 
     /// Creates the topic `t` with one partition on all brokers.
     fn create_topic(&self) {
-        self.create_topic_of(name(), 1);
-        wait_for("a leader", LIMIT, || {
-            (self.partition(1).1 == 3).then_some(())
-        });
+        self.create_topic_of("t", 1);
+        self.wait_for_isr(3);
     }
 
-    fn create_topic_of(&self, name: TopicName, partitions: i32) {
-        let small = CreatableTopicConfig::default()
-            .with_name(text("segment.bytes"))
-            .with_value(Some(text("1048576")));
-        let topic = CreatableTopic::default()
-            .with_name(name)
-            .with_num_partitions(partitions)
-            .with_replication_factor(3)
-            .with_configs(vec![small]);
-        let request = CreateTopicsRequest::default()
-            .with_topics(vec![topic])
-            .with_timeout_ms(30_000);
-        let created = self.connect(2).call(7, &request);
+    fn create_topic_of(&self, name: &str, partitions: i32) {
+        let small = topics::configs(&[("segment.bytes", "1048576")]);
+        let topic = topics::creatable(name, partitions, 3).with_configs(small);
+        let created = self.connect(2).call(7, &creation(vec![topic]));
         assert_eq!(created.topics[0].error_code, 0);
     }
 
@@ -211,9 +193,9 @@ impl Cluster {
             let closest = answer.responses[0].partitions[0].preferred_read_replica.0;
             assert_eq!(closest, if broker == leader { -1 } else { broker });
             // The follower learns of the high watermark with its next fetch.
-            wait_for("the records", LIMIT, || {
+            wait_until("the records", LIMIT, || {
                 let (error, found) = self.connect(broker as u16).fetch("t", 0, 0);
-                (error == 0 && !found.is_empty()).then_some(())
+                error == 0 && !found.is_empty()
             });
         }
     }
@@ -235,23 +217,19 @@ impl Cluster {
     /// Waits until the others know that a broker no longer leads the partition. They may learn it later than a client.
     fn wait_for_successor(&self, leader: i32) {
         let other = if leader == 1 { 2 } else { 1 };
-        wait_for("another leader", LIMIT, || {
-            (self.partition(other).0 != leader).then_some(())
+        wait_until("another leader", LIMIT, || {
+            self.partition(other).0 != leader
         });
     }
 
     /// Waits until this number of replicas is in sync.
     fn wait_for_isr(&self, size: usize) {
-        wait_for("the replicas", LIMIT, || {
-            (self.partition(1).1 == size).then_some(())
-        });
+        wait_until("the replicas", LIMIT, || self.partition(1).1 == size);
     }
 
     /// The leader of the partition and the size of its ISR, as a broker sees them.
     fn partition(&self, broker: u16) -> (i32, usize) {
-        let topic = MetadataRequestTopic::default().with_name(Some(name()));
-        let request = MetadataRequest::default().with_topics(Some(vec![topic]));
-        let response = self.connect(broker).call(12, &request);
+        let response = self.connect(broker).call(12, &metadata_request("t"));
         // A broker may not know a new topic yet.
         let partition = response.topics[0].partitions.first();
         partition.map_or((-1, 0), |it| (it.leader_id.0, it.isr_nodes.len()))
@@ -274,6 +252,16 @@ impl Drop for Cluster {
             }
         }
     }
+}
+
+/// A request to create topics, with time for all brokers to follow.
+fn creation(topics: Vec<CreatableTopic>) -> CreateTopicsRequest {
+    topics::creation(topics).with_timeout_ms(30_000)
+}
+
+/// The same for the deletion of the records before an offset.
+fn deletion(topic: &str, offset: i64) -> DeleteRecordsRequest {
+    topics::delete_records_request(topic, offset).with_timeout_ms(30_000)
 }
 
 fn succeeded(output: Output) -> Vec<u8> {
@@ -321,9 +309,7 @@ fn other_brokers_take_over_and_nothing_is_lost() {
         written += 1000;
         cluster.wait_for_successor(leader);
         cluster.script(&["start", &leader.to_string()]);
-        wait_for("all replicas", LIMIT, || {
-            (cluster.partition(1).1 == 3).then_some(())
-        });
+        cluster.wait_for_isr(3);
     }
     assert_eq!(cluster.read(), (0..written).collect::<Vec<_>>());
 }
@@ -331,13 +317,13 @@ fn other_brokers_take_over_and_nothing_is_lost() {
 /// The next coordinator ends the transaction that was open. Its markers go to all brokers.
 #[test]
 fn records_move_once_although_the_coordinator_of_their_transactions_is_killed() {
-    if deps::kafka_class_path().is_none() {
-        let test = "records_move_once_although_the_coordinator_of_their_transactions_is_killed";
-        return deps::skip(test, "Java with Kafka's jars");
+    let test = "records_move_once_although_the_coordinator_of_their_transactions_is_killed";
+    if deps::skips_without_kafka(test) {
+        return;
     }
     let cluster = Cluster::start();
-    cluster.create_topic_of(TopicName(text("in")), 1);
-    cluster.create_topic_of(TopicName(text("out")), 3);
+    cluster.create_topic_of("in", 1);
+    cluster.create_topic_of("out", 3);
     let mut command = kafka::java();
     command.arg(deps::root().join("tests/clients/java/Transfer.java"));
     let limit = Duration::from_secs(180);
@@ -350,9 +336,8 @@ fn records_move_once_although_the_coordinator_of_their_transactions_is_killed() 
 
 #[test]
 fn brokers_log_in_at_each_other_and_at_the_controller() {
-    if deps::kafka_class_path().is_none() {
-        let test = "brokers_log_in_at_each_other_and_at_the_controller";
-        return deps::skip(test, "Java with Kafka's jars");
+    if deps::skips_without_kafka("brokers_log_in_at_each_other_and_at_the_controller") {
+        return;
     }
     let account = "org.apache.kafka.common.security.plain.PlainLoginModule required \
                    username=\"node\" password=\"secret\" user_node=\"secret\";";
@@ -409,13 +394,7 @@ fn a_new_replica_joins_although_the_log_begins_inside_of_a_batch() {
     cluster.reassign(&[1, 2]);
     cluster.wait_for_isr(2);
     cluster.write(0..100);
-    let partition = DeleteRecordsPartition::default().with_offset(50);
-    let topic = DeleteRecordsTopic::default()
-        .with_name(name())
-        .with_partitions(vec![partition]);
-    let request = DeleteRecordsRequest::default()
-        .with_topics(vec![topic])
-        .with_timeout_ms(30_000);
+    let request = deletion("t", 50);
     let (leader, _) = cluster.partition(1);
     let deleted = cluster.connect(leader as u16).call(2, &request);
     assert_eq!(deleted.topics[0].partitions[0].low_watermark, 50);
@@ -433,8 +412,6 @@ fn a_new_replica_copies_no_faster_than_its_quota() {
         let test = "a_new_replica_copies_no_faster_than_its_quota";
         return deps::skip(test, "Java with Kafka's jars, and kcat");
     }
-    const TOPIC: i8 = 2;
-    const BROKER: i8 = 4;
     let cluster = Cluster::start();
     cluster.create_topic();
     cluster.reassign(&[1, 2]);
@@ -447,26 +424,24 @@ fn a_new_replica_copies_no_faster_than_its_quota() {
             format!("{side}.replication.throttled.replicas"),
             format!("{side}.replication.throttled.rate"),
         );
-        connection.configure(TOPIC, "t", &replicas, Some("*"));
+        connection.configure(TOPIC_RESOURCE, "t", &replicas, Some("*"));
         for broker in brokers {
-            cluster
-                .connect(broker)
-                .configure(BROKER, &broker.to_string(), &rate, Some("1000"));
+            let mut own = cluster.connect(broker);
+            own.configure(BROKER_RESOURCE, &broker.to_string(), &rate, Some("1000"));
         }
         cluster.reassign(&[1, 2, 3]);
         std::thread::sleep(Duration::from_secs(3));
         assert_eq!(cluster.partition(1).1, 2, "{side}");
         for broker in brokers {
-            cluster
-                .connect(broker)
-                .configure(BROKER, &broker.to_string(), &rate, None);
+            let mut own = cluster.connect(broker);
+            own.configure(BROKER_RESOURCE, &broker.to_string(), &rate, None);
         }
         cluster.wait_for_isr(3);
         cluster.reassign(&[1, 2]);
         cluster.wait_for_isr(2);
         // A broker that learns of both moves at once keeps its records.
-        wait_for("the removal of the replica", LIMIT, || {
-            (!cluster.data_dir(3).join("t-0").exists()).then_some(())
+        wait_until("the removal of the replica", LIMIT, || {
+            !cluster.data_dir(3).join("t-0").exists()
         });
     }
 }
@@ -477,7 +452,8 @@ fn inject_faults(test: &str, arguments: &[&str]) {
     run_trial(test, "cluster-faults.py", &arguments);
 }
 
-fn run_trial(test: &str, script: &str, arguments: &[&str]) {
+/// Runs a trial of `scripts`.
+pub fn run_trial(test: &str, script: &str, arguments: &[&str]) {
     let python = deps::python("confluent_kafka").filter(|_| deps::kafka_class_path().is_some());
     let Some(mut python) = python else {
         return deps::skip(test, "Apache Kafka and confluent-kafka");

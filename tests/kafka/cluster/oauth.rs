@@ -1,14 +1,13 @@
 //! All nodes log in with tokens, and Kafka's controller follows the groups of a client.
 
 use kafka_protocol::messages::CreateAclsRequest;
-use kafka_protocol::messages::create_acls_request::AclCreation;
 use serde_json::json;
 
 use super::*;
+use crate::common::codes::TOPIC_AUTHORIZATION_FAILED;
 use crate::common::provider::Provider;
-use crate::common::wire::batch;
-
-const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
+use crate::common::sasl::choose;
+use crate::common::wire::{acl, batch};
 
 fn settings(provider: &Provider) -> String {
     let (keys, token) = (provider.url("http", "keys"), provider.url("http", "token"));
@@ -40,8 +39,7 @@ fn settings(provider: &Provider) -> String {
 fn logged_in(cluster: &Cluster, broker: i32, token: &str) -> Connection {
     let mut connection =
         Connection::open(([127, 0, 0, 1], cluster.port + broker as u16 - 1).into());
-    let choice = SaslHandshakeRequest::default().with_mechanism(text("OAUTHBEARER"));
-    assert_eq!(connection.call(1, &choice).error_code, 0);
+    assert_eq!(connection.call(1, &choose("OAUTHBEARER")).error_code, 0);
     let message = Bytes::from(format!("n,,\x01auth=Bearer {token}\x01\x01"));
     let answer = connection.call(
         1,
@@ -52,21 +50,14 @@ fn logged_in(cluster: &Cluster, broker: i32, token: &str) -> Connection {
 }
 
 fn create(connection: &mut Connection, name: &str) -> i16 {
-    let topic = CreatableTopic::default()
-        .with_name(TopicName(text(name)))
-        .with_num_partitions(1)
-        .with_replication_factor(2);
-    let request = CreateTopicsRequest::default()
-        .with_topics(vec![topic])
-        .with_timeout_ms(30_000);
+    let request = creation(vec![topics::creatable(name, 1, 2)]);
     connection.call(7, &request).topics[0].error_code
 }
 
 #[test]
 fn nodes_and_clients_log_in_with_tokens() {
-    if deps::kafka_class_path().is_none() {
-        let test = "nodes_and_clients_log_in_with_tokens";
-        return deps::skip(test, "Java with Kafka's jars");
+    if deps::skips_without_kafka("nodes_and_clients_log_in_with_tokens") {
+        return;
     }
     let provider = Provider::start();
     provider.state().lifetime_seconds = 8;
@@ -84,25 +75,20 @@ fn nodes_and_clients_log_in_with_tokens() {
     };
     let mut root = open(&["root"]);
     assert_eq!(create(&mut root, "t"), 0);
-    let acl = |principal: &str, name: &str, permission| {
-        AclCreation::default()
-            .with_resource_type(2)
-            .with_resource_name(text(name))
-            .with_resource_pattern_type(3)
-            .with_principal(text(principal))
-            .with_host(text("*"))
+    let rule = |principal: &str, name: &str, permission| {
+        acl(TOPIC_RESOURCE, name, principal)
             .with_operation(2)
             .with_permission_type(permission)
     };
     let acls = vec![
-        acl("Group:guests", "own", 2),
-        acl("User:ann", "own", 3),
-        acl("Group:ops", "ops", 3),
+        rule("Group:guests", "own", 2),
+        rule("User:ann", "own", 3),
+        rule("Group:ops", "ops", 3),
     ];
     let created = root.call(3, &CreateAclsRequest::default().with_creations(acls));
     assert!(created.results.iter().all(|it| it.error_code == 0));
-    wait_for("the ACLs at the broker", LIMIT, || {
-        (create(&mut open(&["ops"]), "ops") == 0).then_some(())
+    wait_until("the ACLs at the broker", LIMIT, || {
+        create(&mut open(&["ops"]), "ops") == 0
     });
     let denied = create(&mut open(&["guests"]), "own");
     assert_eq!(denied, TOPIC_AUTHORIZATION_FAILED);
@@ -110,8 +96,8 @@ fn nodes_and_clients_log_in_with_tokens() {
 
     // With `acks=all`, the follower has to fetch, after the first tokens have expired.
     let asked = provider.state().granted.len();
-    wait_for("new tokens", LIMIT, || {
-        (provider.state().granted.len() >= asked + 3).then_some(())
+    wait_until("new tokens", LIMIT, || {
+        provider.state().granted.len() >= asked + 3
     });
     let leader = root.metadata("t").topics[0].partitions[0].leader_id.0;
     let token = provider.token("node", json!({"exp": u32::MAX}));

@@ -4,25 +4,17 @@
 use std::collections::BTreeMap;
 use std::os::unix::fs::FileExt;
 
-use kafka_protocol::messages::alter_replica_log_dirs_request::{
-    AlterReplicaLogDir, AlterReplicaLogDirTopic,
-};
-use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
-use kafka_protocol::messages::write_txn_markers_request::{
-    WritableTxnMarker, WritableTxnMarkerTopic,
-};
-use kafka_protocol::messages::{
-    AlterReplicaLogDirsRequest, ListOffsetsRequest, WriteTxnMarkersRequest,
-};
 use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
 use ringlog::protocol::records::{BatchBuilder, Batches};
 
 use super::*;
 use crate::cluster::followers::{SETTINGS, create};
+use crate::common::codes::{BROKER_RESOURCE, CORRUPT_MESSAGE};
 use crate::common::history::now_ms;
-use crate::common::topics::delete_records;
-use crate::common::wire::{EARLIEST, LATEST, produce_request};
+use crate::common::topics::{ask_to_move, delete_records};
+use crate::common::transactions::{marker, write_marker};
+use crate::common::wire::{EARLIEST, LATEST, list_offsets_request, produce_request};
 
 const PRODUCER: i64 = 77;
 /// A segment takes two such values.
@@ -41,9 +33,8 @@ type Case = fn(&Topic<'_>);
 /// `REPAIRS_ONLY=missing` runs the cases whose name contains that.
 #[test]
 fn replicas_return_with_the_records_of_their_leader() {
-    if deps::kafka_class_path().is_none() {
-        let test = "replicas_return_with_the_records_of_their_leader";
-        return deps::skip(test, "Java with Kafka's jars");
+    if deps::skips_without_kafka("replicas_return_with_the_records_of_their_leader") {
+        return;
     }
     // Transactions need no coordinator then.
     let unverified = "transaction.partition.verification.enable=false\n";
@@ -116,9 +107,9 @@ fn a_dead_transaction_does_not_stay_open(topic: &Topic<'_>) {
     topic.start(1);
     topic.wait_until_well();
     let request = fetch_request(topic.name, 0, 3, 1 << 20);
-    wait_for("the last stable offset", LIMIT, || {
+    wait_until("the last stable offset", LIMIT, || {
         let response = topic.cluster.connect(1).call(11, &request);
-        (response.responses[0].partitions[0].last_stable_offset == 11).then_some(())
+        response.responses[0].partitions[0].last_stable_offset == 11
     });
 }
 
@@ -176,7 +167,6 @@ fn a_missing_segment_is_copied(topic: &Topic<'_>, base: i64) {
 
 /// The damage is in the active segment. The follower lacks that record, so nobody can repair it.
 fn a_leader_checks_what_its_follower_cannot_copy(topic: &Topic<'_>) {
-    const CORRUPT_MESSAGE: i16 = 2;
     topic.create(&[]);
     topic.stop(2);
     (0..3).for_each(|key| topic.write(key, Some(100_000)));
@@ -185,9 +175,9 @@ fn a_leader_checks_what_its_follower_cannot_copy(topic: &Topic<'_>) {
     topic.start(1);
     topic.start(2);
     let request = fetch_request(topic.name, 0, 1, 1 << 20);
-    wait_for("the refusal of the damaged record", LIMIT, || {
+    wait_until("the refusal of the damaged record", LIMIT, || {
         let response = topic.cluster.connect(1).call(11, &request);
-        (response.responses[0].partitions[0].error_code == CORRUPT_MESSAGE).then_some(())
+        response.responses[0].partitions[0].error_code == CORRUPT_MESSAGE
     });
     topic.delete_before(2);
     topic.wait_until_well();
@@ -230,14 +220,15 @@ fn damage_both_and_wait_for_the_repair(topic: &Topic<'_>, leaders_segment: i64) 
 
 /// The move has copied the damaged bytes before anyone notices them.
 fn a_move_does_not_bring_repaired_damage_back(topic: &Topic<'_>) {
-    const BROKER: i8 = 4;
     const RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
     topic.create(&[]);
     // More than one step of a move.
     (0..14).for_each(|key| topic.write(key, Some(LARGE)));
     topic.stop(2);
     topic.damage(2, 0, 16);
-    topic.leader().configure(BROKER, "", RATE, Some("1000"));
+    topic
+        .leader()
+        .configure(BROKER_RESOURCE, "", RATE, Some("1000"));
     let first = topic.cluster.data_dir(2);
     let second = first.with_file_name("second");
     let file = first.with_file_name("server.properties");
@@ -247,21 +238,14 @@ fn a_move_does_not_bring_repaired_damage_back(topic: &Topic<'_>) {
     std::fs::write(file, settings).expect("writable");
     topic.start(2);
     topic.wait_until_well();
-    let moved = AlterReplicaLogDirTopic::default()
-        .with_name(TopicName(text(topic.name)))
-        .with_partitions(vec![0]);
-    let directory = AlterReplicaLogDir::default()
-        .with_path(text(&to.to_string()))
-        .with_topics(vec![moved]);
-    let request = AlterReplicaLogDirsRequest::default().with_dirs(vec![directory]);
-    let response = topic.cluster.connect(2).call(2, &request);
-    assert_eq!(response.results[0].partitions[0].error_code, 0);
+    let error = ask_to_move(&mut topic.cluster.connect(2), topic.name, 0, &second);
+    assert_eq!(error, 0);
     wait_for("the copy of the first segment", LIMIT, || {
         let mut entries = std::fs::read_dir(&second).ok()?.flatten();
         entries.find(|it| it.path().join(format!("{:020}.index", 0)).exists())
     });
     assert_eq!(topic.keys(2).len(), 14);
-    topic.leader().configure(BROKER, "", RATE, None);
+    topic.leader().configure(BROKER_RESOURCE, "", RATE, None);
     let copy = second.join(format!("{}-0/{:020}.log", topic.name, 0));
     let copy = wait_for("the move", LIMIT, || std::fs::read(&copy).ok());
     let intact = std::fs::read(topic.segment(1, 0)).expect("a segment");
@@ -338,9 +322,7 @@ fn a_replica_that_is_aside_leads_if_no_other_one_can(topic: &Topic<'_>) {
     assert_eq!(topic.read(2), None);
     topic.wait_for_failed_repair(2);
     topic.stop(1);
-    wait_for("the election", LIMIT, || {
-        (topic.state().leader_id.0 == 2).then_some(())
-    });
+    wait_until("the election", LIMIT, || topic.state().leader_id.0 == 2);
     topic.start(1);
 }
 
@@ -402,14 +384,7 @@ impl Topic<'_> {
 
     /// The start or the end of the log, from whichever broker leads.
     fn offset(&self, timestamp: i64) -> i64 {
-        let topic = ListOffsetsTopic::default()
-            .with_name(TopicName(text(self.name)))
-            .with_partitions(vec![
-                ListOffsetsPartition::default().with_timestamp(timestamp),
-            ]);
-        let request = ListOffsetsRequest::default()
-            .with_replica_id(BrokerId(-1))
-            .with_topics(vec![topic]);
+        let request = list_offsets_request(self.name, 0, timestamp);
         wait_for("an offset", LIMIT, || {
             let response = self.leader().call(2, &request);
             let found = &response.topics[0].partitions[0];
@@ -419,9 +394,9 @@ impl Topic<'_> {
 
     /// Waits until both replicas are in sync, and may be elected.
     fn wait_until_well(&self) {
-        wait_for(&format!("both replicas of {}", self.name), LIMIT, || {
+        wait_until(&format!("both replicas of {}", self.name), LIMIT, || {
             let state = self.state();
-            (state.isr_nodes.len() == 2 && state.offline_replicas.is_empty()).then_some(())
+            state.isr_nodes.len() == 2 && state.offline_replicas.is_empty()
         });
     }
 
@@ -463,30 +438,22 @@ impl Topic<'_> {
         batch.push(TimestampMs(now_ms()), Some(&[key]), value.as_deref(), &[]);
         let request = produce_request(self.name, 0, -1, batch.build().expect("a batch").into());
         let request = request.with_transactional_id(Some(text("id").into()));
-        wait_for("a write", LIMIT, || {
+        wait_until("a write", LIMIT, || {
             let response = self.leader().call(7, &request);
-            (response.responses[0].partition_responses[0].error_code == 0).then_some(())
+            response.responses[0].partition_responses[0].error_code == 0
         });
     }
 
     /// The request times out if a follower that pauses after errors is slow to follow it.
     fn delete_before(&self, offset: i64) {
-        wait_for("the deletion of records", LIMIT, || {
-            (delete_records(&mut self.leader(), self.name, offset) == (0, offset)).then_some(())
+        wait_until("the deletion of records", LIMIT, || {
+            delete_records(&mut self.leader(), self.name, offset) == (0, offset)
         });
     }
 
     fn end_transaction(&self, is_committed: bool) {
-        let partitions = WritableTxnMarkerTopic::default()
-            .with_name(TopicName(text(self.name)))
-            .with_partition_indexes(vec![0]);
-        let marker = WritableTxnMarker::default()
-            .with_producer_id(PRODUCER.into())
-            .with_transaction_result(is_committed)
-            .with_topics(vec![partitions]);
-        let request = WriteTxnMarkersRequest::default().with_markers(vec![marker]);
-        let response = self.leader().call(1, &request);
-        assert_eq!(response.markers[0].topics[0].partitions[0].error_code, 0);
+        let marker = marker(self.name, PRODUCER).with_transaction_result(is_committed);
+        assert_eq!(write_marker(&mut self.leader(), marker), 0);
     }
 
     /// Closes segments until a broker has compacted the records below an offset.

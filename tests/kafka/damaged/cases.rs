@@ -5,7 +5,8 @@ use std::path::Path;
 
 use ringlog::boot::recover::METADATA_DIRECTORY as METADATA;
 
-use crate::damaged::data::{append, copy, drop_line, edit, matching, remove};
+use crate::common::files::copy_dir;
+use crate::damaged::data::{append, drop_line, edit, matching, remove};
 use crate::damaged::metadata::{
     damage_early, foreign_record, set_config, set_feature, take_snapshot,
 };
@@ -113,7 +114,7 @@ pub const ALL: &[Case] = &[
         |data| {
             for state in ["future", "delete", "stray"] {
                 let name = format!("plain-0.{:032x}-{state}", 5);
-                copy(data.join("plain-0"), &data.join(name));
+                copy_dir(&data.join("plain-0"), &data.join(name));
             }
         },
         Same,

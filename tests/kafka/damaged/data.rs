@@ -5,21 +5,14 @@ use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use kafka_protocol::messages::delete_records_request::{
-    DeleteRecordsPartition, DeleteRecordsTopic,
-};
-use kafka_protocol::messages::offset_commit_request::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use kafka_protocol::messages::{DeleteRecordsRequest, GroupId, OffsetCommitRequest, TopicName};
-
 use crate::common::broker::Kind;
-use crate::common::groups::await_coordinator;
+use crate::common::files::copy_dir;
+use crate::common::groups::{await_commit, await_coordinator, commit_request};
 use crate::common::history::Producer;
-use crate::common::wire::{Connection, batch, text};
-use crate::common::{Broker, Options, wait_for};
+use crate::common::wire::{Connection, batch};
+use crate::common::{Broker, Options, topics};
 use crate::damaged::metadata::take_snapshot;
-use crate::damaged::picture::{GROUP, LIMIT, Picture};
+use crate::damaged::picture::{GROUP, Picture};
 use crate::damaged::start::{Start, serve};
 use crate::damaged::{transaction, unused};
 
@@ -43,7 +36,7 @@ impl Original {
     pub fn write() -> Original {
         let options = Options::default().set("transaction.state.log.num.partitions", 1);
         let mut broker = Broker::start_kind(Kind::Kafka, options);
-        let mut kafka = Connection::open(broker.address());
+        let mut kafka = broker.connect();
         kafka.create_topic("plain", 1, &[SMALL_SEGMENTS]);
         for topic in ["idem", "cut", "txn", "empty"] {
             kafka.create_topic(topic, 1, &[]);
@@ -54,21 +47,22 @@ impl Original {
                 0
             );
         }
-        commit(&mut kafka, "plain", 700);
+        await_coordinator(&mut kafka, GROUP, 0);
+        await_commit(&mut kafka, 5, &commit_request(GROUP, "plain", 700, ""));
         let mut producer = Producer::new(&mut kafka, "idem", 0);
         for _ in 0..20 {
             producer.produce_next(&mut kafka);
         }
         kafka.produce("cut", 0, batch(&[&b"deleted"[..]; 9]));
         kafka.produce("cut", 0, batch(&[b"left"]));
-        delete_records(&mut kafka, "cut", 9);
+        assert_eq!(topics::delete_records(&mut kafka, "cut", 9), (0, 9));
         transaction::write(&mut kafka, "txn", "aborted", false);
         transaction::write(&mut kafka, "txn", "committed", true);
         unused::write(&mut kafka);
         broker.terminate("TERM");
         assert!(broker.data_dir().join(".kafka_cleanshutdown").exists());
         let home = tempfile::tempdir().expect("a temporary directory");
-        copy(broker.data_dir(), &home.path().join("data"));
+        copy_dir(&broker.data_dir(), &home.path().join("data"));
         let Start::Serving(mut ringlog) = serve(home.path(), &[]) else {
             panic!("Ringlog does not start on Kafka's directory");
         };
@@ -91,7 +85,7 @@ impl Original {
         };
         ringlog.stop();
         self.broker.restart_as(Kind::Kafka);
-        let mut kafka = Connection::open(self.broker.address());
+        let mut kafka = self.broker.connect();
         let found = Picture::take(&mut kafka);
         assert_eq!(self.picture.differences(&found), Vec::<&str>::new());
         unused::check(&mut kafka);
@@ -108,51 +102,6 @@ impl Original {
     /// Sends the last batch of `idem` again. The broker must recognize it.
     pub fn repeat_last_batch(&self, connection: &mut Connection) {
         self.producer.repeat_last_one(connection);
-    }
-}
-
-fn commit(kafka: &mut Connection, topic: &str, offset: i64) {
-    let partition = OffsetCommitRequestPartition::default()
-        .with_partition_index(0)
-        .with_committed_offset(offset);
-    let topic = OffsetCommitRequestTopic::default()
-        .with_name(TopicName(text(topic)))
-        .with_partitions(vec![partition]);
-    let request = OffsetCommitRequest::default()
-        .with_group_id(GroupId(text(GROUP)))
-        .with_generation_id_or_member_epoch(-1)
-        .with_topics(vec![topic]);
-    await_coordinator(kafka, GROUP, 0);
-    wait_for("a commit", LIMIT, || {
-        let answer = kafka.call(5, &request);
-        (answer.topics[0].partitions[0].error_code == 0).then_some(())
-    });
-}
-
-fn delete_records(kafka: &mut Connection, topic: &str, offset: i64) {
-    let partition = DeleteRecordsPartition::default()
-        .with_partition_index(0)
-        .with_offset(offset);
-    let topic = DeleteRecordsTopic::default()
-        .with_name(TopicName(text(topic)))
-        .with_partitions(vec![partition]);
-    let request = DeleteRecordsRequest::default()
-        .with_topics(vec![topic])
-        .with_timeout_ms(5000);
-    let answer = kafka.call(1, &request);
-    assert_eq!(answer.topics[0].partitions[0].error_code, 0, "{answer:?}");
-}
-
-/// Copies a directory with everything in it.
-pub fn copy(from: impl AsRef<Path>, to: &Path) {
-    fs::create_dir_all(to).expect("a writable directory");
-    for entry in fs::read_dir(from).expect("a directory") {
-        let path = entry.expect("an entry").path();
-        let target = to.join(path.file_name().expect("a name"));
-        match path.is_dir() {
-            true => copy(&path, &target),
-            false => drop(fs::copy(&path, target).expect("a readable file")),
-        }
     }
 }
 

@@ -13,10 +13,8 @@ use ringlog::metadata::config::BrokerConfig;
 use ringlog::protocol::messages::metadata_records::{ConfigRecord, FeatureLevelRecord};
 use ringlog::protocol::records::{BatchBuilder, Batches};
 
+use crate::common::codes::TOPIC_RESOURCE;
 use crate::damaged::data::{append, matching};
-
-/// The resource type of a topic's settings.
-const TOPIC_RESOURCE: i8 = 2;
 
 /// The newest segment.
 fn newest(data: &Path) -> PathBuf {

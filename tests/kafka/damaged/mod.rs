@@ -17,10 +17,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use cases::{ALL, Case, Expected};
-use data::{Original, check_unchanged, copy, files};
+use data::{Original, check_unchanged, files};
 use picture::LIMIT;
 use start::{Serving, Start, check, serve};
 
+use crate::common::files::copy_dir;
 use crate::common::{deps, wait_for};
 
 /// The number of brokers that run at the same time.
@@ -28,8 +29,8 @@ const AT_ONCE: usize = 3;
 
 #[test]
 fn no_damage_is_served_in_silence() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("damaged", "Apache Kafka");
+    if deps::skips_without_kafka("damaged") {
+        return;
     }
     let mut original = Original::write();
     let only = std::env::var("DAMAGED_ONLY").unwrap_or_default();
@@ -55,7 +56,7 @@ fn no_damage_is_served_in_silence() {
 fn judge(original: &Original, case: &Case) {
     let home = tempfile::tempdir().expect("a temporary directory");
     let data = home.path().join("data");
-    copy(original.data(), &data);
+    copy_dir(&original.data(), &data);
     (case.damage)(&data);
     let before = files(&data);
     let (is_fine, checked) = check(home.path(), case.settings);

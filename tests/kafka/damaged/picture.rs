@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
-use kafka_protocol::messages::{
-    GroupId, OffsetFetchRequest, OffsetForLeaderEpochRequest, TopicName,
-};
+use kafka_protocol::messages::{OffsetForLeaderEpochRequest, TopicName};
 
+use crate::common::codes::NOT_COORDINATOR;
+use crate::common::groups::offsets_request;
 use crate::common::wait_for;
 use crate::common::wire::{Connection, EARLIEST, LATEST, decode_records, fetch_request, text};
 
@@ -22,8 +21,6 @@ pub const GROUP: &str = "readers";
 pub const TOPICS: [&str; 5] = ["plain", "idem", "cut", "txn", "empty"];
 
 const READ_COMMITTED: i8 = 1;
-
-const NOT_COORDINATOR: i16 = 16;
 
 /// A coordinator that is about to load may refuse a few requests.
 const REFUSALS_MAX: i32 = 50;
@@ -106,12 +103,7 @@ fn epoch_end(connection: &mut Connection, topic: &str) -> i64 {
 }
 
 fn committed(connection: &mut Connection, topic: &str) -> i64 {
-    let topic = OffsetFetchRequestTopic::default()
-        .with_name(TopicName(text(topic)))
-        .with_partition_indexes(vec![0]);
-    let request = OffsetFetchRequest::default()
-        .with_group_id(GroupId(text(GROUP)))
-        .with_topics(Some(vec![topic]));
+    let request = offsets_request(GROUP, topic, vec![0]);
     let mut refusals = 0;
     wait_for("the offsets of the group", LIMIT, || {
         let answer = connection.call(5, &request);

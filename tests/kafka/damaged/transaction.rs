@@ -3,15 +3,16 @@
 use bytes::Bytes;
 use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use kafka_protocol::messages::{
-    AddPartitionsToTxnRequest, DescribeTransactionsRequest, EndTxnRequest, InitProducerIdRequest,
-    TopicName, TransactionalId,
+    AddPartitionsToTxnRequest, DescribeTransactionsRequest, EndTxnRequest, TopicName,
+    TransactionalId,
 };
 use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
 use ringlog::protocol::records::BatchBuilder;
 
 use crate::common::groups::await_coordinator;
 use crate::common::history::now_ms;
-use crate::common::wait_for;
+use crate::common::transactions::new_producer;
+use crate::common::wait_until;
 use crate::common::wire::{Connection, produce_request, text};
 use crate::damaged::picture::LIMIT;
 
@@ -19,13 +20,7 @@ use crate::damaged::picture::LIMIT;
 pub fn write(kafka: &mut Connection, topic: &str, value: &str, is_committed: bool) {
     let id = TransactionalId(text(value));
     await_coordinator(kafka, value, 1);
-    let request = InitProducerIdRequest::default()
-        .with_transactional_id(Some(id.clone()))
-        .with_transaction_timeout_ms(60_000);
-    let given = wait_for("a producer id", LIMIT, || {
-        let given = kafka.call(4, &request);
-        (given.error_code == 0).then_some(given)
-    });
+    let given = new_producer(kafka, Some(value));
     let partitions = AddPartitionsToTxnTopic::default()
         .with_name(TopicName(text(topic)))
         .with_partitions(vec![0]);
@@ -34,10 +29,10 @@ pub fn write(kafka: &mut Connection, topic: &str, value: &str, is_committed: boo
         .with_v3_and_below_producer_id(given.producer_id)
         .with_v3_and_below_producer_epoch(given.producer_epoch)
         .with_v3_and_below_topics(vec![partitions]);
-    wait_for("a partition of the transaction", LIMIT, || {
+    wait_until("a partition of the transaction", LIMIT, || {
         let answer = kafka.call(3, &request);
         let added = &answer.results_by_topic_v3_and_below[0].results_by_partition[0];
-        (added.partition_error_code == 0).then_some(())
+        added.partition_error_code == 0
     });
     let epoch = ProducerEpoch(given.producer_epoch);
     let mut batch = BatchBuilder::new()
@@ -53,16 +48,13 @@ pub fn write(kafka: &mut Connection, topic: &str, value: &str, is_committed: boo
         .with_producer_id(given.producer_id)
         .with_producer_epoch(given.producer_epoch)
         .with_committed(is_committed);
-    wait_for("the end of the transaction", LIMIT, || {
-        (kafka.call(2, &request).error_code == 0).then_some(())
+    wait_until("the end of the transaction", LIMIT, || {
+        kafka.call(2, &request).error_code == 0
     });
     // Kafka answers before it writes the marker. Without it, each copy of the directory would get one with another time.
     let request = DescribeTransactionsRequest::default().with_transactional_ids(vec![id]);
-    wait_for("the marker", LIMIT, || {
+    wait_until("the marker", LIMIT, || {
         let found = kafka.call(0, &request).transaction_states.remove(0);
-        found
-            .transaction_state
-            .starts_with("Complete")
-            .then_some(())
+        found.transaction_state.starts_with("Complete")
     });
 }

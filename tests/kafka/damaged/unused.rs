@@ -1,33 +1,22 @@
 //! Parts of the cluster's state that Ringlog keeps for Kafka.
 
 use bytes::Bytes;
-use kafka_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use kafka_protocol::messages::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 use kafka_protocol::messages::{
-    AlterClientQuotasRequest, AlterUserScramCredentialsRequest, DescribeClientQuotasRequest,
+    AlterUserScramCredentialsRequest, DescribeClientQuotasRequest,
     DescribeUserScramCredentialsRequest,
 };
 
-use crate::common::wait_for;
 use crate::common::wire::{Connection, text};
+use crate::common::{quotas, wait_for};
 use crate::damaged::picture::LIMIT;
 
 const SCRAM_SHA_256: i8 = 1;
 
 /// Has Kafka store a quota and a login.
 pub fn write(kafka: &mut Connection) {
-    let user = EntityData::default()
-        .with_entity_type(text("user"))
-        .with_entity_name(Some(text("somebody")));
-    let rate = OpData::default()
-        .with_key(text("producer_byte_rate"))
-        .with_value(5e6);
-    let quota = EntryData::default()
-        .with_entity(vec![user])
-        .with_ops(vec![rate]);
-    let request = AlterClientQuotasRequest::default().with_entries(vec![quota]);
-    let answer = kafka.call(1, &request);
-    assert_eq!(answer.entries[0].error_code, 0, "{answer:?}");
+    let user = [("user", Some("somebody"))];
+    quotas::set(kafka, &user, "producer_byte_rate", Some(5e6));
     let login = ScramCredentialUpsertion::default()
         .with_name(text("somebody"))
         .with_mechanism(SCRAM_SHA_256)

@@ -8,10 +8,11 @@ use kafka_protocol::messages::{
 };
 
 use super::*;
+use crate::common::codes::INVALID_REQUEST;
+use crate::common::groups::share_join;
 use crate::common::wire::EARLIEST;
 
 const GROUP: &str = "workers";
-const INVALID_REQUEST: i16 = 42;
 const ACKNOWLEDGED: i8 = 2;
 /// Above the epochs that the group and the partition's leader get in this test.
 const EPOCH: i32 = 100;
@@ -21,11 +22,7 @@ struct Member(ShareGroupHeartbeatRequest);
 
 impl Member {
     fn new(id: &str, topic: &str) -> Member {
-        let heartbeat = ShareGroupHeartbeatRequest::default()
-            .with_group_id(GroupId(text(GROUP)))
-            .with_member_id(text(id))
-            .with_subscribed_topic_names(Some(vec![TopicName(text(topic))]));
-        Member(heartbeat)
+        Member(share_join(GROUP, id, topic))
     }
 
     /// Sends heartbeats until it has all partitions of its topic. Returns its epoch.
@@ -48,9 +45,8 @@ impl Member {
 
 /// The metadata of a topic, in a version that has its id.
 fn described(connection: &mut Connection, topic: &str) -> MetadataResponseTopic {
-    let topic = MetadataRequestTopic::default().with_name(Some(TopicName(text(topic))));
-    let request = MetadataRequest::default().with_topics(Some(vec![topic]));
-    connection.call(12, &request).topics.remove(0)
+    let mut answer = connection.call(12, &metadata_request(topic));
+    answer.topics.remove(0)
 }
 
 /// The acknowledged records of a share-partition. `None` if it does not exist.
@@ -105,20 +101,20 @@ fn acknowledge(connection: &mut Connection, topic: &str, partition: i32, offset:
 fn switch(broker: &mut Broker, signal: &str, kind: Kind) -> Connection {
     broker.terminate(signal);
     broker.restart_as(kind);
-    Connection::open(broker.address())
+    broker.connect()
 }
 
 #[test]
 fn a_share_group_goes_on_in_ringlog_and_back_in_kafka() {
-    if deps::kafka_class_path().is_none() {
-        return deps::skip("kafka_directory", "Apache Kafka");
+    if deps::skips_without_kafka("kafka_directory") {
+        return;
     }
     let options = Options::default()
         .set("share.coordinator.state.topic.num.partitions", 3)
         .set("share.coordinator.state.topic.prune.interval.ms", 500)
         .set("offsets.topic.num.partitions", 1);
     let mut broker = Broker::start_kind(Kind::Kafka, options);
-    let kafka = &mut Connection::open(broker.address());
+    let kafka = &mut broker.connect();
     kafka.create_topic("jobs", 2, &[]);
     kafka.create_topic("mails", 1, &[]);
     kafka.call(2, &FindCoordinatorRequest::default().with_key(text(GROUP)));
@@ -139,9 +135,9 @@ fn a_share_group_goes_on_in_ringlog_and_back_in_kafka() {
             .sum()
     };
     let before = starts(ringlog);
-    wait_for("a pruning", ANSWER_LIMIT, || {
+    wait_until("a pruning", ANSWER_LIMIT, || {
         acknowledge(ringlog, "jobs", 1, 7);
-        (starts(ringlog) > before).then_some(())
+        starts(ringlog) > before
     });
     acknowledge(ringlog, "jobs", 0, 4);
 

@@ -9,7 +9,7 @@ use kafka_protocol::messages::{
 
 use super::{check, code, code_list, prose, table};
 use crate::common::wire::{Connection, batch, produce_request, text};
-use crate::common::{metrics, quotas, wait_for};
+use crate::common::{metrics, quotas, wait_for, wait_until};
 use crate::released::names::broker_with_topics;
 use crate::released::{LIMIT, ringlog};
 
@@ -26,11 +26,11 @@ fn the_page_of_metrics_is_up_to_date() {
     let broker = broker_with_topics();
     let commit = "group reset shop --topic orders --to earliest --yes";
     ringlog(&broker, commit, "");
-    let mut client = Connection::open(broker.address()).with_client_id("till");
+    let mut client = broker.connect().with_client_id("till");
     push_metrics(&mut client);
-    let mut other = Connection::open(broker.address()).with_client_id("slow");
+    let mut other = broker.connect().with_client_id("slow");
     fail_and_exceed_a_quota(&mut other);
-    let admin = broker.admin().expect("an admin address");
+    let admin = broker.admin();
     let families = wait_for("a sample of each metric, for its labels", LIMIT, || {
         let families = families(&metrics::get(admin, "/metrics"));
         let lacking = families.iter().find(|it| it.labels.is_none());
@@ -84,8 +84,8 @@ fn fail_and_exceed_a_quota(client: &mut Connection) {
     assert_ne!(refused.responses[0].partition_responses[0].error_code, 0);
     let entity = [("client-id", Some("slow"))];
     quotas::set(client, &entity, "producer_byte_rate", Some(1.0));
-    wait_for("the quota", LIMIT, || {
-        (client.call(9, &to_partition(0)).throttle_time_ms > 0).then_some(())
+    wait_until("the quota", LIMIT, || {
+        client.call(9, &to_partition(0)).throttle_time_ms > 0
     });
 }
 

@@ -1,0 +1,37 @@
+//! The certificates of the tests, and connections with TLS.
+
+use std::net::{SocketAddr, TcpStream};
+use std::path::PathBuf;
+
+use ringlog::control::tls::client_session;
+use ringlog::metadata::config::client_security;
+use rustls::{ClientConnection, StreamOwned};
+
+use super::{PATIENCE, deps};
+
+pub type TlsStream = StreamOwned<ClientConnection, TcpStream>;
+
+/// The folder with all certificates.
+pub fn certificates() -> PathBuf {
+    deps::root().join("tests/certificates")
+}
+
+/// The path of a file in that folder.
+pub fn certificate(file: &str) -> String {
+    certificates().join(file).display().to_string()
+}
+
+/// Connects with a truststore, and perhaps a keystore, from that folder. The first use of the stream does the handshake.
+pub fn connect(address: SocketAddr, truststore: &str, keystore: Option<&str>) -> TlsStream {
+    let (truststore, keystore) = (certificate(truststore), keystore.map(certificate));
+    let mut settings = vec![
+        ("security.protocol", "SSL"),
+        ("ssl.truststore.location", &truststore),
+    ];
+    settings.extend(keystore.as_deref().map(|it| ("ssl.keystore.location", it)));
+    let tls = client_security(&settings).expect("valid").tls.expect("TLS");
+    let session = client_session(&tls, "localhost").expect("readable");
+    let socket = TcpStream::connect(address).expect("it listens");
+    socket.set_read_timeout(Some(PATIENCE)).expect("a socket");
+    StreamOwned::new(session, socket)
+}
