@@ -7,13 +7,15 @@ use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;
 use kafka_protocol::messages::describe_share_group_offsets_request as shares;
 use kafka_protocol::messages::{
     CreateAclsRequest, CreateDelegationTokenRequest, DeleteAclsRequest, DescribeConfigsRequest,
-    DescribeShareGroupOffsetsRequest, FindCoordinatorRequest, GroupId, ListGroupsRequest,
-    TopicName,
+    DescribeShareGroupOffsetsRequest, GroupId, ListGroupsRequest, TopicName,
 };
 use kafka_protocol::protocol::Request;
 use kafka_protocol::records::Compression;
 use ringlog::base::TimestampMs;
-use ringlog::protocol::messages::streams_group_heartbeat as streams;
+use ringlog::protocol::ErrorCode;
+use ringlog::protocol::messages::{
+    streams_group_heartbeat as streams, streams_group_topology_description_update as update,
+};
 use ringlog::protocol::records::{BatchBuilder, Codec};
 use tempfile::NamedTempFile;
 
@@ -21,7 +23,7 @@ use super::LIMIT;
 use super::limits::{POLICY_VIOLATION, await_metric, logins, with_logins};
 use crate::common::broker::Kind;
 use crate::common::codes::{BROKER_RESOURCE, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, TOPIC_RESOURCE};
-use crate::common::groups::{offsets_request, streams_join};
+use crate::common::groups::{await_coordinator, offsets_request, streams_join};
 use crate::common::history::now_ms;
 use crate::common::sasl::log_in;
 use crate::common::wire::{
@@ -182,11 +184,55 @@ fn a_topology_may_name_more_topics() {
     };
     let join = streams_join("g", subtopology);
     assert_raised(logins(), |broker| {
-        type Response<'a> = streams::StreamsGroupHeartbeatResponse<'a>;
-        let mut admin = log_in(broker, "admin");
-        admin.call(3, &FindCoordinatorRequest::default().with_key(text("g")));
-        let frame = admin.call_own(0, &join);
-        decode_own::<Response<'_>>(0, &frame).error_code == 0
+        joins(&mut log_in(broker, "admin"), &join)
+    });
+}
+
+fn joins(member: &mut Connection, join: &streams::StreamsGroupHeartbeatRequest<'_>) -> bool {
+    type Response<'a> = streams::StreamsGroupHeartbeatResponse<'a>;
+    await_coordinator(member, join.group_id, 0);
+    let frame = member.call_own(0, join);
+    decode_own::<Response<'_>>(0, &frame).error_code == 0
+}
+
+#[test]
+fn a_topology_may_have_a_larger_description() {
+    type Response<'a> = update::StreamsGroupTopologyDescriptionUpdateResponse<'a>;
+    const PROCESSOR: i8 = 2;
+    const UPDATE_FAILED: i16 = ErrorCode::StreamsTopologyDescriptionUpdateFailed.code();
+    let subtopology = streams::Subtopology {
+        subtopology_id: "0",
+        source_topics: vec!["t"],
+        ..Default::default()
+    };
+    let join = streams_join("g", subtopology);
+    // The description has 1.5 MB, and the default limit is 1 MiB.
+    let name = "n".repeat(30_000);
+    let node = update::TopologyDescriptionNode {
+        name: &name,
+        node_type: PROCESSOR,
+        ..Default::default()
+    };
+    let described = update::TopologyDescriptionSubtopology {
+        subtopology_id: "0",
+        nodes: vec![node; 50],
+    };
+    let request = update::StreamsGroupTopologyDescriptionUpdateRequest {
+        group_id: join.group_id,
+        member_id: join.member_id,
+        topology_epoch: 0,
+        topology_description: update::TopologyDescription {
+            subtopologies: vec![described],
+            global_stores: Vec::new(),
+        },
+    };
+    assert_raised(logins(), |broker| {
+        let mut member = log_in(broker, "admin");
+        wait_until("a member", LIMIT, || joins(&mut member, &join));
+        let frame = member.call_own(0, &request);
+        let error = decode_own::<Response<'_>>(0, &frame).error_code;
+        assert!([0, UPDATE_FAILED].contains(&error), "{error}");
+        error == 0
     });
 }
 
