@@ -7,11 +7,9 @@ use std::time::{Duration, Instant};
 use kafka_protocol::messages::ApiVersionsRequest;
 
 use crate::common::broker::ringlog_command;
-use crate::common::refusal::{
-    REFUSAL_LIMIT, assert_nothing_created, finish, one_line_and_exit_one,
-};
+use crate::common::refusal::{assert_nothing_created, finish, one_line_and_exit_one};
 use crate::common::wire::{Connection, Heard, LATEST, batch, produce_to_all};
-use crate::common::{Broker, Options, announce, deps, is_ringlog, proc, wait_until};
+use crate::common::{Broker, Options, PATIENCE, announce, deps, is_ringlog, proc, wait_until};
 
 /// A Python program that starts another program in which io_uring_setup(2) fails. Its arguments are the error and the
 /// command. It calls prctl(PR_SET_NO_NEW_PRIVS), and then prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER) with a filter of
@@ -184,11 +182,11 @@ fn connections_leave_the_partitions_their_descriptors() {
         assert_eq!(answer, (0, 0), "partition {partition}\n{}", broker.log());
     }
     drop(crowd);
-    wait_until("a place for another connection", REFUSAL_LIMIT, || {
+    wait_until("a place for another connection", PATIENCE, || {
         let mut connection = broker.connect();
         let request = ApiVersionsRequest::default();
         connection.send(0, &request);
-        matches!(connection.hear(REFUSAL_LIMIT), Heard::Frame(_))
+        matches!(connection.hear(PATIENCE), Heard::Frame(_))
     });
     broker.assert_alive();
 }

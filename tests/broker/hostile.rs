@@ -21,12 +21,10 @@ use crate::common::groups::commit_request;
 use crate::common::wire::{
     Connection, Heard, all_configs_of, batch, decode_records, fetch_request, produce_request,
 };
-use crate::common::{Broker, Options, announce, is_ringlog, proc, wait_for, wait_until};
+use crate::common::{Broker, Options, PATIENCE, announce, is_ringlog, proc, wait_for, wait_until};
 
 /// `socket.request.max.bytes` by default.
 const REQUEST_BYTES_MAX: i32 = 104_857_600;
-/// The time limit for the broker to close a refused connection.
-const CLOSE_LIMIT: Duration = Duration::from_secs(10);
 /// UNSUPPORTED_VERSION.
 const UNSUPPORTED_VERSION: i16 = 35;
 
@@ -54,7 +52,7 @@ fn a_frame_is_refused_by_its_header() {
     for (what, bytes) in table {
         let mut connection = broker.connect();
         connection.send_raw(&bytes);
-        assert_eq!(connection.hear(CLOSE_LIMIT), Heard::Closed, "{what}");
+        assert_eq!(connection.hear(PATIENCE), Heard::Closed, "{what}");
     }
     assert_serves(&mut broker, "after-headers");
 }
@@ -90,7 +88,7 @@ fn a_new_api_versions_request_is_answered_in_version_0() {
     let mut frame = connection.frame(3, &ApiVersionsRequest::default());
     frame[6..8].copy_from_slice(&99_i16.to_be_bytes());
     connection.send_raw(&frame);
-    let answer = connection.answer::<ApiVersionsRequest>(0, CLOSE_LIMIT);
+    let answer = connection.answer::<ApiVersionsRequest>(0, PATIENCE);
     assert_eq!(answer.error_code, UNSUPPORTED_VERSION);
     let own = answer
         .api_keys
@@ -122,7 +120,7 @@ fn unknown_keys_and_versions_close_the_connection() {
         frame[6..8].copy_from_slice(&version.to_be_bytes());
         connection.send_raw(&frame);
         assert_eq!(
-            connection.hear(CLOSE_LIMIT),
+            connection.hear(PATIENCE),
             Heard::Closed,
             "key {key} version {version}"
         );
@@ -199,14 +197,14 @@ fn a_request_may_come_in_any_pieces() {
         connection.send_raw(&frame[..cut]);
         connection.send_raw(&frame[cut..]);
         assert!(
-            matches!(connection.hear(CLOSE_LIMIT), Heard::Frame(_)),
+            matches!(connection.hear(PATIENCE), Heard::Frame(_)),
             "cut at {cut}"
         );
     }
     let mut connection = broker.connect();
     frame.iter().for_each(|byte| connection.send_raw(&[*byte]));
     assert!(
-        matches!(connection.hear(CLOSE_LIMIT), Heard::Frame(_)),
+        matches!(connection.hear(PATIENCE), Heard::Frame(_)),
         "byte by byte"
     );
 }
@@ -234,7 +232,7 @@ fn requests_sent_at_once_are_answered_in_their_order() {
     let mut writer = connection.stream().try_clone().expect("a socket");
     let sender = std::thread::spawn(move || writer.write_all(&together));
     for id in 0..300_i32 {
-        let Heard::Frame(frame) = connection.hear(CLOSE_LIMIT) else {
+        let Heard::Frame(frame) = connection.hear(PATIENCE) else {
             panic!("no answer {id}")
         };
         assert_eq!(frame[..4], id.to_be_bytes());
@@ -255,8 +253,8 @@ fn a_request_sees_what_those_before_it_did() {
             fetch.min_bytes = 0;
             let both = [connection.frame(7, &produce), connection.frame(11, &fetch)];
             connection.send_raw(&both.concat());
-            assert!(matches!(connection.hear(CLOSE_LIMIT), Heard::Frame(_)));
-            let fetched = connection.answer::<FetchRequest>(11, CLOSE_LIMIT);
+            assert!(matches!(connection.hear(PATIENCE), Heard::Frame(_)));
+            let fetched = connection.answer::<FetchRequest>(11, PATIENCE);
             let records = fetched.responses[0].partitions[0].records.clone();
             let records = decode_records(records.unwrap_or_default());
             assert_eq!(records.len(), 1, "round {round}, partition {partition}");
@@ -273,7 +271,7 @@ fn commits_sent_at_once_share_their_syncs_and_keep_their_order() {
     connection.create_topic("read", 1, &[]);
     let group = FindCoordinatorRequest::default().with_key("reader".into());
     assert_eq!(connection.call(3, &group).error_code, 0);
-    wait_until("the coordinators to load", CLOSE_LIMIT, || {
+    wait_until("the coordinators to load", PATIENCE, || {
         let listed = connection.call(4, &ListGroupsRequest::default());
         listed.error_code == 0
     });
@@ -288,10 +286,10 @@ fn commits_sent_at_once_share_their_syncs_and_keep_their_order() {
     together.push(connection.frame(5, &question.with_topics(None)));
     connection.send_raw(&together.concat());
     for at in 0..COMMITS {
-        let answer = connection.answer::<OffsetCommitRequest>(7, CLOSE_LIMIT);
+        let answer = connection.answer::<OffsetCommitRequest>(7, PATIENCE);
         assert_eq!(answer.topics[0].partitions[0].error_code, 0, "commit {at}");
     }
-    let found = connection.answer::<OffsetFetchRequest>(5, CLOSE_LIMIT);
+    let found = connection.answer::<OffsetFetchRequest>(5, PATIENCE);
     let offset = found.topics[0].partitions[0].committed_offset;
     assert_eq!(offset, COMMITS as i64 - 1);
     if let (Some(before), Some(after)) = (before, syncs(&broker)) {
@@ -309,8 +307,8 @@ fn a_request_that_closes_lets_answers_before_it_go() {
     for closing in [&[0, 0, 0, 4, 0x7f, 0, 0, 0][..], &[0xff; 8][..]] {
         let mut connection = broker.connect();
         connection.send_raw(&[&produce, closing].concat());
-        assert!(matches!(connection.hear(CLOSE_LIMIT), Heard::Frame(_)));
-        assert!(matches!(connection.hear(CLOSE_LIMIT), Heard::Closed));
+        assert!(matches!(connection.hear(PATIENCE), Heard::Frame(_)));
+        assert!(matches!(connection.hear(PATIENCE), Heard::Closed));
     }
 }
 
@@ -337,7 +335,7 @@ fn unfinished_requests_cost_a_bounded_amount() {
     let sent = send_until_refused(&mut senders, CLAIMED as usize - 1);
     // Two shards with 128 MiB each, one request that is read alone, and the buffers of the last ones. The allocator
     // returns smaller buffers that requests had before.
-    let grown = wait_for("memory to be given back", CLOSE_LIMIT, || {
+    let grown = wait_for("memory to be given back", PATIENCE, || {
         let grown = broker.rss_kib().saturating_sub(before);
         (grown < 350 << 10).then_some(grown)
     });
@@ -441,7 +439,7 @@ fn readers_that_do_not_read_cost_a_bounded_amount() {
             reader.send(11, &fetch_request("big", 0, 0, 52_428_800));
         }
     }
-    wait_until("the answers to be on their way", CLOSE_LIMIT, || {
+    wait_until("the answers to be on their way", PATIENCE, || {
         lazy.iter()
             .all(|reader| reader.stream().peek(&mut [0; 4]).is_ok_and(|n| n > 0))
     });
@@ -458,7 +456,7 @@ fn readers_that_do_not_read_cost_a_bounded_amount() {
 
 /// Checks that a slow client still gets its complete response.
 fn reads_all(mut reader: Connection, bytes_min: usize) {
-    let answer = reader.answer::<FetchRequest>(11, Duration::from_secs(60));
+    let answer = reader.answer::<FetchRequest>(11, PATIENCE);
     let records = answer.responses[0].partitions[0]
         .records
         .clone()
@@ -482,7 +480,7 @@ fn idle_connections_cost_little() {
     let idle: Vec<TcpStream> = (0..count)
         .map(|_| TcpStream::connect(broker.address()).expect("the broker listens"))
         .collect();
-    wait_until("all connections to be accepted", CLOSE_LIMIT, || {
+    wait_until("all connections to be accepted", PATIENCE, || {
         // Some of the earlier ones belonged to jobs that have ended.
         proc::open_files(broker.pid()) + 20 >= before.1 + idle.len()
     });
@@ -498,7 +496,7 @@ fn idle_connections_cost_little() {
     }
     assert_serves(&mut broker, "beside-the-idle");
     drop(idle);
-    wait_until("the descriptors to come back", CLOSE_LIMIT, || {
+    wait_until("the descriptors to come back", PATIENCE, || {
         proc::open_files(broker.pid()) < before.1 + 100
     });
 }
@@ -509,7 +507,7 @@ fn an_idle_connection_is_closed_in_the_end() {
     let opened = Instant::now();
     let mut stream = TcpStream::connect(broker.address()).expect("the broker listens");
     stream
-        .set_read_timeout(Some(CLOSE_LIMIT))
+        .set_read_timeout(Some(PATIENCE))
         .expect("a TCP socket");
     assert_eq!(stream.read(&mut [0; 1]).expect("an end, not silence"), 0);
     assert!(

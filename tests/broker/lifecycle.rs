@@ -12,11 +12,11 @@ use kafka_protocol::messages::{ApiVersionsRequest, ProduceRequest};
 
 use crate::common::broker::{Kind, Log, field, ringlog_binary, ringlog_command, spawn_logged};
 use crate::common::codes::{BROKER_RESOURCE, MESSAGE_TOO_LARGE};
-use crate::common::refusal::{REFUSAL_LIMIT, assert_nothing_created, refused, start};
+use crate::common::refusal::{assert_nothing_created, refused, start};
 use crate::common::wire::{
     Connection, Heard, LATEST, batch, decode_answer, metadata_request, produce_request, text,
 };
-use crate::common::{Broker, Options, announce, is_ringlog, proc, wait_for};
+use crate::common::{Broker, Options, PATIENCE, announce, is_ringlog, proc, wait_for};
 
 #[test]
 fn port_zero_picks_free_ports_and_the_ready_line_tells_them() {
@@ -32,7 +32,7 @@ fn port_zero_picks_free_ports_and_the_ready_line_tells_them() {
         &log,
     );
     let ready = || log.line_since_start("ringlog ready ");
-    let line = wait_for("the ready line", REFUSAL_LIMIT, ready);
+    let line = wait_for("the ready line", PATIENCE, ready);
     let elapsed = started.elapsed();
     let address = |name: &str| field::<SocketAddr>(&line, name).expect("an address");
     let connected = ["kafka=", "admin="].map(|name| TcpStream::connect(address(name)).is_ok());
@@ -106,7 +106,7 @@ fn no_subcommand_means_serve() {
         "1",
     ]);
     let mut child = spawn_logged(&mut command, &log);
-    wait_for("the ready line", REFUSAL_LIMIT, || {
+    wait_for("the ready line", PATIENCE, || {
         log.line_since_start("ringlog ready ")
     });
     let in_default_place = home.path().join("ringlog-data").is_dir();
@@ -133,7 +133,7 @@ fn clients_get_the_address_of_the_listener_that_they_use() {
     let log = Log::default();
     let mut child = spawn_logged(&mut command, &log);
     let ready = || log.line_since_start("ringlog ready ");
-    let line = wait_for("the ready line", REFUSAL_LIMIT, ready);
+    let line = wait_for("the ready line", PATIENCE, ready);
     let addresses: String = field(&line, "kafka=").expect("the addresses");
     let used_and_told = addresses.split(',').map(|address| {
         let address: SocketAddr = address.parse().expect("an address");
@@ -225,7 +225,7 @@ fn a_signal_ends_in_order_and_keeps_everything() {
 /// Counts the produce requests that were acknowledged before the connection ended.
 fn answered(connection: &mut Connection) -> i64 {
     let mut count = 0;
-    while let Heard::Frame(frame) = connection.hear(REFUSAL_LIMIT) {
+    while let Heard::Frame(frame) = connection.hear(PATIENCE) {
         let answer = decode_answer::<ProduceRequest>(7, &frame);
         count += i64::from(answer.responses[0].partition_responses[0].error_code == 0);
     }
@@ -421,14 +421,14 @@ fn the_log_names_the_mistakes_of_clients() {
     consumer.call(3, &introduction);
     // LeaderAndIsr, which Kafka 4 has removed, has the key 4.
     consumer.send_raw(&[0, 0, 0, 10, 0, 4, 0, 0, 0, 0, 0, 9, 0, 0]);
-    assert_eq!(consumer.hear(REFUSAL_LIMIT), Heard::Closed);
+    assert_eq!(consumer.hear(PATIENCE), Heard::Closed);
     for (first_bytes, protocol) in [
         (&b"GET / HTTP/1.1\r\n"[..], "HTTP"),
         (&[22, 3, 1, 2, 0], "TLS"),
     ] {
         let mut other = broker.connect();
         other.send_raw(first_bytes);
-        assert_eq!(other.hear(REFUSAL_LIMIT), Heard::Closed);
+        assert_eq!(other.hear(PATIENCE), Heard::Closed);
         broker.await_log(&[&format!("it speaks {protocol}")]);
     }
     let log = broker.log();
@@ -521,7 +521,7 @@ fn partitions_without_the_metadata_log_are_left_alone() {
 /// Stops the broker, and returns its log. Another thread writes the log, so its lines may come after the ready line.
 fn whole_log(mut broker: Broker) -> String {
     broker.terminate("TERM");
-    wait_for("the last line of the log", REFUSAL_LIMIT, || {
+    wait_for("the last line of the log", PATIENCE, || {
         Some(broker.log()).filter(|log| log.contains(": stopped"))
     })
 }

@@ -1,14 +1,11 @@
 //! Even a few connections use all cores, and every connection reaches every partition.
 
-use std::time::Duration;
-
 use kafka_protocol::messages::ApiVersionsRequest;
 
 use crate::common::wire::batch;
-use crate::common::{Broker, Options, announce, is_ringlog, wait_for};
+use crate::common::{Broker, Options, PATIENCE, announce, is_ringlog, wait_for};
 
 const COUNTS: [usize; 4] = [2, 4, 6, 10];
-const LIMIT: Duration = Duration::from_secs(10);
 
 #[test]
 fn connections_made_one_after_the_other_are_spread_evenly() {
@@ -86,7 +83,7 @@ fn assert_even(broker: &Broker, count: usize) {
 
 /// Waits for this number of connections, and returns the number on each shard.
 fn settled(broker: &Broker, count: u64) -> [u64; 2] {
-    wait_for("all connections to be counted", LIMIT, || {
+    wait_for("all connections to be counted", PATIENCE, || {
         let page = broker.metrics();
         let spread = [0, 1].map(|shard| page.of_shard(shard, "ringlog_connections"));
         (spread.iter().sum::<u64>() == count).then_some(spread)

@@ -133,7 +133,7 @@ fn enter(connection: &mut Connection, group: &str, session: Duration) -> Heartbe
     let join = JoinGroupRequest::default()
         .with_group_id(group_id(group))
         .with_session_timeout_ms(session.as_millis() as i32)
-        .with_rebalance_timeout_ms(10_000)
+        .with_rebalance_timeout_ms(600_000)
         .with_protocol_type("consumer".into())
         .with_protocols(vec![protocol]);
     let joined = connection.call(3, &join);

@@ -8,21 +8,18 @@ mod tokens;
 
 use std::fs;
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest};
 
 use crate::common::broker::ringlog_binary;
 use crate::common::sasl::{choose, plain};
 use crate::common::tls::certificate;
-use crate::common::wire::{Connection, Heard};
+use crate::common::wire::{Connection, Heard, decode_answer};
 use crate::common::{Broker, Options, client, deps, is_ringlog, kafka};
 
 /// The time limit of a client program.
 const LIMIT: Duration = Duration::from_secs(120);
-
-/// The time limit for the end of a connection.
-const END_LIMIT: Duration = Duration::from_secs(5);
 
 const ILLEGAL_SASL_STATE: i16 = 34;
 const UNSUPPORTED_SASL_MECHANISM: i16 = 33;
@@ -220,37 +217,37 @@ fn a_user_is_added_while_the_broker_is_stopped() {
     assert!(list(&broker, "first").contains("invalid credentials"));
 }
 
+/// Checks that the broker closes a new connection for what `talk` sends, and not because its time for a login is over.
+/// That time ends earlier for an older connection, which must still be open.
+#[track_caller]
+fn assert_closes(broker: &Broker, talk: impl FnOnce(&mut Connection)) {
+    let (mut older, mut connection) = (broker.connect(), broker.connect());
+    talk(&mut connection);
+    assert_eq!(connection.hear(LIMIT), Heard::Closed);
+    assert_eq!(older.hear(Duration::from_millis(200)), Heard::Silence);
+}
+
 #[test]
 fn nothing_is_served_before_a_login() {
     let broker = Broker::start(with_logins());
-    let open = || broker.connect();
-    let mut stranger = open();
-    stranger.call(
-        3,
-        &ApiVersionsRequest::default()
-            .with_client_software_name("a".into())
-            .with_client_software_version("1".into()),
-    );
-    stranger.send(9, &MetadataRequest::default());
-    assert_eq!(stranger.hear(END_LIMIT), Heard::Closed);
+    assert_closes(&broker, |stranger| {
+        let hello = ApiVersionsRequest::default().with_client_software_name("a".into());
+        stranger.call(3, &hello.with_client_software_version("1".into()));
+        stranger.send(9, &MetadataRequest::default());
+    });
+    assert_closes(&broker, |large| large.send_raw(&600_000_i32.to_be_bytes()));
+    assert_closes(&broker, |other| {
+        let answer = other.call(1, &choose("GSSAPI"));
+        assert_eq!(answer.error_code, UNSUPPORTED_SASL_MECHANISM);
+        assert_eq!(answer.mechanisms.len(), 3);
+    });
+    assert_closes(&broker, |wrong| {
+        assert_eq!(wrong.call(1, &choose("PLAIN")).error_code, 0);
+        let answer = wrong.call(2, &plain("admin", "guess"));
+        assert_eq!(answer.error_code, SASL_AUTHENTICATION_FAILED);
+    });
 
-    let mut large = open();
-    large.send_raw(&600_000_i32.to_be_bytes());
-    assert_eq!(large.hear(END_LIMIT), Heard::Closed);
-
-    let mut other = open();
-    let answer = other.call(1, &choose("GSSAPI"));
-    assert_eq!(answer.error_code, UNSUPPORTED_SASL_MECHANISM);
-    assert_eq!(answer.mechanisms.len(), 3);
-    assert_eq!(other.hear(END_LIMIT), Heard::Closed);
-
-    let mut wrong = open();
-    assert_eq!(wrong.call(1, &choose("PLAIN")).error_code, 0);
-    let answer = wrong.call(2, &plain("admin", "guess"));
-    assert_eq!(answer.error_code, SASL_AUTHENTICATION_FAILED);
-    assert_eq!(wrong.hear(END_LIMIT), Heard::Closed);
-
-    let mut right = open();
+    let mut right = broker.connect();
     assert_eq!(right.call(1, &choose("PLAIN")).error_code, 0);
     assert_eq!(right.call(2, &plain("admin", "admin-secret")).error_code, 0);
     assert_eq!(right.call(9, &MetadataRequest::default()).brokers.len(), 1);
@@ -270,21 +267,17 @@ fn nothing_is_served_before_a_login() {
 #[test]
 fn old_clients_send_bare_messages() {
     let broker = Broker::start(with_logins());
-    for (password, expected) in [
-        ("admin-secret", Heard::Frame(Vec::new())),
-        ("guess", Heard::Closed),
-    ] {
-        let mut old = broker.connect();
+    let log_in = |old: &mut Connection, password: &str| {
         assert_eq!(old.call(0, &choose("PLAIN")).error_code, 0);
         let message = format!("\0admin\0{password}");
         old.send_raw(&(message.len() as i32).to_be_bytes());
         old.send_raw(message.as_bytes());
-        let is_in = expected != Heard::Closed;
-        assert_eq!(old.hear(END_LIMIT), expected);
-        if is_in {
-            assert_eq!(old.call(9, &MetadataRequest::default()).brokers.len(), 1);
-        }
-    }
+    };
+    let mut old = broker.connect();
+    log_in(&mut old, "admin-secret");
+    assert_eq!(old.hear(LIMIT), Heard::Frame(Vec::new()));
+    assert_eq!(old.call(9, &MetadataRequest::default()).brokers.len(), 1);
+    assert_closes(&broker, |old| log_in(old, "guess"));
 }
 
 #[test]
@@ -298,12 +291,19 @@ fn a_second_login_is_as_small_as_the_first() {
     std::thread::sleep(Duration::from_millis(1100));
     assert_eq!(connection.call(1, &choose("PLAIN")).error_code, 0);
     connection.send_raw(&1_000_000_i32.to_be_bytes());
-    assert_eq!(connection.hear(END_LIMIT), Heard::Closed);
+    assert_eq!(connection.hear(LIMIT), Heard::Closed);
 }
 
 #[test]
 fn a_login_expires_unless_it_is_renewed() {
-    let lifetime = Duration::from_secs(4);
+    let mut lifetime = Duration::from_secs(4);
+    while !check_expiry(lifetime) {
+        lifetime *= 2;
+    }
+}
+
+/// Returns false if the machine is so slow that the renewed login may have expired, too.
+fn check_expiry(lifetime: Duration) -> bool {
     let options = with_logins().set("connections.max.reauth.ms", lifetime.as_millis());
     let broker = Broker::start(options);
     let log_in = |connection: &mut Connection, user: &str, password: &str| {
@@ -318,12 +318,18 @@ fn a_login_expires_unless_it_is_renewed() {
     // A late renewal leaves most of its lifetime for the next request.
     let rest = Duration::from_millis(500);
     std::thread::sleep(lifetime - rest);
+    let renewal = Instant::now();
     assert_eq!(log_in(&mut renewed, "admin", "admin-secret").error_code, 0);
     std::thread::sleep(rest + Duration::from_millis(100));
-    assert_eq!(
-        renewed.call(9, &MetadataRequest::default()).brokers.len(),
-        1
-    );
+    renewed.send(9, &MetadataRequest::default());
+    match renewed.hear(LIMIT) {
+        Heard::Frame(frame) => {
+            assert_eq!(decode_answer::<MetadataRequest>(9, &frame).brokers.len(), 1)
+        }
+        Heard::Closed if renewal.elapsed() >= lifetime => return false,
+        other => panic!("the renewal had no effect: {other:?}"),
+    }
     forgotten.send(9, &MetadataRequest::default());
-    assert_eq!(forgotten.hear(END_LIMIT), Heard::Closed);
+    assert_eq!(forgotten.hear(LIMIT), Heard::Closed);
+    true
 }

@@ -4,10 +4,8 @@ use std::path::Path;
 use std::process::{Command, Output};
 use std::time::{Duration, Instant};
 
+use super::PATIENCE;
 use super::broker::ringlog_binary;
-
-/// The time limit of a refused start.
-pub const REFUSAL_LIMIT: Duration = Duration::from_secs(10);
 
 /// Starts Ringlog with invalid flags, and returns its error message, which must be one line.
 pub fn refused(home: &Path, flags: &[&str]) -> String {
@@ -58,7 +56,7 @@ pub fn finish(command: &mut Command) -> Output {
         .stderr(Stdio::piped())
         .spawn()
         .expect("the binary starts");
-    let deadline = Instant::now() + REFUSAL_LIMIT;
+    let deadline = Instant::now() + PATIENCE;
     while child.try_wait().expect("a child of ours").is_none() && Instant::now() < deadline {
         std::thread::sleep(Duration::from_millis(10));
     }

@@ -1,5 +1,7 @@
 //! Followers that serve consumers, are away, or lose their disk. All cases share one cluster, in which broker 1 leads.
 
+use std::time::Instant;
+
 use kafka_protocol::messages::FetchRequest;
 use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
 use kafka_protocol::protocol::Request;
@@ -60,14 +62,17 @@ fn followers_serve_what_nobody_asks_the_leader_for(cluster: &Cluster) {
 fn moved_high_watermarks_are_written_down(cluster: &Cluster) {
     create(cluster, "marks", 1, 2, &[]);
     let file = cluster.data_dir(1).join("replication-offset-checkpoint");
-    // The other checkpoints come once a minute, so not twice in this time.
-    for end in 1..=2 {
+    // The other checkpoints come once a minute. The records go on until there were more writes than that explains.
+    let (begun, mut end) = (Instant::now(), 0);
+    wait_until("more than one checkpoint a minute", 5 * LIMIT, || {
         append(cluster, "marks", 0, -1, value(10));
-        wait_for("the checkpoint", LIMIT / 3, || {
-            let text = std::fs::read_to_string(&file).ok()?;
-            text.contains(&format!("marks 0 {end}\n")).then_some(())
+        end += 1;
+        wait_until("the checkpoint", LIMIT, || {
+            let text = std::fs::read_to_string(&file).unwrap_or_default();
+            text.contains(&format!("marks 0 {end}\n"))
         });
-    }
+        end > 1 + begun.elapsed().as_secs() / 50
+    });
 }
 
 /// The response has fewer bytes than the consumer asks for, but waiting would not change that.

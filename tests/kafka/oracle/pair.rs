@@ -8,6 +8,7 @@ use ringlog::protocol::ApiKey;
 use ringlog::protocol::messages::*;
 
 use crate::common::Broker;
+use crate::common::broker::Kind;
 use crate::oracle::client::{Answer, Heard, Link, Request, request};
 use crate::oracle::normalise::{Fields, Names, Tree};
 
@@ -248,11 +249,17 @@ impl Pair {
     /// Sends raw bytes on a new connection, and compares the reactions: any answer, the end of the connection, or
     /// silence for `limit`.
     pub fn ask_raw(&mut self, what: &str, bytes: &[u8], limit: Duration) {
+        self.ask_raw_within(what, bytes, |_| limit);
+    }
+
+    /// The same with a limit for each kind of broker, if only one of them stays silent.
+    pub fn ask_raw_within(&mut self, what: &str, bytes: &[u8], limit: impl Fn(Kind) -> Duration) {
         for side in &mut self.sides {
             side.links.remove("raw");
             side.link("raw").send_raw(bytes);
         }
         let ends = self.sides.each_mut().map(|side| {
+            let limit = limit(side.broker.kind());
             let end = side.link("raw").hear_bytes(limit);
             side.links.remove("raw");
             Fields::from([("connection".to_owned(), end.to_owned())])

@@ -11,6 +11,8 @@ use ringlog::protocol::records::{BatchBuilder, Codec, Header};
 use ringlog::protocol::{ApiKey, Records};
 
 use super::fetch::{Fetch, fetch_request};
+use crate::common::PATIENCE;
+use crate::common::broker::Kind;
 use crate::oracle::batches::{
     at, base_time, compressed, forged, idempotent, plain, timed, with_payload,
 };
@@ -429,7 +431,10 @@ fn addresses(pair: &mut Pair, version: i16, topic: String) {
     if [3, 9].contains(&version) {
         // Kafka has an internal error here and never answers.
         let null = produce(&pair.sides[0], version, -1, &[(topic, 0, None)]);
-        pair.ask_raw("null records", &null.frame, Duration::from_millis(300));
+        pair.ask_raw_within("null records", &null.frame, |kind| match kind {
+            Kind::Kafka => Duration::from_millis(300),
+            Kind::Ringlog => PATIENCE,
+        });
     }
     if version >= 13 {
         pair.ask("no topic id", |_| by_id(version, TopicId::ZERO, batch));
