@@ -30,6 +30,7 @@
 //!
 //! All `unsafe` code of the process is here, except for one place in the mesh. All zero-copy sends are in `uring/sendfile.rs`.
 
+mod awaiting;
 #[doc(hidden)]
 pub mod backoff;
 #[doc(hidden)]

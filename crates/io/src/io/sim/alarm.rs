@@ -57,11 +57,6 @@ impl Alarm {
         self.bell.waiting.replace(Some(cx.waker().clone()));
         Poll::Pending
     }
-
-    /// Waits until the alarm goes off.
-    pub async fn rung(&self) {
-        std::future::poll_fn(|cx| self.poll_rung(cx)).await;
-    }
 }
 
 /// Waits for this time, with an alarm of its own.

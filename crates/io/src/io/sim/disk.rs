@@ -112,11 +112,6 @@ impl DiskRing {
         out.append(&mut state.ended);
         Poll::Ready(())
     }
-
-    /// Waits until at least one operation has completed, and adds all completions to `out`.
-    pub async fn completions(&self, out: &mut Vec<Completion>) {
-        std::future::poll_fn(|cx| self.poll_completions(cx, out)).await;
-    }
 }
 
 /// Writes some pages of each part, or all remaining ones. Returns true once everything is written.

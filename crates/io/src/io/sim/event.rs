@@ -66,9 +66,4 @@ impl EventWaiter {
         *waiting = Some(cx.waker().clone());
         Poll::Pending
     }
-
-    /// Waits until the doorbell is rung.
-    pub async fn rung(&self) {
-        std::future::poll_fn(|cx| self.poll_rung(cx)).await;
-    }
 }

@@ -91,16 +91,6 @@ impl Socket {
     pub fn end_sending(&self) {
         self.end.end_sending();
     }
-
-    /// Receives once; see [`Self::poll_recv`].
-    pub async fn recv(&mut self, buffer: &mut RecvBuffer) -> io::Result<usize> {
-        std::future::poll_fn(|cx| self.poll_recv(cx, buffer)).await
-    }
-
-    /// Sends until the queue is empty; see [`Self::poll_send`].
-    pub async fn send(&mut self, queue: &mut SendQueue) -> io::Result<()> {
-        std::future::poll_fn(|cx| self.poll_send(cx, queue)).await
-    }
 }
 
 /// The next bytes to send. Bytes of a file are read only now, as by sendfile.

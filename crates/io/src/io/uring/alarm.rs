@@ -71,11 +71,6 @@ impl Alarm {
         *self.clock.waiting.borrow_mut() = Some(cx.waker().clone());
         Poll::Pending
     }
-
-    /// Waits until the alarm goes off; see [`Self::poll_rung`].
-    pub async fn rung(&self) {
-        std::future::poll_fn(|cx| self.poll_rung(cx)).await;
-    }
 }
 
 impl Default for Alarm {

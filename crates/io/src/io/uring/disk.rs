@@ -91,11 +91,6 @@ impl DiskRing {
         out.append(&mut state.ended);
         Poll::Ready(())
     }
-
-    /// Waits until at least one operation has completed, and adds all completions to `out`.
-    pub async fn completions(&self, out: &mut Vec<Completion>) {
-        std::future::poll_fn(|cx| self.poll_completions(cx, out)).await;
-    }
 }
 
 impl std::fmt::Debug for DiskRing {

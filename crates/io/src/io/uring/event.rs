@@ -76,11 +76,6 @@ impl EventWaiter {
             }
         })
     }
-
-    /// Waits until the doorbell is rung.
-    pub async fn rung(&self) {
-        std::future::poll_fn(|cx| self.poll_rung(cx)).await;
-    }
 }
 
 #[cfg(test)]

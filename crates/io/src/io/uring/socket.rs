@@ -182,16 +182,6 @@ impl Socket {
         // An error means that the peer has already closed the connection.
         let _ = shutdown(self.fd.as_raw_fd(), libc::SHUT_WR);
     }
-
-    /// Receives once; see [`Self::poll_recv`].
-    pub async fn recv(&mut self, buffer: &mut RecvBuffer) -> io::Result<usize> {
-        std::future::poll_fn(|cx| self.poll_recv(cx, buffer)).await
-    }
-
-    /// Sends until the queue is empty; see [`Self::poll_send`].
-    pub async fn send(&mut self, queue: &mut SendQueue) -> io::Result<()> {
-        std::future::poll_fn(|cx| self.poll_send(cx, queue)).await
-    }
 }
 
 impl fmt::Debug for Socket {
