@@ -97,14 +97,15 @@ const NEW_CLUSTER: [(&str, i16); 6] = [
 
 /// The features of a new cluster, as `kafka-storage format` of Kafka 4.4 chooses them.
 pub fn new_cluster() -> Vec<Record> {
-    let feature = |(name, feature_level): (&str, i16)| {
-        let name = name.to_owned();
-        Record::FeatureLevel(FeatureLevelRecord {
-            name,
-            feature_level,
-        })
-    };
-    NEW_CLUSTER.map(feature).into()
+    NEW_CLUSTER.map(|(name, level)| feature(name, level)).into()
+}
+
+/// The record that sets the level of a feature.
+pub(crate) fn feature(name: &str, level: i16) -> Record {
+    Record::FeatureLevel(FeatureLevelRecord {
+        name: name.to_owned(),
+        feature_level: level,
+    })
 }
 
 /// The levels of `metadata.version` that brought metadata which the levels before do not have.

@@ -18,6 +18,7 @@ mod tests;
 
 pub use batch::{Batch, ChangeError, Stamp, fuzz_metadata_batch};
 pub use control::ControlRecord;
+pub(crate) use features::feature;
 pub use features::{
     ELIGIBLE_LEADERS, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, METADATA_VERSIONS,
     SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION, follower_fetch_version,

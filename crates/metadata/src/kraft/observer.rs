@@ -3,13 +3,12 @@
 
 use thiserror::Error;
 
-use super::{Batch, Record, RecordError, Replay, SnapshotName};
+use super::{Batch, Record, RecordError, Replay, SnapshotName, feature};
 use crate::base::{LeaderEpoch, NodeId, Offset, TopicId};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData, ReplicaState,
 };
-use crate::protocol::messages::metadata_records::FeatureLevelRecord;
 use crate::protocol::records::Batches;
 
 /// The id of the topic `__cluster_metadata` in every cluster.
@@ -210,11 +209,7 @@ impl Observer {
     fn take_records(&mut self) -> Vec<Record> {
         let (mut records, feature_level) = (self.replay.take(), self.replay.quorum.version);
         if std::mem::replace(&mut self.kraft_version, feature_level) != feature_level {
-            let name = super::KRAFT_VERSION.to_owned();
-            records.push(Record::FeatureLevel(FeatureLevelRecord {
-                name,
-                feature_level,
-            }));
+            records.push(feature(super::KRAFT_VERSION, feature_level));
         }
         records
     }
@@ -227,14 +222,7 @@ mod tests {
     use crate::kraft::{Stamp, encode_snapshot};
     use crate::protocol::Records;
     use crate::protocol::messages::fetch::{FetchableTopicResponse, SnapshotId};
-    use crate::protocol::messages::metadata_records::{FeatureLevelRecord, NoOpRecord};
-
-    fn feature(name: &str) -> Record {
-        Record::FeatureLevel(FeatureLevelRecord {
-            name: name.to_owned(),
-            feature_level: 1,
-        })
-    }
+    use crate::protocol::messages::metadata_records::NoOpRecord;
 
     /// A batch with one record, in epoch 3.
     fn batch(base: i64, record: Record) -> Vec<u8> {
@@ -269,7 +257,7 @@ mod tests {
     #[test]
     fn only_committed_records_count() {
         let mut observer = Observer::new(NodeId(1), "cluster");
-        let bytes = [batch(0, feature("a")), batch(1, feature("b"))].concat();
+        let bytes = [batch(0, feature("a", 1)), batch(1, feature("b", 1))].concat();
         let mut read = |high_watermark| {
             let data = PartitionData {
                 high_watermark,
@@ -284,8 +272,8 @@ mod tests {
             is_current,
         };
         assert_eq!(read(-1), heard(vec![], 0, false));
-        assert_eq!(read(1), heard(vec![feature("a")], 1, true));
-        assert_eq!(read(2), heard(vec![feature("b")], 2, true));
+        assert_eq!(read(1), heard(vec![feature("a", 1)], 1, true));
+        assert_eq!(read(2), heard(vec![feature("b", 1)], 2, true));
         let request = observer.request();
         let partition = &request.topics[0].partitions[0];
         assert_eq!(
@@ -313,7 +301,7 @@ mod tests {
             epoch: LeaderEpoch(3),
         };
         assert_eq!(take(&mut observer, offer(7)), Ok(Heard::Snapshot(name)));
-        let records = vec![feature("a"), Record::NoOp(NoOpRecord {})];
+        let records = vec![feature("a", 1), Record::NoOp(NoOpRecord {})];
         let bytes = encode_snapshot(
             &Default::default(),
             records.clone(),

@@ -1,8 +1,8 @@
 use super::*;
 use crate::base::{LeaderEpoch, NodeId, Offset, TimestampMs, TopicId};
 use crate::protocol::messages::metadata_records::{
-    AbortTransactionRecord, BeginTransactionRecord, EndTransactionRecord, FeatureLevelRecord,
-    PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord, TopicRecord,
+    AbortTransactionRecord, BeginTransactionRecord, EndTransactionRecord, PartitionChangeRecord,
+    PartitionRecord, RegisterBrokerRecord, TopicRecord,
 };
 use crate::protocol::records::Batches;
 
@@ -33,14 +33,6 @@ fn replay(bytes: &[u8]) -> Replay {
         replay.push(Batch::decode(&view.unwrap()).unwrap());
     }
     replay
-}
-
-fn feature(name: &str, feature_level: i16) -> Record {
-    let name = name.to_owned();
-    Record::FeatureLevel(FeatureLevelRecord {
-        name,
-        feature_level,
-    })
 }
 
 #[test]

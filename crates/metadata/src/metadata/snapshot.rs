@@ -3,10 +3,8 @@
 use super::image::ClusterImage;
 use super::topic::Topic;
 use crate::base::{NodeId, PartitionIndex, ProducerId};
-use crate::kraft::{METADATA_VERSION, Record};
-use crate::protocol::messages::metadata_records::{
-    ConfigRecord, FeatureLevelRecord, ProducerIdsRecord, TopicRecord,
-};
+use crate::kraft::{METADATA_VERSION, Record, feature};
+use crate::protocol::messages::metadata_records::{ConfigRecord, ProducerIdsRecord, TopicRecord};
 
 /// The resource type of a topic, in a [`ConfigRecord`].
 pub(super) const TOPIC_RESOURCE: i8 = 2;
@@ -64,13 +62,6 @@ impl ClusterImage {
             next_producer_id: next.get(),
         })
     }
-}
-
-pub(super) fn feature(name: &str, level: i16) -> Record {
-    Record::FeatureLevel(FeatureLevelRecord {
-        name: name.to_owned(),
-        feature_level: level,
-    })
 }
 
 /// The record that sets an override of a topic or, without a value, removes it.

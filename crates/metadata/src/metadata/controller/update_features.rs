@@ -8,10 +8,11 @@ use std::collections::BTreeMap;
 use super::{ApiError, Outcome, first_settings};
 use crate::base::CollectMap;
 use crate::kraft::{
-    ELIGIBLE_LEADERS, KRAFT_VERSION, METADATA_VERSION, Record, loses_metadata, supported_features,
+    ELIGIBLE_LEADERS, KRAFT_VERSION, METADATA_VERSION, Record, feature, loses_metadata,
+    supported_features,
 };
 use crate::metadata::image::ClusterImage;
-use crate::metadata::snapshot::{broker_config, feature};
+use crate::metadata::snapshot::broker_config;
 use crate::protocol::ErrorCode;
 
 /// The lowest `metadata.version` with eligible leaders.

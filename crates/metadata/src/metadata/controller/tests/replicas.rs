@@ -2,8 +2,7 @@
 
 use super::*;
 use crate::base::{LeaderEpoch, PartitionIndex};
-use crate::kraft::{ELIGIBLE_LEADERS, METADATA_VERSION, new_cluster};
-use crate::protocol::messages::metadata_records::FeatureLevelRecord;
+use crate::kraft::{ELIGIBLE_LEADERS, METADATA_VERSION, feature, new_cluster};
 
 fn refusal(code: ErrorCode, message: &str) -> ApiError {
     ApiError::new(code, message)
@@ -164,17 +163,11 @@ fn the_kraft_version_never_goes_down() {
 
 #[test]
 fn the_metadata_version_goes_up_and_down() {
-    let level = |name: &str, level| {
-        Record::FeatureLevel(FeatureLevelRecord {
-            name: name.to_owned(),
-            feature_level: level,
-        })
-    };
     let old = image()
-        .apply(&[level(METADATA_VERSION, 21)])
+        .apply(&[feature(METADATA_VERSION, 21)])
         .expect("Kafka 3.9");
     let down = update(&old, METADATA_VERSION, 18, upgrade_type::SAFE_DOWNGRADE);
-    assert_eq!(down, Ok(vec![level(METADATA_VERSION, 18)]));
+    assert_eq!(down, Ok(vec![feature(METADATA_VERSION, 18)]));
     let newer = "Can't downgrade to a newer version.";
     let refused = update(&old, METADATA_VERSION, 33, upgrade_type::SAFE_DOWNGRADE);
     assert!(refused.is_err_and(|why| why.ends_with(newer)));

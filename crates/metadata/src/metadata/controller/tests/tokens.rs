@@ -1,14 +1,13 @@
 use std::sync::Arc;
 
 use crate::base::TimestampMs;
-use crate::kraft::{METADATA_VERSION, Record};
+use crate::kraft::{METADATA_VERSION, Record, feature};
 use crate::limits::TOKENS_REMOVED_TOGETHER_MAX;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::{
     ApiError, NewToken, Outcome, TokenChange, create_token, expire_token, remove_expired_tokens,
     renew_token,
 };
-use crate::metadata::snapshot::feature;
 use crate::metadata::{ClusterImage, Token};
 use crate::protocol::ErrorCode::{
     self, DelegationTokenAuthDisabled, DelegationTokenExpired, DelegationTokenNotFound,
