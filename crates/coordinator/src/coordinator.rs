@@ -58,6 +58,13 @@ impl<R> Effect<R> {
             response: Ok(response),
         }
     }
+
+    pub(crate) fn refuse(token: ReplyToken, error: ErrorCode) -> Effect<R> {
+        Effect::Reply {
+            token,
+            response: Err(error),
+        }
+    }
 }
 
 /// A record of an internal topic, in Kafka's own format.

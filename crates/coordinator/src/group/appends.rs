@@ -318,7 +318,7 @@ impl Appends {
                 Place::InFlight(id) => self.in_flight.get_mut(&id).and_then(InFlight::take_reply),
                 Place::Parked(number) => self.parked.remove(&number).map(|parked| parked.token),
             };
-            out.extend(token.map(|token| refuse(token, error)));
+            out.extend(token.map(|token| Effect::refuse(token, error)));
         }
     }
 
@@ -361,19 +361,12 @@ impl Appends {
         self.behind.clear();
         for in_flight in std::mem::take(&mut self.in_flight).into_values() {
             if let Then::Reply(token, _) = in_flight.then {
-                out.push(refuse(token, error));
+                out.push(Effect::refuse(token, error));
             }
         }
         for parked in std::mem::take(&mut self.parked).into_values() {
-            out.push(refuse(parked.token, error));
+            out.push(Effect::refuse(parked.token, error));
         }
-    }
-}
-
-fn refuse(token: ReplyToken, error: ErrorCode) -> Effect<Response> {
-    Effect::Reply {
-        token,
-        response: Err(error),
     }
 }
 

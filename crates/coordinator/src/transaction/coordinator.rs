@@ -186,7 +186,7 @@ impl Machine for Coordinator {
             _ => None,
         });
         let waiting = waiting.chain(self.taker).chain(self.waiting.tokens());
-        out.extend(waiting.map(|token| refuse(token, error)));
+        out.extend(waiting.map(|token| Effect::refuse(token, error)));
         *self = Coordinator::new(self.config.clone(), self.version).within(self.budget.clone());
     }
 }
@@ -287,7 +287,7 @@ impl Coordinator {
                 self.begin_ending(id, out);
             }
             (Then::End(reply), Err(error)) => {
-                out.extend(reply.map(|(token, _)| refuse(token, error)));
+                out.extend(reply.map(|(token, _)| Effect::refuse(token, error)));
             }
         }
     }
@@ -345,13 +345,6 @@ impl Coordinator {
             let entry = &self.ids[id];
             assert!(entry.is_changing && entry.now.state.is_ending());
         }
-    }
-}
-
-pub(super) fn refuse(token: ReplyToken, error: ErrorCode) -> Effect<Response> {
-    Effect::Reply {
-        token,
-        response: Err(error),
     }
 }
 

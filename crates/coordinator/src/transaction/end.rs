@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use super::coordinator::{Change, Coordinator, Then, refuse};
+use super::coordinator::{Change, Coordinator, Then};
 use super::records;
 use super::state::{
     Assigned, EPOCH_PER_TRANSACTION, LAST_EPOCH, NO_EPOCH, Named, State, Transaction, epoch_after,
@@ -70,7 +70,7 @@ impl Coordinator {
         out: &mut Effects,
     ) {
         let Some((id, entry)) = self.ids.get_key_value(&*request.transactional_id) else {
-            return out.push(refuse(token, ErrorCode::InvalidProducerIdMapping));
+            return out.push(Effect::refuse(token, ErrorCode::InvalidProducerIdMapping));
         };
         let (id, current) = (Arc::clone(id), &entry.now);
         let has_next_epoch = request.client_version >= EPOCH_PER_TRANSACTION;
@@ -79,7 +79,7 @@ impl Coordinator {
             false => decide_with_one_epoch(current, &request, entry.is_changing),
         };
         match decision {
-            Decision::Refuse(error) => return out.push(refuse(token, error)),
+            Decision::Refuse(error) => return out.push(Effect::refuse(token, error)),
             Decision::HasEnded if has_next_epoch && current.epoch > LAST_EPOCH => {
                 return self.replace_producer_id(&id, request.fresh, token, out);
             }
@@ -177,7 +177,7 @@ impl Coordinator {
         out: &mut Effects,
     ) {
         let before = self.taker.replace(token);
-        out.extend(before.map(|token| refuse(token, ErrorCode::InvalidRequest)));
+        out.extend(before.map(|token| Effect::refuse(token, ErrorCode::InvalidRequest)));
         self.hand_over(out);
     }
 
@@ -203,7 +203,7 @@ impl Coordinator {
         let id = request.transactional_id;
         let entry = self.ids.get(&id);
         let Some(entry) = entry.filter(|entry| entry.now.state.is_ending()) else {
-            return out.push(refuse(token, ErrorCode::InvalidTxnState));
+            return out.push(Effect::refuse(token, ErrorCode::InvalidTxnState));
         };
         let next = entry.now.ended(now.wall);
         if let Ok(record) = records::record(&id, &next, self.version) {

@@ -8,7 +8,7 @@
 
 use std::sync::Arc;
 
-use super::coordinator::{Coordinator, Then, refuse};
+use super::coordinator::{Coordinator, Then};
 use super::state::{Assigned, LAST_EPOCH, NO_EPOCH, State, Transaction, epoch_after};
 use super::{Effects, Response};
 use crate::base::{Now, ProducerEpoch, ProducerId};
@@ -36,7 +36,7 @@ impl Coordinator {
         let id: Arc<str> = Arc::from(&*request.transactional_id);
         if !self.ids.contains_key(&id) {
             if !self.admits(&id) {
-                return out.push(refuse(token, ErrorCode::PolicyViolation));
+                return out.push(Effect::refuse(token, ErrorCode::PolicyViolation));
             }
             let Some(fresh) = request.fresh else {
                 let response = Response::InitProducerId(Assigned::NeedsProducerId);
@@ -46,11 +46,11 @@ impl Coordinator {
         }
         let entry = &self.ids[&id];
         if entry.is_changing {
-            return out.push(refuse(token, ErrorCode::ConcurrentTransactions));
+            return out.push(Effect::refuse(token, ErrorCode::ConcurrentTransactions));
         }
         let (current, known) = (&entry.now, request.known);
         if !known.is_none_or(|known| may_continue(current, known)) {
-            return out.push(refuse(token, ErrorCode::ProducerFenced));
+            return out.push(Effect::refuse(token, ErrorCode::ProducerFenced));
         }
         if current.state == State::Ongoing {
             let retry = (token, Err(ErrorCode::ConcurrentTransactions));
@@ -65,7 +65,7 @@ impl Coordinator {
                 let response = Response::InitProducerId(Assigned::NeedsProducerId);
                 out.push(Effect::reply(token, response));
             }
-            Err(error) => out.push(refuse(token, error)),
+            Err(error) => out.push(Effect::refuse(token, error)),
         }
     }
 }

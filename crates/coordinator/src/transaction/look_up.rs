@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
 
-use super::coordinator::{Coordinator, refuse};
+use super::coordinator::Coordinator;
 use super::state::{State, Transaction};
 use super::{Effects, Response};
 use crate::base::{Now, ProducerId};
@@ -58,7 +58,7 @@ impl Coordinator {
                 let described = Response::DescribeTransaction(Box::new(entry.now.clone()));
                 Effect::reply(token, described)
             }
-            None => refuse(token, ErrorCode::TransactionalIdNotFound),
+            None => Effect::refuse(token, ErrorCode::TransactionalIdNotFound),
         });
     }
 

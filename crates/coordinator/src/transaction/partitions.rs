@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use super::coordinator::{Coordinator, Then, refuse};
+use super::coordinator::{Coordinator, Then};
 use super::state::{Named, State, Transaction};
 use super::waiting::Waiter;
 use super::{Effects, Response};
@@ -55,11 +55,12 @@ impl Coordinator {
                 }
                 false => Some(token),
             };
-            return out.extend(refused.map(|it| refuse(it, ErrorCode::ConcurrentTransactions)));
+            return out
+                .extend(refused.map(|it| Effect::refuse(it, ErrorCode::ConcurrentTransactions)));
         }
         let (id, current) = match self.check_producer(&request.transactional_id, request.producer) {
             Ok(found) => found,
-            Err(error) => return out.push(refuse(token, error)),
+            Err(error) => return out.push(Effect::refuse(token, error)),
         };
         let is_known = |partition: &Named| current.partitions.contains(partition);
         if current.state == State::Ongoing && request.partitions.iter().all(is_known) {
@@ -74,7 +75,7 @@ impl Coordinator {
     pub(super) fn end_waits(&mut self, now: Now, out: &mut Effects) {
         let due = std::iter::from_fn(|| self.waiting.take_due(now.mono));
         let due = due.take(limits::TRANSACTION_TIMERS_PER_STEP);
-        out.extend(due.map(|it| refuse(it.token, ErrorCode::ConcurrentTransactions)));
+        out.extend(due.map(|it| Effect::refuse(it.token, ErrorCode::ConcurrentTransactions)));
     }
 
     /// Answers for each partition.
