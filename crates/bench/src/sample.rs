@@ -7,7 +7,7 @@ use crate::base::TimestampMs;
 
 /// Two seconds of an end-to-end run. All records were produced in the first one, one of them slowly. No record was
 /// received.
-pub fn outcome() -> Outcome {
+pub(crate) fn outcome() -> Outcome {
     let mut produce = Flow::new(Kind::Produce);
     (produce.requests, produce.records) = (30, 3_000);
     (produce.bytes, produce.errors) = (3_000_000, 2);

@@ -65,7 +65,7 @@ impl From<&AccessControlEntryRecord> for Acl {
 pub const ANY: i8 = 1;
 
 /// The pattern type of filters for everything that applies to a name.
-pub const MATCH: i8 = 2;
+pub(crate) const MATCH: i8 = 2;
 
 /// Selects ACLs. A text that is not set matches all.
 #[derive(Clone, PartialEq, Eq, Debug)]

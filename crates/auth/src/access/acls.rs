@@ -33,7 +33,7 @@ struct State {
 }
 
 /// The permissions of one principal, by type of resource.
-pub type Rules = BTreeMap<i8, Patterns<Hosts>>;
+pub(crate) type Rules = BTreeMap<i8, Patterns<Hosts>>;
 
 /// The permissions of a principal for some resources, by its host.
 #[derive(Clone, Default, Debug)]

@@ -33,7 +33,7 @@ pub trait Witness: Send + Sync {
 }
 
 /// Logs that a client may do something.
-pub fn allowed(line: &Line<'_>) {
+pub(crate) fn allowed(line: &Line<'_>) {
     let Line {
         principal,
         operation,
@@ -48,7 +48,7 @@ pub fn allowed(line: &Line<'_>) {
 }
 
 /// Logs that a client may not do what it asked for.
-pub fn refused(line: &Line<'_>) {
+pub(crate) fn refused(line: &Line<'_>) {
     let Line {
         principal,
         operation,

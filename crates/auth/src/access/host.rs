@@ -58,7 +58,7 @@ fn numeric(address: IpAddr) -> (bool, u128, u32) {
 }
 
 /// An address as Java writes it. ACLs for one host compare with this text, and Java shortens no IPv6 address.
-pub fn java_text(address: IpAddr) -> String {
+pub(crate) fn java_text(address: IpAddr) -> String {
     match address {
         IpAddr::V4(address) => address.to_string(),
         IpAddr::V6(address) => address.segments().map(|it| format!("{it:x}")).join(":"),

@@ -9,18 +9,18 @@ use super::protobuf::{Fields, Malformed, Wire};
 
 /// A part of the payload.
 #[derive(Clone, PartialEq, Debug)]
-pub enum Item<'a> {
+pub(crate) enum Item<'a> {
     /// A fact about the client, such as its group.
     About(Label<'a>),
     Point(Point<'a>),
 }
 
 /// A name and a value.
-pub type Label<'a> = (&'a str, Cow<'a, str>);
+pub(crate) type Label<'a> = (&'a str, Cow<'a, str>);
 
 /// One value of a metric.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Point<'a> {
+pub(crate) struct Point<'a> {
     pub metric: &'a str,
     pub kind: Kind,
     pub labels: Vec<Label<'a>>,
@@ -29,7 +29,7 @@ pub struct Point<'a> {
 
 /// The meaning of a value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Kind {
+pub(crate) enum Kind {
     /// The current value.
     Gauge,
     /// The increase of a counter since the last push.
@@ -42,7 +42,10 @@ pub enum Kind {
 const DELTA: u64 = 1;
 
 /// Calls `visit` for each part of the payload, in order.
-pub fn read<'a>(payload: &'a [u8], visit: &mut impl FnMut(Item<'a>)) -> Result<(), Malformed> {
+pub(crate) fn read<'a>(
+    payload: &'a [u8],
+    visit: &mut impl FnMut(Item<'a>),
+) -> Result<(), Malformed> {
     for resource_metrics in parts(payload, 1) {
         let resource_metrics = resource_metrics?;
         for resource in parts(resource_metrics, 1) {
@@ -185,7 +188,7 @@ pub(super) mod tests {
     }
 
     /// A metric with one point. Kinds are encoded as Kafka's Java client does it.
-    pub fn metric(name: &str, kind: Kind, value: f64, labels: &[(&str, &str)]) -> Vec<u8> {
+    pub(crate) fn metric(name: &str, kind: Kind, value: f64, labels: &[(&str, &str)]) -> Vec<u8> {
         let labels = labels.iter().map(|label| attribute(7, *label));
         let value = [vec![4 << 3 | 1], value.to_le_bytes().to_vec()].concat();
         let point = bytes(1, &[labels.collect::<Vec<_>>().concat(), value].concat());
@@ -198,7 +201,7 @@ pub(super) mod tests {
     }
 
     /// A payload of a client with these metrics.
-    pub fn payload(about: &[(&str, &str)], metrics: &[Vec<u8>]) -> Vec<u8> {
+    pub(crate) fn payload(about: &[(&str, &str)], metrics: &[Vec<u8>]) -> Vec<u8> {
         let about = about.iter().map(|label| attribute(1, *label));
         let about = bytes(1, &about.collect::<Vec<_>>().concat());
         bytes(1, &[about, bytes(2, &metrics.concat())].concat())

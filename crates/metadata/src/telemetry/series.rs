@@ -24,7 +24,7 @@ use crate::protocol::records::{Codec, inflate};
 const PREFIX: &str = "org.apache.kafka.";
 
 /// Names and values of labels.
-pub type Labels = BTreeMap<String, String>;
+pub(crate) type Labels = BTreeMap<String, String>;
 
 /// An accepted push.
 #[derive(Clone, Debug)]

@@ -35,14 +35,14 @@ const SYSTEM_FILES: [&str; 4] = [
 type AnyError = Box<dyn Error + Send + Sync>;
 
 /// The reason why nothing was fetched.
-pub struct Failure {
+pub(crate) struct Failure {
     pub why: String,
     /// True if the same request may succeed later.
     pub is_passing: bool,
 }
 
 impl Failure {
-    pub fn lasting(why: impl ToString) -> Failure {
+    pub(crate) fn lasting(why: impl ToString) -> Failure {
         Failure {
             why: why.to_string(),
             is_passing: false,
@@ -58,7 +58,10 @@ impl Failure {
 }
 
 /// The content of a location. With credentials, this is a request for a token.
-pub fn fetch(endpoint: &Endpoint, credentials: Option<&Credentials>) -> Result<Bytes, Failure> {
+pub(crate) fn fetch(
+    endpoint: &Endpoint,
+    credentials: Option<&Credentials>,
+) -> Result<Bytes, Failure> {
     let uri: Uri = match &endpoint.location {
         Location::File(path) => return read(path).map_err(Failure::lasting),
         Location::Web(url) => url.parse().map_err(Failure::lasting)?,
@@ -78,7 +81,7 @@ pub fn fetch(endpoint: &Endpoint, credentials: Option<&Credentials>) -> Result<B
 }
 
 /// True if requests cross a network without encryption.
-pub fn is_exposed(endpoint: &Endpoint) -> bool {
+pub(crate) fn is_exposed(endpoint: &Endpoint) -> bool {
     let is_local = |uri: Uri| {
         let address = host(&uri).parse::<IpAddr>();
         host(&uri) == "localhost" || address.is_ok_and(|address| address.is_loopback())

@@ -10,7 +10,7 @@ use crate::limits::{PROVIDER_ASKED_MS_MIN, PROVIDER_PAUSE_MS_MIN, PROVIDER_SOURC
 use crate::metadata::config::provider::Endpoint;
 
 /// The settings that say where a value comes from.
-pub trait Source: Clone + PartialEq + Send + Sync + 'static {
+pub(crate) trait Source: Clone + PartialEq + Send + Sync + 'static {
     type Value: Send + Sync;
     /// The name of the value in the log.
     const NAME: &'static str;
@@ -20,17 +20,17 @@ pub trait Source: Clone + PartialEq + Send + Sync + 'static {
     fn fetch(&self) -> Result<Fetched<Self::Value>, Failure>;
 }
 
-pub struct Fetched<V> {
+pub(crate) struct Fetched<V> {
     pub value: V,
     /// The time until the next fetch.
     pub fresh_ms: u64,
 }
 
 /// The values of all sources of one kind, oldest first.
-pub struct Store<S: Source>(Mutex<Vec<Arc<Kept<S>>>>);
+pub(crate) struct Store<S: Source>(Mutex<Vec<Arc<Kept<S>>>>);
 
 /// The newest value of a source. Its thread ends when this is dropped.
-pub struct Kept<S: Source> {
+pub(crate) struct Kept<S: Source> {
     source: S,
     state: Mutex<State<S::Value>>,
     wishes: SyncSender<()>,
@@ -45,12 +45,12 @@ struct State<V> {
 }
 
 impl<S: Source> Store<S> {
-    pub const fn new() -> Store<S> {
+    pub(crate) const fn new() -> Store<S> {
         Store(Mutex::new(Vec::new()))
     }
 
     /// Waits for the first value. As in Kafka, passing failures are retried for as long as the longest backoff.
-    pub fn load(&self, source: &S) -> Result<Arc<S::Value>, String> {
+    pub(crate) fn load(&self, source: &S) -> Result<Arc<S::Value>, String> {
         let known = find(&locked(&self.0), source).and_then(|kept| kept.value());
         if let Some(value) = known {
             return Ok(value);
@@ -87,7 +87,7 @@ impl<S: Source> Store<S> {
     }
 
     /// Never waits. A new source has no value until its thread has fetched one.
-    pub fn get(&self, source: &S) -> Arc<Kept<S>> {
+    pub(crate) fn get(&self, source: &S) -> Arc<Kept<S>> {
         let mut all = locked(&self.0);
         find(&all, source).unwrap_or_else(|| {
             let kept = Kept::start(source, None, Duration::ZERO);
@@ -128,18 +128,18 @@ impl<S: Source> Kept<S> {
         kept
     }
 
-    pub fn value(&self) -> Option<Arc<S::Value>> {
+    pub(crate) fn value(&self) -> Option<Arc<S::Value>> {
         locked(&self.state).value.clone()
     }
 
     /// Asks for a fetch soon, and returns its number. All wishes until then share it.
-    pub fn ask(&self) -> u64 {
+    pub(crate) fn ask(&self) -> u64 {
         let next = locked(&self.state).begun + 1;
         let _ = self.wishes.try_send(());
         next
     }
 
-    pub fn has_ended(&self, fetch: u64) -> bool {
+    pub(crate) fn has_ended(&self, fetch: u64) -> bool {
         locked(&self.state).ended >= fetch
     }
 

@@ -13,7 +13,7 @@ use crate::schema::{Field, File, Kind, Message, Struct, Type, Versions};
 const ORIGIN: &str = "Generated from `schema/` by `BLESS=1 cargo test --test codec generated`.";
 
 /// The generated files, by name.
-pub fn files(schema: &[File]) -> Vec<(String, String)> {
+pub(crate) fn files(schema: &[File]) -> Vec<(String, String)> {
     let mut files: Vec<_> = schema
         .iter()
         .map(|file| (format!("{}.rs", file.module), rustfmt(&module(file))))

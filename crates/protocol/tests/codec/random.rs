@@ -4,21 +4,21 @@
 use super::schema::{Field, Message, Struct, Type};
 
 /// A small deterministic generator (xorshift64*).
-pub struct Rng(u64);
+pub(crate) struct Rng(u64);
 
 impl Rng {
-    pub fn new(seed: u64) -> Rng {
+    pub(crate) fn new(seed: u64) -> Rng {
         Rng(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
     }
 
-    pub fn next(&mut self) -> u64 {
+    pub(crate) fn next(&mut self) -> u64 {
         self.0 ^= self.0 >> 12;
         self.0 ^= self.0 << 25;
         self.0 ^= self.0 >> 27;
         self.0.wrapping_mul(0x2545_f491_4f6c_dd1d)
     }
 
-    pub fn below(&mut self, bound: u64) -> u64 {
+    pub(crate) fn below(&mut self, bound: u64) -> u64 {
         (self.next() >> 11) % bound
     }
 
@@ -55,13 +55,18 @@ impl Rng {
 
 /// The names and topic ids that random messages contain. Without any, they are random, too.
 #[derive(Clone, Copy, Default)]
-pub struct Known<'a> {
+pub(crate) struct Known<'a> {
     pub names: &'a [String],
     pub topic_id: [u8; 16],
 }
 
 /// A random message that often names things that exist.
-pub fn message_about(known: Known<'_>, message: &Message, version: i16, seed: u64) -> Vec<u8> {
+pub(crate) fn message_about(
+    known: Known<'_>,
+    message: &Message,
+    version: i16,
+    seed: u64,
+) -> Vec<u8> {
     let mut out = Vec::new();
     let mut sampler = Sampler::new(message, version, seed);
     sampler.known = known;
@@ -71,7 +76,7 @@ pub fn message_about(known: Known<'_>, message: &Message, version: i16, seed: u6
 
 /// A random message. With `unknown_tags`, each flexible struct ends with a tagged field that no version
 /// knows; the rest is the same for the same seed.
-pub fn message(message: &Message, version: i16, seed: u64, unknown_tags: bool) -> Vec<u8> {
+pub(crate) fn message(message: &Message, version: i16, seed: u64, unknown_tags: bool) -> Vec<u8> {
     let mut sampler = Sampler::new(message, version, seed);
     sampler.unknown_tags = unknown_tags;
     let mut out = Vec::new();

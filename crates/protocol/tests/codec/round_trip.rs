@@ -17,7 +17,7 @@ use crate::value::Value;
 const SAMPLES: u64 = 24;
 
 /// Calls `check` with each message, each of its versions and some seeds.
-pub fn each_sample(mut check: impl FnMut(&Message, &Entry, i16, u64)) {
+pub(crate) fn each_sample(mut check: impl FnMut(&Message, &Entry, i16, u64)) {
     for message in schema::load().iter().flat_map(|file| &file.messages) {
         let entry = CATALOG
             .iter()

@@ -3,7 +3,7 @@
 use crate::schema::{Field, Struct, Type, Versions};
 
 /// The condition on `version` for a part of `around`. `None` if the part always exists.
-pub fn condition(part: Versions, around: Versions) -> Option<String> {
+pub(crate) fn condition(part: Versions, around: Versions) -> Option<String> {
     let Versions { first, last } = part;
     match (first > around.first, last < around.last) {
         (false, false) => None,
@@ -15,7 +15,7 @@ pub fn condition(part: Versions, around: Versions) -> Option<String> {
 }
 
 /// The opposite of [`condition`].
-pub fn lacking(part: Versions, around: Versions) -> Option<String> {
+pub(crate) fn lacking(part: Versions, around: Versions) -> Option<String> {
     match (part.first > around.first, part.last < around.last) {
         (false, false) => None,
         (true, false) => Some(format!("version < {}", part.first)),
@@ -27,7 +27,7 @@ pub fn lacking(part: Versions, around: Versions) -> Option<String> {
     }
 }
 
-pub fn label(part: Versions, around: Versions) -> String {
+pub(crate) fn label(part: Versions, around: Versions) -> String {
     let Versions { first, last } = part;
     if last == around.last {
         format!("Versions {first}+")
@@ -38,7 +38,7 @@ pub fn label(part: Versions, around: Versions) -> String {
     }
 }
 
-pub fn struct_of(kind: &Type) -> Option<&Struct> {
+pub(crate) fn struct_of(kind: &Type) -> Option<&Struct> {
     match kind {
         Type::Struct(it) => Some(it),
         Type::Array(element) => struct_of(element),
@@ -46,7 +46,7 @@ pub fn struct_of(kind: &Type) -> Option<&Struct> {
     }
 }
 
-pub fn borrows(it: &Struct) -> bool {
+pub(crate) fn borrows(it: &Struct) -> bool {
     it.fields.iter().any(|field| type_borrows(&field.kind))
 }
 
@@ -60,7 +60,7 @@ fn type_borrows(kind: &Type) -> bool {
 }
 
 /// True if its values can be compared for equality: floating point numbers cannot.
-pub fn has_equality(it: &Struct) -> bool {
+pub(crate) fn has_equality(it: &Struct) -> bool {
     let mut fields = it.fields.iter();
     fields.all(|field| match struct_of(&field.kind) {
         Some(it) => has_equality(it),
@@ -68,7 +68,7 @@ pub fn has_equality(it: &Struct) -> bool {
     })
 }
 
-pub fn type_name(it: &Struct) -> String {
+pub(crate) fn type_name(it: &Struct) -> String {
     format!("{}{}", it.name, if borrows(it) { "<'a>" } else { "" })
 }
 
@@ -87,7 +87,7 @@ fn rust_type(kind: &Type) -> String {
     }
 }
 
-pub fn field_type(field: &Field) -> String {
+pub(crate) fn field_type(field: &Field) -> String {
     let kind = rust_type(&field.kind);
     if is_option(field) {
         format!("Option<{kind}>")
@@ -102,7 +102,7 @@ fn is_option(field: &Field) -> bool {
 }
 
 /// The name of the method that reads and writes a type of fixed size. For numbers, this is also Rust's type.
-pub fn method(kind: &Type) -> &'static str {
+pub(crate) fn method(kind: &Type) -> &'static str {
     match kind {
         Type::Bool => "bool",
         Type::Int8 => "i8",
@@ -117,7 +117,7 @@ pub fn method(kind: &Type) -> &'static str {
 }
 
 /// Kafka's default of the field, as an expression.
-pub fn default(field: &Field) -> String {
+pub(crate) fn default(field: &Field) -> String {
     if field.default.as_deref() == Some("null") || matches!(field.kind, Type::Records) {
         return "None".to_owned();
     }
@@ -146,7 +146,7 @@ pub fn default(field: &Field) -> String {
 }
 
 /// The field's value with `derive(Default)`.
-pub fn rust_default(field: &Field) -> String {
+pub(crate) fn rust_default(field: &Field) -> String {
     if is_option(field) {
         return "None".to_owned();
     }
@@ -159,7 +159,7 @@ pub fn rust_default(field: &Field) -> String {
 }
 
 /// The condition that the field differs from its default.
-pub fn differs(field: &Field) -> String {
+pub(crate) fn differs(field: &Field) -> String {
     let name = &field.name;
     let has_length = matches!(
         field.kind,

@@ -3,17 +3,17 @@
 use std::path::Path;
 
 /// The APIs that only controllers serve. A broker calls them.
-pub const OF_CONTROLLERS: [i16; 7] = [56, 58, 59, 62, 63, 67, 73];
+pub(crate) const OF_CONTROLLERS: [i16; 7] = [56, 58, 59, 62, 63, 67, 73];
 
 /// One file of the schema.
-pub struct File {
+pub(crate) struct File {
     /// The file's name without its ending: the name of the generated module.
     pub module: String,
     pub messages: Vec<Message>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub(crate) enum Kind {
     Request,
     Response,
     /// A record of the cluster's metadata. It owns its strings and bytes.
@@ -21,7 +21,7 @@ pub enum Kind {
     Plain,
 }
 
-pub struct Message {
+pub(crate) struct Message {
     pub kind: Kind,
     /// The API's key, or the record's type.
     pub key: Option<i16>,
@@ -31,7 +31,7 @@ pub struct Message {
 }
 
 #[derive(PartialEq, Eq)]
-pub struct Struct {
+pub(crate) struct Struct {
     pub name: String,
     /// The versions that have it.
     pub versions: Versions,
@@ -39,7 +39,7 @@ pub struct Struct {
 }
 
 #[derive(PartialEq, Eq)]
-pub struct Field {
+pub(crate) struct Field {
     pub name: String,
     pub kind: Type,
     pub versions: Versions,
@@ -50,7 +50,7 @@ pub struct Field {
 }
 
 #[derive(PartialEq, Eq)]
-pub enum Type {
+pub(crate) enum Type {
     Bool,
     Int8,
     Int16,
@@ -70,17 +70,17 @@ pub enum Type {
 
 /// An inclusive range.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub struct Versions {
+pub(crate) struct Versions {
     pub first: i16,
     pub last: i16,
 }
 
 impl Versions {
-    pub fn contains(self, version: i16) -> bool {
+    pub(crate) fn contains(self, version: i16) -> bool {
         (self.first..=self.last).contains(&version)
     }
 
-    pub fn all(self) -> impl Iterator<Item = i16> {
+    pub(crate) fn all(self) -> impl Iterator<Item = i16> {
         self.first..=self.last
     }
 
@@ -98,13 +98,13 @@ impl Versions {
 }
 
 impl Message {
-    pub fn is_flexible(&self, version: i16) -> bool {
+    pub(crate) fn is_flexible(&self, version: i16) -> bool {
         self.flexible.is_some_and(|first| version >= first)
     }
 }
 
 /// Every file of the schema, by name.
-pub fn load() -> Vec<File> {
+pub(crate) fn load() -> Vec<File> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join(super::SCHEMA);
     let mut paths: Vec<_> = std::fs::read_dir(folder)
         .expect("the schema's folder")

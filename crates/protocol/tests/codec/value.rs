@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use ringlog_base::TopicId;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Value {
+pub(crate) enum Value {
     None,
     /// A number, a boolean, a string or a topic id.
     Leaf(String),
@@ -15,7 +15,7 @@ pub enum Value {
 }
 
 impl Value {
-    pub fn parse(debug: &str) -> Value {
+    pub(crate) fn parse(debug: &str) -> Value {
         let mut parser = Parser { rest: debug };
         let value = parser.value();
         assert!(parser.rest.is_empty(), "left over: {}", parser.rest);
@@ -23,7 +23,7 @@ impl Value {
     }
 
     /// Collects the fields of `self` that are missing in `other`, and asserts that all others are equal.
-    pub fn compare(&self, other: &Value, path: &str, extra: &mut Vec<String>) {
+    pub(crate) fn compare(&self, other: &Value, path: &str, extra: &mut Vec<String>) {
         match (self, other) {
             (Value::Struct(ours), Value::Struct(theirs)) => {
                 for (name, theirs) in theirs {

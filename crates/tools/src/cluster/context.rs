@@ -40,7 +40,7 @@ enum ContextCommand {
 
 /// The way to a cluster.
 #[derive(Clone, PartialEq, Eq, Debug, Args, Serialize, Deserialize)]
-pub struct Context {
+pub(crate) struct Context {
     /// Addresses of brokers, separated by commas.
     #[arg(short, long, alias = "bootstrap-server", value_name = "HOST:PORT")]
     pub server: String,
@@ -53,7 +53,7 @@ type Contexts = BTreeMap<String, Context>;
 
 impl Context {
     /// The cluster that a command is for. With `--on`, the environment does not count: its password is for another one.
-    pub fn of(args: &ServerArgs) -> Result<Context, CommandError> {
+    pub(crate) fn of(args: &ServerArgs) -> Result<Context, CommandError> {
         let variable = |name| env::var(name).ok().filter(|it| !it.is_empty());
         let mut context = match (&args.on, args.server.clone()) {
             (Some(_), Some(_)) => {
@@ -73,7 +73,7 @@ impl Context {
     }
 }
 
-pub fn run(args: &ContextArgs) -> Result<ExitCode, CommandError> {
+pub(crate) fn run(args: &ContextArgs) -> Result<ExitCode, CommandError> {
     let mut contexts = read()?;
     match &args.command {
         None | Some(ContextCommand::List) => {}

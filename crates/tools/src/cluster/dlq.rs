@@ -47,7 +47,7 @@ enum DlqCommand {
     },
 }
 
-pub fn run(args: &DlqArgs) -> Result<ExitCode, CommandError> {
+pub(crate) fn run(args: &DlqArgs) -> Result<ExitCode, CommandError> {
     let (server, cluster) = (&args.server, &mut args.server.connect()?);
     match &args.command {
         None | Some(DlqCommand::List) => list(server, cluster),

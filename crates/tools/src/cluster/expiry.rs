@@ -12,7 +12,7 @@ const POLICY: &str = "cleanup.policy";
 
 /// A sentence about the records that are older than the retention time in these new settings, if any are. Ask before the
 /// change, because a broker may delete them at once.
-pub fn expired(
+pub(crate) fn expired(
     cluster: &mut Cluster,
     name: &str,
     settings: &[String],

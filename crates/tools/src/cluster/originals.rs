@@ -16,7 +16,7 @@ const REMEMBERED_MAX: usize = 32;
 
 /// Remembers the last reads, because neighbouring letters mostly name neighbouring records.
 #[derive(Default)]
-pub struct Originals {
+pub(crate) struct Originals {
     /// `None` for a topic that does not exist.
     topics: BTreeMap<String, Option<Topic>>,
     records: BTreeMap<Place, Vec<Stored>>,
@@ -24,7 +24,7 @@ pub struct Originals {
 
 impl Originals {
     /// `None` if the topic does not exist.
-    pub fn topic(
+    pub(crate) fn topic(
         &mut self,
         cluster: &mut Cluster,
         name: &str,
@@ -43,7 +43,7 @@ impl Originals {
     }
 
     /// `None` if the record is gone, and the letter has no copy.
-    pub fn record_of(
+    pub(crate) fn record_of(
         &mut self,
         cluster: &mut Cluster,
         letter: &Letter,

@@ -13,7 +13,7 @@ use super::nodes::Cluster;
 
 /// The letters that a run writes: those of a selection whose records have fewer redrives than a limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Scope {
+pub(crate) struct Scope {
     pub selection: Selection,
     pub redrives_max: u32,
 }
@@ -46,7 +46,7 @@ impl Scope {
     }
 }
 
-pub struct Redriven {
+pub(crate) struct Redriven {
     topic: String,
     own: Scope,
     /// For each partition, the scopes with their next offsets.
@@ -54,7 +54,11 @@ pub struct Redriven {
 }
 
 impl Redriven {
-    pub fn load(cluster: &mut Cluster, topic: &str, own: Scope) -> Result<Redriven, CommandError> {
+    pub(crate) fn load(
+        cluster: &mut Cluster,
+        topic: &str,
+        own: Scope,
+    ) -> Result<Redriven, CommandError> {
         let name = own.name(topic);
         let committed = cluster.patiently(|cluster| {
             let mut groups = cluster.groups()?;
@@ -81,13 +85,13 @@ impl Redriven {
     }
 
     /// The offset at which the last run with the same scope has ended.
-    pub fn next(&self, partition: i32) -> Option<i64> {
+    pub(crate) fn next(&self, partition: i32) -> Option<i64> {
         let mut all = self.next.get(&partition)?.iter();
         all.find(|it| it.0 == self.own).map(|it| it.1)
     }
 
     /// The highest limit among the runs that have seen a letter. They have dealt with it if its record has fewer redrives.
-    pub fn limit_passed(&self, letter: &Letter) -> u32 {
+    pub(crate) fn limit_passed(&self, letter: &Letter) -> u32 {
         let Stored {
             partition, offset, ..
         } = letter.record;
@@ -97,7 +101,7 @@ impl Redriven {
     }
 
     /// Stores that the letters before a position are dealt with.
-    pub fn store(&self, cluster: &mut Cluster, next: Position) -> Result<(), CommandError> {
+    pub(crate) fn store(&self, cluster: &mut Cluster, next: Position) -> Result<(), CommandError> {
         let offsets = [((self.topic.clone(), next.0), next.1)].into();
         commit(cluster, &self.own.name(&self.topic), &offsets)
     }

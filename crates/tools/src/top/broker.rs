@@ -17,22 +17,22 @@ const TROUBLES: [(&str, &str); 6] = [
     ("ringlog_under_replicated_partitions", "under-replicated"),
 ];
 
-pub struct Figures<'a> {
+pub(crate) struct Figures<'a> {
     pub now: &'a Reading,
     pub rates: Reading,
 }
 
 impl Figures<'_> {
-    pub fn cluster_id(&self) -> &str {
+    pub(crate) fn cluster_id(&self) -> &str {
         self.id("cluster_id")
     }
 
     /// True if the cluster has no other broker.
-    pub fn is_alone(&self) -> bool {
+    pub(crate) fn is_alone(&self) -> bool {
         self.now.sum("ringlog_cluster_brokers") == 1.0
     }
 
-    pub fn headline(&self) -> Headline {
+    pub(crate) fn headline(&self) -> Headline {
         let (now, rates) = (self.now, &self.rates);
         let counts = TROUBLES.map(|(name, meaning)| (now.sum(name) as usize, meaning));
         let counts = counts.into_iter().filter(|(count, _)| *count > 0);
@@ -67,7 +67,7 @@ impl Figures<'_> {
     }
 
     /// The most frequent come first.
-    pub fn requests(&self) -> Table {
+    pub(crate) fn requests(&self) -> Table {
         let rates = &self.rates;
         let mut counts = rates.by("ringlog_requests_total", ["api"]);
         counts.retain(|_, rate| *rate > 0.0);
@@ -92,7 +92,7 @@ impl Figures<'_> {
     }
 
     /// The bytes that each topic takes and gives in a second.
-    pub fn traffic(&self) -> BTreeMap<&str, [u64; 2]> {
+    pub(crate) fn traffic(&self) -> BTreeMap<&str, [u64; 2]> {
         let mut traffic = BTreeMap::<&str, [u64; 2]>::new();
         for (at, way) in ["in", "out"].into_iter().enumerate() {
             let metric = format!("ringlog_topic_{way}_bytes_total");
@@ -104,7 +104,7 @@ impl Figures<'_> {
     }
 
     /// The age of the oldest unread record, by group and topic.
-    pub fn lag_seconds(&self) -> BTreeMap<[&str; 2], f64> {
+    pub(crate) fn lag_seconds(&self) -> BTreeMap<[&str; 2], f64> {
         self.now.by("ringlog_group_lag_seconds", ["group", "topic"])
     }
 

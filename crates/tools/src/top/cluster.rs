@@ -15,7 +15,7 @@ use crate::net::client::ClientError;
 const COMMIT_INTERVAL_S: f64 = 5.0;
 
 /// One reading of a cluster.
-pub struct Snapshot {
+pub(crate) struct Snapshot {
     pub at: Instant,
     pub cluster_id: String,
     nodes: usize,
@@ -27,7 +27,7 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
-    pub fn take(cluster: &mut Cluster) -> Result<Snapshot, ClientError> {
+    pub(crate) fn take(cluster: &mut Cluster) -> Result<Snapshot, ClientError> {
         let mut topics = cluster.topics()?;
         // A wait for coordinators would freeze the screen.
         let groups = cluster.list_groups()?;
@@ -44,7 +44,7 @@ impl Snapshot {
         })
     }
 
-    pub fn headline(&self, earlier: &Snapshot) -> Headline {
+    pub(crate) fn headline(&self, earlier: &Snapshot) -> Headline {
         let topics = || self.topics.iter().filter(|it| !it.is_internal);
         let all = || self.topics.iter().flat_map(|it| &it.partitions);
         let offline = all().filter(|it| it.leader < 0).count();
@@ -72,7 +72,7 @@ impl Snapshot {
     }
 
     /// The busiest come first. A broker knows the bytes of the whole cluster only if it is alone.
-    pub fn topics(&self, earlier: &Snapshot, broker: Option<&Figures>) -> Table {
+    pub(crate) fn topics(&self, earlier: &Snapshot, broker: Option<&Figures>) -> Table {
         let written = self.rates(&self.ends, &earlier.ends, earlier);
         let mut sizes = BTreeMap::<&str, u64>::new();
         for ((topic, _), bytes) in &self.sizes {
@@ -108,7 +108,7 @@ impl Snapshot {
     }
 
     /// The largest lags come first.
-    pub fn groups(&self, earlier: &Snapshot, broker: Option<&Figures>) -> Table {
+    pub(crate) fn groups(&self, earlier: &Snapshot, broker: Option<&Figures>) -> Table {
         let written = self.rates(&self.ends, &earlier.ends, earlier);
         let ages = broker.filter(|it| it.is_alone()).map(Figures::lag_seconds);
         // In a shorter time, a group that keeps up may have committed nothing.

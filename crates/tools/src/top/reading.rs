@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, HashMap};
 
 /// The samples of a page: by the name of the metric, and then by the text of their labels.
 #[derive(Default)]
-pub struct Reading(HashMap<String, HashMap<String, f64>>);
+pub(crate) struct Reading(HashMap<String, HashMap<String, f64>>);
 
 impl Reading {
-    pub fn parse(page: &str) -> Reading {
+    pub(crate) fn parse(page: &str) -> Reading {
         let mut reading = Reading::default();
         let lines = page.lines().filter(|line| !line.starts_with('#'));
         for (series, value) in lines.filter_map(|line| line.rsplit_once(' ')) {
@@ -21,7 +21,7 @@ impl Reading {
     }
 
     /// The growth of each sample for each second since an earlier reading. A new series has begun at zero.
-    pub fn rates_since(&self, earlier: &Reading, seconds: f64) -> Reading {
+    pub(crate) fn rates_since(&self, earlier: &Reading, seconds: f64) -> Reading {
         let mut rates = self.0.clone();
         for (name, samples) in &mut rates {
             for (labels, value) in samples {
@@ -32,12 +32,16 @@ impl Reading {
         Reading(rates)
     }
 
-    pub fn sum(&self, name: &str) -> f64 {
+    pub(crate) fn sum(&self, name: &str) -> f64 {
         self.0.get(name).map_or(0.0, |it| it.values().sum())
     }
 
     /// The sums of a metric by the values of these labels.
-    pub fn by<const N: usize>(&self, name: &str, keys: [&str; N]) -> BTreeMap<[&str; N], f64> {
+    pub(crate) fn by<const N: usize>(
+        &self,
+        name: &str,
+        keys: [&str; N],
+    ) -> BTreeMap<[&str; N], f64> {
         let mut sums = BTreeMap::new();
         for (labels, value) in self.0.get(name).into_iter().flatten() {
             *sums.entry(keys.map(|key| label(labels, key))).or_default() += value;
@@ -46,7 +50,7 @@ impl Reading {
     }
 
     /// For each value of a label, the upper bound of the bucket with the 99th percentile of a histogram.
-    pub fn p99(&self, name: &str, key: &str) -> BTreeMap<&str, f64> {
+    pub(crate) fn p99(&self, name: &str, key: &str) -> BTreeMap<&str, f64> {
         let buckets = self.by(&format!("{name}_bucket"), [key, "le"]);
         let mut bounds = BTreeMap::new();
         for (&[of, le], count) in &buckets {

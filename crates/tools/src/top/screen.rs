@@ -21,14 +21,14 @@ const HEAD: &str = "7";
 const HEALTHY: &str = "healthy  ";
 
 #[derive(Default)]
-pub struct Screen {
+pub(crate) struct Screen {
     pub headlines: Vec<Headline>,
     /// The tables with their names in JSON.
     pub tables: Vec<(&'static str, Table)>,
 }
 
 /// The state of the cluster or of a broker.
-pub struct Headline {
+pub(crate) struct Headline {
     pub title: String,
     /// Empty if it is healthy.
     pub troubles: Vec<String>,
@@ -37,7 +37,7 @@ pub struct Headline {
 }
 
 impl Headline {
-    pub fn failed(title: &str, why: impl ToString) -> Headline {
+    pub(crate) fn failed(title: &str, why: impl ToString) -> Headline {
         Headline {
             title: title.to_owned(),
             troubles: vec!["no figures".to_owned()],
@@ -47,21 +47,21 @@ impl Headline {
 }
 
 impl Screen {
-    pub fn keep_rows(&mut self, rows: usize) {
+    pub(crate) fn keep_rows(&mut self, rows: usize) {
         for (_, table) in &mut self.tables {
             table.rows.truncate(rows);
         }
     }
 
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         self.lines(false).join("\n") + "\n"
     }
 
-    pub fn for_terminal(&self, has_styles: bool) -> String {
+    pub(crate) fn for_terminal(&self, has_styles: bool) -> String {
         format!("{BEGIN}{}{END}", self.lines(has_styles).join(NEXT_LINE))
     }
 
-    pub fn json(&self) -> Value {
+    pub(crate) fn json(&self) -> Value {
         let state =
             |it: &Headline| json!({"of": it.title, "troubles": it.troubles, "facts": it.facts});
         let tables = self.tables.iter();

@@ -108,7 +108,7 @@ impl<Owned: Default> Current<Owned> {
 
 /// The progress of a member towards its target assignment (Kafka's `MemberState`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum MemberState {
+pub(crate) enum MemberState {
     /// It has all partitions that it should have in its epoch.
     Stable,
     /// It must first let partitions go.
@@ -129,7 +129,7 @@ impl MemberState {
         }
     }
 
-    pub fn from_code(code: i8) -> MemberState {
+    pub(crate) fn from_code(code: i8) -> MemberState {
         match code {
             0 => MemberState::Stable,
             1 => MemberState::UnrevokedPartitions,

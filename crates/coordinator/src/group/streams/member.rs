@@ -12,10 +12,10 @@ const MEMBER_BYTES: usize = 768;
 const TASK_BYTES: usize = 64;
 
 /// A partition of a subtopology.
-pub type Task = (Arc<str>, i32);
+pub(crate) type Task = (Arc<str>, i32);
 
 /// How far the state of each task has come in its changelogs, or where these end.
-pub type TaskOffsets = BTreeMap<Task, i64>;
+pub(crate) type TaskOffsets = BTreeMap<Task, i64>;
 
 pub(crate) fn offsets_bytes(offsets: &TaskOffsets) -> usize {
     offsets.keys().map(|(id, _)| TASK_BYTES + id.len()).sum()
@@ -52,7 +52,7 @@ impl Owned {
 }
 
 pub(crate) type Member = modern::Member<Details>;
-pub type Current = modern::Current<Owned>;
+pub(crate) type Current = modern::Current<Owned>;
 
 /// The metadata that a member has sent. This is the content of its first record.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -23,7 +23,7 @@ pub struct CreatePartitions {
 }
 
 /// The result for a topic: its name, and success or an error.
-pub type PartitionsResult = (String, Result<(), ApiError>);
+pub(crate) type PartitionsResult = (String, Result<(), ApiError>);
 
 /// Adds partitions. An error of one topic does not affect the others. With `validate_only`, nothing changes.
 pub fn create_partitions(

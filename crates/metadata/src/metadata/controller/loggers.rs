@@ -9,7 +9,7 @@ use crate::protocol::ErrorCode;
 const ROOT: &str = "root";
 
 /// A logger with its new level. `None` resets it.
-pub type LoggerChange = (String, Option<String>);
+pub(crate) type LoggerChange = (String, Option<String>);
 
 /// Checks the changes of a broker's loggers. They succeed together or not at all.
 pub fn check_loggers(
