@@ -18,7 +18,7 @@ use super::security::{self, ListenerSecurity};
 use super::topic_table::{TOPIC_CONFIGS, Unit, synonyms};
 use super::values::{Values, all_defs};
 use crate::access::Authorizer;
-use crate::base::NodeId;
+use crate::base::{CollectMap, NodeId};
 use crate::limits::CORE_NODE_ID_STEP;
 use crate::quota::ConnectionLimits;
 
@@ -230,7 +230,7 @@ impl BrokerConfig {
             .filter(|(name, _)| name.starts_with(OF_LISTENER));
         config.of_listeners = of_listeners
             .map(|(name, text)| ((*name).to_owned(), (*text).to_owned()))
-            .collect();
+            .collect_map();
         let listeners = config.listeners.iter().chain([&config.controller_listener]);
         let idle = security::of_missing_listeners(listeners, pairs).into_iter();
         let idle = idle.chain(security::misleading(&config.security, pairs));

@@ -76,29 +76,27 @@ pub fn describe_topic_config(
     only: Option<&[&str]>,
 ) -> Vec<ConfigEntry> {
     let shown = |def: &&ConfigDef| !def.internal || overrides.contains_key(def.name);
-    let mut entries: Vec<ConfigEntry> = TOPIC_CONFIGS
+    let entries = TOPIC_CONFIGS
         .iter()
         .filter(shown)
         .filter(wanted(only))
         .map(|def| topic_entry(def, overrides, broker))
         .collect();
-    entries.sort_by(|a, b| a.name.cmp(&b.name));
-    entries
+    sorted(entries)
 }
 
 /// Every setting of the broker, by name, or only those in `only`.
 pub fn describe_broker_config(broker: &BrokerConfig, only: Option<&[&str]>) -> Vec<ConfigEntry> {
     let shown = |def: &&ConfigDef| !def.internal || broker.is_given(def.name);
     let is_set = |def: &&ConfigDef| !given_texts(&[def.name], broker).is_empty();
-    let mut entries: Vec<ConfigEntry> = all_defs()
+    let entries = all_defs()
         .filter(shown)
         .chain(RUN_TIME_ONLY.iter().filter(is_set))
         .filter(wanted(only))
         .map(|def| broker_entry(def, broker))
         .chain(listener_limits(broker, only))
         .collect();
-    entries.sort_by(|a, b| a.name.cmp(&b.name));
-    entries
+    sorted(entries)
 }
 
 /// The settings that were changed at run time for all brokers, by name, or only those in `only`.
@@ -218,9 +216,8 @@ fn by_name(
     only: Option<&[&str]>,
     describe: impl Fn(&'static ConfigDef) -> ConfigEntry,
 ) -> Vec<ConfigEntry> {
-    let mut entries: Vec<ConfigEntry> = defs.iter().filter(wanted(only)).map(describe).collect();
-    entries.sort_by(|a, b| a.name.cmp(&b.name));
-    entries
+    let entries = defs.iter().filter(wanted(only)).map(describe).collect();
+    sorted(entries)
 }
 
 /// Every setting of a topic with these overrides, by name, for the CreateTopics response.
@@ -252,7 +249,11 @@ pub(in crate::metadata) fn describe_created_topic(
             ..entry(def, value, false, Vec::new())
         }
     };
-    let mut entries: Vec<ConfigEntry> = TOPIC_CONFIGS.iter().filter(shown).map(describe).collect();
+    let entries = TOPIC_CONFIGS.iter().filter(shown).map(describe).collect();
+    sorted(entries)
+}
+
+fn sorted(mut entries: Vec<ConfigEntry>) -> Vec<ConfigEntry> {
     entries.sort_by(|a, b| a.name.cmp(&b.name));
     entries
 }

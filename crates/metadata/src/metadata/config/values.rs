@@ -9,7 +9,7 @@ use super::def::{ConfigDef, Value};
 use super::listener::{self, Listener};
 use super::not_yet_table::NOT_YET;
 use super::topic_table::{TOPIC_CONFIGS, synonyms};
-use crate::base::NodeId;
+use crate::base::{CollectMap, NodeId};
 
 /// Every setting of the broker that Kafka or Ringlog knows.
 pub(super) fn all_defs() -> impl Iterator<Item = &'static ConfigDef> {
@@ -23,7 +23,7 @@ impl Values {
     pub(super) fn new(mut given: BTreeMap<&'static str, Value>) -> Values {
         let effective =
             all_defs().map(|d| (d.name, given.remove(d.name).or_else(|| d.default_value())));
-        Values(effective.collect())
+        Values(effective.collect_map())
     }
 
     pub(super) fn into_all(self) -> BTreeMap<&'static str, Option<Value>> {
