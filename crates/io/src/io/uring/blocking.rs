@@ -4,6 +4,7 @@
 //! doorbell. Client requests and the log's own work use separate threads. So the log always gets disk space in time,
 //! however many clients read.
 
+use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::future::{Future, poll_fn};
@@ -35,6 +36,10 @@ struct Pools {
 }
 
 type Job = Box<dyn FnOnce() + Send>;
+
+/// A caller's job without its types, so that the code which runs it is compiled once.
+type Erased = Box<dyn FnOnce() -> io::Result<Output> + Send>;
+type Output = Box<dyn Any + Send>;
 
 /// Runs a task on the shard.
 type Spawn = fn(Pin<Box<dyn Future<Output = ()>>>);
@@ -259,7 +264,7 @@ where
         return Err(io::Error::other("too many handshakes wait"));
     }
     pool.open.set(pool.open.get() + 1);
-    submit(pool, job).await
+    submit(pool, erase(job)).await.map(restore)
 }
 
 fn pool(choose: fn(&Pools) -> &Rc<Pool>) -> io::Result<Rc<Pool>> {
@@ -272,17 +277,25 @@ where
     F: FnOnce() -> io::Result<R> + Send + 'static,
     R: Send + 'static,
 {
+    queue(choose, erase(job)).await.map(restore)
+}
+
+fn erase<R: Send + 'static>(job: impl FnOnce() -> io::Result<R> + Send + 'static) -> Erased {
+    Box::new(|| Ok(Box::new(job()?) as Output))
+}
+
+fn restore<R: 'static>(output: Output) -> R {
+    *output.downcast().expect("the job returns this type")
+}
+
+async fn queue(choose: fn(&Pools) -> &Rc<Pool>, job: Erased) -> io::Result<Output> {
     let pool = pool(choose)?;
     pool.turn().await;
     submit(pool, job).await
 }
 
 /// Runs a job that counts as open already.
-async fn submit<F, R>(pool: Rc<Pool>, job: F) -> io::Result<R>
-where
-    F: FnOnce() -> io::Result<R> + Send + 'static,
-    R: Send + 'static,
-{
+async fn submit(pool: Rc<Pool>, job: Erased) -> io::Result<Output> {
     let slot = Arc::new(Mutex::new(None));
     let result = slot.clone();
     let job: Job = Box::new(move || {

@@ -11,7 +11,7 @@ use std::cell::{Cell, RefCell};
 use std::future::{Future, poll_fn};
 use std::io;
 use std::os::fd::{FromRawFd, IntoRawFd};
-use std::pin::pin;
+use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -112,14 +112,15 @@ impl<T: Clone> Own<T> {
 
 /// Runs a future as a task of the current shard. Dropping the handle cancels it.
 pub fn spawn<T: 'static>(future: impl Future<Output = T> + 'static) -> Task<T> {
-    glommio::spawn_local(async move {
-        let mut future = pin!(future);
-        poll_fn(|cx| {
-            RUNS.set(RUNS.get() + 1);
-            future.as_mut().poll(cx)
-        })
-        .await
-    })
+    spawn_boxed(Box::pin(future))
+}
+
+/// With a box, glommio's code for a task is compiled once for each `T`, not for each future.
+fn spawn_boxed<T: 'static>(mut future: Pin<Box<dyn Future<Output = T>>>) -> Task<T> {
+    glommio::spawn_local(poll_fn(move |cx| {
+        RUNS.set(RUNS.get() + 1);
+        future.as_mut().poll(cx)
+    }))
 }
 
 /// Lets all other tasks run, and I/O complete, before the current task continues.
