@@ -116,11 +116,27 @@ pub fn spawn<T: 'static>(future: impl Future<Output = T> + 'static) -> Task<T> {
 }
 
 /// With a box, glommio's code for a task is compiled once for each `T`, not for each future.
-fn spawn_boxed<T: 'static>(mut future: Pin<Box<dyn Future<Output = T>>>) -> Task<T> {
-    glommio::spawn_local(poll_fn(move |cx| {
+fn spawn_boxed<T: 'static>(future: Pin<Box<dyn Future<Output = T>>>) -> Task<T> {
+    glommio::spawn_local(Counted(future))
+}
+
+/// A task whose runs are counted.
+struct Counted<T>(Pin<Box<dyn Future<Output = T>>>);
+
+impl<T> Future for Counted<T> {
+    type Output = T;
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<T> {
         RUNS.set(RUNS.get() + 1);
-        future.as_mut().poll(cx)
-    }))
+        self.0.as_mut().poll(cx)
+    }
+}
+
+/// The last run of a cancelled task only drops it. That may wake other tasks, too.
+impl<T> Drop for Counted<T> {
+    fn drop(&mut self) {
+        RUNS.set(RUNS.get() + 1);
+    }
 }
 
 /// Lets all other tasks run, and I/O complete, before the current task continues.

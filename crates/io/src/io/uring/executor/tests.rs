@@ -18,6 +18,20 @@ fn a_core_that_does_not_exist_is_an_error() {
     assert!(spawn_shard(100_000, "test", || async {}).is_err());
 }
 
+/// No alarm is set, so a shard that went to sleep would never wake.
+#[test]
+fn a_shard_does_not_sleep_before_a_cancellation_has_returned() {
+    run_on_shard(|| async {
+        for yields in 0..4 {
+            let task = spawn(std::future::pending::<()>());
+            for _ in 0..yields {
+                yield_to_io().await;
+            }
+            assert_eq!(task.cancel().await, None);
+        }
+    });
+}
+
 #[test]
 fn a_blocking_job_runs_elsewhere_and_its_panic_stays_there() {
     let (here, there, panicked) = run_on_shard(|| async {
