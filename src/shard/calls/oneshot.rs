@@ -90,12 +90,13 @@ pub async fn join_all<F: Future>(futures: impl IntoIterator<Item = F>) -> Vec<F:
     outputs
 }
 
-enum Started<F: Future> {
-    Waiting(Pin<Box<F>>),
-    Done(F::Output),
+/// With its own type, the code of each future would be compiled into both places that poll it.
+enum Started<'a, T> {
+    Waiting(Pin<Box<dyn Future<Output = T> + 'a>>),
+    Done(T),
 }
 
-impl<F: Future> Started<F> {
+impl<T> Started<'_, T> {
     fn poll(&mut self, cx: &mut Context<'_>) {
         if let Started::Waiting(future) = self
             && let Poll::Ready(output) = future.as_mut().poll(cx)
