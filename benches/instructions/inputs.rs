@@ -4,25 +4,25 @@ use ringlog::base::{MonoMs, Now, TimestampMs};
 use ringlog::protocol::records::{BatchBuilder, Codec};
 
 /// The time of every scenario.
-pub const NOW: Now = Now {
+pub(crate) const NOW: Now = Now {
     wall: TimestampMs(1_760_000_000_000),
     mono: MonoMs(1_000_000),
 };
 
 /// A typical `batch.size` of tuned producers.
-pub const BATCH_BYTES: usize = 64 << 10;
+pub(crate) const BATCH_BYTES: usize = 64 << 10;
 
 /// Pseudo-random numbers, the same in every run.
-pub struct Noise(u64);
+pub(crate) struct Noise(u64);
 
 impl Noise {
     /// The sequence of a seed, which must not be 0.
-    pub fn new(seed: u64) -> Noise {
+    pub(crate) fn new(seed: u64) -> Noise {
         Noise(seed)
     }
 
     /// The next number below `bound`.
-    pub fn below(&mut self, bound: u64) -> u64 {
+    pub(crate) fn below(&mut self, bound: u64) -> u64 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
         self.0 ^= self.0 << 17;
@@ -30,7 +30,7 @@ impl Noise {
     }
 
     /// Bytes that do not compress.
-    pub fn bytes(&mut self, len: usize) -> Vec<u8> {
+    pub(crate) fn bytes(&mut self, len: usize) -> Vec<u8> {
         (0..len).map(|_| self.below(256) as u8).collect()
     }
 
@@ -44,12 +44,12 @@ impl Noise {
 
 /// A batch of about `batch_bytes`. Its records have a key of 8 bytes and a value of `value_bytes`, and there are
 /// several in each millisecond.
-pub fn batch(batch_bytes: usize, value_bytes: usize, codec: Codec) -> Vec<u8> {
+pub(crate) fn batch(batch_bytes: usize, value_bytes: usize, codec: Codec) -> Vec<u8> {
     batch_with(Noise::bytes, batch_bytes, value_bytes, codec)
 }
 
 /// The same with values that compress.
-pub fn batch_of_text(batch_bytes: usize, value_bytes: usize, codec: Codec) -> Vec<u8> {
+pub(crate) fn batch_of_text(batch_bytes: usize, value_bytes: usize, codec: Codec) -> Vec<u8> {
     batch_with(Noise::text, batch_bytes, value_bytes, codec)
 }
 

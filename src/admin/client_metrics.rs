@@ -13,7 +13,7 @@ use crate::telemetry::{Family, Telemetry};
 
 /// Shows what clients have pushed.
 #[derive(Debug)]
-pub struct OfClients(pub Arc<Telemetry>);
+pub(crate) struct OfClients(pub Arc<Telemetry>);
 
 impl Collector for OfClients {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {

@@ -22,7 +22,7 @@ use crate::telemetry::Telemetry;
 
 /// The formats of the page.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Format {
+pub(crate) enum Format {
     OpenMetrics,
     /// Prometheus's older text format, which all tools read.
     Text,
@@ -30,14 +30,14 @@ pub enum Format {
 
 impl Format {
     /// The format for a request with this `Accept` header.
-    pub fn accepted(accept: &str) -> Format {
+    pub(crate) fn accepted(accept: &str) -> Format {
         match accept.contains("application/openmetrics-text") {
             true => Format::OpenMetrics,
             false => Format::Text,
         }
     }
 
-    pub fn content_type(self) -> &'static str {
+    pub(crate) fn content_type(self) -> &'static str {
         match self {
             Format::OpenMetrics => "application/openmetrics-text; version=1.0.0; charset=utf-8",
             Format::Text => "text/plain; version=0.0.4; charset=utf-8",
@@ -232,7 +232,7 @@ const FORMER_NAMES: &[(&str, &str)] = &[
     ("ringlog_thread_messages", "ringlog_mesh_messages"),
 ];
 
-pub fn page(
+pub(crate) fn page(
     shards: &Arc<[ShardMetrics]>,
     findings: Arc<Findings>,
     telemetry: &Arc<Telemetry>,

@@ -21,7 +21,7 @@ use crate::quota::limit::Limit;
 
 /// The sums of all shards, and the findings of a survey.
 #[derive(Debug)]
-pub struct OfBroker {
+pub(super) struct OfBroker {
     pub shards: Arc<[ShardMetrics]>,
     pub findings: Arc<Findings>,
 }

@@ -58,7 +58,7 @@ pub enum AddressError {
 
 /// The requested addresses.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Addresses {
+pub(crate) struct Addresses {
     /// The listeners for clients, each with its address.
     kafka: Vec<(Listener, SocketAddr)>,
     /// The address of the admin server.
@@ -66,7 +66,7 @@ pub struct Addresses {
 }
 
 /// The sockets of a listener.
-pub struct ListenerSockets {
+pub(crate) struct ListenerSockets {
     listener: Listener,
     /// The address that all shards share, with the actual port.
     pub address: SocketAddr,
@@ -78,13 +78,13 @@ pub struct ListenerSockets {
 
 impl ListenerSockets {
     /// The listener's name, in capitals.
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         &self.listener.name
     }
 }
 
 impl Addresses {
-    pub fn resolve(config: &BrokerConfig, admin: &str) -> Result<Addresses, AddressError> {
+    pub(crate) fn resolve(config: &BrokerConfig, admin: &str) -> Result<Addresses, AddressError> {
         let look_up_listener = |listener: &Listener| {
             let host = match listener.host.as_str() {
                 "" => "0.0.0.0",
@@ -104,7 +104,7 @@ impl Addresses {
     }
 
     /// Binds the sockets of all listeners, for this number of shards.
-    pub fn bind_kafka(
+    pub(crate) fn bind_kafka(
         &self,
         shards: usize,
         per_core: bool,
@@ -129,7 +129,7 @@ impl Addresses {
     }
 
     /// Binds the admin server's socket.
-    pub fn bind_admin(&self) -> Result<TcpListener, AddressError> {
+    pub(crate) fn bind_admin(&self) -> Result<TcpListener, AddressError> {
         patiently(|| TcpListener::bind(self.admin)).map_err(|why| {
             let why = match why.kind() {
                 io::ErrorKind::AddrInUse => io::Error::new(why.kind(), "it is in use"),
@@ -165,7 +165,7 @@ fn bind_cores(
 }
 
 /// This node, with the addresses for its clients.
-pub fn advertised(
+pub(crate) fn advertised(
     config: &BrokerConfig,
     listeners: &[ListenerSockets],
 ) -> Result<Broker, AddressError> {

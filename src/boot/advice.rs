@@ -6,9 +6,9 @@
 //! | how a setting is read and written | [`setting`] |
 //! | how changes are undone | [`journal`] |
 
-pub mod journal;
-pub mod setting;
-pub mod steps;
+pub(crate) mod journal;
+pub(crate) mod setting;
+pub(crate) mod steps;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -21,7 +21,7 @@ use steps::{Kind, STEPS, Step};
 /// The cost of a setting that differs from the recommendation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Cost {
+pub(crate) enum Cost {
     /// The broker needs several times the CPU time, or all clients see stalls.
     High,
     /// Much of the throughput, or the highest latencies.
@@ -31,7 +31,7 @@ pub enum Cost {
 }
 
 impl Cost {
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Cost::High => "high",
             Cost::Medium => "medium",
@@ -42,7 +42,7 @@ impl Cost {
 
 /// A setting of the host that differs from the recommendation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Finding {
+pub(crate) struct Finding {
     pub cost: Cost,
     /// The current state.
     pub is: String,
@@ -56,14 +56,14 @@ pub struct Finding {
 
 /// The directory that facts are read from.
 #[derive(Clone, Debug)]
-pub struct Host {
+pub(crate) struct Host {
     /// The directory that is used as `/`.
     pub root: PathBuf,
 }
 
 impl Host {
     /// True if the kernel can encrypt connections, at once or after it has loaded its module.
-    pub fn has_kernel_tls(&self) -> bool {
+    pub(crate) fn has_kernel_tls(&self) -> bool {
         let read = |path: &str| self.read(path).unwrap_or_default();
         let release = read("/proc/sys/kernel/osrelease");
         let loaded = read("/proc/sys/net/ipv4/tcp_available_ulp");
@@ -72,7 +72,7 @@ impl Host {
     }
 
     /// The cores that are online.
-    pub fn cores(&self) -> Vec<usize> {
+    pub(crate) fn cores(&self) -> Vec<usize> {
         let list = self.read("/sys/devices/system/cpu/online");
         let range = |part: &str| {
             let (first, last) = part.split_once('-').unwrap_or((part, part));
@@ -82,7 +82,7 @@ impl Host {
         list.split(',').filter_map(range).flatten().collect()
     }
 
-    pub fn has_interface(&self, name: &str) -> bool {
+    pub(crate) fn has_interface(&self, name: &str) -> bool {
         self.names("/sys/class/net").iter().any(|it| it == name)
     }
 
@@ -141,7 +141,7 @@ impl Host {
 
 /// The parts of a host that a broker uses.
 #[derive(Debug)]
-pub struct Site<'a> {
+pub(crate) struct Site<'a> {
     host: &'a Host,
     /// The cores of the shards.
     cores: &'a [usize],
@@ -153,7 +153,7 @@ pub struct Site<'a> {
 
 /// A setting that a step would change.
 #[derive(Clone, Debug)]
-pub struct Change {
+pub(crate) struct Change {
     pub step: &'static Step,
     pub setting: Setting,
     pub before: String,
@@ -162,7 +162,7 @@ pub struct Change {
 
 /// The settings of the host that are not as recommended, for shards on these cores and data in these directories. The
 /// most important ones come first.
-pub fn advise(host: &Host, cores: &[usize], data_dirs: &[PathBuf]) -> Vec<Finding> {
+pub(crate) fn advise(host: &Host, cores: &[usize], data_dirs: &[PathBuf]) -> Vec<Finding> {
     let site = Site::new(host, cores, data_dirs, None);
     let steps = STEPS.iter().filter(|step| step.kind != Kind::Special);
     let changes = steps.flat_map(|step| site.changes(step));
@@ -180,7 +180,7 @@ pub fn advise(host: &Host, cores: &[usize], data_dirs: &[PathBuf]) -> Vec<Findin
 
 impl<'a> Site<'a> {
     /// Without an interface, that of the default route counts.
-    pub fn new(
+    pub(crate) fn new(
         host: &'a Host,
         cores: &'a [usize],
         data_dirs: &[PathBuf],
@@ -205,7 +205,7 @@ impl<'a> Site<'a> {
     }
 
     /// The changes that a step needs. Settings that the host lacks need none.
-    pub fn changes(&self, step: &'static Step) -> Vec<Change> {
+    pub(crate) fn changes(&self, step: &'static Step) -> Vec<Change> {
         let change = |(setting, value): (Setting, Value)| {
             let text = setting.read(self.host).ok()?;
             Some(Change {
@@ -219,7 +219,7 @@ impl<'a> Site<'a> {
     }
 
     /// The findings that no step can fix.
-    pub fn unfixable(&self) -> Vec<Finding> {
+    pub(crate) fn unfixable(&self) -> Vec<Finding> {
         let host = self.host;
         let mut findings: Vec<_> = self.mounts.iter().flat_map(Mount::judge).collect();
         let interface = self.interface.iter().map(|name| ("class/net", name));

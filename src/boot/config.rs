@@ -12,11 +12,11 @@ use crate::metadata::config::properties::{self, Property};
 use crate::metadata::config::{BrokerConfig, ConfigProblem, security_protocol};
 
 /// The value of `--advertise` for one node per core. It can be given with or without an address.
-pub const PER_CORE: &str = "per-core";
+pub(crate) const PER_CORE: &str = "per-core";
 
 /// The options of the command line. Missing ones come from the file, or have their defaults.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Flags {
+pub(crate) struct Flags {
     /// `--config`: Kafka's server.properties.
     pub config: Option<PathBuf>,
     pub data_dir: Option<PathBuf>,
@@ -39,7 +39,7 @@ pub enum ConfigError {
 }
 
 /// Reads the settings. Also returns warnings for the log, with their places in the file.
-pub fn load(flags: &Flags) -> Result<(BrokerConfig, Vec<String>), ConfigError> {
+pub(crate) fn load(flags: &Flags) -> Result<(BrokerConfig, Vec<String>), ConfigError> {
     let text = match &flags.config {
         Some(path) => fs::read(path)
             .map(decode)

@@ -174,7 +174,7 @@ impl DataDir {
 }
 
 /// Creates a directory if it is missing.
-pub fn create(path: &Path) -> Result<(), DataDirError> {
+pub(crate) fn create(path: &Path) -> Result<(), DataDirError> {
     create_with_parents(path).map_err(|why| DataDirError::Unusable {
         path: path.to_owned(),
         why,
@@ -199,7 +199,7 @@ fn existing_parent(path: &Path) -> &Path {
 }
 
 /// Locks a directory for as long as the file is open.
-pub fn take_lock(path: &Path) -> Result<File, DataDirError> {
+pub(crate) fn take_lock(path: &Path) -> Result<File, DataDirError> {
     let unusable = |why| DataDirError::Unusable {
         path: path.to_owned(),
         why,
@@ -221,7 +221,7 @@ pub fn take_lock(path: &Path) -> Result<File, DataDirError> {
 
 /// Waits until no other process writes to the metadata log. At a shutdown, Kafka unlocks the directory before it closes
 /// this log, and would cut off what Ringlog adds to it.
-pub fn wait_for_metadata_log(path: &Path) -> Result<(), DataDirError> {
+pub(crate) fn wait_for_metadata_log(path: &Path) -> Result<(), DataDirError> {
     let deadline = Instant::now() + CLOSING_PATIENCE;
     while metadata_files(path).any(|file| has_writer(&file).unwrap_or(false)) {
         if Instant::now() > deadline {
@@ -242,7 +242,7 @@ fn probe_direct(path: &Path) -> io::Result<bool> {
 }
 
 /// Checks that the contents of a directory can belong to this node. Returns the owner, unless the directory is new.
-pub fn owner(path: &Path, node: NodeId) -> Result<Option<MetaProperties>, DataDirError> {
+pub(crate) fn owner(path: &Path, node: NodeId) -> Result<Option<MetaProperties>, DataDirError> {
     if !path.exists() {
         return Ok(None);
     }
@@ -282,7 +282,7 @@ fn check_owner(path: &Path, node: NodeId, meta: &MetaProperties) -> Result<(), D
 }
 
 /// True if the metadata log is not empty.
-pub fn has_metadata_log(path: &Path) -> bool {
+pub(crate) fn has_metadata_log(path: &Path) -> bool {
     metadata_files(path).any(|file| file.metadata().is_ok_and(|file| file.len() > 0))
 }
 
@@ -312,7 +312,7 @@ fn check_empty(path: &Path) -> Result<(), DataDirError> {
 }
 
 /// The name of any partition's directory.
-pub fn partition_in(
+pub(crate) fn partition_in(
     path: &Path,
     wanted: impl Fn(&str) -> bool,
 ) -> Result<Option<String>, DataDirError> {

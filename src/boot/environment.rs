@@ -10,7 +10,7 @@ const OWN_PREFIX: &str = "RINGLOG_";
 
 /// A setting from a variable.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Variable {
+pub(crate) struct Variable {
     pub variable: String,
     pub setting: String,
     pub value: String,
@@ -26,7 +26,7 @@ impl Variable {
 
 /// The settings in an environment.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Environment {
+pub(crate) struct Environment {
     /// Of two with the same setting, the later one counts.
     pub variables: Vec<Variable>,
     /// The variables with a prefix whose names are no settings.
@@ -36,14 +36,14 @@ pub struct Environment {
 }
 
 impl Environment {
-    pub fn of_process() -> Environment {
+    pub(crate) fn of_process() -> Environment {
         let all = std::env::vars_os();
         let texts =
             all.filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
         Environment::of(texts.collect())
     }
 
-    pub fn of(mut all: Vec<(String, String)>) -> Environment {
+    pub(crate) fn of(mut all: Vec<(String, String)>) -> Environment {
         all.sort();
         let mut environment = Environment::default();
         for prefix in PREFIXES {

@@ -21,7 +21,11 @@ use crate::node::ids::fresh_id;
 use crate::node::log_dirs::LogDirs;
 
 /// Reads the cluster's state, registers the broker, and recovers its replicas. The broker leads nothing before it is ready.
-pub fn join(config: BrokerConfig, broker: Broker, shards: usize) -> Result<Loaded, BootError> {
+pub(crate) fn join(
+    config: BrokerConfig,
+    broker: Broker,
+    shards: usize,
+) -> Result<Loaded, BootError> {
     supervisor::status("waiting for the controllers");
     let config = Arc::new(config);
     let joining = Joining::begin(&config, broker, shards, || find_cluster(&config))?;
@@ -34,7 +38,7 @@ pub fn join(config: BrokerConfig, broker: Broker, shards: usize) -> Result<Loade
 }
 
 /// A broker on its way into a cluster, with its data directories.
-pub struct Joining {
+pub(crate) struct Joining {
     broker: Broker,
     shards: usize,
     data_dirs: DataDirs,
@@ -45,7 +49,7 @@ pub struct Joining {
 
 impl Joining {
     /// Locks the data directories. `cluster` returns the cluster's id, if the directories are new.
-    pub fn begin(
+    pub(crate) fn begin(
         config: &Arc<BrokerConfig>,
         broker: Broker,
         shards: usize,
@@ -69,12 +73,15 @@ impl Joining {
         })
     }
 
-    pub fn cluster_id(&self) -> &str {
+    pub(crate) fn cluster_id(&self) -> &str {
         &self.data_dirs.cluster_id
     }
 
     /// Finds the replicas on the disks. The registration says whether they are complete.
-    pub fn take_stock(&self, image: &ClusterImage) -> Result<(Places, Registration), BootError> {
+    pub(crate) fn take_stock(
+        &self,
+        image: &ClusterImage,
+    ) -> Result<(Places, Registration), BootError> {
         check_settings(image)?;
         let paths = self.log_dirs.iter().map(|it| (it.id, &*it.path));
         let mut places = places::find(paths, image)?;
@@ -92,7 +99,7 @@ impl Joining {
     }
 
     /// Recovers the replicas.
-    pub fn load(
+    pub(crate) fn load(
         self,
         member: Member,
         image: ClusterImage,
@@ -112,7 +119,10 @@ impl Joining {
 }
 
 /// Reads the cluster's state without joining it, and checks that the broker could.
-pub fn preview(config: &BrokerConfig, empty: ClusterImage) -> Result<ClusterImage, BootError> {
+pub(crate) fn preview(
+    config: &BrokerConfig,
+    empty: ClusterImage,
+) -> Result<ClusterImage, BootError> {
     let refused = |why: String| Err(MemberError::Refused(why).into());
     let cluster = ask_for_cluster(config)?;
     let known = read_meta(DataPaths::of(config).metadata())?;

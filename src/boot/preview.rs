@@ -25,7 +25,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The result of the checks.
 #[derive(Debug, Default)]
-pub struct Preview {
+pub(crate) struct Preview {
     /// The errors that would prevent a start.
     pub obstacles: Vec<BootError>,
     /// Errors caused only by a broker that is already running. They prevent a second one, but the host is fine.
@@ -45,7 +45,7 @@ pub struct Preview {
 }
 
 /// Runs all checks that [`run`](super::run) does before it creates anything.
-pub fn preview(config: &BootConfig) -> Preview {
+pub(crate) fn preview(config: &BootConfig) -> Preview {
     let mut found = Preview {
         nofile: checks::nofile(config.cores.len()).ok(),
         ..Preview::default()

@@ -9,7 +9,11 @@ use crate::metadata::ClusterImage;
 use crate::node::log_dirs::LogDirs;
 use crate::shard::start::RecoveredPartition;
 
-pub fn print(image: &ClusterImage, log_dirs: &LogDirs, recovered: &[Vec<RecoveredPartition>]) {
+pub(super) fn print(
+    image: &ClusterImage,
+    log_dirs: &LogDirs,
+    recovered: &[Vec<RecoveredPartition>],
+) {
     if !io::stdout().is_terminal() {
         return;
     }

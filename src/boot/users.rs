@@ -17,7 +17,7 @@ use crate::sasl::scram::Hash;
 
 /// Adds a user and the rules. Returns true if the password was set. Fails while the broker runs, because the data directory is
 /// locked.
-pub fn add(config: BrokerConfig, user: &NewUser) -> Result<bool, BootError> {
+pub(crate) fn add(config: BrokerConfig, user: &NewUser) -> Result<bool, BootError> {
     let broker = Broker {
         id: config.node_id,
         endpoints: Vec::new(),

@@ -14,7 +14,7 @@ use crate::tools::cluster::login;
 
 /// The benchmark to run.
 #[derive(Clone, Debug, Args)]
-pub struct BenchArgs {
+pub(super) struct BenchArgs {
     #[command(subcommand)]
     mode: Mode,
 }
@@ -23,7 +23,7 @@ pub struct BenchArgs {
 const INTERRUPTED: u8 = 130;
 
 /// Measures a broker. If any request failed, the exit code is an error, although there is a result.
-pub fn bench(mut args: BenchArgs) -> Result<ExitCode, CliError> {
+pub(super) fn bench(mut args: BenchArgs) -> Result<ExitCode, CliError> {
     let common = args.mode.common_mut();
     if let Some(file) = &common.command_config {
         common.security = login::read(file).map_err(BenchError::Options)?.into();

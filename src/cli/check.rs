@@ -17,7 +17,7 @@ const NOFILE_ENOUGH: u64 = 65_536;
 
 /// Prints the problems that prevent a start, and then the settings that reduce performance. Fails if a start is
 /// impossible.
-pub fn check(args: CheckArgs) -> ExitCode {
+pub(super) fn check(args: CheckArgs) -> ExitCode {
     let host = Host { root: args.root };
     let report = match serve::settle(args.serve) {
         Ok(config) => Report::of(&config, &host),

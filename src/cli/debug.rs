@@ -36,13 +36,13 @@ const HOST_FILES: [&str; 9] = [
 ];
 
 #[derive(Clone, Debug, Subcommand)]
-pub enum DebugCommand {
+pub(super) enum DebugCommand {
     /// Write the facts for a bug report into one text file, without passwords or records. Run it on the broker's host.
     Bundle(BundleArgs),
 }
 
 #[derive(Clone, Debug, Args)]
-pub struct BundleArgs {
+pub(super) struct BundleArgs {
     /// The address of the broker for clients.
     #[arg(
         short,
@@ -68,7 +68,7 @@ pub struct BundleArgs {
     output: Option<PathBuf>,
 }
 
-pub fn debug(DebugCommand::Bundle(args): &DebugCommand) -> Result<ExitCode, CommandError> {
+pub(super) fn debug(DebugCommand::Bundle(args): &DebugCommand) -> Result<ExitCode, CommandError> {
     let now = values::date(values::now_ms());
     let named = || format!("ringlog-bundle-{}.txt", now.replace([':', ' '], "-")).into();
     let path = args.output.clone().unwrap_or_else(named);

@@ -29,7 +29,7 @@ use crate::tools::cluster::values::date;
 use crate::tools::progress::Bar;
 
 #[derive(Clone, Debug, Subcommand)]
-pub enum LogCommand {
+pub(super) enum LogCommand {
     /// Print the batches of log segments.
     Dump {
         /// Also print the records. Committed offsets and the cluster's metadata are decoded.
@@ -43,7 +43,7 @@ pub enum LogCommand {
 }
 
 #[derive(Clone, Debug, Args)]
-pub struct Logs {
+pub(super) struct Logs {
     /// Segments (*.log), folders of partitions, data directories, or partitions such as orders/3.
     #[arg(required = true, value_name = "PATH|TOPIC/PARTITION")]
     names: Vec<PathBuf>,
@@ -79,7 +79,7 @@ pub enum LogFileError {
 }
 
 /// Runs the command. Fails if other bytes than zeros follow the last intact batch of a segment, or if `verify` misses one.
-pub fn log(command: &LogCommand) -> Result<ExitCode, LogFileError> {
+pub(super) fn log(command: &LogCommand) -> Result<ExitCode, LogFileError> {
     let mut is_damaged = false;
     let ended = match command {
         LogCommand::Dump { records, logs } => dump(logs, *records, &mut is_damaged),

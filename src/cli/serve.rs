@@ -18,7 +18,7 @@ use crate::io::terminal::LogLines;
 use crate::io::topology::{self, CoreChoice};
 
 /// Runs the broker until it shuts down.
-pub fn serve(args: ServeArgs, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
+pub(super) fn serve(args: ServeArgs, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
     memory::spare_huge_pages();
     let _flushed_at_the_end = start_logging(&args.log_level, args.log_format)?;
     end_at_panic();

@@ -17,7 +17,7 @@ use crate::sim::{cluster, run};
 
 /// The options of a simulation.
 #[derive(Clone, Debug, Args)]
-pub struct SimArgs {
+pub(super) struct SimArgs {
     /// The seed, which determines the whole simulation.
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
@@ -63,7 +63,7 @@ impl FormatTime for SimulatedTime {
 }
 
 /// Simulates one seed or many.
-pub fn sim(args: &SimArgs) -> ExitCode {
+pub(super) fn sim(args: &SimArgs) -> ExitCode {
     let begin = Instant::now();
     match (args.prove, args.seeds, args.minutes) {
         (Some(seeds), ..) => prove(args, seeds),

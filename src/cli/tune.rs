@@ -21,7 +21,7 @@ use crate::tools::cluster::{CommandError, NOT_CONFIRMED};
 const LINES_PER_STEP: usize = 4;
 
 #[derive(Clone, Debug, Args)]
-pub struct TuneArgs {
+pub(super) struct TuneArgs {
     #[command(subcommand)]
     command: Option<TuneCommand>,
     /// Only these steps. A risky step is applied only if it is named [default: all safe steps].
@@ -59,7 +59,7 @@ enum TuneCommand {
 /// A change, with its result if it was tried.
 type Row = (Change, Option<io::Result<()>>);
 
-pub fn tune(args: &TuneArgs) -> Result<ExitCode, CliError> {
+pub(super) fn tune(args: &TuneArgs) -> Result<ExitCode, CliError> {
     let host = Host {
         root: args.root.clone(),
     };

@@ -20,7 +20,7 @@ use crate::sasl::Secret;
 use crate::tools::cluster::{self, CommandError, ServerArgs};
 
 #[derive(Clone, Debug, Args)]
-pub struct UserArgs {
+pub(super) struct UserArgs {
     #[command(subcommand)]
     command: Option<UserCommand>,
     #[command(flatten)]
@@ -93,7 +93,7 @@ pub enum UserError {
 }
 
 /// Runs the command.
-pub fn user(args: &UserArgs) -> Result<ExitCode, CliError> {
+pub(super) fn user(args: &UserArgs) -> Result<ExitCode, CliError> {
     match &args.command {
         Some(UserCommand::Add(user)) => add(&args.server, user),
         Some(UserCommand::List) | None => Ok(cluster::users::list(&args.server)?),

@@ -8,7 +8,7 @@ use twox_hash::XxHash3_64;
 
 use super::files::FILES;
 
-pub fn routes() -> Router {
+pub(super) fn routes() -> Router {
     FILES.iter().fold(Router::new(), |router, &(path, bytes)| {
         let address = format!("/{}", path.trim_end_matches("index.html"));
         let serve = move |headers: HeaderMap| async move { file(path, bytes, &headers) };

@@ -12,7 +12,7 @@ use crate::tools::cluster::nodes::Cluster;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Format {
+pub(super) enum Format {
     /// The first that fits of a schema, JSON, text and hex.
     #[default]
     Auto,
@@ -21,7 +21,7 @@ pub enum Format {
 }
 
 /// Shows the records of one answer.
-pub struct View {
+pub(super) struct View {
     format: Format,
     /// The most bytes of one key or value.
     room: usize,
@@ -30,7 +30,7 @@ pub struct View {
 
 impl View {
     /// For an answer with up to `limit` records.
-    pub fn new<'a>(
+    pub(super) fn new<'a>(
         cluster: &mut Cluster,
         format: Format,
         limit: usize,
@@ -44,7 +44,7 @@ impl View {
         })
     }
 
-    pub fn data(&self, bytes: Option<&[u8]>) -> Option<Value> {
+    pub(super) fn data(&self, bytes: Option<&[u8]>) -> Option<Value> {
         let bytes = bytes?;
         Some(match self.schemas.decode(bytes, self.room) {
             Some((format, id, text)) => {
@@ -55,12 +55,12 @@ impl View {
     }
 
     /// The beginning of a text from a record.
-    pub fn text<'a>(&self, text: &'a str) -> &'a str {
+    pub(super) fn text<'a>(&self, text: &'a str) -> &'a str {
         &text[..text.floor_char_boundary(self.room)]
     }
 
     /// All headers of a record share the room of one value.
-    pub fn headers(&self, record: &Stored) -> Value {
+    pub(super) fn headers(&self, record: &Stored) -> Value {
         let room = self.room / record.headers.len().max(1);
         let headers = record.headers.iter().map(|(name, value)| {
             let name = String::from_utf8_lossy(&name[..name.len().min(room)]);

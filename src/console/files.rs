@@ -7,7 +7,7 @@ macro_rules! files {
 }
 
 /// Each file with its path below `page/`, which is also its address.
-pub const FILES: &[(&str, &[u8])] = files![
+pub(super) const FILES: &[(&str, &[u8])] = files![
     "icon.svg",
     "index.html",
     "lib/api.js",

@@ -126,7 +126,7 @@ fn unless_refused<T>(result: Result<T, ClientError>) -> Outcome<Option<T>> {
     }
 }
 
-pub async fn list(brokers: Brokers, Query(paging): Query<Paging>) -> Reply {
+pub(super) async fn list(brokers: Brokers, Query(paging): Query<Paging>) -> Reply {
     let work = move |cluster: &mut Cluster| {
         let mut groups = cluster.groups()?;
         groups.retain(|group| paging.finds(&group.name));
@@ -160,7 +160,7 @@ pub async fn list(brokers: Brokers, Query(paging): Query<Paging>) -> Reply {
     brokers.ask(work).await
 }
 
-pub async fn one(
+pub(super) async fn one(
     brokers: Brokers,
     Query(paging): Query<Paging>,
     Query(asked): Query<Named>,
@@ -219,19 +219,19 @@ fn describe(cluster: &mut Cluster, name: &str, paging: &Paging) -> Outcome {
 /// A misspelt `topic` must not reset all topics.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Reset {
+pub(super) struct Reset {
     name: String,
     topic: Option<String>,
     to: Option<String>,
     time: Option<i64>,
 }
 
-pub async fn preview(brokers: Brokers, Query(asked): Query<Reset>) -> Reply {
+pub(super) async fn preview(brokers: Brokers, Query(asked): Query<Reset>) -> Reply {
     let work = move |cluster: &mut Cluster| asked.run(cluster, false);
     brokers.ask(work).await
 }
 
-pub async fn reset(brokers: Brokers, Body(asked): Body<Reset>) -> Reply {
+pub(super) async fn reset(brokers: Brokers, Body(asked): Body<Reset>) -> Reply {
     let work = move |cluster: &mut Cluster| asked.run(cluster, true);
     brokers.ask(work).await
 }
@@ -283,7 +283,7 @@ impl Reset {
     }
 }
 
-pub async fn delete(brokers: Brokers, Body(asked): Body<Named>) -> Reply {
+pub(super) async fn delete(brokers: Brokers, Body(asked): Body<Named>) -> Reply {
     let work = move |cluster: &mut Cluster| {
         let group = cluster.group(&asked.name)?;
         cluster.delete_group(&group)?;

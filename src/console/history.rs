@@ -16,7 +16,7 @@ const TREND_MS_MIN: i64 = 600_000;
 
 /// The counters of all shards at one time.
 #[derive(Clone, Debug, Default)]
-pub struct Sample {
+pub(super) struct Sample {
     pub time: i64,
     pub in_bytes: u64,
     pub out_bytes: u64,
@@ -26,7 +26,7 @@ pub struct Sample {
 }
 
 impl Sample {
-    pub fn take(time: i64, shards: &[ShardMetrics]) -> Sample {
+    pub(super) fn take(time: i64, shards: &[ShardMetrics]) -> Sample {
         let mut sample = Sample {
             time,
             ..Sample::default()
@@ -89,7 +89,7 @@ struct Event {
 
 /// All lists are oldest first.
 #[derive(Debug, Default)]
-pub struct History {
+pub(super) struct History {
     samples: VecDeque<Sample>,
     /// The times and the free bytes of each directory.
     disks: BTreeMap<String, VecDeque<(i64, u64)>>,
@@ -102,18 +102,18 @@ fn is_recent(time: i64, now: i64) -> bool {
 }
 
 impl History {
-    pub fn add_sample(&mut self, sample: Sample) {
+    pub(super) fn add_sample(&mut self, sample: Sample) {
         self.samples.retain(|it| is_recent(it.time, sample.time));
         self.samples.push_back(sample);
     }
 
-    pub fn add_disk(&mut self, now: i64, directory: String, free: u64) {
+    pub(super) fn add_disk(&mut self, now: i64, directory: String, free: u64) {
         let readings = self.disks.entry(directory).or_default();
         readings.retain(|it| is_recent(it.0, now));
         readings.push_back((now, free));
     }
 
-    pub fn add_event(
+    pub(super) fn add_event(
         &mut self,
         time: i64,
         kind: &'static str,
@@ -132,7 +132,7 @@ impl History {
     }
 
     /// Adds the difference between two images as events.
-    pub fn add_changes(&mut self, now: i64, old: &ClusterImage, new: &ClusterImage) {
+    pub(super) fn add_changes(&mut self, now: i64, old: &ClusterImage, new: &ClusterImage) {
         for topic in old.topics().filter(|it| new.topic_by_id(it.id).is_none()) {
             let text = format!("Deleted the topic {}.", topic.name);
             self.add_event(now, "topic", text, None);
@@ -191,20 +191,20 @@ impl History {
     }
 
     /// The rates between the samples after a time.
-    pub fn points(&self, since: i64) -> Value {
+    pub(super) fn points(&self, since: i64) -> Value {
         let pairs = self.samples.iter().skip(1).zip(&self.samples);
         let pairs = pairs.filter(|(sample, _)| sample.time > since);
         pairs.map(|(it, earlier)| it.point(earlier)).collect()
     }
 
     /// Of about the last minute.
-    pub fn produce_p99_ms(&self, now: &Sample) -> Option<f64> {
+    pub(super) fn produce_p99_ms(&self, now: &Sample) -> Option<f64> {
         let mut samples = self.samples.iter();
         now.produce_p99_ms(samples.find(|it| it.time >= now.time - 60_000)?)
     }
 
     /// The time at which a disk is full, if it goes on as in the last hour.
-    pub fn full_at(&self, now: i64, directory: &str, free: u64) -> Option<i64> {
+    pub(super) fn full_at(&self, now: i64, directory: &str, free: u64) -> Option<i64> {
         let (then, was_free) = *self.disks.get(directory)?.front()?;
         let used = was_free.checked_sub(free).filter(|used| *used > 0)?;
         let left_ms = free as f64 / used as f64 * (now - then) as f64;
@@ -213,7 +213,7 @@ impl History {
     }
 
     /// Newest first.
-    pub fn events(&self, now: i64) -> Value {
+    pub(super) fn events(&self, now: i64) -> Value {
         let events = self.events.iter().rev();
         let json = |it: &Event| json!({"time": it.time, "kind": it.kind, "text": it.text, "topic": it.topic.as_deref()});
         let events = events.filter(|it| is_recent(it.time, now));
@@ -227,7 +227,7 @@ fn changed_names(old: &BTreeMap<String, String>, new: &BTreeMap<String, String>)
 }
 
 /// A number with its noun, as in `2 partitions`.
-pub fn counted(count: usize, noun: &str) -> String {
+pub(super) fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 

@@ -16,10 +16,10 @@ use crate::admin::gate::Denied;
 use crate::limits::{CONSOLE_BODY_BYTES_MAX, CONSOLE_REQUEST_MS_MAX, CONSOLE_ROWS_MAX};
 
 /// The result of a handler.
-pub type Answer = Result<Json, Failure>;
+pub(super) type Answer = Result<Json, Failure>;
 
 #[derive(Debug)]
-pub struct Json(pub Value);
+pub(super) struct Json(pub Value);
 
 impl IntoResponse for Json {
     fn into_response(self) -> Response {
@@ -33,23 +33,23 @@ impl IntoResponse for Json {
 
 /// A request that has failed, with a sentence for the person who made it.
 #[derive(Debug)]
-pub struct Failure {
+pub(super) struct Failure {
     pub status: StatusCode,
     pub why: String,
 }
 
 impl Failure {
-    pub fn new(status: StatusCode, why: impl ToString) -> Failure {
+    pub(super) fn new(status: StatusCode, why: impl ToString) -> Failure {
         let why = why.to_string();
         Failure { status, why }
     }
 
     /// The request makes no sense.
-    pub fn wrong(why: impl ToString) -> Failure {
+    pub(super) fn wrong(why: impl ToString) -> Failure {
         Failure::new(StatusCode::BAD_REQUEST, why)
     }
 
-    pub fn forbidden(why: impl ToString) -> Failure {
+    pub(super) fn forbidden(why: impl ToString) -> Failure {
         Failure::new(StatusCode::FORBIDDEN, why)
     }
 }
@@ -71,7 +71,7 @@ impl IntoResponse for Failure {
 }
 
 /// The parameters in the address. A handler may take several of these.
-pub struct Query<T>(pub T);
+pub(super) struct Query<T>(pub T);
 
 impl<S: Sync, T: DeserializeOwned> FromRequestParts<S> for Query<T> {
     type Rejection = Failure;
@@ -84,7 +84,7 @@ impl<S: Sync, T: DeserializeOwned> FromRequestParts<S> for Query<T> {
 }
 
 /// The JSON body of a write.
-pub struct Body<T>(pub T);
+pub(super) struct Body<T>(pub T);
 
 impl<S: Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
     type Rejection = Failure;
@@ -105,7 +105,7 @@ impl<S: Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
 /// The part of a list that a request asks for.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default)]
-pub struct Paging {
+pub(super) struct Paging {
     #[serde(deserialize_with = "in_lower_case")]
     q: String,
     sort: String,
@@ -131,21 +131,21 @@ impl Default for Paging {
 
 impl Paging {
     /// True if the search finds this name.
-    pub fn finds(&self, name: &str) -> bool {
+    pub(super) fn finds(&self, name: &str) -> bool {
         self.q.is_empty() || name.to_lowercase().contains(&self.q)
     }
 
     /// The column to sort by. It is empty for the list's own order.
-    pub fn column(&self) -> &str {
+    pub(super) fn column(&self) -> &str {
         self.sort.trim_start_matches('-')
     }
 
-    pub fn limit(&self) -> usize {
+    pub(super) fn limit(&self) -> usize {
         self.limit.clamp(1, CONSOLE_ROWS_MAX)
     }
 
     /// The page of rows that are in ascending order.
-    pub fn page<T>(&self, mut rows: Vec<T>) -> Vec<T> {
+    pub(super) fn page<T>(&self, mut rows: Vec<T>) -> Vec<T> {
         if self.sort.starts_with('-') {
             rows.reverse();
         }

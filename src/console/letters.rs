@@ -14,7 +14,7 @@ use crate::tools::cluster::letters::{self, Extent, Letter, Position, Selection};
 use crate::tools::cluster::nodes::Cluster;
 use crate::tools::cluster::redrive::{self, Order, REDRIVES_MAX};
 
-pub async fn list(brokers: Brokers) -> Reply {
+pub(super) async fn list(brokers: Brokers) -> Reply {
     let work = |cluster: &mut Cluster| {
         let queues = letters::list(cluster)?;
         let rows = queues.iter().take(CONSOLE_ROWS_MAX).map(|queue| {
@@ -37,14 +37,14 @@ fn position_text((partition, offset): Position) -> String {
 }
 
 #[derive(Deserialize)]
-pub struct Shown {
+pub(super) struct Shown {
     topic: String,
     group: Option<String>,
     origin: Option<String>,
     from: Option<String>,
 }
 
-pub async fn show(
+pub(super) async fn show(
     brokers: Brokers,
     Query(paging): Query<Paging>,
     Query(asked): Query<Shown>,
@@ -87,7 +87,7 @@ fn row(view: &View, letter: &Letter) -> Value {
 /// A misspelt field must not widen the selection.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Redrive {
+pub(super) struct Redrive {
     topic: String,
     group: Option<String>,
     origin: Option<String>,
@@ -98,7 +98,7 @@ pub struct Redrive {
     preview: bool,
 }
 
-pub async fn redrive(brokers: Brokers, Body(asked): Body<Redrive>) -> Reply {
+pub(super) async fn redrive(brokers: Brokers, Body(asked): Body<Redrive>) -> Reply {
     let rate = asked.rate.filter(|_| !asked.preview);
     let paced = rate.map_or(u64::MAX, |it| {
         u64::from(it.get()) * CONSOLE_REDRIVE_SECONDS_MAX
@@ -140,11 +140,11 @@ pub async fn redrive(brokers: Brokers, Body(asked): Body<Redrive>) -> Reply {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Purge {
+pub(super) struct Purge {
     topic: String,
 }
 
-pub async fn purge(brokers: Brokers, Body(asked): Body<Purge>) -> Reply {
+pub(super) async fn purge(brokers: Brokers, Body(asked): Body<Purge>) -> Reply {
     let work = move |cluster: &mut Cluster| {
         let plan = letters::plan_purge(cluster, &asked.topic)?;
         letters::purge(cluster, &asked.topic, &plan)?;

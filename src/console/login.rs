@@ -12,7 +12,7 @@ use crate::protocol::ApiKey;
 
 /// The way to the brokers for one visitor.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Route {
+pub(super) struct Route {
     /// The socket of this node's listener. Its advertised address may not work from its own host.
     pub address: SocketAddr,
     /// The node ids at that address: the broker's, and those of its cores if they are advertised.
@@ -25,7 +25,7 @@ pub struct Route {
 
 impl Route {
     /// Fails if the brokers would take the console for somebody with other rights than the visitor.
-    pub fn of(console: &Console, visitor: &Visitor) -> Result<Route, Failure> {
+    pub(super) fn of(console: &Console, visitor: &Visitor) -> Result<Route, Failure> {
         let (caller, settings) = (&visitor.caller, visitor.caller.image.settings());
         let (listener, mut address) = listener(console, settings).ok_or_else(|| {
             Failure::forbidden(
@@ -71,7 +71,7 @@ impl Route {
 }
 
 /// The listener that protects the admin port, or else the first one without any protection.
-pub fn listener<'a>(
+pub(super) fn listener<'a>(
     console: &'a Console,
     settings: &BrokerConfig,
 ) -> Option<(&'a str, SocketAddr)> {

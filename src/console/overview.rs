@@ -29,7 +29,7 @@ const SAMPLES_PER_DISK_READING: usize = 6;
 const COMPARISON_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Takes samples until the process ends.
-pub async fn sample(console: Arc<Console>) {
+pub(super) async fn sample(console: Arc<Console>) {
     for round in (0..SAMPLES_PER_DISK_READING).rev().cycle() {
         let sample = Sample::take(now_ms(), &console.pages.metrics);
         console.history().add_sample(sample);
@@ -45,7 +45,7 @@ pub async fn sample(console: Arc<Console>) {
 }
 
 /// Notes the changes of the cluster until the process ends.
-pub async fn follow(console: Arc<Console>, mut images: watch::Receiver<Arc<ClusterImage>>) {
+pub(super) async fn follow(console: Arc<Console>, mut images: watch::Receiver<Arc<ClusterImage>>) {
     let mut old = images.borrow_and_update().clone();
     let text = format!("Broker {} started.", old.settings().node_id.get());
     console.history().add_event(now_ms(), "start", text, None);
@@ -57,7 +57,7 @@ pub async fn follow(console: Arc<Console>, mut images: watch::Receiver<Arc<Clust
     }
 }
 
-pub async fn session(State(console): State<Arc<Console>>, visitor: Visitor) -> Answer {
+pub(super) async fn session(State(console): State<Arc<Console>>, visitor: Visitor) -> Answer {
     let (caller, image) = (&visitor.caller, &visitor.caller.image);
     let why_not = |result: Result<(), Failure>| result.err().map(|failure| failure.why);
     let this = image.broker(image.settings().node_id);
@@ -86,11 +86,11 @@ fn address(console: &Console, image: &ClusterImage, broker: &Broker) -> Option<S
 }
 
 #[derive(Deserialize)]
-pub struct Since {
+pub(super) struct Since {
     since: Option<i64>,
 }
 
-pub async fn overview(
+pub(super) async fn overview(
     State(console): State<Arc<Console>>,
     visitor: Visitor,
     Query(asked): Query<Since>,

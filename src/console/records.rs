@@ -21,7 +21,7 @@ use crate::tools::cluster::topic::positions;
 use crate::tools::cluster::values::Position;
 
 #[derive(Deserialize)]
-pub struct Search {
+pub(super) struct Search {
     topic: String,
     partition: Option<i32>,
     key: Option<String>,
@@ -56,7 +56,7 @@ fn cursor_text(cursor: &Cursor) -> String {
 }
 
 /// A position as on the command line, or a time in milliseconds.
-pub fn position(text: Option<&str>, time: Option<i64>) -> Outcome<Option<Position>> {
+pub(super) fn position(text: Option<&str>, time: Option<i64>) -> Outcome<Option<Position>> {
     let position = match (text, time) {
         (None, None) => return Ok(None),
         (Some(text), None) => {
@@ -72,7 +72,7 @@ pub fn position(text: Option<&str>, time: Option<i64>) -> Outcome<Option<Positio
     }))
 }
 
-pub async fn search(
+pub(super) async fn search(
     brokers: Brokers,
     Query(paging): Query<Paging>,
     Query(search): Query<Search>,
@@ -187,7 +187,7 @@ fn row(view: &View, record: &Stored) -> Value {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct NewRecord {
+pub(super) struct NewRecord {
     topic: String,
     partition: Option<i32>,
     key: Option<String>,
@@ -204,7 +204,7 @@ struct NewHeader {
     value: Option<String>,
 }
 
-pub async fn produce(brokers: Brokers, Body(new): Body<NewRecord>) -> Reply {
+pub(super) async fn produce(brokers: Brokers, Body(new): Body<NewRecord>) -> Reply {
     let headers = new
         .headers
         .into_iter()

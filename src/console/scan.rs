@@ -19,15 +19,15 @@ const FETCH_BYTES: usize = 1 << 20;
 const PARTITION_BYTES_MIN: usize = 16 << 10;
 
 /// The offsets that remain to be searched, by partition.
-pub type Ranges = BTreeMap<i32, Range<i64>>;
+pub(super) type Ranges = BTreeMap<i32, Range<i64>>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Direction {
+pub(super) enum Direction {
     Forwards,
     Backwards,
 }
 
-pub struct Scan<'a> {
+pub(super) struct Scan<'a> {
     topic: &'a Topic,
     direction: Direction,
     limit: usize,
@@ -65,7 +65,7 @@ impl Window {
 }
 
 impl<'a> Scan<'a> {
-    pub fn new(
+    pub(super) fn new(
         topic: &'a Topic,
         direction: Direction,
         limit: usize,
@@ -85,7 +85,7 @@ impl<'a> Scan<'a> {
 
     /// The first or the last matches, oldest first. Afterwards, `ranges` has the offsets for the next search: it repeats
     /// no record and misses none.
-    pub fn run(
+    pub(super) fn run(
         &mut self,
         cluster: &mut Cluster,
         ranges: &mut Ranges,

@@ -18,10 +18,10 @@ const TYPES: [&str; 10] = [
 ];
 
 /// New values by name. `None` stands for the default.
-pub type Changes = BTreeMap<String, Option<String>>;
+pub(super) type Changes = BTreeMap<String, Option<String>>;
 
 /// The changes as the command line has them.
-pub fn assignments(changes: &Changes) -> Vec<String> {
+pub(super) fn assignments(changes: &Changes) -> Vec<String> {
     let changes = changes.iter();
     changes
         .map(|(name, value)| format!("{name}={}", value.as_deref().unwrap_or_default()))
@@ -31,7 +31,7 @@ pub fn assignments(changes: &Changes) -> Vec<String> {
 /// A misspelt `topic` must not change all brokers.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Asked {
+pub(super) struct Asked {
     topic: Option<String>,
     node: Option<i32>,
     #[serde(default)]
@@ -49,7 +49,7 @@ impl Asked {
     }
 }
 
-pub async fn show(brokers: Brokers, Query(asked): Query<Asked>) -> Reply {
+pub(super) async fn show(brokers: Brokers, Query(asked): Query<Asked>) -> Reply {
     let broker = brokers.visitor.caller.image.settings().clone();
     let work = move |cluster: &mut Cluster| {
         let mut settings = describe(cluster, &[asked.resource()?], None)?.concat();
@@ -86,7 +86,7 @@ fn row(setting: &Setting, is_of_topic: bool) -> Value {
     })
 }
 
-pub async fn change(brokers: Brokers, Body(asked): Body<Asked>) -> Reply {
+pub(super) async fn change(brokers: Brokers, Body(asked): Body<Asked>) -> Reply {
     let wanted = assignments(&asked.settings);
     let work = move |cluster: &mut Cluster| {
         if asked.topic.is_none() {

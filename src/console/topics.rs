@@ -25,17 +25,17 @@ const GROUPS_IN_LIST: usize = 3;
 const GROUPS_OF_ONE: usize = 100;
 
 #[derive(Deserialize)]
-pub struct Listed {
+pub(super) struct Listed {
     #[serde(default)]
     internal: bool,
 }
 
 #[derive(Deserialize)]
-pub struct Named {
+pub(super) struct Named {
     pub name: String,
 }
 
-pub async fn list(
+pub(super) async fn list(
     brokers: Brokers,
     Query(paging): Query<Paging>,
     Query(asked): Query<Listed>,
@@ -72,7 +72,7 @@ fn sort(cluster: &mut Cluster, topics: &mut [Topic], column: &str) -> Outcome<()
     Ok(())
 }
 
-pub async fn one(
+pub(super) async fn one(
     brokers: Brokers,
     Query(paging): Query<Paging>,
     Query(asked): Query<Named>,
@@ -204,7 +204,7 @@ fn records(
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Creation {
+pub(super) struct Creation {
     name: String,
     partitions: Option<i32>,
     replicas: Option<i16>,
@@ -212,7 +212,7 @@ pub struct Creation {
     settings: Changes,
 }
 
-pub async fn create(brokers: Brokers, Body(new): Body<Creation>) -> Reply {
+pub(super) async fn create(brokers: Brokers, Body(new): Body<Creation>) -> Reply {
     let (partitions, replicas) = (new.partitions.unwrap_or(-1), new.replicas.unwrap_or(-1));
     let mut settings = assignments(&new.settings);
     settings.retain(|it| !it.ends_with('='));
@@ -224,12 +224,12 @@ pub async fn create(brokers: Brokers, Body(new): Body<Creation>) -> Reply {
 }
 
 #[derive(Deserialize)]
-pub struct Growth {
+pub(super) struct Growth {
     name: String,
     partitions: i32,
 }
 
-pub async fn grow(brokers: Brokers, Body(asked): Body<Growth>) -> Reply {
+pub(super) async fn grow(brokers: Brokers, Body(asked): Body<Growth>) -> Reply {
     let work = move |cluster: &mut Cluster| {
         topic::grow(cluster, &asked.name, asked.partitions)?;
         Ok(json!({}))
@@ -237,7 +237,7 @@ pub async fn grow(brokers: Brokers, Body(asked): Body<Growth>) -> Reply {
     brokers.ask(work).await
 }
 
-pub async fn delete(brokers: Brokers, Body(asked): Body<Named>) -> Reply {
+pub(super) async fn delete(brokers: Brokers, Body(asked): Body<Named>) -> Reply {
     let work = move |cluster: &mut Cluster| {
         topic::remove(cluster, &asked.name)?;
         Ok(json!({}))

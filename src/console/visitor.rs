@@ -21,7 +21,7 @@ const OF_PROXIES: [&str; 3] = ["forwarded", "x-forwarded-for", "x-real-ip"];
 
 /// The client of a request that has passed [`admit`].
 #[derive(Clone)]
-pub struct Visitor {
+pub(super) struct Visitor {
     pub caller: Caller,
     /// True if the visitor has logged in, or is on the broker's host. Others neither write nor see records.
     pub is_trusted: bool,
@@ -31,7 +31,7 @@ pub struct Visitor {
 
 impl Visitor {
     /// Refuses a visitor who is not trusted. `what` continues the sentence "you cannot".
-    pub fn may(&self, what: &str) -> Result<(), Failure> {
+    pub(super) fn may(&self, what: &str) -> Result<(), Failure> {
         match self.is_trusted {
             true => Ok(()),
             false => Err(Failure::forbidden(format!(
@@ -41,16 +41,16 @@ impl Visitor {
         }
     }
 
-    pub fn may_write(&self) -> Result<(), Failure> {
+    pub(super) fn may_write(&self) -> Result<(), Failure> {
         self.may("make changes")
     }
 
-    pub fn may_read_records(&self) -> Result<(), Failure> {
+    pub(super) fn may_read_records(&self) -> Result<(), Failure> {
         self.may("read records")
     }
 
     /// The permission for figures of this process, which no broker checks. It is that of the metrics.
-    pub fn may_describe_cluster(&self) -> Result<(), Failure> {
+    pub(super) fn may_describe_cluster(&self) -> Result<(), Failure> {
         Ok(self.caller.describes_cluster()?)
     }
 }
@@ -65,7 +65,11 @@ impl<S: Sync> FromRequestParts<S> for Visitor {
 }
 
 /// The layer around all handlers. Every method but GET and HEAD counts as a write.
-pub async fn admit(caller: Result<Caller, Denied>, mut request: Request, next: Next) -> Response {
+pub(super) async fn admit(
+    caller: Result<Caller, Denied>,
+    mut request: Request,
+    next: Next,
+) -> Response {
     let caller = match caller {
         Ok(caller) => caller,
         Err(Denied::Unknown { passwords, tokens }) => {

@@ -29,12 +29,12 @@ const REQUEST_LIMIT: Duration = Duration::from_millis(CONSOLE_REQUEST_MS_MAX);
 const ANSWER_LIMIT: Duration = Duration::from_millis(CONSOLE_REQUEST_MS_MAX / 2);
 
 /// The result of a handler that asks the cluster.
-pub type Reply = Result<Response, Failure>;
+pub(super) type Reply = Result<Response, Failure>;
 
 /// The result of its work on a thread.
-pub type Outcome<T = Value> = Result<T, Failure>;
+pub(super) type Outcome<T = Value> = Result<T, Failure>;
 
-pub struct Workers {
+pub(super) struct Workers {
     turns: Arc<Semaphore>,
     /// Connections that wait for the next request of the same visitor, the last used at the end.
     idle: Mutex<Vec<Link>>,
@@ -47,7 +47,7 @@ struct Link {
 }
 
 impl Workers {
-    pub fn new() -> Workers {
+    pub(super) fn new() -> Workers {
         Workers {
             turns: Arc::new(Semaphore::new(CONSOLE_THREADS_MAX)),
             idle: Mutex::default(),
@@ -55,7 +55,7 @@ impl Workers {
     }
 
     /// Closes the connections that are too old.
-    pub fn expire(&self) {
+    pub(super) fn expire(&self) {
         let limit = Duration::from_millis(CONSOLE_LOGIN_MS_MAX);
         self.idle().retain(|link| link.opened.elapsed() < limit);
     }
@@ -90,7 +90,7 @@ impl Workers {
 }
 
 /// The cluster, as the visitor of a request may use it.
-pub struct Brokers {
+pub(super) struct Brokers {
     pub console: Arc<Console>,
     pub visitor: Visitor,
     route: Route,
@@ -117,7 +117,10 @@ impl FromRequestParts<Arc<Console>> for Brokers {
 
 impl Brokers {
     /// Answers with the result of `work`. A thread keeps its turn until it ends, even if the visitor has left.
-    pub async fn ask(self, work: impl Fn(&mut Cluster) -> Outcome + Send + 'static) -> Reply {
+    pub(super) async fn ask(
+        self,
+        work: impl Fn(&mut Cluster) -> Outcome + Send + 'static,
+    ) -> Reply {
         self.ask_boxed(Box::new(work)).await
     }
 

@@ -8,7 +8,7 @@ use crate::metadata::{ApplyError, ClusterImage};
 
 /// The state with changes that are not in the metadata log yet.
 #[derive(Debug)]
-pub struct Draft {
+pub(crate) struct Draft {
     image: Arc<ClusterImage>,
     changes: Vec<Vec<Record>>,
     /// The error for all changes, if the metadata log cannot be written.
@@ -16,7 +16,7 @@ pub struct Draft {
 }
 
 impl Draft {
-    pub fn new(image: Arc<ClusterImage>) -> Draft {
+    pub(crate) fn new(image: Arc<ClusterImage>) -> Draft {
         Draft {
             image,
             changes: Vec::new(),
@@ -25,7 +25,7 @@ impl Draft {
     }
 
     /// A draft for a metadata log that cannot be written. Every request that would change something gets `refusal`.
-    pub fn refusing(image: Arc<ClusterImage>, refusal: ApiError) -> Draft {
+    pub(crate) fn refusing(image: Arc<ClusterImage>, refusal: ApiError) -> Draft {
         Draft {
             refusal: Some(refusal),
             ..Draft::new(image)
@@ -33,7 +33,7 @@ impl Draft {
     }
 
     /// The result of a decision, or the refusal if changes cannot be written.
-    pub fn told<T>(&self, decided: Result<T, ApiError>) -> Result<T, ApiError> {
+    pub(crate) fn told<T>(&self, decided: Result<T, ApiError>) -> Result<T, ApiError> {
         match &self.refusal {
             Some(refusal) if decided.is_ok() => Err(refusal.clone()),
             _ => decided,
@@ -41,7 +41,7 @@ impl Draft {
     }
 
     /// The state with all changes so far.
-    pub fn image(&self) -> &Arc<ClusterImage> {
+    pub(crate) fn image(&self) -> &Arc<ClusterImage> {
         &self.image
     }
 
@@ -49,7 +49,7 @@ impl Draft {
     ///
     /// # Errors
     /// If the records were made for another image, which is a bug. The draft then stays as it is.
-    pub fn change(&mut self, records: Vec<Record>) -> Result<(), ApplyError> {
+    pub(crate) fn change(&mut self, records: Vec<Record>) -> Result<(), ApplyError> {
         if records.is_empty() || self.refusal.is_some() {
             return Ok(());
         }
@@ -59,7 +59,7 @@ impl Draft {
     }
 
     /// The changes, in their order.
-    pub fn into_changes(self) -> Vec<Vec<Record>> {
+    pub(crate) fn into_changes(self) -> Vec<Vec<Record>> {
         self.changes
     }
 }

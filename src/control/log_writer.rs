@@ -20,7 +20,7 @@ enum Job {
 
 /// Changes that are durable.
 #[derive(Debug)]
-pub struct Committed {
+pub(crate) struct Committed {
     pub changes: Vec<Vec<Record>>,
     /// The offset after them.
     pub end: Offset,
@@ -29,17 +29,17 @@ pub struct Committed {
 }
 
 /// The result of an append.
-pub type Written = Result<Committed, MetadataLogError>;
+pub(crate) type Written = Result<Committed, MetadataLogError>;
 
 /// The thread with the metadata log. It executes its jobs in order.
-pub struct LogWriter {
+pub(crate) struct LogWriter {
     /// `None` while it closes.
     jobs: Option<Sender<Job>>,
     written: UnboundedReceiver<Written>,
 }
 
 impl LogWriter {
-    pub fn start(log: MetadataLog) -> io::Result<LogWriter> {
+    pub(crate) fn start(log: MetadataLog) -> io::Result<LogWriter> {
         let (jobs, to_do) = mpsc::channel();
         let (results, written) = unbounded_channel();
         let thread = thread::Builder::new().name("metadata-log".to_owned());
@@ -51,12 +51,12 @@ impl LogWriter {
     }
 
     /// Starts to write changes, all or none. [`LogWriter::written`] returns the result.
-    pub fn append(&self, changes: Vec<Vec<Record>>) {
+    pub(crate) fn append(&self, changes: Vec<Vec<Record>>) {
         self.order(Job::Append(changes));
     }
 
     /// Starts to write a snapshot, before any further append. The image must have all changes so far.
-    pub fn snapshot(&self, image: Arc<ClusterImage>) {
+    pub(crate) fn snapshot(&self, image: Arc<ClusterImage>) {
         self.order(Job::Snapshot(image));
     }
 
@@ -68,12 +68,12 @@ impl LogWriter {
     }
 
     /// The result of the next append. The caller may stop waiting without losing a result.
-    pub async fn written(&mut self) -> Option<Written> {
+    pub(crate) async fn written(&mut self) -> Option<Written> {
         self.written.recv().await
     }
 
     /// Waits until all jobs are done and the thread has ended.
-    pub async fn close(&mut self) {
+    pub(crate) async fn close(&mut self) {
         self.jobs = None;
         while self.written.recv().await.is_some() {}
     }

@@ -11,7 +11,7 @@ type Settings = BTreeMap<String, String>;
 
 /// Writes the lines at a limited rate.
 #[derive(Debug, Default)]
-pub struct Story(LogLimit<CHANGE_LOG_LINES_MAX, STORY_WINDOW_MS>);
+pub(crate) struct Story(LogLimit<CHANGE_LOG_LINES_MAX, STORY_WINDOW_MS>);
 
 /// Logs a line if the limit allows it. Its fields are computed only then.
 macro_rules! tell {
@@ -24,7 +24,7 @@ macro_rules! tell {
 
 impl Story {
     /// Logs the difference between an image and the next one.
-    pub fn tell(&mut self, old: &ClusterImage, update: &ImageUpdate) {
+    pub(crate) fn tell(&mut self, old: &ClusterImage, update: &ImageUpdate) {
         let (new, changes) = (&*update.image, &*update.changes);
         for topic in &changes.removed {
             tell!(self, "deleted a topic", topic = %topic.name, id = %topic.id);
@@ -133,7 +133,7 @@ impl Roles {
 }
 
 /// The settings that differ, with their new values.
-pub fn differences<'a>(
+pub(crate) fn differences<'a>(
     old: &'a Settings,
     new: &'a Settings,
 ) -> impl Iterator<Item = (&'a str, &'a str)> {

@@ -4,12 +4,12 @@ use crate::base::TopicId;
 use crate::io::random;
 
 /// Random topic ids, in Kafka's form.
-pub fn fresh_ids(count: usize) -> Vec<TopicId> {
+pub(crate) fn fresh_ids(count: usize) -> Vec<TopicId> {
     (0..count).map(|_| fresh_id()).collect()
 }
 
 /// A random UUID (RFC 4122, version 4). Its text never begins with a dash, because tools would read that as an option.
-pub fn fresh_id() -> TopicId {
+pub(crate) fn fresh_id() -> TopicId {
     loop {
         let mut bytes: [u8; 16] = random::bytes();
         bytes[6] = bytes[6] & 0x0f | 0x40;

@@ -5,17 +5,17 @@ use std::collections::VecDeque;
 /// Images that are being applied, oldest first. A later image may be ready while an earlier one still waits for I/O on
 /// deleted partitions. It counts as applied only after the earlier one.
 #[derive(Default)]
-pub struct Applying {
+pub(super) struct Applying {
     images: VecDeque<(i64, bool)>,
 }
 
 impl Applying {
-    pub fn begin(&mut self, version: i64) {
+    pub(super) fn begin(&mut self, version: i64) {
         self.images.push_back((version, false));
     }
 
     /// An image is ready. Returns the version up to which all images are ready, if that has changed.
-    pub fn end(&mut self, version: i64) -> Option<i64> {
+    pub(super) fn end(&mut self, version: i64) -> Option<i64> {
         if let Some(image) = self.images.iter_mut().find(|image| image.0 == version) {
             image.1 = true;
         }

@@ -24,7 +24,7 @@ use crate::shard::hub::creation::Creator;
 use crate::shard::hub::produce::{Naming, Produce};
 
 /// Starts the tasks of the audit log, on the first shard.
-pub fn start(shard: &Rc<Shard>) {
+pub(super) fn start(shard: &Rc<Shard>) {
     if let Some(audit) = shard
         .clients
         .audit

@@ -9,7 +9,7 @@ use crate::limits::{BIGGEST_PARTITIONS_MAX, SURVEY_STEP};
 use crate::metrics::{ClientCensus, OpenConnection, PartitionCensus, PartitionSize};
 use crate::shard::Shard;
 
-pub async fn clients(shard: &Shard, connections_max: usize) -> ClientCensus {
+pub(super) async fn clients(shard: &Shard, connections_max: usize) -> ClientCensus {
     let mut entries = shard.clients.connections.all();
     let mut census = ClientCensus {
         open: entries.len(),
@@ -37,7 +37,7 @@ pub async fn clients(shard: &Shard, connections_max: usize) -> ClientCensus {
     census
 }
 
-pub async fn partitions(shard: &Shard) -> PartitionCensus {
+pub(super) async fn partitions(shard: &Shard) -> PartitionCensus {
     let mut census = PartitionCensus {
         cpu_us: cpu_clock::of_this_thread().map_or(0, |time| time.as_micros() as u64),
         at_us: mono_us(),

@@ -28,7 +28,7 @@ const CLOSED_AT_ONCE: usize = 64;
 const ROUND: Duration = Duration::from_millis(2);
 
 /// Drains the shard. It still answers the requests of other shards.
-pub async fn drain(shard: &Rc<Shard>, receiver: &mut Receiver<Message>) {
+pub(super) async fn drain(shard: &Rc<Shard>, receiver: &mut Receiver<Message>) {
     // JoinGroup and SyncGroup may wait for minutes, so ask these members to find their coordinator again.
     for host in shard.coordinators.all() {
         host.clone().finish(shard);

@@ -25,7 +25,7 @@ use crate::shard::{Shard, audit, drain, limits, survey, upkeep};
 const UNFENCED_CHECK: Duration = Duration::from_millis(10);
 
 /// Runs a shard on the current executor until it has drained.
-pub async fn run(start: ShardStart) -> io::Result<()> {
+pub(crate) async fn run(start: ShardStart) -> io::Result<()> {
     executor::spawn(timer::start()).detach();
     let metrics = Metrics::new(start.metrics.clone(), start.id);
     let partitions = Partitions::new(&start, metrics);

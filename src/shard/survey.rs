@@ -14,7 +14,7 @@ use crate::node::mailbox::Question;
 use crate::shard::{Shard, census};
 
 /// Runs until the shard ends.
-pub async fn run_surveys(shard: Rc<Shard>, bell: EventWaiter) {
+pub(super) async fn run_surveys(shard: Rc<Shard>, bell: EventWaiter) {
     loop {
         // A scrape that has given up no longer takes the answer.
         match shard.metrics.mailbox.take() {

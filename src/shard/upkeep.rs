@@ -21,7 +21,7 @@ use crate::shard::partitions::Partitions;
 use crate::shard::shares::expiry;
 
 /// Checks connections and partitions periodically.
-pub async fn run_periodic(shard: Rc<Shard>) {
+pub(super) async fn run_periodic(shard: Rc<Shard>) {
     let start = shard.now().mono;
     let config = shard.image().settings().clone();
     let mut retention = Pace {
@@ -253,7 +253,7 @@ fn look_after(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>, tasks: Tasks) {
 }
 
 /// Handles the coordinators' timers when they are due.
-pub async fn run_group_timers(shard: Rc<Shard>) {
+pub(super) async fn run_group_timers(shard: Rc<Shard>) {
     loop {
         let hosts = shard.coordinators.all();
         let next: Option<MonoMs> = hosts.iter().filter_map(|host| host.next_deadline()).min();

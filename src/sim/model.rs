@@ -75,7 +75,7 @@ pub(crate) struct Model {
 }
 
 impl Model {
-    pub fn new(cleanup: Cleanup) -> Model {
+    pub(crate) fn new(cleanup: Cleanup) -> Model {
         Model {
             cleanup,
             records: Vec::new(),
@@ -88,12 +88,12 @@ impl Model {
     }
 
     /// The offset after the last record that was acknowledged or read.
-    pub fn end(&self) -> i64 {
+    pub(crate) fn end(&self) -> i64 {
         self.log.last_key_value().map_or(0, |(last, _)| last + 1)
     }
 
     /// A writer begins a transaction. Its earlier ones end before this one gets a record.
-    pub fn begin(&mut self, writer: u32) -> Number {
+    pub(crate) fn begin(&mut self, writer: u32) -> Number {
         self.transactions.push(Transaction {
             writer,
             within: self.end()..i64::MAX,
@@ -104,7 +104,12 @@ impl Model {
     }
 
     /// A record is about to be sent.
-    pub fn write(&mut self, content: Content, transaction: Option<Number>, at_ms: u64) -> Id {
+    pub(crate) fn write(
+        &mut self,
+        content: Content,
+        transaction: Option<Number>,
+        at_ms: u64,
+    ) -> Id {
         let id = self.records.len() as Id;
         self.by_key.entry(content.key).or_default().push(id);
         self.records.push(Written {
@@ -117,17 +122,17 @@ impl Model {
     }
 
     /// The writer is about to ask for the commit.
-    pub fn allow_commit(&mut self, number: Number) {
+    pub(crate) fn allow_commit(&mut self, number: Number) {
         self.transactions[number].may_commit = true;
     }
 
     /// DeleteRecords is about to be sent.
-    pub fn allow_deletion(&mut self, below: i64) {
+    pub(crate) fn allow_deletion(&mut self, below: i64) {
         self.deletable_below = self.deletable_below.max(below);
     }
 
     /// A client has evidence of the outcome of a transaction.
-    pub fn settle(&mut self, number: Number, is_committed: bool) -> Result<(), Fault> {
+    pub(crate) fn settle(&mut self, number: Number, is_committed: bool) -> Result<(), Fault> {
         let it = &mut self.transactions[number];
         if it.is_committed == Some(!is_committed) || is_committed && !it.may_commit {
             let outcome = if is_committed { "committed" } else { "aborted" };
@@ -138,7 +143,7 @@ impl Model {
     }
 
     /// An acknowledgement or a read shows a record at an offset.
-    pub fn place(&mut self, id: Id, offset: i64, now_ms: u64) -> Result<(), Fault> {
+    pub(crate) fn place(&mut self, id: Id, offset: i64, now_ms: u64) -> Result<(), Fault> {
         match self.log.insert(offset, id) {
             Some(known) if known == id => return Ok(()),
             Some(known) => return Err(format!("offset {offset} has record {id}, but had {known}")),
@@ -163,7 +168,7 @@ impl Model {
     }
 
     /// Checks the records that a replica has served for a range of offsets.
-    pub fn check_records(
+    pub(crate) fn check_records(
         &mut self,
         offsets: Range<i64>,
         served: &[Served],
@@ -199,7 +204,7 @@ impl Model {
     }
 
     /// Checks the log start offset of a replica.
-    pub fn check_start(&mut self, start: i64, now_ms: u64) -> Result<(), Fault> {
+    pub(crate) fn check_start(&mut self, start: i64, now_ms: u64) -> Result<(), Fault> {
         let gone = self.log.range(self.checked_start.min(start)..start);
         for (&offset, &id) in gone {
             let is_excused = !self.is_committed(id)
@@ -216,7 +221,7 @@ impl Model {
     }
 
     /// Checks the last stable offset of a replica.
-    pub fn check_stable(&self, stable: i64, high_watermark: i64) -> Result<(), Fault> {
+    pub(crate) fn check_stable(&self, stable: i64, high_watermark: i64) -> Result<(), Fault> {
         let is_open =
             |it: &Transaction| it.within.start <= stable && high_watermark <= it.within.end;
         match stable == high_watermark || self.transactions.iter().rev().any(is_open) {
@@ -231,7 +236,7 @@ impl Model {
     /// the offset of the value, and that of the missing record that has replaced it.
     ///
     /// One reading may be wrong without a fault: a compaction may remove both records after the first one was read.
-    pub fn outdated(&self, served: &[Served], end: i64) -> Vec<(i64, i64)> {
+    pub(crate) fn outdated(&self, served: &[Served], end: i64) -> Vec<(i64, i64)> {
         let visible = served.iter().filter(|it| it.is_visible);
         let last: BTreeMap<u8, &Served> = visible.map(|it| (it.content.key, it)).collect();
         let outdated = |it: &Served| {
@@ -272,7 +277,7 @@ impl Model {
     }
 
     /// True if DeleteRecords or retention may have removed the record at an offset.
-    pub fn may_be_deleted(&self, offset: i64, id: Id, now_ms: u64) -> bool {
+    pub(crate) fn may_be_deleted(&self, offset: i64, id: Id, now_ms: u64) -> bool {
         let has_expired = |keep_ms| self.records[id as usize].at_ms + keep_ms <= now_ms;
         offset < self.deletable_below || self.cleanup.retention_ms.is_some_and(has_expired)
     }

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use std::{fs, iter, mem};
 
 /// A Rust file.
-pub struct Source {
+pub(super) struct Source {
     /// The path relative to the workspace.
     pub path: String,
     pub text: String,
@@ -15,7 +15,7 @@ pub struct Source {
 
 /// A path such as `crate::io::clock`, with the line of its last part, counted from 1.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Named {
+pub(super) struct Named {
     pub line: usize,
     /// The path's parts; `super` is resolved.
     pub parts: Vec<String>,
@@ -23,7 +23,7 @@ pub struct Named {
 
 impl Named {
     /// True if this is `path`, or an item in it.
-    pub fn is_in(&self, path: &str) -> bool {
+    pub(super) fn is_in(&self, path: &str) -> bool {
         let mut parts = self.parts.iter();
         let same = |wanted| parts.next().is_some_and(|part| part == wanted);
         path.split("::").all(same)
@@ -32,7 +32,7 @@ impl Named {
 
 impl Source {
     /// A file with this text.
-    pub fn new(path: &str, text: &str) -> Source {
+    pub(super) fn new(path: &str, text: &str) -> Source {
         let code = blank(text);
         Source {
             path: path.to_owned(),
@@ -42,7 +42,7 @@ impl Source {
     }
 
     /// The crate whose library it is part of: `log` for `crates/log/src/lib.rs`, and `ringlog` for `src/lib.rs`.
-    pub fn library(&self) -> Option<&str> {
+    pub(super) fn library(&self) -> Option<&str> {
         match self.path.split('/').collect::<Vec<_>>()[..] {
             ["src", ..] => Some("ringlog"),
             ["crates", name, "src", ..] => Some(name),
@@ -56,7 +56,7 @@ impl Source {
     }
 
     /// Its module: `crate`, `shard`, `run` for `src/shard/run.rs`.
-    pub fn module_path(&self) -> Vec<String> {
+    pub(super) fn module_path(&self) -> Vec<String> {
         let module = self
             .inside()
             .trim_end_matches(".rs")
@@ -69,7 +69,7 @@ impl Source {
     }
 
     /// All paths in the code. Groups in `use` are split.
-    pub fn paths(&self) -> Vec<Named> {
+    pub(super) fn paths(&self) -> Vec<Named> {
         let tokens = tokens(&self.code);
         let mut found = Vec::new();
         let mut at = 0;
@@ -101,7 +101,7 @@ impl Source {
 }
 
 /// All Rust files of the project, in order.
-pub fn tree() -> &'static [Source] {
+pub(super) fn tree() -> &'static [Source] {
     static TREE: LazyLock<Vec<Source>> = LazyLock::new(read_tree);
     &TREE
 }
@@ -124,7 +124,7 @@ fn read_tree() -> Vec<Source> {
 }
 
 /// The workspace's folder.
-pub fn root() -> PathBuf {
+pub(super) fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 

@@ -1,5 +1,6 @@
 //! Tests of the binary over raw connections and with its own commands. The few that compare with Kafka are skipped without it.
 #![cfg(feature = "broker")]
+#![expect(unreachable_pub, reason = "a test binary exports nothing")]
 
 #[path = "../common/mod.rs"]
 mod common;

@@ -1,5 +1,6 @@
 //! Tests with other people's clients and tools. The folders named after a language or a client have their programs.
 #![cfg(feature = "broker")]
+#![expect(unreachable_pub, reason = "a test binary exports nothing")]
 
 #[path = "../common/mod.rs"]
 mod common;

@@ -1,5 +1,6 @@
 //! Tests beside Apache Kafka: the same answers, the same files, and one cluster of both.
 #![cfg(feature = "broker")]
+#![expect(unreachable_pub, reason = "a test binary exports nothing")]
 
 #[path = "../common/mod.rs"]
 mod common;

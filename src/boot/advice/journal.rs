@@ -31,14 +31,14 @@ pub struct JournalError {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Entry {
+pub(crate) struct Entry {
     pub setting: Setting,
     pub before: String,
 }
 
 /// The journal of a host. Other processes wait until it is dropped.
 #[derive(Debug)]
-pub struct Journal<'a> {
+pub(crate) struct Journal<'a> {
     host: &'a Host,
     path: PathBuf,
     entries: Vec<Entry>,
@@ -46,7 +46,7 @@ pub struct Journal<'a> {
 }
 
 impl<'a> Journal<'a> {
-    pub fn open(host: &'a Host) -> Result<Journal<'a>, JournalError> {
+    pub(crate) fn open(host: &'a Host) -> Result<Journal<'a>, JournalError> {
         let folder = host.path(FOLDER);
         let path = folder.join("journal.json");
         let open = || -> io::Result<Journal<'a>> {
@@ -71,7 +71,10 @@ impl<'a> Journal<'a> {
     }
 
     /// Makes the changes, and returns the result of each. A setting keeps the value of its first entry.
-    pub fn apply(&mut self, changes: &[Change]) -> Result<Vec<io::Result<()>>, JournalError> {
+    pub(crate) fn apply(
+        &mut self,
+        changes: &[Change],
+    ) -> Result<Vec<io::Result<()>>, JournalError> {
         for Change {
             setting, before, ..
         } in changes
@@ -89,7 +92,7 @@ impl<'a> Journal<'a> {
     }
 
     /// Restores all values, the newest first. Those that fail stay in the journal.
-    pub fn undo(&mut self) -> Result<Vec<(Entry, io::Result<()>)>, JournalError> {
+    pub(crate) fn undo(&mut self) -> Result<Vec<(Entry, io::Result<()>)>, JournalError> {
         let mut results = Vec::new();
         for entry in std::mem::take(&mut self.entries).into_iter().rev() {
             let result = match entry.setting.set(self.host, &entry.before) {

@@ -14,13 +14,13 @@ use super::Host;
 const PROGRAMS: [&str; 5] = ["/usr/sbin", "/usr/bin", "/sbin", "/bin", "/usr/local/sbin"];
 
 /// The options for the times of access. A mount without any of them has the last one.
-pub const ATIME: [&str; 3] = ["noatime", "relatime", "strictatime"];
-pub const DISCARD: [&str; 2] = ["discard", "nodiscard"];
+pub(crate) const ATIME: [&str; 3] = ["noatime", "relatime", "strictatime"];
+pub(crate) const DISCARD: [&str; 2] = ["discard", "nodiscard"];
 
 /// A setting of the host.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Setting {
+pub(crate) enum Setting {
     /// A file in /proc or /sys.
     File(String),
     /// One of [`ATIME`], at a mount point.
@@ -35,7 +35,7 @@ pub enum Setting {
 
 impl Setting {
     /// The text of the setting. Fails with `NotFound` if the host does not have it.
-    pub fn read(&self, host: &Host) -> io::Result<String> {
+    pub(crate) fn read(&self, host: &Host) -> io::Result<String> {
         let option = |point: &str, options: &[&str]| {
             let mount = host
                 .mount_of(Path::new(point))
@@ -72,7 +72,7 @@ impl Setting {
     }
 
     /// Gives the setting a value, unless it has it. Reads it again, because a driver may ignore a value without an error.
-    pub fn set(&self, host: &Host, value: &str) -> io::Result<()> {
+    pub(crate) fn set(&self, host: &Host, value: &str) -> io::Result<()> {
         if chosen(&self.read(host)?) == value {
             return Ok(());
         }
@@ -120,7 +120,7 @@ impl fmt::Display for Setting {
 }
 
 /// The selected value of a choice such as `none [kyber]`. Other texts stay as they are.
-pub fn chosen(text: &str) -> &str {
+pub(crate) fn chosen(text: &str) -> &str {
     let inside = text
         .split_once('[')
         .and_then(|(_, rest)| rest.split_once(']'));
@@ -128,7 +128,7 @@ pub fn chosen(text: &str) -> &str {
 }
 
 /// Cores as a mask in the kernel's format, in groups of 32 bits.
-pub fn mask(cores: &[usize]) -> String {
+pub(crate) fn mask(cores: &[usize]) -> String {
     let mut groups = vec![0_u32; cores.iter().max().map_or(0, |last| last / 32 + 1)];
     for core in cores {
         groups[core / 32] |= 1 << (core % 32);
@@ -145,7 +145,7 @@ fn unpadded(mask: &str) -> String {
 }
 
 /// The size of a ring in the section `Pre-set` or `Current` of ethtool's output.
-pub fn ring_size(
+pub(crate) fn ring_size(
     host: &Host,
     interface: &str,
     section: &str,

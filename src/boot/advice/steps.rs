@@ -15,7 +15,7 @@ const RING_ENTRIES_MAX: u64 = 4096;
 const CPU: &str = "/sys/devices/system/cpu";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Kind {
+pub(crate) enum Kind {
     Safe,
     /// It is applied only if it is named.
     Risky,
@@ -24,7 +24,7 @@ pub enum Kind {
 }
 
 #[derive(Debug)]
-pub struct Step {
+pub(crate) struct Step {
     pub name: &'static str,
     pub kind: Kind,
     /// The cost of leaving the step out.
@@ -39,7 +39,7 @@ type Wishes = Vec<(Setting, Value)>;
 
 /// All steps: the safe ones first, and then by their gain.
 #[rustfmt::skip]
-pub static STEPS: &[Step] = &[
+pub(crate) static STEPS: &[Step] = &[
     Step { name: "halt-poll", kind: Safe, cost: High, wants: halt_poll,
         fixes: "the host takes idle cores away, and each acknowledgement has to wait for them several times",
         risk: "the host sees a busy core for up to 2 ms after each piece of work" },

@@ -13,7 +13,7 @@ use crate::log::files::{cut_file, is_cut_file};
 use crate::log::recovery::Cut;
 
 /// Copies the bytes that will be cut off a segment, durably. Removes the oldest copies if too many exist.
-pub fn keep(segment: &Path, cut: &Cut, offset: Offset, now: Now) -> io::Result<PathBuf> {
+pub(super) fn keep(segment: &Path, cut: &Cut, offset: Offset, now: Now) -> io::Result<PathBuf> {
     let directory = segment.parent().unwrap_or(Path::new("."));
     make_room(directory)?;
     let path = directory.join(cut_file(now.wall, offset));

@@ -17,13 +17,13 @@ use crate::log::files::{CLEANED_SUFFIX, FileKind, FileName, SWAP_SUFFIX};
 use crate::log::locate::{Extent, Scan};
 
 /// True if the file belongs to a compaction that did not complete.
-pub fn is_interrupted(name: &str) -> bool {
+pub(super) fn is_interrupted(name: &str) -> bool {
     name.ends_with(CLEANED_SUFFIX) || name.ends_with(SWAP_SUFFIX)
 }
 
 /// Puts the compacted segments of a directory in place if all of them are complete. Otherwise it removes them, and the
 /// segments stay as they were.
-pub fn complete(directory: &Path) -> io::Result<()> {
+pub(super) fn complete(directory: &Path) -> io::Result<()> {
     let Files {
         drafts,
         swaps,

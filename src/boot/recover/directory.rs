@@ -19,7 +19,7 @@ use crate::log::{LeaderEpochs, Producers, Segment};
 
 /// The names of the files in a partition's directory.
 #[derive(Debug)]
-pub struct Directory<'a> {
+pub(super) struct Directory<'a> {
     path: &'a Path,
     /// Base offsets of segments.
     pub segments: BTreeSet<Offset>,
@@ -39,7 +39,7 @@ pub struct Directory<'a> {
 impl<'a> Directory<'a> {
     /// Reads the names. Before that, completes or removes deletions, replacements and compactions that a crash has
     /// interrupted.
-    pub fn read(path: &'a Path) -> io::Result<Directory<'a>> {
+    pub(super) fn read(path: &'a Path) -> io::Result<Directory<'a>> {
         let tidied = || {
             let directory = Self::list(path)?;
             directory
@@ -57,7 +57,7 @@ impl<'a> Directory<'a> {
     }
 
     /// Reads the names, and changes nothing.
-    pub fn list(path: &'a Path) -> io::Result<Directory<'a>> {
+    pub(super) fn list(path: &'a Path) -> io::Result<Directory<'a>> {
         let mut directory = Directory {
             path,
             segments: BTreeSet::new(),
@@ -109,12 +109,12 @@ impl<'a> Directory<'a> {
     }
 
     /// The path of a file of the partition.
-    pub fn file(&self, offset: Offset, kind: FileKind) -> PathBuf {
+    pub(super) fn file(&self, offset: Offset, kind: FileKind) -> PathBuf {
         self.path.join(FileName::new(offset, kind).to_string())
     }
 
     /// The topic that the directory belongs to. `None` if the broker stopped right after creating the directory.
-    pub fn topic(&self) -> io::Result<Option<TopicId>> {
+    pub(super) fn topic(&self) -> io::Result<Option<TopicId>> {
         match fs::read_to_string(self.path.join(PARTITION_METADATA)) {
             Ok(text) => parse_partition_metadata(&text).map(Some).map_err(|why| {
                 let why = format!("{PARTITION_METADATA}: {why}");
@@ -126,20 +126,20 @@ impl<'a> Directory<'a> {
     }
 
     /// Writes the topic's id to the directory.
-    pub fn set_topic(&self, topic: TopicId) -> io::Result<()> {
+    pub(super) fn set_topic(&self, topic: TopicId) -> io::Result<()> {
         let text = format_partition_metadata(topic);
         replace(&self.path.join(PARTITION_METADATA), text.as_bytes())
     }
 
     /// The last stored recovery point. The log was synced at least up to it.
-    pub fn recovery_point(&self) -> Option<Offset> {
+    pub(super) fn recovery_point(&self) -> Option<Offset> {
         let text = fs::read_to_string(self.path.join(RECOVERY_POINT)).ok()?;
         parse_recovery_point(&text)
     }
 
     /// The offset up to which the log was synced, at least. A new segment and a snapshot are created only after a sync, and
     /// the broker stores its recovery point.
-    pub fn synced_end(&self, clean_end: Option<Offset>) -> Offset {
+    pub(super) fn synced_end(&self, clean_end: Option<Offset>) -> Offset {
         let noted = clean_end.or_else(|| self.recovery_point());
         let names = [self.segments.last(), self.snapshots.last()];
         let names = names.into_iter().flatten().copied();
@@ -147,7 +147,7 @@ impl<'a> Directory<'a> {
     }
 
     /// The leader epochs from their file. If it is missing, empty or damaged, they come from the batches.
-    pub fn leader_epochs(&self) -> Option<LeaderEpochs> {
+    pub(super) fn leader_epochs(&self) -> Option<LeaderEpochs> {
         let text = fs::read_to_string(self.path.join(LEADER_EPOCHS)).ok()?;
         let entries = parse_leader_epochs(&text).ok()?;
         (!entries.is_empty()).then(|| LeaderEpochs::from_entries(entries))
@@ -160,7 +160,7 @@ impl<'a> Directory<'a> {
     }
 
     /// The newest intact producer snapshot with its offset. Without one, the state is empty, at offset 0.
-    pub fn producers(&self) -> (Offset, Producers) {
+    pub(super) fn producers(&self) -> (Offset, Producers) {
         let mut sound = self.usable_snapshots().rev().filter_map(|offset| {
             let path = self.file(*offset, FileKind::Snapshot);
             match Producers::decode_snapshot(&fs::read(&path).ok()?) {
@@ -187,7 +187,7 @@ impl<'a> Directory<'a> {
     }
 
     /// The aborted transactions of all segments, by the offset of their marker.
-    pub fn aborted(&self) -> io::Result<BTreeMap<Offset, AbortedTxn>> {
+    pub(super) fn aborted(&self) -> io::Result<BTreeMap<Offset, AbortedTxn>> {
         let mut all = BTreeMap::new();
         for base in self.txn_indexes.iter().filter(|it| !self.is_orphan(it)) {
             let bytes = fs::read(self.file(*base, FileKind::TxnIndex))?;
@@ -204,7 +204,7 @@ impl<'a> Directory<'a> {
     }
 
     /// Writes the aborted transactions of a segment, unless its file has them.
-    pub fn write_aborted<'t>(
+    pub(super) fn write_aborted<'t>(
         &self,
         base: Offset,
         aborted: impl Iterator<Item = &'t AbortedTxn>,
@@ -230,7 +230,7 @@ impl<'a> Directory<'a> {
     /// Removes indexes without a segment, which a later segment with that name would take for its own. Also removes
     /// snapshots inside segments, which earlier shutdowns have written. Keeps the newest one, and those at the ends of
     /// segments.
-    pub fn remove_unused(&self) {
+    pub(super) fn remove_unused(&self) {
         let newest = self.usable_snapshots().next_back();
         let is_used = |offset: &Offset| Some(offset) == newest || self.segments.contains(offset);
         for offset in self.snapshots.iter().filter(|offset| !is_used(offset)) {

@@ -11,7 +11,7 @@ use crate::log::locate::{Extent, Scan};
 use crate::log::{LeaderEpochs, Segment};
 
 /// The same epochs, and those of the batches between `log_start` and the first one. An unreadable segment has none.
-pub fn completed<'a>(
+pub(super) fn completed<'a>(
     known: LeaderEpochs,
     directory: &Directory<'_>,
     segments: impl Iterator<Item = &'a Segment>,

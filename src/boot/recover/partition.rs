@@ -23,7 +23,7 @@ use crate::protocol::records::BatchHeader;
 use crate::shard::storage::files::tail_page;
 
 /// The result of recovering a directory.
-pub enum Found {
+pub(super) enum Found {
     /// A log, and the end of its newest segment.
     Partition(Box<Log>, Tail),
     /// No segment exists, so the partition begins empty.
@@ -34,7 +34,7 @@ pub enum Found {
 
 /// The newest segment's file, for the driver.
 #[derive(Debug)]
-pub struct Tail {
+pub(super) struct Tail {
     /// The bytes of the newest segment's last, partial page.
     pub page: Vec<u8>,
     /// The length of the newest segment's file.
@@ -50,7 +50,7 @@ pub struct Tail {
 }
 
 /// Recovers the partition.
-pub fn recover(job: &Job, now: Now) -> Result<Found, Refusal> {
+pub(super) fn recover(job: &Job, now: Now) -> Result<Found, Refusal> {
     let in_directory = |why| Refusal::io(&job.directory, why);
     let mut directory = Directory::read(&job.directory).map_err(in_directory)?;
     let topic = directory.topic().map_err(in_directory)?;

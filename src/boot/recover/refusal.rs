@@ -11,7 +11,7 @@ use crate::log::files::{CLEAN_SHUTDOWN, RECOVERY_POINT};
 use crate::log::locate::LocateError;
 
 #[derive(Debug, Error)]
-pub enum Refusal {
+pub(super) enum Refusal {
     /// The disk's error.
     #[error("{}: {why}", path.display())]
     Io { path: PathBuf, why: io::Error },
@@ -75,7 +75,7 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    pub fn io(path: &Path, why: io::Error) -> Refusal {
+    pub(super) fn io(path: &Path, why: io::Error) -> Refusal {
         Refusal::Io {
             path: path.to_owned(),
             why,

@@ -20,7 +20,7 @@ use crate::log::{ActiveSegment, LogConfig, OffsetEntry, Segment};
 use crate::protocol::records::{BatchHeader, BatchView, HEADER_BYTES, NO_TIMESTAMP};
 
 /// An open segment file with its length and modification time.
-pub struct Opened {
+pub(super) struct Opened {
     pub file: SegmentFile,
     /// Its length, including preallocated space.
     pub len: u64,
@@ -29,7 +29,7 @@ pub struct Opened {
 
 impl Opened {
     /// Opens a segment of the directory.
-    pub fn open(directory: &Directory<'_>, base: Offset) -> io::Result<Opened> {
+    pub(super) fn open(directory: &Directory<'_>, base: Offset) -> io::Result<Opened> {
         let path = directory.file(base, FileKind::Log);
         let metadata = fs::metadata(&path)?;
         Ok(Opened {
@@ -40,7 +40,7 @@ impl Opened {
     }
 
     /// Checks all batches of the segment. Messages of old formats are an error, so that nobody cuts them off.
-    pub fn scan(
+    pub(super) fn scan(
         &self,
         base: Offset,
         config: &LogConfig,
@@ -62,7 +62,7 @@ impl Opened {
 
     /// Loads a sealed segment from the last entries of its indexes. `None` if they do not match the log, which must
     /// then be scanned. Zeros at the end do not match, because Kafka reserves space in the indexes of an open segment.
-    pub fn sealed(
+    pub(super) fn sealed(
         &self,
         directory: &Directory<'_>,
         base: Offset,
@@ -143,7 +143,7 @@ impl Opened {
 
     /// Fails if the file has lost batches at its end. Kafka's compaction leaves gaps there, too, but no index entry within them.
     /// `offsets` are those up to the next segment.
-    pub fn check_length(
+    pub(super) fn check_length(
         &self,
         directory: &Directory<'_>,
         offsets: Range<Offset>,
@@ -171,7 +171,7 @@ impl Opened {
     }
 
     /// The newest segment after a clean shutdown at `end`, if its indexes and its last batches match that offset.
-    pub fn closed_in_order(
+    pub(super) fn closed_in_order(
         &self,
         directory: &Directory<'_>,
         base: Offset,
@@ -193,7 +193,7 @@ impl Opened {
 
     /// The offset after the last batch, by the headers from the last entry of the offset index on. `None` if the file does not end
     /// with that batch.
-    pub fn indexed_end(&self, directory: &Directory<'_>, base: Offset) -> Option<Offset> {
+    pub(super) fn indexed_end(&self, directory: &Directory<'_>, base: Offset) -> Option<Offset> {
         let (file, len) = open_index(directory.file(base, FileKind::Index))?;
         let offsets = OffsetIndexFile::new(&file, len, base).ok()?;
         let last = offsets.entries().checked_sub(1);
@@ -206,12 +206,12 @@ impl Opened {
     }
 
     /// The offset after the last batch, by the headers of all. `None` if it has no batch, or a damaged one.
-    pub fn end(&self) -> Option<Offset> {
+    pub(super) fn end(&self) -> Option<Offset> {
         self.ending_behind(0).map(|(end, _)| end)
     }
 
     /// The offset after the batches before the first bytes that are none, such as reserved space.
-    pub fn reached(&self) -> Option<Offset> {
+    pub(super) fn reached(&self) -> Option<Offset> {
         let (from, end) = (0, self.len);
         let mut scan = Scan::new(&self.file, Extent { from, end });
         let last = std::iter::from_fn(|| scan.next().ok()?).last()?;
@@ -230,7 +230,7 @@ impl Opened {
     }
 
     /// The largest timestamp of the first batch.
-    pub fn first_timestamp(&self) -> Option<TimestampMs> {
+    pub(super) fn first_timestamp(&self) -> Option<TimestampMs> {
         let mut bytes = [0; HEADER_BYTES];
         let read = self.file.read_at(&mut bytes, 0).ok()?;
         let header = BatchHeader::parse(bytes.get(..read)?).ok()?;
@@ -239,7 +239,7 @@ impl Opened {
 }
 
 /// The time of a file's last change.
-pub fn modified(file: &fs::Metadata) -> io::Result<TimestampMs> {
+pub(super) fn modified(file: &fs::Metadata) -> io::Result<TimestampMs> {
     let since = file.modified()?.duration_since(UNIX_EPOCH);
     let since_ms = since.unwrap_or_default().as_millis();
     Ok(TimestampMs(i64::try_from(since_ms).unwrap_or(i64::MAX)))
@@ -270,7 +270,7 @@ fn open_index(path: PathBuf) -> Option<(SegmentFile, u64)> {
 }
 
 /// Writes the indexes of a closed segment.
-pub fn write_indexes(directory: &Directory<'_>, scanned: &ActiveSegment) -> io::Result<()> {
+pub(super) fn write_indexes(directory: &Directory<'_>, scanned: &ActiveSegment) -> io::Result<()> {
     let mut index = scanned.index.clone();
     index.finish(scanned.segment.max_time_entry());
     for (kind, bytes) in index_files(&index, &[]) {

@@ -16,13 +16,17 @@ use crate::node::ids::fresh_id;
 const STEP_BYTES: usize = 64 << 10;
 
 /// Renames a partition's directory, and returns its new name.
-pub fn set_aside(data_dir: &Path, topic: &str, index: PartitionIndex) -> io::Result<PathBuf> {
+pub(super) fn set_aside(
+    data_dir: &Path,
+    topic: &str,
+    index: PartitionIndex,
+) -> io::Result<PathBuf> {
     let directory = data_dir.join(partition_directory(topic, index));
     rename_to_stray(&directory, topic, index)
 }
 
 /// The same for a directory with any name.
-pub fn rename_to_stray(
+pub(super) fn rename_to_stray(
     directory: &Path,
     topic: &str,
     index: PartitionIndex,

@@ -88,7 +88,7 @@ const ROWS: [(&str, &[Chart]); 5] = [
     ]),
 ];
 
-pub fn dashboard() -> Value {
+pub(super) fn dashboard() -> Value {
     let mut panels = Vec::new();
     let mut add = |mut panel: Value, [x, y, w, h]: [usize; 4]| {
         panel["id"] = json!(panels.len() + 1);

@@ -18,7 +18,7 @@ const UNIT: &str = include_str!("../../../packaging/systemd/ringlog.service");
 /// The place of the binary in [`UNIT`].
 const PACKAGED_BINARY: &str = "/usr/bin/ringlog";
 
-pub const SECCOMP: &str = include_str!("../../../packaging/container/seccomp.json");
+pub(super) const SECCOMP: &str = include_str!("../../../packaging/container/seccomp.json");
 
 const COMPOSE: [File; 4] = files!("compose":
     "compose.yaml", "prometheus.yml", "grafana/dashboards.yml", "grafana/datasources.yml"
@@ -30,11 +30,11 @@ const HELM: [File; 9] = files!("helm":
     "templates/statefulset.yaml"
 );
 
-pub fn unit(binary: &str) -> String {
+pub(super) fn unit(binary: &str) -> String {
     UNIT.replace(PACKAGED_BINARY, binary)
 }
 
-pub fn write_compose(directory: &Path, dashboard: &str, alerts: &str) -> io::Result<()> {
+pub(super) fn write_compose(directory: &Path, dashboard: &str, alerts: &str) -> io::Result<()> {
     let others = [
         ("seccomp.json", SECCOMP),
         ("alerts.yml", alerts),
@@ -43,7 +43,7 @@ pub fn write_compose(directory: &Path, dashboard: &str, alerts: &str) -> io::Res
     write(directory, &[&COMPOSE[..], &others].concat())
 }
 
-pub fn write_helm(directory: &Path) -> io::Result<()> {
+pub(super) fn write_helm(directory: &Path) -> io::Result<()> {
     write(
         directory,
         &[&HELM[..], &[("seccomp.json", SECCOMP)]].concat(),

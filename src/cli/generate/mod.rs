@@ -14,7 +14,7 @@ use thiserror::Error;
 const ALERTS: &str = include_str!("alerts.yml");
 
 #[derive(Clone, Debug, Subcommand)]
-pub enum GenerateCommand {
+pub(super) enum GenerateCommand {
     /// Print a dashboard for Grafana, as JSON.
     Dashboard,
     /// Print alert rules for Prometheus, as YAML.
@@ -61,7 +61,10 @@ pub enum GenerateError {
 }
 
 /// Runs the command. `cli` describes all commands.
-pub fn generate(command: GenerateCommand, mut cli: Command) -> Result<ExitCode, GenerateError> {
+pub(super) fn generate(
+    command: GenerateCommand,
+    mut cli: Command,
+) -> Result<ExitCode, GenerateError> {
     let mut text = Vec::new();
     match command {
         GenerateCommand::Dashboard => writeln!(text, "{:#}", dashboard::dashboard())?,

@@ -6,7 +6,7 @@ use crate::metadata::topic_name::{CLUSTER_METADATA, CONSUMER_OFFSETS};
 use crate::protocol::records::{BatchView, Record};
 
 /// The meaning of a record. `None` for the records of clients, and for unknown formats.
-pub fn decode(topic: &str, batch: &BatchView<'_>, record: &Record<'_>) -> Option<String> {
+pub(super) fn decode(topic: &str, batch: &BatchView<'_>, record: &Record<'_>) -> Option<String> {
     match (topic, batch.header().attributes.is_control()) {
         (CLUSTER_METADATA, false) => {
             Some(format!("{:?}", kraft::Record::decode(record.value?).ok()?))

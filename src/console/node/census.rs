@@ -15,7 +15,7 @@ use crate::node::mailbox::Question;
 use crate::node::metrics::ShardMetrics;
 
 /// The answer of each shard, or `None` if it takes too long.
-pub async fn ask<T>(
+pub(super) async fn ask<T>(
     shards: &[ShardMetrics],
     question: impl Fn(oneshot::Sender<T>) -> Question,
 ) -> Vec<Option<T>> {
@@ -35,7 +35,7 @@ pub async fn ask<T>(
 }
 
 /// A result that is made once at a time. Requests that come meanwhile, or soon after it, share it.
-pub struct Shared<T>(Arc<Mutex<Option<Made<T>>>>);
+pub(super) struct Shared<T>(Arc<Mutex<Option<Made<T>>>>);
 
 struct Made<T> {
     value: Arc<T>,
@@ -50,7 +50,10 @@ impl<T> Default for Shared<T> {
 
 impl<T: Send + Sync + 'static> Shared<T> {
     /// `make` gets the last result. It returns the new one, and the time that it has worked on it.
-    pub async fn get<F>(&self, make: impl FnOnce(Option<Arc<T>>) -> F) -> Result<Arc<T>, Failure>
+    pub(super) async fn get<F>(
+        &self,
+        make: impl FnOnce(Option<Arc<T>>) -> F,
+    ) -> Result<Arc<T>, Failure>
     where
         F: Future<Output = (T, Duration)> + Send + 'static,
     {

@@ -20,7 +20,7 @@ use crate::node::mailbox::Question;
 
 /// The clients of all shards.
 #[derive(Default)]
-pub struct Census {
+pub(super) struct Census {
     /// The wall clock at the start of the monotonic one.
     started_ms: i64,
     silent_shards: Vec<usize>,
@@ -38,7 +38,7 @@ struct Refused {
     is_connected: bool,
 }
 
-pub async fn connections(
+pub(super) async fn connections(
     State(node): State<Arc<Node>>,
     visitor: Visitor,
     Query(paging): Query<Paging>,
@@ -48,7 +48,7 @@ pub async fn connections(
     Ok(Json(census.connections(&paging)))
 }
 
-pub async fn refusals(
+pub(super) async fn refusals(
     State(node): State<Arc<Node>>,
     visitor: Visitor,
     Query(paging): Query<Paging>,

@@ -17,7 +17,7 @@ use crate::cli::own_findings;
 use crate::console::http::{Answer, Json};
 use crate::console::visitor::Visitor;
 
-pub async fn findings(State(node): State<Arc<Node>>, visitor: Visitor) -> Answer {
+pub(super) async fn findings(State(node): State<Arc<Node>>, visitor: Visitor) -> Answer {
     visitor.may_describe_cluster()?;
     let launch = node.pages.launch.clone();
     let make = |_| async move {

@@ -26,7 +26,7 @@ struct Node {
 }
 
 /// The routes below `/api`. Call this on the runtime of the admin server.
-pub fn routes<S>(pages: Pages, image: watch::Receiver<Arc<ClusterImage>>) -> Router<S> {
+pub(super) fn routes<S>(pages: Pages, image: watch::Receiver<Arc<ClusterImage>>) -> Router<S> {
     let node = Arc::new(Node {
         pages,
         clients: Shared::default(),

@@ -27,7 +27,7 @@ const RATES: [&str; 4] = [
 ];
 
 /// The two readings from which rates come.
-pub struct Window {
+pub(super) struct Window {
     earlier: Arc<Reading>,
     later: Arc<Reading>,
 }
@@ -40,7 +40,7 @@ struct Reading {
     answers: Vec<Option<PartitionCensus>>,
 }
 
-pub async fn map(State(node): State<Arc<Node>>, visitor: Visitor) -> Answer {
+pub(super) async fn map(State(node): State<Arc<Node>>, visitor: Visitor) -> Answer {
     visitor.may_describe_cluster()?;
     let metrics = node.pages.metrics.clone();
     let window = node.shards.get(|last| measure(metrics, last)).await?;

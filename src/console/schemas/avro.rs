@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::decoder::Decoder;
 use crate::limits::CONSOLE_TYPE_NAME_BYTES_MAX;
 
-pub struct Schema {
+pub(super) struct Schema {
     root: Type,
     /// Records, enums and fixed types. They may refer to themselves.
     named: Vec<Type>,
@@ -108,14 +108,14 @@ fn full_name(name: &str, namespace: &str) -> Option<String> {
 
 impl Schema {
     /// `None` also if the schema refers to a type of another one.
-    pub fn parse(text: &str) -> Option<Schema> {
+    pub(super) fn parse(text: &str) -> Option<Schema> {
         let mut parser = Parser::default();
         let root = parser.parse(&serde_json::from_str(text).ok()?, "")?;
         let named = parser.named;
         Some(Schema { root, named })
     }
 
-    pub fn decode(&self, decoder: &mut Decoder<'_>) -> Option<()> {
+    pub(super) fn decode(&self, decoder: &mut Decoder<'_>) -> Option<()> {
         self.value(&self.root, decoder)
     }
 

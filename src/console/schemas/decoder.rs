@@ -7,7 +7,7 @@ use crate::limits::CONSOLE_NESTING_MAX;
 use crate::telemetry::protobuf::Input;
 
 /// Each method returns `None` if the record does not fit its schema or a bound.
-pub struct Decoder<'a> {
+pub(super) struct Decoder<'a> {
     pub input: Input<'a>,
     output: String,
     /// The bytes that may still be written. Each step writes some, so this also bounds the time.
@@ -16,7 +16,7 @@ pub struct Decoder<'a> {
 }
 
 impl<'a> Decoder<'a> {
-    pub fn new(bytes: &'a [u8], room: usize) -> Decoder<'a> {
+    pub(super) fn new(bytes: &'a [u8], room: usize) -> Decoder<'a> {
         Decoder {
             input: Input(bytes),
             output: String::new(),
@@ -25,12 +25,12 @@ impl<'a> Decoder<'a> {
         }
     }
 
-    pub fn finish(self) -> Option<String> {
+    pub(super) fn finish(self) -> Option<String> {
         self.input.0.is_empty().then_some(self.output)
     }
 
     /// Copies an input that is JSON already.
-    pub fn json(&mut self) -> Option<()> {
+    pub(super) fn json(&mut self) -> Option<()> {
         let text = str::from_utf8(std::mem::take(&mut self.input.0)).ok()?;
         serde_json::from_str::<IgnoredAny>(text).ok()?;
         self.write(text)
@@ -42,17 +42,17 @@ impl<'a> Decoder<'a> {
         Some(())
     }
 
-    pub fn value(&mut self, value: impl Serialize) -> Option<()> {
+    pub(super) fn value(&mut self, value: impl Serialize) -> Option<()> {
         self.write(&serde_json::to_string(&value).ok()?)
     }
 
     /// Writes bytes as a string of hex digits.
-    pub fn bytes(&mut self, bytes: &[u8]) -> Option<()> {
+    pub(super) fn bytes(&mut self, bytes: &[u8]) -> Option<()> {
         self.value(hex(bytes))
     }
 
     /// Begins an element of an array.
-    pub fn element(&mut self) -> Option<()> {
+    pub(super) fn element(&mut self) -> Option<()> {
         match self.output.ends_with(['[', '{']) {
             true => Some(()),
             false => self.write(","),
@@ -60,25 +60,25 @@ impl<'a> Decoder<'a> {
     }
 
     /// Begins a field of an object.
-    pub fn field(&mut self, name: &str) -> Option<()> {
+    pub(super) fn field(&mut self, name: &str) -> Option<()> {
         self.element()?;
         self.value(name)?;
         self.write(":")
     }
 
-    pub fn object(&mut self, fields: impl FnOnce(&mut Self) -> Option<()>) -> Option<()> {
+    pub(super) fn object(&mut self, fields: impl FnOnce(&mut Self) -> Option<()>) -> Option<()> {
         self.write("{")?;
         self.nested(fields)?;
         self.write("}")
     }
 
-    pub fn array(&mut self, elements: impl FnOnce(&mut Self) -> Option<()>) -> Option<()> {
+    pub(super) fn array(&mut self, elements: impl FnOnce(&mut Self) -> Option<()>) -> Option<()> {
         self.write("[")?;
         self.nested(elements)?;
         self.write("]")
     }
 
-    pub fn nested(&mut self, inner: impl FnOnce(&mut Self) -> Option<()>) -> Option<()> {
+    pub(super) fn nested(&mut self, inner: impl FnOnce(&mut Self) -> Option<()>) -> Option<()> {
         self.depth += 1;
         (self.depth <= CONSOLE_NESTING_MAX).then_some(())?;
         inner(self)?;
@@ -87,7 +87,7 @@ impl<'a> Decoder<'a> {
     }
 }
 
-pub fn hex(bytes: &[u8]) -> String {
+pub(crate) fn hex(bytes: &[u8]) -> String {
     let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
     let digits = digits.filter_map(|digit| char::from_digit(digit.into(), 16));
     digits.collect()

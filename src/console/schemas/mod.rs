@@ -21,13 +21,13 @@ use crate::tools::cluster::CommandError;
 use crate::tools::cluster::letters::{Extent, Stored};
 use crate::tools::cluster::nodes::Cluster;
 use decoder::Decoder;
-pub use decoder::hex;
+pub(super) use decoder::hex;
 
 const TOPIC: &str = "_schemas";
 
 /// Schemas by their ids.
 #[derive(Default)]
-pub struct Schemas(BTreeMap<u32, Schema>);
+pub(super) struct Schemas(BTreeMap<u32, Schema>);
 
 enum Schema {
     Avro(avro::Schema),
@@ -69,7 +69,7 @@ fn unframe(bytes: &[u8]) -> Option<(u32, &[u8])> {
 
 impl Schemas {
     /// The schemas that these keys and values name. There are none without the topic, or without the right to read it.
-    pub fn read<'a>(
+    pub(super) fn read<'a>(
         cluster: &mut Cluster,
         data: impl Iterator<Item = &'a [u8]>,
     ) -> Result<Schemas, CommandError> {
@@ -95,7 +95,7 @@ impl Schemas {
     }
 
     /// The name of the format, the id of the schema, and JSON. `None` unless all bytes fit, and the JSON fits `room`.
-    pub fn decode(&self, bytes: &[u8], room: usize) -> Option<(&'static str, u32, String)> {
+    pub(super) fn decode(&self, bytes: &[u8], room: usize) -> Option<(&'static str, u32, String)> {
         let (id, bytes) = unframe(bytes).filter(|_| bytes.len() <= room)?;
         let mut decoder = Decoder::new(bytes, room);
         let format = match self.0.get(&id)? {

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use crate::limits::{CONSOLE_NESTING_MAX, CONSOLE_TYPE_NAME_BYTES_MAX};
 
 /// The file is the first scope. Messages and enums are the others.
-pub struct File {
+pub(super) struct File {
     pub scopes: Vec<Scope>,
     package: String,
 }
 
 #[derive(Default)]
-pub struct Scope {
+pub(super) struct Scope {
     parent: Option<usize>,
     names: BTreeMap<String, usize>,
     /// The messages in it, in their order.
@@ -21,7 +21,7 @@ pub struct Scope {
     pub symbols: Option<BTreeMap<i32, String>>,
 }
 
-pub struct Field {
+pub(super) struct Field {
     pub name: String,
     /// The name of the type. For a map, that of its values.
     pub kind: String,
@@ -33,7 +33,7 @@ pub struct Field {
 }
 
 impl File {
-    pub fn parse(text: &str) -> Option<File> {
+    pub(super) fn parse(text: &str) -> Option<File> {
         let mut file = File {
             scopes: vec![Scope::default()],
             package: String::new(),

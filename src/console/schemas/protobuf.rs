@@ -20,7 +20,7 @@ fn fields(bytes: &[u8]) -> Option<BTreeMap<u64, Vec<Wire<'_>>>> {
 }
 
 /// The bytes begin with the path to their message in the file. An empty path means the first message.
-pub fn decode(file: &File, d: &mut Decoder<'_>) -> Option<()> {
+pub(super) fn decode(file: &File, d: &mut Decoder<'_>) -> Option<()> {
     let (len, mut scope) = (d.input.signed()?, 0);
     for _ in 0..len.max(1) {
         let index = if len == 0 { 0 } else { d.input.signed()? };

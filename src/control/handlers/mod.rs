@@ -41,7 +41,7 @@ enum Unanswered {
 }
 
 /// Decides a request and encodes the response. It is valid once the draft is in the metadata log.
-pub fn handle(
+pub(super) fn handle(
     draft: &mut Draft,
     request: &ForwardedRequest,
 ) -> Result<ForwardedResponse, ForwardError> {

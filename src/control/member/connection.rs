@@ -8,7 +8,7 @@ use crate::io::dial::dial;
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
 use crate::metadata::config::PeerSecurity;
 use crate::net::client::blocking::{self, Patience, Stream, host_of};
-pub use crate::net::client::session::Answer;
+pub(super) use crate::net::client::session::Answer;
 use crate::net::client::session::Session;
 use crate::protocol::Message;
 

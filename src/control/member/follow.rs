@@ -40,7 +40,7 @@ impl From<io::Error> for Ended {
     }
 }
 
-pub fn run(cluster: &Cluster) {
+pub(super) fn run(cluster: &Cluster) {
     let mut observer = Observer::new(cluster.node, &cluster.id);
     let mut turns = cluster.bootstrap.iter().cycle();
     let mut is_lost = false;

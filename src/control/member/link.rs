@@ -110,13 +110,13 @@ impl Cluster {
 
 /// A connection to the active controller, which moves with it.
 #[derive(Default)]
-pub struct Link {
+pub(crate) struct Link {
     open: Option<(String, Connection)>,
 }
 
 impl Link {
     /// Sends a request to the active controller, which may be repeated. After an error, the next call connects again.
-    pub fn call<'m, Q: Message<'m>>(
+    pub(crate) fn call<'m, Q: Message<'m>>(
         &mut self,
         cluster: &Cluster,
         request: &Q,
@@ -125,7 +125,7 @@ impl Link {
     }
 
     /// Does the same for a client's request, which may take long.
-    pub fn call_for_client<'m, Q: Message<'m>>(
+    pub(crate) fn call_for_client<'m, Q: Message<'m>>(
         &mut self,
         cluster: &Cluster,
         request: &Q,
@@ -168,14 +168,14 @@ impl Link {
     }
 
     /// Waits before another attempt, because the controller has failed or is about to change.
-    pub fn pause(&mut self) {
+    pub(crate) fn pause(&mut self) {
         self.open = None;
         sleep(Duration::from_millis(CONTROLLER_RETRY_MS));
     }
 }
 
 /// Asks the controllers for the id of their cluster, until one answers.
-pub fn find_cluster(config: &BrokerConfig) -> String {
+pub(crate) fn find_cluster(config: &BrokerConfig) -> String {
     let mut is_told = false;
     loop {
         match ask_for_cluster(config) {
@@ -191,7 +191,7 @@ pub fn find_cluster(config: &BrokerConfig) -> String {
 }
 
 /// Asks each controller once.
-pub fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberError> {
+pub(crate) fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberError> {
     let mut last = None;
     for address in &config.bootstrap_controllers {
         match cluster_id(address, config) {

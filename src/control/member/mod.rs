@@ -34,8 +34,8 @@ use crate::node::calls::control::{
     ControlCall, ControlReply, ControlRequest, CoordinatorTopic, MissingTopics,
 };
 use link::Cluster;
-pub use link::{ask_for_cluster, find_cluster};
-pub use presence::Registration;
+pub(crate) use link::{ask_for_cluster, find_cluster};
+pub(crate) use presence::Registration;
 use presence::Wish;
 use requests::{Arrived, Job};
 

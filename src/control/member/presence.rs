@@ -52,7 +52,7 @@ enum Ended {
     Left,
 }
 
-pub fn run(cluster: &Cluster, registration: &Registration, wishes: &Receiver<Wish>) {
+pub(crate) fn run(cluster: &Cluster, registration: &Registration, wishes: &Receiver<Wish>) {
     let mut link = Link::default();
     let mut wish = Wish::Fence;
     loop {

@@ -47,10 +47,14 @@ pub enum Job {
 }
 
 /// A job, and the moment when it arrived.
-pub type Arrived = (Instant, Job);
+pub(crate) type Arrived = (Instant, Job);
 
 /// Starts threads that do the jobs. Each has a connection of its own.
-pub fn serve(cluster: &Arc<Cluster>, jobs: Receiver<Arrived>, threads: usize) -> io::Result<()> {
+pub(crate) fn serve(
+    cluster: &Arc<Cluster>,
+    jobs: Receiver<Arrived>,
+    threads: usize,
+) -> io::Result<()> {
     let jobs = Arc::new(Mutex::new(jobs));
     for _ in 0..threads {
         let (cluster, jobs) = (cluster.clone(), jobs.clone());
@@ -318,7 +322,7 @@ fn decision(answer: io::Result<ErrorCode>) -> Option<ErrorCode> {
 }
 
 /// The request of a leader to change the ISR of some partitions.
-pub fn isr_request(
+pub(crate) fn isr_request(
     node: NodeId,
     broker_epoch: i64,
     changes: &[IsrChange],
@@ -364,7 +368,7 @@ pub fn isr_request(
 /// A proposal that was sent twice may have succeeded the first time. The answer is then INVALID_UPDATE_VERSION. Until the
 /// metadata says what the ISR is, the leader must wait for everyone whom the controller could elect. So the proposal only ends
 /// here if the controller has never made the change.
-pub fn isr_altered(response: &AlterPartitionResponse, changes: &[IsrChange]) -> IsrAltered {
+pub(crate) fn isr_altered(response: &AlterPartitionResponse, changes: &[IsrChange]) -> IsrAltered {
     let (mut refused, mut unsent) = (Vec::new(), Vec::new());
     for topic in &response.topics {
         for partition in &topic.partitions {

@@ -27,7 +27,7 @@ struct Need {
 ///
 /// # Errors
 /// If the controller would allow too much to each principal of the client.
-pub fn name_principal(
+pub(super) fn name_principal(
     request: &mut ForwardedRequest,
     image: &ClusterImage,
 ) -> Result<(), ForwardError> {

@@ -26,7 +26,7 @@ use crate::transaction::AddPartitions;
 /// The first version that knows PRODUCER_FENCED.
 const FENCED_SINCE: i16 = 2;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<AddOffsetsToTxnRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

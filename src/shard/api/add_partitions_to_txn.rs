@@ -41,7 +41,7 @@ struct Asked<'a> {
     access: Option<&'a Access>,
 }
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<AddPartitionsToTxnRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

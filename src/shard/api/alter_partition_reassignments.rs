@@ -19,7 +19,7 @@ use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<AlterPartitionReassignmentsRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -23,7 +23,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::hub::scatter::Scatter;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<AlterReplicaLogDirsRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -20,7 +20,7 @@ use crate::shard::api::response::Response;
 use crate::shard::coordinators::share_groups::change;
 use crate::share_state::StateError;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<AlterShareGroupOffsetsRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

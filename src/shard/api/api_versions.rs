@@ -24,7 +24,7 @@ use crate::shard::api::response::Response;
 use crate::shard::api::to_control::FORWARDED;
 use crate::shard::peers::peer::{Introduced, Port};
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<ApiVersionsRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),
@@ -154,7 +154,7 @@ fn usable(mut range: ApiVersion, image: &ClusterImage) -> ApiVersion {
 }
 
 /// The response to a request with an unsupported version.
-pub fn unsupported(api: ApiKey, version: i16, correlation_id: i32) -> Response {
+pub(crate) fn unsupported(api: ApiKey, version: i16, correlation_id: i32) -> Response {
     if api != ApiKey::ApiVersions {
         return Response::close(format!("{api:?} version {version} is not served"));
     }

@@ -21,7 +21,7 @@ use crate::shard::api::response::Response;
 use crate::shard::api::{self, Answer};
 
 /// Calls the handler of a request.
-pub fn answer(shard: Rc<Shard>, request: Request) -> Answer {
+pub(super) fn answer(shard: Rc<Shard>, request: Request) -> Answer {
     let audit = request.peer.audit.as_ref();
     let audit = audit.filter(|it| is_change(request.header.api) && it.wants(AuditKind::Change));
     let audit = audit.filter(|_| !is_from_coordinator(&shard, &request));

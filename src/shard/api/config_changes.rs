@@ -23,7 +23,7 @@ const RESOURCES_PER_TURN: usize = 8;
 /// Both APIs have the same fields, but their own types.
 macro_rules! handler {
     ($name:ident, $api:ident::{$Request:ident, $Response:ident}, $resource:ident, replace: $replace:literal) => {
-        pub async fn $name(shard: Rc<Shard>, request: Request) -> Response {
+        pub(super) async fn $name(shard: Rc<Shard>, request: Request) -> Response {
             let (image, version) = (shard.image(), request.header.api_version);
             let mut asked = match request.decode::<$api::$Request<'_>>() {
                 Ok(asked) => asked,

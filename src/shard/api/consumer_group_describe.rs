@@ -25,7 +25,7 @@ use crate::shard::api::response::Response;
 use crate::shard::api::room::{NO_ROOM, Room};
 use crate::shard::coordinators::spread::{HIDDEN_TOPICS, describe, once_each};
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let (group_ids, with_operations) = match request.decode::<ConsumerGroupDescribeRequest<'_>>() {
         Ok(asked) => (
             once_each(&asked.group_ids),

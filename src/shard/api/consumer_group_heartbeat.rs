@@ -27,7 +27,7 @@ const MEMBER_ID_EMPTY: &str = "MemberId can't be empty.";
 /// The epoch of a static member that leaves for a moment.
 const LEAVES_FOR_A_MOMENT: i32 = -2;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<ConsumerGroupHeartbeatRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

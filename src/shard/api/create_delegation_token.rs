@@ -18,7 +18,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::api::to_control;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     match refusal(&shard, &request) {
         Some(response) => response,
         None => to_control::handle(shard, request).await,

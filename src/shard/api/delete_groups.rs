@@ -20,7 +20,7 @@ use crate::shard::coordinators::route::{ask, ask_at};
 use crate::shard::coordinators::share_groups::change;
 use crate::shard::coordinators::spread::{by_coordinator, once_each};
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let group_ids = match request.decode::<DeleteGroupsRequest<'_>>() {
         Ok(asked) => once_each(&asked.groups_names),
         Err(error) => return Response::malformed(error),

@@ -27,7 +27,7 @@ use crate::shard::hub::scatter::Scatter;
 /// The offset that means the high watermark.
 const HIGH_WATERMARK: i64 = -1;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<DeleteRecordsRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -24,7 +24,7 @@ const DEFAULT: i8 = 1;
 const SPECIFIED: i8 = 2;
 
 /// Answers a DescribeClientQuotas request.
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<DescribeClientQuotasRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -18,7 +18,7 @@ use crate::shard::api::response::Response;
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<DescribeClusterRequest>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

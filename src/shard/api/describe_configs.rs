@@ -36,7 +36,7 @@ const BROKER_LOGGER: i8 = 8;
 /// The number of resources to describe before other tasks of the core get their turn.
 const RESOURCES_PER_TURN: usize = 64;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<DescribeConfigsRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

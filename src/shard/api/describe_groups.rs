@@ -22,7 +22,7 @@ use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::ask_at;
 use crate::shard::coordinators::spread::{by_coordinator, once_each};
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let version = request.header.api_version;
     let (group_ids, with_operations) = match request.decode::<DescribeGroupsRequest<'_>>() {
         Ok(asked) => (

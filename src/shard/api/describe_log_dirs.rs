@@ -30,7 +30,7 @@ use crate::shard::api::response::Response;
 use crate::shard::hub::scatter::Scatter;
 use crate::shard::peers::peer::Port;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<DescribeLogDirsRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

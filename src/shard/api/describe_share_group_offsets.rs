@@ -30,7 +30,7 @@ use crate::shard::coordinators::route::ask;
 use crate::shard::coordinators::share_state::operate;
 use crate::share_state::{self, NO_START_OFFSET, ShareState, general_message};
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<DescribeShareGroupOffsetsRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -19,7 +19,7 @@ use crate::shard::coordinators::route::ask_transaction;
 use crate::shard::coordinators::spread::once_each;
 use crate::transaction::{DescribeTransaction, Described};
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<DescribeTransactionsRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -19,7 +19,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 
 /// Answers a DescribeUserScramCredentials request.
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<DescribeUserScramCredentialsRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -15,7 +15,7 @@ use crate::shard::peers::peer::Peer;
 use crate::shard::peers::pressure::Held;
 
 /// Decodes a frame and starts its request. The first poll of the answer calls the handler.
-pub fn start(shard: &Rc<Shard>, peer: &Rc<Peer>, frame: Bytes, held: Held) -> Answer {
+pub(crate) fn start(shard: &Rc<Shard>, peer: &Rc<Peer>, frame: Bytes, held: Held) -> Answer {
     if peer.session.expects_bare() {
         return Box::pin(sasl_authenticate::handle_bare(
             shard.clone(),
@@ -44,7 +44,7 @@ pub fn start(shard: &Rc<Shard>, peer: &Rc<Peer>, frame: Bytes, held: Held) -> An
 }
 
 /// The API of a frame, from its first two bytes.
-pub fn api_of(peer: &Peer, frame: &[u8]) -> Option<ApiKey> {
+pub(crate) fn api_of(peer: &Peer, frame: &[u8]) -> Option<ApiKey> {
     let key = frame
         .first_chunk()
         .filter(|_| !peer.session.expects_bare())?;
@@ -54,7 +54,7 @@ pub fn api_of(peer: &Peer, frame: &[u8]) -> Option<ApiKey> {
 /// The kinds of requests that take effect when they start, and then wait for the disk. Several of one kind may be in
 /// flight together.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Waits {
+pub(crate) enum Waits {
     /// Produce.
     ForRecords,
     /// OffsetCommit.
@@ -62,7 +62,7 @@ pub enum Waits {
 }
 
 /// The kind of a request that may overlap with its own kind, from the first two bytes of its frame.
-pub fn waits(frame: &[u8]) -> Option<Waits> {
+pub(crate) fn waits(frame: &[u8]) -> Option<Waits> {
     let kinds = [
         (ApiKey::Produce, Waits::ForRecords),
         (ApiKey::OffsetCommit, Waits::ForOffsets),

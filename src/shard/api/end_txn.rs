@@ -22,7 +22,7 @@ const FENCED_SINCE: i16 = 2;
 /// The first version with an epoch for each transaction.
 const NEW_EPOCH_SINCE: i16 = 5;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<EndTxnRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -12,7 +12,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::api::to_control;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     if let Err(error) = request.decode::<ExpireDelegationTokenRequest<'_>>() {
         return Response::malformed(error);
     }

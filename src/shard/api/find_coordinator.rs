@@ -28,7 +28,7 @@ const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
 const SHARE: i8 = 2;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<FindCoordinatorRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),
@@ -152,7 +152,7 @@ fn told(found: Result<Node<'_>, ErrorCode>) -> (i32, &str, i32) {
 }
 
 /// Creates the topic of a coordinator if it is missing, and returns its name.
-pub async fn ensure_topic(
+pub(crate) async fn ensure_topic(
     shard: &Rc<Shard>,
     request: &Request,
     name: &'static str,

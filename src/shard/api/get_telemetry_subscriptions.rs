@@ -19,7 +19,7 @@ use crate::shard::api::response::Response;
 /// The compression types that a push may have. Clients use the first one that they know.
 const ACCEPTED: [Codec; 4] = [Codec::Zstd, Codec::Lz4, Codec::Gzip, Codec::Snappy];
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<GetTelemetrySubscriptionsRequest>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -12,7 +12,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::coordinators::route::{ask, owned};
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let beat = match request.decode::<HeartbeatRequest<'_>>() {
         Ok(beat) => Heartbeat {
             group_id: beat.group_id.to_owned(),

@@ -28,7 +28,7 @@ use crate::transaction::{self, Assigned};
 /// The first version that knows PRODUCER_FENCED.
 const FENCED_SINCE: i16 = 4;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let init = match request.decode::<InitProducerIdRequest<'_>>() {
         Ok(init) => init,
         Err(error) => return Response::malformed(error),
@@ -115,7 +115,7 @@ async fn begin(
 }
 
 /// Repeats a request with a new producer id, if the coordinator needs one.
-pub async fn with_new_id(
+pub(crate) async fn with_new_id(
     shard: &Rc<Shard>,
     ask: impl AsyncFn(Option<ProducerId>) -> Result<Assigned, ErrorCode>,
 ) -> Result<(ProducerId, ProducerEpoch), ErrorCode> {
@@ -134,7 +134,7 @@ pub async fn with_new_id(
 }
 
 /// The error as clients with this version of an API know it.
-pub fn for_version(error: ErrorCode, version: i16, fenced_since: i16) -> ErrorCode {
+pub(crate) fn for_version(error: ErrorCode, version: i16, fenced_since: i16) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced if version < fenced_since => ErrorCode::InvalidProducerEpoch,
         error => error,

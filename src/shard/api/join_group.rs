@@ -20,7 +20,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::coordinators::route::{ask, owned};
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let join = match request.decode::<JoinGroupRequest<'_>>() {
         Ok(join) => owned_request(&request, &join),
         Err(error) => return Response::malformed(error),

@@ -16,7 +16,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::coordinators::route::{ask, owned};
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let version = request.header.api_version;
     let leave = match request.decode::<LeaveGroupRequest<'_>>() {
         Ok(leave) => LeaveGroup {

@@ -24,7 +24,7 @@ const CLIENT_METRICS: i8 = 16;
 const GROUP: i8 = 32;
 const ALL: [i8; 5] = [TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP];
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<ListConfigResourcesRequest>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -21,7 +21,7 @@ use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::ask_at;
 use crate::shard::peers::peer::Port;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let filter = match request.decode::<ListGroupsRequest<'_>>() {
         Ok(asked) => ListGroups::new(&asked.states_filter, &asked.types_filter),
         Err(error) => return Response::malformed(error),

@@ -28,7 +28,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::hub::scatter::Scatter;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let list = match request.decode::<ListOffsetsRequest<'_>>() {
         Ok(list) => list,
         Err(error) => return Response::malformed(error),

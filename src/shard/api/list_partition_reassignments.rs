@@ -13,7 +13,7 @@ use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 
-pub async fn handle(_shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(_shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<ListPartitionReassignmentsRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

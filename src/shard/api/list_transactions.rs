@@ -31,7 +31,7 @@ use crate::transaction::{ListSome, ListTransactions, Listed, State};
 /// A transaction in the response, without its id.
 const ENTRY_BYTES: usize = 24;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<ListTransactionsRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

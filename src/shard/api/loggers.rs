@@ -21,7 +21,7 @@ use crate::shard::api::response::Response;
 /// The resource type of loggers.
 const BROKER_LOGGER: i8 = 8;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let response = match request.decode::<IncrementalAlterConfigsRequest<'_>>() {
         Ok(asked) => {
             let is_logger = |it: &AlterConfigsResource<'_>| it.resource_type == BROKER_LOGGER;

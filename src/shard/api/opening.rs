@@ -31,7 +31,7 @@ use crate::shard::peers::peer::Peer;
 use crate::shard::peers::pressure::Held;
 
 /// True if the check of these records needs them decompressed, or compressed with another codec.
-pub fn has_to_be_opened(topic: &TopicConfig, records: &[u8]) -> bool {
+pub(super) fn has_to_be_opened(topic: &TopicConfig, records: &[u8]) -> bool {
     let Ok(header) = BatchHeader::parse(records) else {
         return false;
     };
@@ -45,7 +45,7 @@ pub fn has_to_be_opened(topic: &TopicConfig, records: &[u8]) -> bool {
 /// Checks the batches that must be decompressed. While a blocking thread has some, the connection starts no other request,
 /// so that appends keep their order. If the connection ends meanwhile, the check still continues, and `held` counts until
 /// then.
-pub async fn open_ahead(
+pub(super) async fn open_ahead(
     shard: &Shard,
     peer: &Peer,
     version: i16,

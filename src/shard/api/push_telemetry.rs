@@ -16,7 +16,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::telemetry::{Push, Pushed};
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<PushTelemetryRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

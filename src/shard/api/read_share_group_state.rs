@@ -17,7 +17,7 @@ use crate::shard::api::response::Response;
 use crate::shard::api::share_states::{Served, serve};
 use crate::share_state::Operation;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<ReadShareGroupStateRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -9,7 +9,7 @@ use crate::metadata::{ClusterImage, Route};
 use crate::protocol::ErrorCode;
 
 /// The permissions of one fetch. A session can have thousands of partitions, mostly many of one topic.
-pub struct Readable<'a> {
+pub(crate) struct Readable<'a> {
     access: &'a Access,
     /// The answer for all topics, if a broker asks.
     to_broker: Option<Result<(), ErrorCode>>,
@@ -18,7 +18,7 @@ pub struct Readable<'a> {
 }
 
 impl Readable<'_> {
-    pub fn new(access: &Access, is_follower: bool) -> Readable<'_> {
+    pub(crate) fn new(access: &Access, is_follower: bool) -> Readable<'_> {
         let to_broker = is_follower.then(|| {
             let action = access.cluster(Operation::ClusterAction);
             action.map_err(|_| ErrorCode::TopicAuthorizationFailed)
@@ -31,7 +31,7 @@ impl Readable<'_> {
     }
 
     /// Finds the owner of a partition. A session remembers the name of a topic whose id no longer exists, as in Kafka.
-    pub fn locate(
+    pub(crate) fn locate(
         &mut self,
         image: &ClusterImage,
         wanted: &mut Wanted,

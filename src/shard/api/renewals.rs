@@ -13,7 +13,7 @@ use crate::shard::Shard;
 use crate::shard::certificates::check_renewal;
 
 /// Refuses a change of this broker's stores that would not work.
-pub async fn check(
+pub(super) async fn check(
     shard: &Rc<Shard>,
     resource: &AlterResource,
     replace: bool,

@@ -24,7 +24,7 @@ use crate::shard::api::response::{Frame, Response};
 use crate::shard::peers::peer::Peer;
 use crate::shard::peers::session::{Progress, Refused};
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<SaslAuthenticateRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),
@@ -61,7 +61,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
 }
 
 /// Handles a message of the login that has no request around it.
-pub async fn handle_bare(shard: Rc<Shard>, peer: Rc<Peer>, message: Bytes) -> Response {
+pub(crate) async fn handle_bare(shard: Rc<Shard>, peer: Rc<Peer>, message: Bytes) -> Response {
     match log_in(&shard, &peer, &message).await {
         Ok(progress) => Response::Send(Frame::bare(&progress.message)),
         Err(refused) => after_delay(&shard, Response::Nothing, &refused.reason).await,
@@ -94,7 +94,7 @@ async fn log_in(shard: &Shard, peer: &Peer, message: &[u8]) -> Result<Progress, 
 }
 
 /// The last response of a connection after a failed login. The delay slows down those who try out passwords.
-pub async fn after_delay(shard: &Shard, response: Response, reason: &str) -> Response {
+pub(crate) async fn after_delay(shard: &Shard, response: Response, reason: &str) -> Response {
     let delay_ms = shard.config().connection_failed_authentication_delay_ms;
     sleep(Duration::from_millis(delay_ms.max(0).unsigned_abs())).await;
     let reason = format!("its login failed: {reason}");

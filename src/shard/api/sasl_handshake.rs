@@ -16,7 +16,7 @@ use crate::shard::api::response::Response;
 use crate::shard::api::sasl_authenticate::after_delay;
 use crate::shard::peers::session::Form;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<SaslHandshakeRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

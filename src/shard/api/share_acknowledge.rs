@@ -23,7 +23,7 @@ use crate::shard::api::share_request::{
 use crate::share_partition::session::{CLOSING_EPOCH, OPENING_EPOCH};
 use crate::share_partition::{Acknowledgement, Span};
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<ShareAcknowledgeRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -37,7 +37,7 @@ use crate::share_partition::session::{CLOSING_EPOCH, OPENING_EPOCH};
 use crate::share_partition::{Acknowledgement, AcquireMode, Span, Wish};
 use crate::share_state::StateError;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<ShareFetchRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -22,7 +22,7 @@ use crate::shard::api::response::Response;
 use crate::shard::api::room::{NO_ROOM, Room};
 use crate::shard::coordinators::spread::{HIDDEN_TOPICS, describe, once_each};
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<ShareGroupDescribeRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

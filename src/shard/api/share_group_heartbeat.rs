@@ -24,7 +24,7 @@ use crate::shard::coordinators::share_groups::initialize;
 /// The length of a UUID as text.
 const MEMBER_ID_CHARS_MAX: usize = 36;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<ShareGroupHeartbeatRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

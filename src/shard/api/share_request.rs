@@ -19,12 +19,12 @@ use crate::share_state::StateError;
 const MEMBER_ID_CHARS_MAX: usize = 36;
 
 /// The partitions that a request names, with their acknowledgements.
-pub type Named = BTreeMap<TopicPartition, Vec<Acknowledgement>>;
+pub(crate) type Named = BTreeMap<TopicPartition, Vec<Acknowledgement>>;
 
 /// The result of the acknowledgements of each partition.
-pub type Acknowledged = Vec<(TopicPartition, Result<(), StateError>)>;
+pub(crate) type Acknowledged = Vec<(TopicPartition, Result<(), StateError>)>;
 
-pub fn partition(topic: TopicId, index: i32) -> TopicPartition {
+pub(crate) fn partition(topic: TopicId, index: i32) -> TopicPartition {
     TopicPartition {
         topic,
         partition: PartitionIndex(index),
@@ -32,7 +32,7 @@ pub fn partition(topic: TopicId, index: i32) -> TopicPartition {
 }
 
 /// Checks who asks.
-pub fn session_key(
+pub(crate) fn session_key(
     shard: &Shard,
     access: &Access,
     group: Option<&str>,
@@ -49,14 +49,14 @@ pub fn session_key(
 }
 
 /// Finds the topics that a client may read. A request mostly names many partitions of one topic in a row.
-pub struct Topics<'a> {
+pub(crate) struct Topics<'a> {
     image: &'a ClusterImage,
     access: &'a Access,
     last: Option<(TopicId, Result<&'a Topic, ErrorCode>)>,
 }
 
 impl<'a> Topics<'a> {
-    pub fn new(image: &'a ClusterImage, access: &'a Access) -> Topics<'a> {
+    pub(crate) fn new(image: &'a ClusterImage, access: &'a Access) -> Topics<'a> {
         Topics {
             image,
             access,
@@ -64,7 +64,7 @@ impl<'a> Topics<'a> {
         }
     }
 
-    pub fn readable(&mut self, id: TopicId) -> Result<&'a Topic, ErrorCode> {
+    pub(crate) fn readable(&mut self, id: TopicId) -> Result<&'a Topic, ErrorCode> {
         if let Some((_, found)) = self.last.filter(|(last, _)| *last == id) {
             return found;
         }
@@ -80,7 +80,7 @@ impl<'a> Topics<'a> {
 
 /// Passes acknowledgements to the owners of their partitions, and waits until they are durable. `is_renewal` is true if
 /// the request announces renewals.
-pub async fn acknowledge(
+pub(crate) async fn acknowledge(
     shard: &Rc<Shard>,
     access: &Access,
     member: &Arc<Member>,
@@ -122,13 +122,13 @@ pub async fn acknowledge(
 }
 
 /// The leaders that a response names to a client that has asked the wrong broker (KIP-951).
-pub struct Hints<'a> {
+pub(crate) struct Hints<'a> {
     image: &'a ClusterImage,
     leaders: Vec<NodeId>,
 }
 
 impl<'a> Hints<'a> {
-    pub fn new(image: &'a ClusterImage) -> Hints<'a> {
+    pub(crate) fn new(image: &'a ClusterImage) -> Hints<'a> {
         Hints {
             image,
             leaders: Vec::new(),
@@ -136,7 +136,7 @@ impl<'a> Hints<'a> {
     }
 
     /// The id and the epoch of a partition's leader. Both are 0 if the error has another cause, as in Kafka.
-    pub fn leader(&mut self, of: TopicPartition, error: ErrorCode) -> (i32, i32) {
+    pub(crate) fn leader(&mut self, of: TopicPartition, error: ErrorCode) -> (i32, i32) {
         if !matches!(
             error,
             ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch
@@ -154,7 +154,7 @@ impl<'a> Hints<'a> {
     }
 
     /// The addresses of the named leaders.
-    pub fn nodes(&self, listener: &str) -> Vec<Node<'a>> {
+    pub(crate) fn nodes(&self, listener: &str) -> Vec<Node<'a>> {
         if self.leaders.is_empty() {
             return Vec::new();
         }

@@ -13,10 +13,10 @@ use crate::shard::coordinators::share_state::operate_here;
 use crate::share_state::{Operation, Outcome, ShareState};
 
 /// The topics of a request, each with the operations on its partitions.
-pub type Asked = Vec<(TopicId, Vec<(i32, Operation)>)>;
+pub(super) type Asked = Vec<(TopicId, Vec<(i32, Operation)>)>;
 
 /// One partition of a response.
-pub struct Served {
+pub(super) struct Served {
     pub partition: i32,
     outcome: Outcome,
 }
@@ -25,7 +25,7 @@ pub struct Served {
 ///
 /// # Errors
 /// The connection must be closed, because the request or its response is too large.
-pub async fn serve(
+pub(super) async fn serve(
     shard: &Rc<Shard>,
     request: &Request,
     access: Result<(), ErrorCode>,
@@ -69,16 +69,16 @@ pub async fn serve(
 }
 
 impl Served {
-    pub fn error_code(&self) -> i16 {
+    pub(super) fn error_code(&self) -> i16 {
         let error = self.outcome.as_ref().err();
         error.map_or(0, |error| error.code.code())
     }
 
-    pub fn error_message(&self) -> Option<&str> {
+    pub(super) fn error_message(&self) -> Option<&str> {
         self.outcome.as_ref().err().map(|error| &*error.message)
     }
 
-    pub fn state(&self) -> Option<&ShareState> {
+    pub(super) fn state(&self) -> Option<&ShareState> {
         self.outcome.as_ref().ok()
     }
 }

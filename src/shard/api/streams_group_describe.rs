@@ -29,7 +29,7 @@ const AVAILABLE: i8 = 3;
 /// A decoded description needs at most this many times its bytes.
 const DECODED_FACTOR: usize = 16;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<wire::StreamsGroupDescribeRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -29,7 +29,7 @@ const SOURCE: i8 = 1;
 const PROCESSOR: i8 = 2;
 const SINK: i8 = 3;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<Update<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),
@@ -48,7 +48,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
 }
 
 /// Decodes a description that a coordinator has kept.
-pub fn stored(bytes: &[u8]) -> Option<wire::TopologyDescription<'_>> {
+pub(crate) fn stored(bytes: &[u8]) -> Option<wire::TopologyDescription<'_>> {
     let update =
         Update::decode(&mut Reader::with_budget(bytes, usize::MAX), STORED_VERSION).ok()?;
     Some(update.topology_description)

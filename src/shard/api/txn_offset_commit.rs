@@ -41,7 +41,7 @@ const ABORTABLE_SINCE: i16 = 4;
 /// The first version that adds the partition to the transaction.
 const ADDS_SINCE: i16 = 5;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<TxnOffsetCommitRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -22,7 +22,7 @@ use crate::shard::api::response::Response;
 use crate::shard::hub::scatter::Scatter;
 use crate::transaction::EPOCH_PER_TRANSACTION;
 
-pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let asked = match request.decode::<WriteTxnMarkersRequest<'_>>() {
         Ok(asked) => asked,
         Err(error) => return Response::malformed(error),

@@ -17,13 +17,13 @@ use crate::io::{blocking, clock};
 use crate::limits::{PEER_CONNECT_MS_MAX, PEER_RESPONSE_BYTES_MAX, PEER_RESPONSE_MS_MAX};
 use crate::metadata::config::PeerTls;
 use crate::metadata::{ClusterImage, Endpoint};
-pub use crate::net::client::session::Answer;
+pub(crate) use crate::net::client::session::Answer;
 use crate::net::client::session::Session;
 use crate::net::tls::client_session;
 use crate::protocol::Message;
 use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES, frame_len};
 
-pub struct Link {
+pub(crate) struct Link {
     channel: Channel,
     received: RecvBuffer,
     session: Session,
@@ -31,7 +31,11 @@ pub struct Link {
 
 impl Link {
     /// Connects to another broker of the cluster. The role is part of the name in its logs.
-    pub async fn to_broker(image: &ClusterImage, node: NodeId, role: &str) -> io::Result<Link> {
+    pub(crate) async fn to_broker(
+        image: &ClusterImage,
+        node: NodeId,
+        role: &str,
+    ) -> io::Result<Link> {
         let listener = &image.settings().inter_broker_listener;
         let broker = image.broker(node);
         let mut endpoints = broker.iter().flat_map(|broker| &broker.endpoints);
@@ -85,7 +89,7 @@ impl Link {
     }
 
     /// Sends a request and waits for its response. After an error, the connection must not be used again.
-    pub async fn call<'m, Q: Message<'m>>(
+    pub(crate) async fn call<'m, Q: Message<'m>>(
         &mut self,
         version: i16,
         request: &Q,
@@ -107,7 +111,7 @@ impl Link {
     }
 
     /// True if the other broker has closed the connection.
-    pub async fn has_ended(&mut self) -> bool {
+    pub(crate) async fn has_ended(&mut self) -> bool {
         let ended = poll_fn(|cx| self.channel.poll_end(cx));
         futures_lite::future::poll_once(ended).await.is_some()
     }
@@ -127,7 +131,10 @@ impl Link {
 }
 
 /// The result of a future, or an error if it takes longer than this.
-pub async fn within<T>(ms: u64, future: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+pub(crate) async fn within<T>(
+    ms: u64,
+    future: impl Future<Output = io::Result<T>>,
+) -> io::Result<T> {
     let result = in_time(ms, future).await;
     result.unwrap_or_else(|| Err(io::ErrorKind::TimedOut.into()))
 }

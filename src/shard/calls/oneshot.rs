@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
 /// Creates a channel for one value.
-pub fn oneshot<T>() -> (Sender<T>, Receiver<T>) {
+pub(crate) fn oneshot<T>() -> (Sender<T>, Receiver<T>) {
     let slot = Rc::new(Slot {
         value: RefCell::new(None),
         waker: RefCell::new(None),
@@ -70,7 +70,7 @@ impl<T> Future for Receiver<T> {
 ///
 /// Use it for futures that send one request and wait for its answer. Each is polled at its start, and then only when
 /// its turn has come. A request may have a hundred thousand of them, so they must not all be polled after each answer.
-pub async fn join_all<F: Future>(futures: impl IntoIterator<Item = F>) -> Vec<F::Output> {
+pub(crate) async fn join_all<F: Future>(futures: impl IntoIterator<Item = F>) -> Vec<F::Output> {
     let mut started: Vec<_> = futures
         .into_iter()
         .map(|future| Started::Waiting(Box::pin(future)))

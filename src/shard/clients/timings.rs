@@ -11,7 +11,7 @@ use crate::protocol::ApiKey;
 
 /// The times of a request that has begun.
 #[derive(Clone, Copy)]
-pub struct Timing {
+pub(super) struct Timing {
     /// `None` for a frame that is no request of a known API.
     pub api: Option<ApiKey>,
     began_us: u64,
@@ -27,20 +27,20 @@ struct Unsent {
 
 /// The clock of a connection, and its unsent responses in their order.
 #[derive(Default)]
-pub struct Timings {
+pub(super) struct Timings {
     now_us: u64,
     unsent: VecDeque<Unsent>,
 }
 
 impl Timings {
     /// Reads the clock.
-    pub fn lap(&mut self) -> u64 {
+    pub(super) fn lap(&mut self) -> u64 {
         self.now_us = mono_us();
         self.now_us
     }
 
     /// A handler has returned for the first time, with its response or to wait.
-    pub fn handled(&mut self, api: Option<ApiKey>) -> Timing {
+    pub(super) fn handled(&mut self, api: Option<ApiKey>) -> Timing {
         Timing {
             api,
             began_us: self.now_us,
@@ -49,7 +49,7 @@ impl Timings {
     }
 
     /// A request has a response of this size in the send queue. With `acks=0` it has none.
-    pub fn answered(&mut self, metrics: &ShardMetrics, timing: Timing, bytes: u64) {
+    pub(super) fn answered(&mut self, metrics: &ShardMetrics, timing: Timing, bytes: u64) {
         let response = Unsent {
             timing,
             answered_us: self.now_us,
@@ -62,7 +62,7 @@ impl Timings {
     }
 
     /// These bytes have left the send queue. Returns the time.
-    pub fn sent(&mut self, metrics: &ShardMetrics, mut bytes: u64) -> u64 {
+    pub(super) fn sent(&mut self, metrics: &ShardMetrics, mut bytes: u64) -> u64 {
         let now_us = self.lap();
         while let Some(response) = self.unsent.pop_front_if(|it| it.left_bytes <= bytes) {
             bytes -= response.left_bytes;

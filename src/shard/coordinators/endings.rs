@@ -29,7 +29,7 @@ use crate::transaction::{
 const RETRY: Duration = Duration::from_millis(100);
 
 /// Takes ended transactions from a coordinator until it is unloaded. All of them are written at the same time.
-pub async fn write_all(hub: Rc<Hub>, host: Rc<Host<Coordinator>>) {
+pub(crate) async fn write_all(hub: Rc<Hub>, host: Rc<Host<Coordinator>>) {
     loop {
         let next = host.ask(&hub, Request::TakeEnding(TakeEnding)).await;
         let Some(Ok(Response::TakeEnding(ending))) = next else {

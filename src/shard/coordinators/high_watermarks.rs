@@ -19,10 +19,10 @@ use crate::shard::hub::scatter::Scatter;
 /// A version of ListOffsets that all brokers with share groups know.
 const VERSION: i16 = 7;
 
-pub type HighWatermarks = HashMap<TopicPartition, Result<Offset, ErrorCode>>;
+pub(crate) type HighWatermarks = HashMap<TopicPartition, Result<Offset, ErrorCode>>;
 
 /// Returns an entry for each of these partitions, which must be distinct.
-pub async fn look_up(hub: &Rc<Hub>, partitions: &[TopicPartition]) -> HighWatermarks {
+pub(crate) async fn look_up(hub: &Rc<Hub>, partitions: &[TopicPartition]) -> HighWatermarks {
     let image = hub.image();
     let mut scatter = Scatter::default();
     let mut of_peers: BTreeMap<NodeId, Vec<ListOffsetsTopic<'_>>> = BTreeMap::new();

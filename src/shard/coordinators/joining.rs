@@ -35,7 +35,7 @@ const VERIFIES_PARTITIONS: i16 = 4;
 
 /// The transaction that some records belong to.
 #[derive(Clone)]
-pub struct ClientTransaction {
+pub(crate) struct ClientTransaction {
     pub transactional_id: String,
     pub producer: (ProducerId, ProducerEpoch),
     /// True if the client leaves it to the broker to add partitions to the transaction.
@@ -43,7 +43,7 @@ pub struct ClientTransaction {
 }
 
 /// A batch that may be the first one of the transaction in its partition.
-pub struct Arrival {
+pub(crate) struct Arrival {
     pub owner: ShardId,
     pub partition: TopicPartition,
     /// The partition as the coordinator knows it.
@@ -52,7 +52,7 @@ pub struct Arrival {
 }
 
 /// Returns an error for each partition that does not belong to the transaction.
-pub async fn join(
+pub(crate) async fn join(
     hub: &Rc<Hub>,
     joining: &ClientTransaction,
     batches: Vec<Arrival>,

@@ -30,7 +30,7 @@ struct Written {
 }
 
 /// Prepares the first batches of transactions. Returns a ticket where the coordinator must be asked.
-pub fn join(partitions: &Partitions, asked: &[JoinTransaction]) -> Reply {
+pub(crate) fn join(partitions: &Partitions, asked: &[JoinTransaction]) -> Reply {
     let joined = asked.iter().map(|asked| {
         let hosted = partitions.get(asked.partition);
         let hosted = hosted.ok_or_else(|| partitions.not_hosted(asked.partition))?;
@@ -46,7 +46,7 @@ pub fn join(partitions: &Partitions, asked: &[JoinTransaction]) -> Reply {
 
 /// Appends the markers, and waits until they are committed. The offsets of a transaction end even if the client leaves
 /// meanwhile, because a repeated marker does not end them.
-pub fn write(
+pub(crate) fn write(
     hub: &Rc<Hub>,
     coordinators: &Rc<Coordinators>,
     markers: &[TxnMarker],

@@ -17,7 +17,7 @@ pub struct ProducerIds {
     waiting: RefCell<Vec<Sender<()>>>,
 }
 
-pub async fn next_id(hub: &Rc<Hub>, ids: &Rc<ProducerIds>) -> Result<ProducerId, ErrorCode> {
+pub(crate) async fn next_id(hub: &Rc<Hub>, ids: &Rc<ProducerIds>) -> Result<ProducerId, ErrorCode> {
     loop {
         if let Some(id) = ids.block.borrow_mut().next() {
             return Ok(ProducerId(id));

@@ -17,7 +17,7 @@ use crate::shard::hub::Hub;
 use crate::share_state::{Coordinator, Request, Response};
 
 /// Prunes the partition of a coordinator until that is unloaded.
-pub async fn run(hub: Rc<Hub>, host: Weak<Host<Coordinator>>) {
+pub(super) async fn run(hub: Rc<Hub>, host: Weak<Host<Coordinator>>) {
     let interval_ms = hub.config().share_state().prune_interval_ms;
     // While the log ends here, it has only the records of the last round.
     let mut quiet_end = Offset::ZERO;

@@ -11,19 +11,23 @@ use crate::shard::hub::Hub;
 use crate::transaction::TransactionRequest;
 
 /// The partition and the shard of a group's coordinator.
-pub fn coordinator_of(hub: &Hub, group_id: &str) -> Result<Route, ErrorCode> {
+pub(crate) fn coordinator_of(hub: &Hub, group_id: &str) -> Result<Route, ErrorCode> {
     find_coordinator(&hub.image(), CONSUMER_OFFSETS, group_id)
         .map_err(|_| ErrorCode::NotCoordinator)
 }
 
 /// The location of the coordinator of a group or a transactional id, on this node or another. Its state is in this topic.
-pub fn find_coordinator(image: &ClusterImage, topic: &str, id: &str) -> Result<Route, Elsewhere> {
+pub(crate) fn find_coordinator(
+    image: &ClusterImage,
+    topic: &str,
+    id: &str,
+) -> Result<Route, Elsewhere> {
     let topic = image.topic(topic).ok_or(Elsewhere::Unknown)?;
     image.route(topic, partition_for(id, topic.partitions.len() as i32))
 }
 
 /// Asks the coordinator of a group.
-pub async fn ask<R: GroupRequest>(
+pub(crate) async fn ask<R: GroupRequest>(
     hub: &Rc<Hub>,
     group_id: &str,
     request: R,
@@ -33,7 +37,7 @@ pub async fn ask<R: GroupRequest>(
 }
 
 /// Asks a coordinator whose location is known.
-pub async fn ask_at<R: GroupRequest>(
+pub(crate) async fn ask_at<R: GroupRequest>(
     hub: &Rc<Hub>,
     coordinator: Route,
     request: R,
@@ -48,7 +52,7 @@ pub async fn ask_at<R: GroupRequest>(
 }
 
 /// Asks the coordinator of a transactional id.
-pub async fn ask_transaction<R: TransactionRequest>(
+pub(crate) async fn ask_transaction<R: TransactionRequest>(
     hub: &Rc<Hub>,
     transactional_id: &str,
     request: R,
@@ -59,7 +63,7 @@ pub async fn ask_transaction<R: TransactionRequest>(
 }
 
 /// Asks a transaction coordinator whose location is known.
-pub async fn ask_transactions_at<R: TransactionRequest>(
+pub(crate) async fn ask_transactions_at<R: TransactionRequest>(
     hub: &Rc<Hub>,
     coordinator: Route,
     request: R,
@@ -74,6 +78,6 @@ pub async fn ask_transactions_at<R: TransactionRequest>(
 }
 
 /// The owned copy of an optional string.
-pub fn owned(text: Option<&str>) -> Option<String> {
+pub(crate) fn owned(text: Option<&str>) -> Option<String> {
     text.map(str::to_owned)
 }

@@ -15,7 +15,7 @@ use crate::shard::hub::Hub;
 use crate::share_state::{Outcome, StateError};
 
 /// Changes the share-partitions of an empty group. Returns the outcome for each one that was concerned.
-pub async fn change(
+pub(crate) async fn change(
     hub: &Rc<Hub>,
     payer: &Payer,
     group_id: &str,
@@ -39,7 +39,7 @@ pub async fn change(
 }
 
 /// Initializes share-partitions in the background. If that fails, a later heartbeat asks for it again.
-pub fn initialize(hub: &Rc<Hub>, payer: Payer, group_id: &str, work: ShareWork) {
+pub(crate) fn initialize(hub: &Rc<Hub>, payer: Payer, group_id: &str, work: ShareWork) {
     let (hub_then, group_id) = (hub.clone(), group_id.to_owned());
     hub.spawn(async move {
         let outcomes = carry_out(&hub_then, &payer, &group_id, work).await;

@@ -46,7 +46,7 @@ struct Topics {
 }
 
 /// Sends operations of one kind to another broker, in one request.
-pub async fn ask_peer(
+pub(super) async fn ask_peer(
     hub: &Hub,
     node: NodeId,
     group_id: &str,

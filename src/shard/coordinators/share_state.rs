@@ -25,7 +25,7 @@ use crate::share_state::{Operation, Outcome, Request, Response, ShareKey, ShareS
 const RETRIES: Backoff = Backoff::from_ms(10, 500);
 
 /// Reads the state of a share-partition for its leader. Earlier leaders can no longer write.
-pub async fn read(hub: &Rc<Hub>, key: &ShareKey, leader_epoch: LeaderEpoch) -> Outcome {
+pub(crate) async fn read(hub: &Rc<Hub>, key: &ShareKey, leader_epoch: LeaderEpoch) -> Outcome {
     let state = operate_on(hub, key, Operation::Read(leader_epoch)).await?;
     // The response of another broker has neither of these.
     Ok(ShareState {
@@ -36,7 +36,11 @@ pub async fn read(hub: &Rc<Hub>, key: &ShareKey, leader_epoch: LeaderEpoch) -> O
 }
 
 /// Adds a change to the state of a share-partition, and waits until it is durable.
-pub async fn write(hub: &Rc<Hub>, key: &ShareKey, state: ShareState) -> Result<(), StateError> {
+pub(crate) async fn write(
+    hub: &Rc<Hub>,
+    key: &ShareKey,
+    state: ShareState,
+) -> Result<(), StateError> {
     let outcome = operate_on(hub, key, Operation::Write(state)).await;
     outcome.map(drop)
 }
@@ -48,7 +52,7 @@ async fn operate_on(hub: &Rc<Hub>, key: &ShareKey, operation: Operation) -> Outc
 
 /// Carries out operations of one kind on share-partitions of a group. Retries passing errors for a bounded time, and returns
 /// the outcomes in the order of the operations. New share-partitions on this broker count for the payer.
-pub async fn operate(
+pub(crate) async fn operate(
     hub: &Rc<Hub>,
     payer: Option<&Payer>,
     group: &Arc<str>,
@@ -150,7 +154,7 @@ fn is_passing(hub: &Hub, partition: TopicPartition, outcome: &Outcome) -> bool {
 
 /// Carries out the operations of another broker's request. That broker retries, and finds coordinators that have moved.
 /// Stops early once the outcomes have more than `bytes_max` of batches.
-pub async fn operate_here(
+pub(crate) async fn operate_here(
     hub: &Rc<Hub>,
     group: &Arc<str>,
     operations: &[(TopicPartition, Operation)],

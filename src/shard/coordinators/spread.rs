@@ -12,18 +12,18 @@ use crate::shard::coordinators::route::{ask_at, coordinator_of};
 use crate::shard::hub::Hub;
 
 /// The message for a group with topics that the client may not see.
-pub const HIDDEN_TOPICS: &str =
+pub(crate) const HIDDEN_TOPICS: &str =
     "The group has described topic(s) that the client is not authorized to describe.";
 
 /// A described group, or the error with its message.
-pub type Described<G> = Result<G, (ErrorCode, Option<String>)>;
+pub(crate) type Described<G> = Result<G, (ErrorCode, Option<String>)>;
 
 /// The groups of each coordinator, with its location.
-pub type Spread = Vec<(Route, Vec<String>)>;
+pub(crate) type Spread = Vec<(Route, Vec<String>)>;
 
 /// Sorts groups by coordinator. Groups without a coordinator, and those that the client may not use, are returned with the
 /// error.
-pub fn by_coordinator(
+pub(crate) fn by_coordinator(
     hub: &Hub,
     group_ids: Vec<String>,
     access: impl Fn(&str) -> Result<(), ErrorCode>,
@@ -47,7 +47,7 @@ pub fn by_coordinator(
 }
 
 /// Asks the coordinators to describe groups with the consumer or the streams protocol.
-pub async fn describe<R, G>(
+pub(crate) async fn describe<R, G>(
     hub: &Rc<Hub>,
     access: &Access,
     mut group_ids: Vec<String>,
@@ -80,7 +80,7 @@ where
 }
 
 /// The groups of a request, without duplicates and in their order.
-pub fn once_each(group_ids: &[&str]) -> Vec<String> {
+pub(crate) fn once_each(group_ids: &[&str]) -> Vec<String> {
     let mut seen = HashSet::with_capacity(group_ids.len());
     let firsts = group_ids.iter().filter(|id| seen.insert(**id));
     firsts.map(|id| id.to_string()).collect()

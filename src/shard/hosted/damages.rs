@@ -62,7 +62,7 @@ impl Damages {
 
 /// The checks that failures have asked for in one log.
 #[derive(Default)]
-pub struct Suspects {
+pub(crate) struct Suspects {
     /// The next check: an offset, and a number of bytes.
     pub next: Cell<Option<(Offset, u64)>>,
     pub is_checking: Cell<bool>,
@@ -79,7 +79,12 @@ struct Sent {
 
 impl Suspects {
     /// Notes that a follower gets the records from an offset on. True if it has been getting the same ones for a while.
-    pub fn is_stuck(&self, node: NodeId, offset: Offset, now: impl FnOnce() -> MonoMs) -> bool {
+    pub(crate) fn is_stuck(
+        &self,
+        node: NodeId,
+        offset: Offset,
+        now: impl FnOnce() -> MonoMs,
+    ) -> bool {
         let mut all = self.sent.borrow_mut();
         let new = Sent {
             node,

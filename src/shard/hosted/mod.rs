@@ -1,8 +1,8 @@
 //! A partition on the shard that owns it: the pure state machine, the tail of its log in memory, and its files.
 
-pub mod damages;
-pub mod health;
-pub mod moving;
+pub(super) mod damages;
+pub(super) mod health;
+pub(super) mod moving;
 mod tails;
 
 use std::cell::{Cell, Ref, RefCell};

@@ -9,7 +9,7 @@ use crate::node::log_dirs::LogDir;
 use crate::shard::hosted::Hosted;
 
 /// The move of a partition to another data directory.
-pub struct Move {
+pub(crate) struct Move {
     pub to: Arc<LogDir>,
     /// The size of the copy so far.
     pub bytes: Cell<u64>,
@@ -19,7 +19,7 @@ pub struct Move {
 
 impl Move {
     /// The copy, for DescribeLogDirs.
-    pub fn size(&self, hosted: &Hosted) -> SizeAnswer {
+    pub(crate) fn size(&self, hosted: &Hosted) -> SizeAnswer {
         let state = hosted.state.borrow();
         let (log, bytes) = (state.log(), self.bytes.get());
         // The segments are copied in order, so the copy ends where the log had this size.

@@ -19,7 +19,7 @@ impl Hub {
 
 /// The rate of a quota's bucket. Kafka averages over all windows but the current one, so a client can save up as much. A new
 /// client begins with one window: Kafka lets it use all at once, and then hardly anything until the windows have passed.
-pub fn rate(quota: Quota, limit: f64, config: &BrokerConfig) -> Rate {
+pub(crate) fn rate(quota: Quota, limit: f64, config: &BrokerConfig) -> Rate {
     let window = f64::from(config.quota_window_size_seconds);
     let saved = window * f64::from((config.quota_window_num - 1).max(1));
     let controller = f64::from(config.controller_quota_window_num)

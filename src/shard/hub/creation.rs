@@ -42,7 +42,7 @@ pub(crate) struct Creator {
 
 impl Creator {
     /// The broker itself, in one of its roles. It has no login, so the quotas of the anonymous user apply.
-    pub fn broker(hub: &Hub, role: &str) -> Creator {
+    pub(crate) fn broker(hub: &Hub, role: &str) -> Creator {
         let (api, address) = (ApiKey::CreateTopics, IpAddr::from(Ipv4Addr::LOCALHOST));
         Creator {
             api,
@@ -59,7 +59,7 @@ impl Creator {
     }
 
     /// Creates topics as the creator's own CreateTopics would. `None` if the controller has not decided yet.
-    pub async fn create(self, hub: &Rc<Hub>, topics: Vec<CreateTopic>) -> Option<Refusals> {
+    pub(crate) async fn create(self, hub: &Rc<Hub>, topics: Vec<CreateTopic>) -> Option<Refusals> {
         let (sender, decided) = oneshot();
         let own = hub.clone();
         hub.spawn(async move {
@@ -71,7 +71,7 @@ impl Creator {
 
     /// Creates the topic of a coordinator. Every client needs it, so neither rights nor quotas count, as in Kafka. True if
     /// it exists now.
-    pub async fn ensure(self, hub: &Rc<Hub>, name: &'static str) -> bool {
+    pub(crate) async fn ensure(self, hub: &Rc<Hub>, name: &'static str) -> bool {
         let (sender, decided) = oneshot();
         let own = hub.clone();
         hub.spawn(async move {
@@ -86,7 +86,7 @@ impl Creator {
     }
 
     /// Records that the broker has created one of its own topics.
-    pub fn record_created(&self, hub: &Hub, name: &str) {
+    pub(crate) fn record_created(&self, hub: &Hub, name: &str) {
         let mut changes = Changes::new(self.api);
         changes.add(("Topic", name), Some(0), || Value::Null);
         self.record(hub, &changes);

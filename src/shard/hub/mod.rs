@@ -1,12 +1,12 @@
 //! What all parts of a shard share: its partitions, the cluster's state, and the ways to other threads and brokers.
 
-pub mod buckets;
-pub mod creation;
-pub mod pending;
-pub mod pressure;
-pub mod produce;
-pub mod refusals;
-pub mod scatter;
+pub(super) mod buckets;
+pub(super) mod creation;
+pub(super) mod pending;
+pub(super) mod pressure;
+pub(super) mod produce;
+pub(super) mod refusals;
+pub(super) mod scatter;
 
 use std::cell::{Cell, Ref};
 use std::pin::Pin;

@@ -15,7 +15,7 @@ use crate::shard::hub::Hub;
 
 /// How a request to another broker names the topic.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Naming {
+pub(crate) enum Naming {
     /// Every Kafka since 2.8 understands that.
     ByName,
     /// A batch then never reaches a later topic with the same name. It needs Kafka 4.1.
@@ -23,7 +23,7 @@ pub enum Naming {
 }
 
 /// A batch for a partition, which is appended with `acks=all`.
-pub struct Produce<'a> {
+pub(crate) struct Produce<'a> {
     pub topic: &'a Topic,
     pub partition: PartitionIndex,
     pub batch: Vec<u8>,
@@ -33,7 +33,7 @@ pub struct Produce<'a> {
     pub links: &'a Links,
 }
 
-pub struct Produced {
+pub(crate) struct Produced {
     pub error: ErrorCode,
     /// The time in the response, or -1.
     pub log_append_time_ms: i64,
@@ -41,7 +41,7 @@ pub struct Produced {
 
 impl Produce<'_> {
     /// Makes one attempt. After an error of the connection, the batch may have been appended.
-    pub async fn send(self, hub: &Rc<Hub>) -> io::Result<Produced> {
+    pub(crate) async fn send(self, hub: &Rc<Hub>) -> io::Result<Produced> {
         let Ok(route) = hub.image().route(self.topic, self.partition) else {
             return self.send_to_peer(hub).await;
         };
@@ -106,7 +106,7 @@ impl Produce<'_> {
 }
 
 /// The error of another broker's response, which may lack the part that was asked for.
-pub fn error_of(code: Option<i16>) -> ErrorCode {
+pub(crate) fn error_of(code: Option<i16>) -> ErrorCode {
     code.and_then(ErrorCode::from_code)
         .unwrap_or(ErrorCode::UnknownServerError)
 }

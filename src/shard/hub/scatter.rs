@@ -10,7 +10,7 @@ use crate::protocol::ErrorCode;
 use crate::shard::hub::Hub;
 
 /// Questions of one request, for several owners.
-pub struct Scatter<Q> {
+pub(crate) struct Scatter<Q> {
     refused: Vec<(usize, ErrorCode)>,
     owners: Vec<(ShardId, Vec<usize>, Vec<Q>)>,
     len: usize,
@@ -28,7 +28,7 @@ impl<Q> Default for Scatter<Q> {
 
 impl<Q> Scatter<Q> {
     /// Adds a question for its owner, or an error instead of it.
-    pub fn push(&mut self, question: Result<(ShardId, Q), ErrorCode>) {
+    pub(crate) fn push(&mut self, question: Result<(ShardId, Q), ErrorCode>) {
         let place = self.len;
         self.len += 1;
         let (owner, question) = match question {
@@ -45,7 +45,7 @@ impl<Q> Scatter<Q> {
     }
 
     /// Asks all owners at the same time. `failed` creates the answer for a part whose owner returned an error.
-    pub async fn gather<A>(self, hub: &Rc<Hub>, failed: impl Fn(ErrorCode) -> A) -> Vec<A>
+    pub(crate) async fn gather<A>(self, hub: &Rc<Hub>, failed: impl Fn(ErrorCode) -> A) -> Vec<A>
     where
         Vec<Q>: Question<Call = Call, Reply = Reply, Answer = Vec<A>>,
     {

@@ -1,8 +1,8 @@
 //! Long work on the files of a shard's partitions, off the core and in steps: compactions, scrubs, and moves between data
 //! directories.
 
-pub mod compaction;
-pub mod moves;
+pub(crate) mod compaction;
+pub(crate) mod moves;
 mod scrubs;
 
 use std::cell::Cell;
@@ -13,7 +13,7 @@ use crate::shard::calls::spawn;
 use crate::shard::hub::Hub;
 use crate::shard::storage::Storage;
 
-pub struct Maintenance {
+pub(crate) struct Maintenance {
     hub: Rc<Hub>,
     storage: Rc<Storage>,
     compactions: compaction::Compactions,
@@ -25,7 +25,7 @@ pub struct Maintenance {
 }
 
 impl Maintenance {
-    pub fn new(hub: &Rc<Hub>) -> Rc<Maintenance> {
+    pub(crate) fn new(hub: &Rc<Hub>) -> Rc<Maintenance> {
         Rc::new(Maintenance {
             hub: hub.clone(),
             storage: hub.partitions.storage.clone(),
@@ -37,14 +37,14 @@ impl Maintenance {
     }
 
     /// Starts its tasks. They run until the shard ends.
-    pub fn start(self: &Rc<Self>) {
+    pub(crate) fn start(self: &Rc<Self>) {
         spawn(self.clone().run_compactions());
         spawn(self.clone().run_scrubs());
         spawn(self.clone().run_moves());
     }
 
     /// Interrupts the compaction and the moves that are under way, and waits for their end.
-    pub async fn end(&self) {
+    pub(crate) async fn end(&self) {
         self.ends.set(true);
         for hosted in self.hub.partitions.all() {
             hosted.progress.notify();

@@ -32,7 +32,7 @@ struct Next {
 impl Maintenance {
     /// Runs for as long as the shard does. After a start it begins anywhere, so that brokers that restart often check all
     /// segments, too.
-    pub async fn run_scrubs(self: Rc<Self>) {
+    pub(crate) async fn run_scrubs(self: Rc<Self>) {
         let mut next = Next {
             partition: TopicPartition {
                 topic: TopicId(random::bytes()),

@@ -28,7 +28,7 @@ use crate::shard::storage::acks::{AckSink, Gather};
 
 /// Appends a job's batches in order, without waiting in between. The reply comes when all batches have reached the
 /// requested acknowledgement.
-pub fn produce(
+pub(crate) fn produce(
     partitions: &Rc<Partitions>,
     job: ProduceJob,
 ) -> Pin<Box<dyn Future<Output = Reply>>> {
@@ -96,7 +96,7 @@ pub(crate) fn produce_for(
 }
 
 /// Limits the list of a batch's refused records to the number that is `left` for its request.
-pub fn keep_errors<E>(errors: &mut Vec<E>, left: &mut usize) {
+pub(crate) fn keep_errors<E>(errors: &mut Vec<E>, left: &mut usize) {
     if errors.len() > *left {
         errors.truncate(*left);
         errors.shrink_to_fit();
@@ -172,7 +172,7 @@ fn options(
 
 /// Checks a client's batch by the rules of its topic. Returns the received bytes, or the same records compressed with
 /// the topic's codec.
-pub fn check(
+pub(crate) fn check(
     topic: &Topic,
     partition: PartitionIndex,
     now: TimestampMs,

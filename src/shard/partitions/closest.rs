@@ -6,7 +6,7 @@ use crate::shard::partitions::Partitions;
 
 /// The follower from which a consumer in this rack should read on. `None` if the leader is as close, or if no in-sync
 /// follower there has the records. The rules are those of Kafka's `RackAwareReplicaSelector`.
-pub fn closest(
+pub(super) fn closest(
     partitions: &Partitions,
     hosted: &Hosted,
     rack: &str,

@@ -29,7 +29,7 @@ struct Moved {
 }
 
 /// Deletes records, and replies once a power cut cannot restore them.
-pub fn delete_records(
+pub(crate) fn delete_records(
     partitions: &Rc<Partitions>,
     asked: Vec<DeleteRecords>,
 ) -> Pin<Box<dyn Future<Output = Reply>>> {

@@ -32,7 +32,7 @@ use crate::shard::storage::open_files::segment_path;
 const QUERIES_PER_TURN: usize = 256;
 
 /// Looks up offsets, one after the other.
-pub fn offsets(
+pub(crate) fn offsets(
     partitions: &Rc<Partitions>,
     queries: Vec<OffsetQuery>,
 ) -> Pin<Box<dyn Future<Output = Reply>>> {
@@ -66,7 +66,7 @@ fn is_about_end(query: &OffsetQuery) -> bool {
 }
 
 /// Looks up the ends of leader epochs.
-pub fn epoch_ends(partitions: &Rc<Partitions>, queries: &[EpochQuery]) -> Reply {
+pub(crate) fn epoch_ends(partitions: &Rc<Partitions>, queries: &[EpochQuery]) -> Reply {
     let failed = |error| EpochAnswer {
         error,
         leader_epoch: -1,
@@ -90,7 +90,7 @@ fn epoch_end(partitions: &Partitions, query: &EpochQuery) -> Result<EpochAnswer,
 }
 
 /// Counts the bytes of records.
-pub fn sizes(partitions: &Partitions, queries: &[SizeQuery]) -> Reply {
+pub(crate) fn sizes(partitions: &Partitions, queries: &[SizeQuery]) -> Reply {
     let size = |query: &SizeQuery| {
         let hosted = partitions.get(query.0)?;
         let bytes = hosted.state.borrow().log().size_bytes();
@@ -107,7 +107,7 @@ pub fn sizes(partitions: &Partitions, queries: &[SizeQuery]) -> Reply {
 }
 
 /// Lists the idempotent producers.
-pub fn producers(partitions: &Partitions, queries: &[ProducersQuery]) -> Reply {
+pub(crate) fn producers(partitions: &Partitions, queries: &[ProducersQuery]) -> Reply {
     let answers = queries
         .iter()
         .map(|query| producers_of(partitions, query.0));

@@ -3,11 +3,11 @@
 pub(crate) mod append;
 mod changes;
 mod closest;
-pub mod delete_records;
-pub mod followers;
-pub mod lookups;
-pub mod read;
-pub mod settings;
+pub(crate) mod delete_records;
+pub(crate) mod followers;
+pub(crate) mod lookups;
+pub(crate) mod read;
+pub(crate) mod settings;
 mod throttle;
 pub(crate) mod watch;
 

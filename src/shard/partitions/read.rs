@@ -39,7 +39,10 @@ const READS_PER_TURN: usize = 256;
 
 /// Reads the partitions of a job. The first poll reads the data in memory. The future continues if data must come from
 /// files or more data is needed.
-pub fn fetch(partitions: &Rc<Partitions>, job: FetchJob) -> Pin<Box<dyn Future<Output = Reply>>> {
+pub(crate) fn fetch(
+    partitions: &Rc<Partitions>,
+    job: FetchJob,
+) -> Pin<Box<dyn Future<Output = Reply>>> {
     let partitions = partitions.clone();
     Box::pin(async move {
         if job.is_impatient {
@@ -50,7 +53,10 @@ pub fn fetch(partitions: &Rc<Partitions>, job: FetchJob) -> Pin<Box<dyn Future<O
 }
 
 /// Waits until one of the partitions has new records, or until the deadline.
-pub fn watch(partitions: &Rc<Partitions>, job: WatchJob) -> Pin<Box<dyn Future<Output = Reply>>> {
+pub(crate) fn watch(
+    partitions: &Rc<Partitions>,
+    job: WatchJob,
+) -> Pin<Box<dyn Future<Output = Reply>>> {
     let watch = Watch::of_fetch(partitions, job.seen.iter().copied(), job.follower);
     let is_over = partitions.waits_are_over();
     Box::pin(async move {

@@ -11,7 +11,7 @@ use crate::metadata::topic_name::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use crate::transaction::TransactionConfig;
 
 /// The settings of a partition's log.
-pub fn log_config(
+pub(crate) fn log_config(
     partition: TopicPartition,
     topic_name: &str,
     topic: &TopicConfig,
@@ -64,7 +64,7 @@ fn jitter_ms(partition: TopicPartition, topic: &TopicConfig) -> i64 {
 }
 
 /// The settings of a group coordinator.
-pub fn group_config(broker: &BrokerConfig) -> GroupConfig {
+pub(crate) fn group_config(broker: &BrokerConfig) -> GroupConfig {
     GroupConfig {
         session_timeout_ms_min: broker.group_min_session_timeout_ms,
         session_timeout_ms_max: broker.group_max_session_timeout_ms,
@@ -77,7 +77,7 @@ pub fn group_config(broker: &BrokerConfig) -> GroupConfig {
 }
 
 /// The settings of a transaction coordinator.
-pub fn transaction_config(broker: &BrokerConfig) -> TransactionConfig {
+pub(crate) fn transaction_config(broker: &BrokerConfig) -> TransactionConfig {
     TransactionConfig {
         abort_check_interval_ms: broker.transaction_abort_check_interval_ms,
         expiry_check_interval_ms: broker.transaction_expiry_check_interval_ms,

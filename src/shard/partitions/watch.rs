@@ -12,7 +12,7 @@ use crate::quota::Copies;
 use crate::shard::partitions::Partitions;
 
 /// Watches partitions until it is dropped.
-pub struct Watch {
+pub(crate) struct Watch {
     partitions: Rc<Partitions>,
     token: u64,
     bell: Rc<TaskBell>,
@@ -26,7 +26,7 @@ pub struct Watch {
 impl Watch {
     /// Watches partitions for committed records at or after an offset. If one already has such records, or is closed, the
     /// watch fires at once. If one has too many watchers, it fires after a while.
-    pub fn register(
+    pub(crate) fn register(
         partitions: &Rc<Partitions>,
         seen: impl Iterator<Item = (TopicPartition, Offset)>,
     ) -> Watch {
@@ -35,7 +35,7 @@ impl Watch {
 
     /// The same for the fetch of a consumer or a follower. A follower also reads records that are not committed yet. It does not
     /// hear of partitions that it may not copy now.
-    pub fn of_fetch(
+    pub(crate) fn of_fetch(
         partitions: &Rc<Partitions>,
         seen: impl Iterator<Item = (TopicPartition, Offset)>,
         follower: Option<Follower>,
@@ -95,7 +95,7 @@ impl Watch {
     }
 
     /// Waits for new records, or for the deadline.
-    pub async fn fired(&self, deadline: MonoMs) {
+    pub(crate) async fn fired(&self, deadline: MonoMs) {
         let mut left = deadline.0.saturating_sub(clock::now().mono.0);
         if self.is_crowded {
             left = left.min(CROWDED_WATCH_MS);
@@ -108,7 +108,7 @@ impl Watch {
 
 /// Waits for the records of these partitions that only lack a sync here to be readable. Records with `acks=1` are acknowledged
 /// before they are synced, and in Kafka they would be readable already. It never waits for other replicas.
-pub async fn until_readable(
+pub(crate) async fn until_readable(
     partitions: &Rc<Partitions>,
     ids: impl Iterator<Item = TopicPartition>,
 ) {

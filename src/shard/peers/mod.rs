@@ -1,6 +1,6 @@
 //! What a shard knows of its clients: who they are, and their use of the limits on memory and connections.
 
-pub mod admission;
+pub(super) mod admission;
 pub mod allowance;
 pub mod arrivals;
 pub mod peer;

@@ -69,7 +69,12 @@ struct Asked {
 
 impl Replication {
     /// Copies a partition from its leader from now on. A negative id means that the partition has no leader.
-    pub fn fetch_from(self: &Rc<Self>, hosted: &Rc<Hosted>, leader: NodeId, epoch: LeaderEpoch) {
+    pub(crate) fn fetch_from(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        leader: NodeId,
+        epoch: LeaderEpoch,
+    ) {
         self.stop_fetching(hosted.id);
         if leader.get() < 0 {
             return;
@@ -99,7 +104,7 @@ impl Replication {
     }
 
     /// Ends the copying of a partition.
-    pub fn stop_fetching(&self, id: TopicPartition) {
+    pub(crate) fn stop_fetching(&self, id: TopicPartition) {
         for leader in self.leaders.borrow().values() {
             leader.followed.borrow_mut().remove(&id);
         }

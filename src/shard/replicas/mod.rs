@@ -11,8 +11,8 @@
 //!
 //! The rules are in [`replication`](crate::replication).
 
-pub mod aside;
-pub mod copy;
+pub(super) mod aside;
+pub(super) mod copy;
 mod fetcher;
 mod isr;
 mod offsets;
@@ -34,7 +34,7 @@ use crate::shard::hub::Hub;
 use crate::shard::partitions::Partitions;
 
 /// The tasks of a shard that keep replicas in sync.
-pub struct Replication {
+pub(super) struct Replication {
     hub: Rc<Hub>,
     partitions: Rc<Partitions>,
     /// The brokers from which this shard copies partitions.
@@ -46,7 +46,7 @@ pub struct Replication {
 }
 
 impl Replication {
-    pub fn new(hub: &Rc<Hub>) -> Rc<Replication> {
+    pub(super) fn new(hub: &Rc<Hub>) -> Rc<Replication> {
         Rc::new(Replication {
             hub: hub.clone(),
             partitions: hub.partitions.clone(),
@@ -57,7 +57,7 @@ impl Replication {
     }
 
     /// Starts the tasks that report to the controller. They run until the shard ends.
-    pub fn start(self: &Rc<Self>) {
+    pub(super) fn start(self: &Rc<Self>) {
         spawn(self.clone().run_isr_changes());
         spawn(self.clone().run_asides());
     }

@@ -14,7 +14,10 @@ use crate::share_state::StateError;
 /// The write that a change waits for, if it needs one.
 type Begun = Result<Option<Receiver<Result<(), StateError>>>, StateError>;
 
-pub fn acknowledge(shares: &Shares, jobs: &[Acknowledge]) -> Pin<Box<dyn Future<Output = Reply>>> {
+pub(crate) fn acknowledge(
+    shares: &Shares,
+    jobs: &[Acknowledge],
+) -> Pin<Box<dyn Future<Output = Reply>>> {
     let begin = |job: &Acknowledge| -> Begun {
         let member = &job.member;
         // Kafka has the same answer if another broker leads the partition.
@@ -33,7 +36,7 @@ pub fn acknowledge(shares: &Shares, jobs: &[Acknowledge]) -> Pin<Box<dyn Future<
 }
 
 /// Releases the records of members, unless they have fetched in a newer session.
-pub fn leave(shares: &Shares, jobs: &[Leave]) -> Pin<Box<dyn Future<Output = Reply>>> {
+pub(crate) fn leave(shares: &Shares, jobs: &[Leave]) -> Pin<Box<dyn Future<Output = Reply>>> {
     let begin = |Leave { member, partition }: &Leave| {
         let served = shares.get(&member.group, *partition);
         let served = served.filter(|served| served.has(member))?;

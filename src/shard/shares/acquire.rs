@@ -25,7 +25,10 @@ const PARTITIONS_PER_TURN: usize = 256;
 
 /// Acquires the records that are available now. The member has joined all share-partitions when this returns, so the end
 /// of its session cannot overtake the call.
-pub fn acquire(shares: &Rc<Shares>, job: AcquireJob) -> Pin<Box<dyn Future<Output = Reply>>> {
+pub(crate) fn acquire(
+    shares: &Rc<Shares>,
+    job: AcquireJob,
+) -> Pin<Box<dyn Future<Output = Reply>>> {
     let join = |partition: &_| shares.join(&job.member, *partition);
     let joined: Vec<_> = job.partitions.iter().map(join).collect();
     let shares = shares.clone();
@@ -217,7 +220,10 @@ fn extent_of(batches: &[BatchAt], acquired: &[Acquired]) -> Option<Extent> {
 }
 
 /// Waits until one of the share-partitions is no longer as a fetch has seen it, or until the deadline.
-pub fn watch(shares: &Rc<Shares>, job: &ShareWatchJob) -> Pin<Box<dyn Future<Output = Reply>>> {
+pub(crate) fn watch(
+    shares: &Rc<Shares>,
+    job: &ShareWatchJob,
+) -> Pin<Box<dyn Future<Output = Reply>>> {
     let mut watcher = Watcher {
         number: shares.hub.number(),
         bell: Rc::default(),

@@ -70,7 +70,7 @@ impl From<io::Error> for Failure {
 const RETRIES: Backoff = Backoff::from_ms(SHARE_RETRY_MS, DEAD_LETTER_RETRY_MS_MAX);
 
 /// Runs until no record waits for the dead-letter topic.
-pub async fn write_all(shares: Rc<Shares>, served: Rc<Served>, mut outbox: Outbox) {
+pub(crate) async fn write_all(shares: Rc<Shares>, served: Rc<Served>, mut outbox: Outbox) {
     let (group, partition) = (&*served.key.group, served.hosted.name());
     let mut backoff = RETRIES;
     loop {
@@ -221,7 +221,7 @@ fn up_to(waiting: &[Undeliverable], last: Offset) -> Vec<Span> {
 }
 
 /// The topic that takes the dead letters of a group, or the reason why it has none.
-pub async fn check_destination(
+pub(crate) async fn check_destination(
     shares: &Rc<Shares>,
     group: &Arc<str>,
 ) -> Result<Arc<Topic>, String> {

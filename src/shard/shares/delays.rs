@@ -11,7 +11,7 @@ use crate::share_partition::Rules;
 use crate::share_partition::delay::Delays;
 
 /// The records of a read that become available after `time`, from an offset on. `None` if the read ends before that offset.
-pub async fn find(
+pub(super) async fn find(
     (read, batches): (&[Piece], &[BatchAt]),
     from: Offset,
     time: TimestampMs,

@@ -29,7 +29,7 @@ const LIST_OFFSETS_VERSION: i16 = 6;
 const FETCH_VERSION: i16 = 13;
 
 /// A dead-letter partition in one leader epoch. Lookups and reads fail in a later one, whose log may differ.
-pub struct Destination {
+pub(crate) struct Destination {
     pub topic: Arc<Topic>,
     pub partition: PartitionIndex,
     leader: Leader,
@@ -44,7 +44,7 @@ enum Leader {
 
 impl Destination {
     /// The partition of a topic for the letters of a partition with this index. Kafka chooses the same.
-    pub fn of(hub: &Hub, topic: Arc<Topic>, origin: PartitionIndex) -> Option<Destination> {
+    pub(crate) fn of(hub: &Hub, topic: Arc<Topic>, origin: PartitionIndex) -> Option<Destination> {
         let partition = PartitionIndex(origin.get().checked_rem(topic.partitions.len() as i32)?);
         let info = topic.partition(partition)?;
         let leader = match info.leader == hub.image().settings().node_id {
@@ -59,19 +59,19 @@ impl Destination {
         })
     }
 
-    pub fn id(&self) -> TopicPartition {
+    pub(crate) fn id(&self) -> TopicPartition {
         let (topic, partition) = (self.topic.id, self.partition);
         TopicPartition { topic, partition }
     }
 
     /// The most bytes of a batch. It must also fit in a segment.
-    pub fn bytes_max(&self) -> usize {
+    pub(crate) fn bytes_max(&self) -> usize {
         let config = &self.topic.config;
         let of_messages = usize::try_from(config.max_message_bytes).unwrap_or(0);
         of_messages.min(config.segment_bytes as usize)
     }
 
-    pub async fn produce(&self, hub: &Rc<Hub>, batch: Vec<u8>) -> io::Result<Produced> {
+    pub(crate) async fn produce(&self, hub: &Rc<Hub>, batch: Vec<u8>) -> io::Result<Produced> {
         let produce = Produce {
             topic: &self.topic,
             partition: self.partition,
@@ -84,7 +84,7 @@ impl Destination {
     }
 
     /// The state of a producer, if the partition remembers it.
-    pub async fn producer(
+    pub(crate) async fn producer(
         &self,
         hub: &Rc<Hub>,
         id: ProducerId,
@@ -112,7 +112,7 @@ impl Destination {
     }
 
     /// The answer of ListOffsets. It is -1 if no record is as young as the timestamp.
-    pub async fn offset(
+    pub(crate) async fn offset(
         &self,
         hub: &Rc<Hub>,
         timestamp: i64,
@@ -158,7 +158,7 @@ impl Destination {
     }
 
     /// Some batches, from the one with this offset on.
-    pub async fn read(&self, hub: &Rc<Hub>, offset: Offset) -> io::Result<Vec<u8>> {
+    pub(crate) async fn read(&self, hub: &Rc<Hub>, offset: Offset) -> io::Result<Vec<u8>> {
         let owner = match self.leader {
             Leader::Here(owner) => owner,
             Leader::Peer(node) => return self.read_at_peer(hub, node, offset).await,
@@ -214,7 +214,7 @@ impl Destination {
         })
     }
 
-    pub fn failed(&self, error: ErrorCode) -> io::Error {
+    pub(crate) fn failed(&self, error: ErrorCode) -> io::Error {
         let (topic, partition, error) = (&self.topic.name, self.partition, error.name());
         io::Error::other(format!(
             "the search for earlier letters in {topic}-{partition} has failed with {error}"

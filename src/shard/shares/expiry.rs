@@ -30,7 +30,7 @@ use crate::shard::shares::served::Served;
 use crate::shard::shares::{dead_letters, delays, keeper, pieces};
 
 /// Starts a task for each group that has got the setting since the last call.
-pub fn follow_settings(shares: &Rc<Shares>) {
+pub(crate) fn follow_settings(shares: &Rc<Shares>) {
     let image = shares.hub.image();
     let version = Some(image.version());
     if shares.expiring_as_of.replace(version) == version {

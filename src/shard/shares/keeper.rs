@@ -21,7 +21,7 @@ use crate::share_partition::sender::producer_id;
 use crate::share_state::{NO_START_OFFSET, ShareState, StateError};
 
 /// Runs until the share-partition is closed, or nobody uses it any more.
-pub async fn keep(shares: Rc<Shares>, served: Rc<Served>) {
+pub(crate) async fn keep(shares: Rc<Shares>, served: Rc<Served>) {
     let mut digest = Digest::of(&ShareState::NONE);
     served.loaded(load(&shares, &served, &mut digest).await);
     served.begin_edition(shares.hub.number());

@@ -25,10 +25,14 @@ use crate::shard::hub::produce::error_of;
 const VERSION: i16 = 10;
 
 /// Offsets with their metadata.
-pub type Offsets = BTreeMap<TopicPartition, (Offset, Arc<str>)>;
+pub(super) type Offsets = BTreeMap<TopicPartition, (Offset, Arc<str>)>;
 
 /// All offsets of a group. With `require_stable`, those are missing that an open transaction may change.
-pub async fn fetch(hub: &Rc<Hub>, group: &str, require_stable: bool) -> Result<Offsets, ErrorCode> {
+pub(super) async fn fetch(
+    hub: &Rc<Hub>,
+    group: &str,
+    require_stable: bool,
+) -> Result<Offsets, ErrorCode> {
     if let Some(node) = peer(hub, group) {
         return fetch_at(hub, node, group, require_stable).await;
     }
@@ -94,7 +98,7 @@ async fn fetch_at(
 }
 
 /// Commits as a client that is no member. A group with members refuses that with UNKNOWN_MEMBER_ID.
-pub async fn commit(hub: &Rc<Hub>, group: &str, offsets: &Offsets) -> Result<(), ErrorCode> {
+pub(super) async fn commit(hub: &Rc<Hub>, group: &str, offsets: &Offsets) -> Result<(), ErrorCode> {
     let image = hub.image();
     let topics = offsets.iter().filter_map(|(id, (offset, metadata))| {
         Some(CommitTopic {

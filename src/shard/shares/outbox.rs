@@ -21,7 +21,7 @@ use crate::share_partition::sender::{Search, Sender};
 
 /// The knowledge of one writer about the dead-letter partition.
 #[derive(Clone, Copy)]
-pub struct Outbox {
+pub(crate) struct Outbox {
     producer: ProducerId,
     known: Option<(TopicPartition, Sender)>,
     /// True if the last batch may have letters that are not recorded.
@@ -29,7 +29,7 @@ pub struct Outbox {
 }
 
 /// The result of [`Outbox::send`]. Except after `Written`, the outbox must catch up.
-pub enum Sent {
+pub(crate) enum Sent {
     Written,
     /// The partition has these sequence numbers, but maybe with the letters of another attempt.
     InDoubt,
@@ -37,7 +37,7 @@ pub enum Sent {
 }
 
 impl Outbox {
-    pub fn new(producer: ProducerId, is_in_doubt: bool) -> Outbox {
+    pub(crate) fn new(producer: ProducerId, is_in_doubt: bool) -> Outbox {
         Outbox {
             producer,
             known: None,
@@ -46,12 +46,16 @@ impl Outbox {
     }
 
     /// True if the next batch may be sent. Otherwise call [`catch_up`](Self::catch_up).
-    pub fn is_ready(&self, to: &Destination) -> bool {
+    pub(crate) fn is_ready(&self, to: &Destination) -> bool {
         self.known.is_some_and(|(id, _)| id == to.id())
     }
 
     /// Asks for the producer's last batch. If its letters may be unrecorded, returns the offsets that they name.
-    pub async fn catch_up(&mut self, hub: &Rc<Hub>, to: &Destination) -> io::Result<Vec<Offset>> {
+    pub(crate) async fn catch_up(
+        &mut self,
+        hub: &Rc<Hub>,
+        to: &Destination,
+    ) -> io::Result<Vec<Offset>> {
         let (mut sender, mut named) = (Sender::new(self.producer), Vec::new());
         if let Some(state) = to.producer(hub, self.producer).await? {
             sender.epoch = ProducerEpoch(state.producer_epoch as i16);
@@ -65,7 +69,7 @@ impl Outbox {
     }
 
     /// Appends a batch with `acks=all`.
-    pub async fn send(
+    pub(crate) async fn send(
         &mut self,
         hub: &Rc<Hub>,
         to: &Destination,

@@ -31,7 +31,7 @@ use crate::share_partition::sender::producer_id;
 use crate::share_state::ShareKey;
 
 /// The partitions of a consumer group that this shard leads.
-pub struct Overdue {
+pub(crate) struct Overdue {
     group: Arc<str>,
     /// The group whose offsets are the progress.
     ledger: String,
@@ -48,7 +48,7 @@ struct Watched {
 }
 
 impl Overdue {
-    pub fn new(group: &Arc<str>) -> Overdue {
+    pub(crate) fn new(group: &Arc<str>) -> Overdue {
         Overdue {
             group: group.clone(),
             ledger: format!("ringlog-dead-letters {group}"),
@@ -58,7 +58,7 @@ impl Overdue {
     }
 
     /// Writes the letters for all overdue records. Each round has one batch for each partition.
-    pub async fn visit(&mut self, shares: &Rc<Shares>) -> Result<(), String> {
+    pub(crate) async fn visit(&mut self, shares: &Rc<Shares>) -> Result<(), String> {
         // No response could name such a group, so ListGroups would fail for everybody.
         if self.ledger.len() > STRING_BYTES_MAX {
             return Err("the name of the group is too long".to_owned());

@@ -8,7 +8,7 @@ use crate::io::send_queue::Piece;
 use crate::log::locate::{BatchAt, Extent, ReadAt, Scan};
 
 /// The whole batches in the pieces, until one reaches the offset `end`. Positions count from the first piece.
-pub async fn batches(pieces: &[Piece], end: Offset) -> io::Result<Vec<BatchAt>> {
+pub(super) async fn batches(pieces: &[Piece], end: Offset) -> io::Result<Vec<BatchAt>> {
     if pieces.iter().all(|piece| piece.memory().is_some()) {
         return scan(&Joined(pieces), end);
     }
@@ -17,7 +17,7 @@ pub async fn batches(pieces: &[Piece], end: Offset) -> io::Result<Vec<BatchAt>> 
 }
 
 /// The bytes of the pieces from one position up to another.
-pub fn cut(pieces: Vec<Piece>, extent: Extent) -> Vec<Piece> {
+pub(super) fn cut(pieces: Vec<Piece>, extent: Extent) -> Vec<Piece> {
     let mut position = 0;
     let parts = pieces.into_iter().filter_map(|piece| {
         let len = piece.len_bytes();
@@ -40,7 +40,7 @@ pub fn cut(pieces: Vec<Piece>, extent: Extent) -> Vec<Piece> {
 }
 
 /// A copy of the pieces' bytes. It may wait for the disk.
-pub fn bytes(pieces: &[Piece]) -> io::Result<Vec<u8>> {
+pub(super) fn bytes(pieces: &[Piece]) -> io::Result<Vec<u8>> {
     let mut bytes = vec![0; pieces.iter().map(Piece::len_bytes).sum::<u64>() as usize];
     let mut filled = 0;
     while filled < bytes.len() {

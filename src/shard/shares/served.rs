@@ -16,7 +16,7 @@ use crate::shard::shares::outbox::Outbox;
 use crate::share_partition::SharePartition;
 use crate::share_state::{ShareKey, StateError};
 
-pub struct Served {
+pub(crate) struct Served {
     pub key: ShareKey,
     pub hosted: Rc<Hosted>,
     phase: RefCell<Phase>,
@@ -53,7 +53,7 @@ enum Phase {
 }
 
 impl Served {
-    pub fn new(key: ShareKey, hosted: Rc<Hosted>, edition: u64, now: MonoMs) -> Served {
+    pub(crate) fn new(key: ShareKey, hosted: Rc<Hosted>, edition: u64, now: MonoMs) -> Served {
         Served {
             key,
             hosted,
@@ -72,14 +72,14 @@ impl Served {
     }
 
     /// Uses the state machine. `None` before it is loaded, and after it is closed.
-    pub fn with<T>(&self, work: impl FnOnce(&mut SharePartition) -> T) -> Option<T> {
+    pub(crate) fn with<T>(&self, work: impl FnOnce(&mut SharePartition) -> T) -> Option<T> {
         match &mut *self.phase.borrow_mut() {
             Phase::Open(state) => Some(work(state)),
             Phase::Loading(_) | Phase::Failed(_) | Phase::Closed => None,
         }
     }
 
-    pub fn loaded(&self, result: Result<SharePartition, ErrorCode>) {
+    pub(crate) fn loaded(&self, result: Result<SharePartition, ErrorCode>) {
         if !self.is_closed() {
             self.phase
                 .replace(result.map_or_else(Phase::Failed, Phase::Open));
@@ -87,7 +87,7 @@ impl Served {
     }
 
     /// The error of the load.
-    pub fn failure(&self) -> Option<ErrorCode> {
+    pub(crate) fn failure(&self) -> Option<ErrorCode> {
         match *self.phase.borrow() {
             Phase::Failed(error) => Some(error),
             Phase::Loading(_) | Phase::Open(_) | Phase::Closed => None,
@@ -95,7 +95,7 @@ impl Served {
     }
 
     /// Forgets all locks, and ends all waits.
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         self.phase.replace(Phase::Closed);
         self.writers.take();
         self.checkers.take();
@@ -103,26 +103,26 @@ impl Served {
         self.keeper.ring();
     }
 
-    pub fn is_loading(&self) -> bool {
+    pub(crate) fn is_loading(&self) -> bool {
         matches!(*self.phase.borrow(), Phase::Loading(_))
     }
 
-    pub fn is_closed(&self) -> bool {
+    pub(crate) fn is_closed(&self) -> bool {
         matches!(*self.phase.borrow(), Phase::Closed)
     }
 
-    pub fn edition(&self) -> u64 {
+    pub(crate) fn edition(&self) -> u64 {
         self.edition.get()
     }
 
     /// Other records can be acquired than before.
-    pub fn begin_edition(&self, edition: u64) {
+    pub(crate) fn begin_edition(&self, edition: u64) {
         self.edition.set(edition);
         self.wake_watchers();
     }
 
     /// The result of the write with the changes that were just made.
-    pub fn next_write(&self) -> Receiver<Result<(), StateError>> {
+    pub(crate) fn next_write(&self) -> Receiver<Result<(), StateError>> {
         let (sender, receiver) = oneshot();
         self.writers.borrow_mut().push(sender);
         self.keeper.ring();
@@ -130,19 +130,19 @@ impl Served {
     }
 
     /// Has the state compared with the stored one. The share-partition is closed if they differ.
-    pub fn ask_for_check(&self, now: MonoMs) {
+    pub(crate) fn ask_for_check(&self, now: MonoMs) {
         self.waits_until.set(now.plus_ms(SHARE_CHECK_WAIT_MS_MAX));
         self.checkers.borrow_mut().get_or_insert_default();
         self.keeper.ring();
     }
 
     /// True until that comparison has ended.
-    pub fn is_check_due(&self) -> bool {
+    pub(crate) fn is_check_due(&self) -> bool {
         self.checkers.borrow().is_some()
     }
 
     /// Waits for the end of that comparison, or else of the load, unless it has taken too long already.
-    pub async fn checked(&self, now: MonoMs) {
+    pub(crate) async fn checked(&self, now: MonoMs) {
         let ms = self.waits_until.get().0.saturating_sub(now.0);
         if ms == 0 {
             return;
@@ -159,22 +159,22 @@ impl Served {
     }
 
     /// A member fetches. Its locks belong to this session from now on. Returns true if the session is new here.
-    pub fn join(&self, member: &Member) -> bool {
+    pub(crate) fn join(&self, member: &Member) -> bool {
         let mut members = self.members.borrow_mut();
         members.insert(member.id.clone(), member.session) != Some(member.session)
     }
 
     /// True if this is the member's latest session, and it has not ended.
-    pub fn has(&self, member: &Member) -> bool {
+    pub(crate) fn has(&self, member: &Member) -> bool {
         self.members.borrow().get(&member.id) == Some(&member.session)
     }
 
-    pub fn forget(&self, member: &Member) {
+    pub(crate) fn forget(&self, member: &Member) {
         self.members.borrow_mut().remove(&member.id);
         self.keeper.ring();
     }
 
-    pub fn is_unused(&self) -> bool {
+    pub(crate) fn is_unused(&self) -> bool {
         self.members.borrow().is_empty() && !self.is_archiving.get()
     }
 

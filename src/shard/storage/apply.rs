@@ -30,11 +30,11 @@ use crate::shard::storage::files::{
 mod dating;
 
 /// The pause before the next attempt, if the disk is full or no descriptor is free.
-pub const SPACE_RETRY: Duration = Duration::from_secs(1);
+pub(crate) const SPACE_RETRY: Duration = Duration::from_secs(1);
 
 /// The disk operations in flight.
 #[derive(Default)]
-pub struct DiskOps {
+pub(crate) struct DiskOps {
     open: RefCell<HashMap<OpId, Begun>>,
 }
 

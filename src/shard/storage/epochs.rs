@@ -19,7 +19,7 @@ use crate::shard::storage::apply::SPACE_RETRY;
 
 /// The partitions of a shard whose leader epochs have changed.
 #[derive(Default)]
-pub struct EpochFiles {
+pub(super) struct EpochFiles {
     changed: RefCell<VecDeque<Rc<Hosted>>>,
     bell: TaskBell,
 }

@@ -17,7 +17,7 @@ use crate::node::log_dirs::LogDir;
 use crate::shard::storage::open_files::segment_path;
 
 /// A new partition without files.
-pub struct Site {
+pub(crate) struct Site {
     /// The directory for its files.
     pub directory: PathBuf,
     /// The topic that it belongs to.
@@ -29,12 +29,12 @@ pub struct Site {
 }
 
 /// The first segment of a new partition, or `None` while the directory belongs to another topic.
-pub type Founded = Option<SegmentFile>;
+pub(crate) type Founded = Option<SegmentFile>;
 
 /// Creates everything that partitions need before their first write: a directory, the files with the topic id and the
 /// leader epochs, and an empty segment. All of it is then durable. Existing files stay. After an error, a site may be
 /// tried again.
-pub fn found(log_dir: &LogDir, sites: &[Site]) -> Vec<io::Result<Founded>> {
+pub(crate) fn found(log_dir: &LogDir, sites: &[Site]) -> Vec<io::Result<Founded>> {
     let data_dir = &log_dir.path;
     let drafts = sites.iter().map(|it| lay_out(log_dir, it)).collect();
     let all_synced = sync_many(data_dir, sites);
@@ -129,7 +129,7 @@ impl Drafts {
 }
 
 /// The topic of a partition's directory. `None` if the directory does not exist, or does not name a topic.
-pub fn owner(directory: &Path) -> io::Result<Option<TopicId>> {
+pub(crate) fn owner(directory: &Path) -> io::Result<Option<TopicId>> {
     match std::fs::read_to_string(directory.join(names::PARTITION_METADATA)) {
         Ok(text) => names::parse_partition_metadata(&text)
             .map(Some)
@@ -144,7 +144,7 @@ pub fn owner(directory: &Path) -> io::Result<Option<TopicId>> {
 
 /// Renames the directory of a deleted topic's partition. Returns false if it no longer exists, or belongs to a newer
 /// topic with the same name.
-pub fn move_aside(directory: &Path, deleted: TopicId, aside: &Path) -> io::Result<bool> {
+pub(crate) fn move_aside(directory: &Path, deleted: TopicId, aside: &Path) -> io::Result<bool> {
     match owner(directory)? {
         Some(owner) if owner == deleted || has(Defect::DeletionByName) => {
             files::rename(directory, aside).map(|()| true)
@@ -159,7 +159,7 @@ pub fn move_aside(directory: &Path, deleted: TopicId, aside: &Path) -> io::Resul
 }
 
 /// Opens a segment's file, and creates it if it is missing. A sync of the directory makes its name durable.
-pub fn create_segment(directory: &Path, segment: Offset) -> io::Result<SegmentFile> {
+pub(crate) fn create_segment(directory: &Path, segment: Offset) -> io::Result<SegmentFile> {
     let path = segment_path(directory, segment, FileKind::Log);
     match SegmentFile::create(&path) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
@@ -180,7 +180,7 @@ fn copy(error: &io::Error) -> io::Error {
 /// Completes a partition's newest segment at a shutdown, and writes `epochs` if their file is outdated. This is durable
 /// only after [`sync_file_system`](files::sync_file_system), which the caller calls once for all partitions. Syncs of
 /// each file would take minutes.
-pub fn leave_segment(
+pub(crate) fn leave_segment(
     file: &SegmentFile,
     directory: &Path,
     sealed: &SealedSegment,
@@ -200,13 +200,13 @@ pub fn leave_segment(
 
 /// Cuts a segment's file to its size, durably. Never retry this: after a failed sync, the contents of the disk are
 /// unknown.
-pub fn cut(file: &SegmentFile, size_bytes: u64) -> io::Result<()> {
+pub(crate) fn cut(file: &SegmentFile, size_bytes: u64) -> io::Result<()> {
     file.set_len(size_bytes)?;
     file.sync()
 }
 
 /// The bytes of a segment's last page, if it is only partly in use.
-pub fn tail_page(file: &SegmentFile, size: u64) -> io::Result<Vec<u8>> {
+pub(crate) fn tail_page(file: &SegmentFile, size: u64) -> io::Result<Vec<u8>> {
     let used = size % PAGE_BYTES;
     let mut page = vec![0; used as usize];
     if file.read_at(&mut page, size - used)? < page.len() {
@@ -217,7 +217,7 @@ pub fn tail_page(file: &SegmentFile, size: u64) -> io::Result<Vec<u8>> {
 
 /// Writes the other files of a complete segment: its indexes, a producer snapshot, and `epochs` if their file is
 /// outdated. Recovery does not look for leader epochs in such a segment. May be retried.
-pub fn write_indexes(
+pub(crate) fn write_indexes(
     directory: &Path,
     sealed: &SealedSegment,
     epochs: Option<String>,
@@ -231,7 +231,7 @@ pub fn write_indexes(
 
 /// Writes the producer snapshot of a segment that will be deleted. If the disk is full, the snapshot is skipped. It is
 /// only needed to detect duplicates after a restart.
-pub fn write_snapshot(directory: &Path, sealed: &SealedSegment) -> io::Result<()> {
+pub(crate) fn write_snapshot(directory: &Path, sealed: &SealedSegment) -> io::Result<()> {
     // A shutdown may have left indexes of its first part. After a crash, recovery would trust them, and miss later aborts.
     for kind in [FileKind::Index, FileKind::TimeIndex] {
         files::remove_file(&segment_path(directory, sealed.segment.base_offset, kind))?;
@@ -257,7 +257,7 @@ fn write_beside(
 }
 
 /// Renames a segment's files, so that they are not part of the log after a restart. Returns the new names.
-pub fn rename_deleted(directory: &Path, base: Offset) -> io::Result<Vec<PathBuf>> {
+pub(crate) fn rename_deleted(directory: &Path, base: Offset) -> io::Result<Vec<PathBuf>> {
     let mut renamed = Vec::new();
     // After a crash, recovery can build the first two again. Without their `.log`, they would be those of a lost segment.
     for kind in [

@@ -29,7 +29,7 @@ const RETRIES: Backoff = Backoff::from_ms(2, PAUSE_MS_MAX);
 const PAUSE_MS_MAX: u64 = 50;
 
 /// The partitions of a shard that wait for their first files in a data directory.
-pub struct Founding {
+pub(super) struct Founding {
     log_dir: Arc<LogDir>,
     waiting: RefCell<Vec<(Site, Sender<io::Result<Founded>>)>>,
     bell: TaskBell,
@@ -99,7 +99,7 @@ impl Storage {
 }
 
 impl Founding {
-    pub fn of(log_dir: &Arc<LogDir>) -> Rc<Founding> {
+    pub(super) fn of(log_dir: &Arc<LogDir>) -> Rc<Founding> {
         Rc::new(Founding {
             log_dir: log_dir.clone(),
             waiting: RefCell::default(),
@@ -108,7 +108,7 @@ impl Founding {
     }
 
     /// Runs until the shard ends.
-    pub async fn run_rounds(self: Rc<Self>) {
+    pub(super) async fn run_rounds(self: Rc<Self>) {
         loop {
             self.bell.rung().await;
             let (sites, waiting): (Vec<_>, Vec<_>) = {

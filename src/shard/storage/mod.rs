@@ -9,19 +9,19 @@
 //! | the small files beside a log | [`epochs`], [`recovery_points`] |
 //! | how damage is found | [`checks`] |
 
-pub mod acks;
-pub mod apply;
-pub mod checks;
+pub(crate) mod acks;
+pub(crate) mod apply;
+pub(crate) mod checks;
 mod epochs;
-pub mod files;
+pub(crate) mod files;
 mod founding;
-pub mod open_files;
+pub(crate) mod open_files;
 mod recovery_points;
-pub mod removal;
+pub(crate) mod removal;
 mod syncs;
 mod truncation;
 mod unwritten;
-pub mod watchers;
+pub(crate) mod watchers;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

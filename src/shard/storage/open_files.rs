@@ -18,7 +18,7 @@ use crate::log::files::{FileKind, FileName};
 const ROOM_RETRY: Duration = Duration::from_millis(5);
 
 /// The key of an open segment.
-pub type SegmentKey = (TopicPartition, Offset);
+pub(crate) type SegmentKey = (TopicPartition, Offset);
 
 /// The open files of a shard.
 pub struct OpenFiles {
@@ -142,6 +142,6 @@ impl Open {
 }
 
 /// The path of a segment's file of this kind.
-pub fn segment_path(directory: &Path, base: Offset, kind: FileKind) -> PathBuf {
+pub(crate) fn segment_path(directory: &Path, base: Offset, kind: FileKind) -> PathBuf {
     directory.join(FileName::new(base, kind).to_string())
 }

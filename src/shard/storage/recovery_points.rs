@@ -20,7 +20,7 @@ use crate::shard::storage::Storage;
 
 /// The partitions of a shard whose recovery points have moved.
 #[derive(Default)]
-pub struct RecoveryPoints {
+pub(super) struct RecoveryPoints {
     moved: RefCell<Vec<Rc<Hosted>>>,
     bell: TaskBell,
 }

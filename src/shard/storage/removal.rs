@@ -178,7 +178,7 @@ fn free_space(directory: &Path, deleted: TopicId) -> io::Result<()> {
 }
 
 /// Removes the incomplete copy of a partition.
-pub async fn remove_copy(remove: impl FnOnce() -> io::Result<()> + Send + 'static) {
+pub(crate) async fn remove_copy(remove: impl FnOnce() -> io::Result<()> + Send + 'static) {
     if let Err(error) = blocking::run(remove).await {
         tracing::warn!(%error, "cannot remove an incomplete copy of a partition: the next start does it");
     }

@@ -21,7 +21,7 @@ use crate::shard::storage::apply::DiskOp;
 
 /// The syncs of a shard.
 #[derive(Default)]
-pub struct SyncRounds {
+pub(super) struct SyncRounds {
     rounds: RefCell<Rounds<(Rc<Hosted>, SyncOp)>>,
     bell: TaskBell,
 }

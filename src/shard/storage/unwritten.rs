@@ -6,19 +6,19 @@ use crate::limits::SHARD_UNWRITTEN_BYTES_MAX;
 
 /// The bytes that are not written yet, of all partitions of a shard.
 #[derive(Default)]
-pub struct Unwritten {
+pub(super) struct Unwritten {
     bytes: Cell<u64>,
 }
 
 impl Unwritten {
     /// Updates the number of bytes that a partition has only in memory.
-    pub fn count(&self, before: u64, now: u64) {
+    pub(super) fn count(&self, before: u64, now: u64) {
         let others = self.bytes.get() - before;
         self.bytes.set(others + now);
     }
 
     /// True if the disks are so far behind that a partition with `own_bytes` in memory must refuse batches.
-    pub fn is_behind(&self, own_bytes: u64) -> bool {
+    pub(super) fn is_behind(&self, own_bytes: u64) -> bool {
         let all = self.bytes.get();
         all > 2 * SHARD_UNWRITTEN_BYTES_MAX || (all > SHARD_UNWRITTEN_BYTES_MAX && own_bytes > 0)
     }

@@ -55,18 +55,18 @@ pub(crate) struct Mix(u32);
 
 impl Mix {
     /// Starts the random numbers of a seed. The mix takes the first ones, so no change of the broker changes it.
-    pub fn draw(seed: u64) -> Mix {
+    pub(crate) fn draw(seed: u64) -> Mix {
         random::seed(seed);
         let drawn = SHARES.iter().filter(|it| random::below(100) < it.1);
         Mix(drawn.map(|it| 1_u32 << it.0 as u32).sum())
     }
 
-    pub fn has(self, ingredient: Ingredient) -> bool {
+    pub(crate) fn has(self, ingredient: Ingredient) -> bool {
         self.0 & (1 << ingredient as u32) != 0
     }
 
     /// False if this mix lacks an ingredient without which the defect does no harm.
-    pub fn may_show(self, defect: Defect) -> bool {
+    pub(crate) fn may_show(self, defect: Defect) -> bool {
         use Ingredient::{Absences, Compaction, Damage, DeleteRecords, Transactions};
         let needed: &[Ingredient] = match defect {
             Defect::StaleAbortsCount => &[Compaction, Transactions, Absences],

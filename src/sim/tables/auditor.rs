@@ -20,7 +20,7 @@ use crate::sim::transactions::reader::{STABLE_WITHIN_US, unpack};
 /// The time that a fetch may wait for `min_bytes`. It is longer than every fault.
 const PATIENCE_MS: u64 = 150_000;
 
-pub struct Auditor {
+pub(super) struct Auditor {
     table: Rc<Table>,
     host: u32,
     /// The log start offset of the replica, when it last answered.
@@ -38,7 +38,7 @@ struct Reading {
 }
 
 impl Auditor {
-    pub fn new(table: Rc<Table>, host: u32) -> Auditor {
+    pub(super) fn new(table: Rc<Table>, host: u32) -> Auditor {
         Auditor {
             table,
             host,
@@ -47,7 +47,7 @@ impl Auditor {
     }
 
     /// Reads until nothing is written any more, and the replica has reached its final state.
-    pub async fn run(mut self) {
+    pub(super) async fn run(mut self) {
         while !self.table.is_complete.get() {
             pause(20_000).await;
             self.audit().await;

@@ -50,7 +50,7 @@ pub(crate) struct Table {
 
 impl Table {
     /// Draws the settings of a table. `create` makes its topic.
-    pub fn new(
+    pub(crate) fn new(
         world: Rc<World>,
         name: &'static str,
         mix: Mix,
@@ -98,7 +98,7 @@ impl Table {
 
     /// Runs the clients of the table until the world ends, and until every replica is complete. Together they count as one
     /// client. `topics` has the topics of the coordinators. `isolate` may cut the leader off, and returns its host then.
-    pub async fn run(
+    pub(crate) async fn run(
         self: Rc<Self>,
         mix: Mix,
         topics: Option<Topics>,

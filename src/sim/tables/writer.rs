@@ -26,9 +26,9 @@ const ELECTED_WITHIN: Duration = Duration::from_secs(12);
 /// The key of records that may be lost. The model cannot know its last value.
 const CARELESS_KEY: u8 = 254;
 /// The key of the record that closes a table's last full segment.
-pub const LAST_KEY: u8 = 255;
+pub(super) const LAST_KEY: u8 = 255;
 
-pub struct Writer {
+pub(super) struct Writer {
     table: Rc<Table>,
     number: u32,
     links: Links,
@@ -48,7 +48,7 @@ struct Batch {
 
 impl Writer {
     /// The first writers of a table are fast, so that its segments fill up.
-    pub fn new(table: Rc<Table>, number: u32) -> Writer {
+    pub(super) fn new(table: Rc<Table>, number: u32) -> Writer {
         let (pause_ms, records_max) = match number {
             0 => (1 << random::between(10, 11), 1 << random::between(2, 5)),
             _ => (1 << random::between(11, 16), 1 << random::between(0, 3)),
@@ -64,7 +64,7 @@ impl Writer {
     }
 
     /// Writes without transactions until the world ends. Every leader must know the sequence number.
-    pub async fn run_idempotent(mut self) {
+    pub(super) async fn run_idempotent(mut self) {
         let (id, epoch) = self.producer_id().await;
         let mut sequence = 0;
         while !self.table.world.is_ending() {
@@ -77,7 +77,7 @@ impl Writer {
     }
 
     /// Writes a record that is as large as a segment. Compaction and scrubs then reach all earlier ones.
-    pub async fn close_segment(mut self) {
+    pub(super) async fn close_segment(mut self) {
         let producer = self.producer_id().await;
         let content = Content {
             key: LAST_KEY,
@@ -108,7 +108,7 @@ impl Writer {
     }
 
     /// Writes in transactions until the world ends, and leaves none open.
-    pub async fn run_transactional(self, topics: Topics) {
+    pub(super) async fn run_transactional(self, topics: Topics) {
         let world = &self.table.world;
         loop {
             let pipeline = self.new_id(topics);
@@ -130,7 +130,7 @@ impl Writer {
 
     /// Leaves transactions open at an isolated leader, which also takes many records that nobody copies. The next leader gets the
     /// marker, and deletes all records. So the logs diverge below its log start offset, where it cannot compare them any more.
-    pub async fn run_stranded(self, topics: Topics, isolate: impl Fn() -> Option<u32>) {
+    pub(super) async fn run_stranded(self, topics: Topics, isolate: impl Fn() -> Option<u32>) {
         let table = &self.table;
         while !table.world.is_ending() {
             pause(40_000).await;

@@ -16,7 +16,7 @@ use crate::protocol::records::{EndTxnMarker, NO_SEQUENCE, NO_TIMESTAMP, decremen
 
 /// The batches that are remembered for each producer to detect duplicates. A producer may have this number of batches
 /// in flight.
-pub const BATCHES_REMEMBERED: usize = 5;
+pub(super) const BATCHES_REMEMBERED: usize = 5;
 
 const NO_EPOCH: ProducerEpoch = ProducerEpoch(-1);
 

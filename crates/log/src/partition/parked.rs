@@ -12,29 +12,29 @@ pub(super) struct ParkedAcks {
 }
 
 impl ParkedAcks {
-    pub fn is_full(&self) -> bool {
+    pub(super) fn is_full(&self) -> bool {
         self.waiting.len() >= PARKED_MAX
     }
 
     /// Adds a token, in the order of offsets. Only duplicates are not last: they wait beside the original request.
-    pub fn park(&mut self, offset: Offset, token: u64) {
+    pub(super) fn park(&mut self, offset: Offset, token: u64) {
         let at = self.waiting.partition_point(|&(o, _)| o <= offset);
         self.waiting.insert(at, (offset, token));
     }
 
     /// The next token whose offset is reached.
-    pub fn pop_reached(&mut self, reached: Offset) -> Option<u64> {
+    pub(super) fn pop_reached(&mut self, reached: Offset) -> Option<u64> {
         self.waiting
             .pop_front_if(|&mut (o, _)| o <= reached)
             .map(|(_, token)| token)
     }
 
-    pub fn pop(&mut self) -> Option<u64> {
+    pub(super) fn pop(&mut self) -> Option<u64> {
         self.waiting.pop_front().map(|(_, token)| token)
     }
 
     /// The tokens that wait for more than `offset`, in order.
-    pub fn take_beyond(&mut self, offset: Offset) -> impl Iterator<Item = u64> + use<> {
+    pub(super) fn take_beyond(&mut self, offset: Offset) -> impl Iterator<Item = u64> + use<> {
         let at = self.waiting.partition_point(|&(o, _)| o <= offset);
         self.waiting
             .split_off(at)
@@ -42,15 +42,15 @@ impl ParkedAcks {
             .map(|(_, token)| token)
     }
 
-    pub fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.waiting.len()
     }
 
-    pub fn first(&self) -> Option<Offset> {
+    pub(super) fn first(&self) -> Option<Offset> {
         self.waiting.front().map(|&(o, _)| o)
     }
 
-    pub fn invariants(&self, reached: Offset) {
+    pub(super) fn invariants(&self, reached: Offset) {
         assert!(self.waiting.len() <= PARKED_MAX);
         assert!(self.waiting.iter().is_sorted_by_key(|&(o, _)| o));
         assert!(self.first().is_none_or(|o| o > reached));
@@ -66,7 +66,7 @@ pub(super) struct Watchers {
 
 impl Watchers {
     /// Adds a watcher, or moves it to another offset. Returns false if the partition has too many watchers.
-    pub fn watch(&mut self, token: u64, offset: Offset) -> bool {
+    pub(super) fn watch(&mut self, token: u64, offset: Offset) -> bool {
         self.unwatch(token);
         if self.by_token.len() >= PARKED_MAX {
             return false;
@@ -75,7 +75,7 @@ impl Watchers {
         self.by_offset.insert((offset, token))
     }
 
-    pub fn unwatch(&mut self, token: u64) -> bool {
+    pub(super) fn unwatch(&mut self, token: u64) -> bool {
         match self.by_token.remove(&token) {
             Some(offset) => self.by_offset.remove(&(offset, token)),
             None => false,
@@ -83,22 +83,22 @@ impl Watchers {
     }
 
     /// The next watcher with an offset below the high watermark.
-    pub fn pop_passed(&mut self, high_watermark: Offset) -> Option<u64> {
+    pub(super) fn pop_passed(&mut self, high_watermark: Offset) -> Option<u64> {
         let &(offset, _) = self.by_offset.first()?;
         (offset < high_watermark).then(|| self.pop()).flatten()
     }
 
-    pub fn pop(&mut self) -> Option<u64> {
+    pub(super) fn pop(&mut self) -> Option<u64> {
         let (_, token) = self.by_offset.pop_first()?;
         self.by_token.remove(&token);
         Some(token)
     }
 
-    pub fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.by_token.len()
     }
 
-    pub fn invariants(&self, high_watermark: Offset) {
+    pub(super) fn invariants(&self, high_watermark: Offset) {
         assert!(self.by_token.len() <= PARKED_MAX);
         assert_eq!(self.by_token.len(), self.by_offset.len());
         assert!(

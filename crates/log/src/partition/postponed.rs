@@ -14,7 +14,7 @@ use crate::log::{BatchInfo, Log};
 pub(super) struct Postponed(BTreeMap<ProducerId, BatchInfo>);
 
 impl Postponed {
-    pub fn note(&mut self, batch: &BatchInfo, log: &Log) {
+    pub(super) fn note(&mut self, batch: &BatchInfo, log: &Log) {
         if batch.has_producer() && log.is_next(batch) {
             if self.0.len() >= POSTPONED_PRODUCERS_MAX {
                 self.0.clear();
@@ -24,7 +24,7 @@ impl Postponed {
     }
 
     /// True if the log still waits for a refused batch of the same producer and epoch.
-    pub fn precedes(&self, batch: &BatchInfo, log: &Log) -> bool {
+    pub(super) fn precedes(&self, batch: &BatchInfo, log: &Log) -> bool {
         let refused = self.0.get(&batch.producer_id);
         refused.is_some_and(|it| it.producer_epoch == batch.producer_epoch && log.is_next(it))
     }

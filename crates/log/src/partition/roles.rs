@@ -28,7 +28,7 @@ pub(super) enum Role {
 impl Role {
     /// The offset below which records are committed, if this replica's own are safe up to `own_end`. `None` if the high
     /// watermark must not move.
-    pub fn committed(&self, own_end: Offset) -> Option<Offset> {
+    pub(super) fn committed(&self, own_end: Offset) -> Option<Offset> {
         match self {
             Role::Leader(leader) => leader.committed(own_end),
             Role::Follower { high_watermark, .. } => Some(own_end.min(*high_watermark)),
@@ -36,27 +36,27 @@ impl Role {
     }
 
     /// The log ends earlier. New records after that end replace committed ones.
-    pub fn truncated(&mut self, log_end: Offset) {
+    pub(super) fn truncated(&mut self, log_end: Offset) {
         if let Role::Follower { high_watermark, .. } = self {
             *high_watermark = log_end.min(*high_watermark);
         }
     }
 
-    pub fn leader(&self) -> Option<&Leader> {
+    pub(super) fn leader(&self) -> Option<&Leader> {
         match self {
             Role::Leader(leader) => Some(leader),
             Role::Follower { .. } => None,
         }
     }
 
-    pub fn set_limits(&mut self, limits: Limits) {
+    pub(super) fn set_limits(&mut self, limits: Limits) {
         if let Some(leader) = self.leader_mut() {
             leader.set_limits(limits);
         }
     }
 
     /// Handles the passing of time. Returns true if more may be committed now.
-    pub fn tick(&mut self, now: MonoMs, log_end: Offset) -> bool {
+    pub(super) fn tick(&mut self, now: MonoMs, log_end: Offset) -> bool {
         let leader = self.leader_mut();
         leader.is_some_and(|leader| leader.tick(now, log_end))
     }

@@ -26,7 +26,7 @@ use crate::tools::cluster::values;
 
 const PATIENCE: Duration = Duration::from_secs(BENCH_PATIENCE_S);
 
-pub struct Job {
+pub(super) struct Job {
     pub run: Arc<Mutex<Run>>,
     pub options: Options,
     pub link: Link,
@@ -35,7 +35,7 @@ pub struct Job {
 
 impl Job {
     /// The run stays under way until its topic is gone, so the next one cannot collide with it.
-    pub fn execute(self) {
+    pub(super) fn execute(self) {
         let measured = self.measure();
         let removed = self.link.remove_topic();
         let mut run = lock(&self.run);

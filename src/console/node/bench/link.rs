@@ -27,7 +27,7 @@ const PATIENCE: Duration = Duration::from_secs(BENCH_PATIENCE_S);
 /// The settings of a Java client.
 type Settings = Vec<(&'static str, String)>;
 
-pub struct Link {
+pub(super) struct Link {
     pub address: String,
     pub topic: String,
     /// The node for all partitions. `None` if the cluster has no other broker.
@@ -39,13 +39,13 @@ pub struct Link {
 }
 
 /// Each broker has a topic of its own.
-pub fn topic_of(image: &ClusterImage) -> String {
+pub(super) fn topic_of(image: &ClusterImage) -> String {
     format!("__ringlog_bench_{}", image.settings().node_id.get())
 }
 
 impl Link {
     /// The error says why this visitor cannot start a benchmark.
-    pub fn of(visitor: &Visitor, headers: &HeaderMap) -> Result<Link, String> {
+    pub(super) fn of(visitor: &Visitor, headers: &HeaderMap) -> Result<Link, String> {
         let login = headers.get(header::AUTHORIZATION);
         let basic = match login.and_then(|it| Authorization::parse(it.as_bytes())) {
             Some(Authorization::Basic(basic)) => Some(basic),
@@ -57,7 +57,7 @@ impl Link {
         })
     }
 
-    pub fn without_login(image: &ClusterImage) -> Result<Link, String> {
+    pub(super) fn without_login(image: &ClusterImage) -> Result<Link, String> {
         Link::new(image, false, None)
     }
 
@@ -98,13 +98,13 @@ impl Link {
     }
 
     /// The text of a file for `--command-config`.
-    pub fn settings(&self) -> String {
+    pub(super) fn settings(&self) -> String {
         let line = |(name, value): &(&str, String)| format!("{name}={}\n", property(value));
         self.settings.iter().map(line).collect()
     }
 
     /// Replaces a topic that an earlier run has left.
-    pub fn create_topic(&self, partitions: u64) -> Result<(), BenchError> {
+    pub(super) fn create_topic(&self, partitions: u64) -> Result<(), BenchError> {
         if self.has_leftover {
             self.remove_topic()?;
         }
@@ -144,7 +144,7 @@ impl Link {
     }
 
     /// Succeeds if the topic does not exist.
-    pub fn remove_topic(&self) -> Result<(), BenchError> {
+    pub(super) fn remove_topic(&self) -> Result<(), BenchError> {
         let mut client = self.dialer.connect(&self.address)?;
         let unknown = ErrorCode::UnknownTopicOrPartition.name();
         match delete(&mut client, std::slice::from_ref(&self.topic), PATIENCE) {

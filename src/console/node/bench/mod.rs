@@ -32,13 +32,17 @@ const READY_CHECK: Duration = Duration::from_millis(100);
 
 /// The last runs, the newest first. Only that one can be under way.
 #[derive(Default)]
-pub struct Runs {
+pub(super) struct Runs {
     all: Mutex<VecDeque<Arc<Mutex<Run>>>>,
     /// Locked by whoever uses the topic.
     topic: Arc<Mutex<()>>,
 }
 
-pub async fn list(State(node): State<Arc<Node>>, visitor: Visitor, headers: HeaderMap) -> Answer {
+pub(super) async fn list(
+    State(node): State<Arc<Node>>,
+    visitor: Visitor,
+    headers: HeaderMap,
+) -> Answer {
     visitor.may_describe_cluster()?;
     let defaults = Options::default();
     // The page asks each second, and has not tried anything. So a missing permission is no event for the audit log.
@@ -58,7 +62,7 @@ pub async fn list(State(node): State<Arc<Node>>, visitor: Visitor, headers: Head
     })))
 }
 
-pub async fn start(
+pub(super) async fn start(
     State(node): State<Arc<Node>>,
     visitor: Visitor,
     headers: HeaderMap,
@@ -105,7 +109,7 @@ pub async fn start(
     Ok(Json(answer))
 }
 
-pub async fn stop(State(node): State<Arc<Node>>, visitor: Visitor) -> Answer {
+pub(super) async fn stop(State(node): State<Arc<Node>>, visitor: Visitor) -> Answer {
     let (api, caller) = (ApiKey::CreateTopics, &visitor.caller);
     caller.authorize(api, Operation::Alter, ResourceType::Cluster, CLUSTER)?;
     let runs = lock(&node.runs.all);
@@ -117,7 +121,7 @@ pub async fn stop(State(node): State<Arc<Node>>, visitor: Visitor) -> Answer {
 }
 
 /// Deletes the topic of a run during which the broker has ended. If that needs a login, the next run does it.
-pub async fn remove_leftover(node: Arc<Node>, image: watch::Receiver<Arc<ClusterImage>>) {
+pub(super) async fn remove_leftover(node: Arc<Node>, image: watch::Receiver<Arc<ClusterImage>>) {
     while !node.pages.ready.load(Relaxed) {
         tokio::time::sleep(READY_CHECK).await;
     }

@@ -9,7 +9,7 @@ use crate::limits::{
 
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Options {
+pub(crate) struct Options {
     pub mode: Mode,
     pub seconds: u64,
     pub partitions: u64,
@@ -22,7 +22,7 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Mode {
+pub(crate) enum Mode {
     Produce,
     E2e,
 }
@@ -62,12 +62,12 @@ impl Options {
         numbers.map(|(name, value, range)| (name, value, [*range.start(), *range.end()]))
     }
 
-    pub fn limits(&self) -> Value {
+    pub(crate) fn limits(&self) -> Value {
         let numbers = self.numbers().into_iter();
         numbers.map(|(name, _, ends)| (name, json!(ends))).collect()
     }
 
-    pub fn check(&self) -> Result<(), String> {
+    pub(crate) fn check(&self) -> Result<(), String> {
         for (name, value, [least, most]) in self.numbers() {
             if value.is_some_and(|value| !(least..=most).contains(&value)) {
                 return Err(format!("Choose {name} from {least} to {most}."));
@@ -77,7 +77,7 @@ impl Options {
     }
 
     /// The arguments of `ringlog bench`.
-    pub fn arguments(&self) -> Vec<String> {
+    pub(crate) fn arguments(&self) -> Vec<String> {
         let mode = match self.mode {
             Mode::Produce => "produce",
             Mode::E2e => "e2e",
@@ -101,7 +101,7 @@ impl Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Phase {
+pub(super) enum Phase {
     Running,
     Stopping,
     Done,
@@ -110,7 +110,7 @@ pub enum Phase {
 }
 
 #[derive(Debug, Serialize)]
-pub struct Run {
+pub(super) struct Run {
     pub id: u64,
     pub started_ms: i64,
     pub user: String,
@@ -123,12 +123,12 @@ pub struct Run {
 }
 
 impl Run {
-    pub fn is_under_way(&self) -> bool {
+    pub(super) fn is_under_way(&self) -> bool {
         matches!(self.state, Phase::Running | Phase::Stopping)
     }
 
     /// Takes a line of `ringlog bench --json --live`.
-    pub fn hear(&mut self, line: &str) {
+    pub(super) fn hear(&mut self, line: &str) {
         let Ok(line) = serde_json::from_str::<Value>(line) else {
             return;
         };
@@ -147,7 +147,7 @@ impl Run {
         }
     }
 
-    pub fn add_note(&mut self, sentence: &str) {
+    pub(super) fn add_note(&mut self, sentence: &str) {
         self.note = Some(match self.note.take() {
             Some(earlier) => format!("{earlier} {sentence}"),
             None => sentence.to_owned(),

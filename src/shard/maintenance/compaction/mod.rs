@@ -5,7 +5,7 @@
 //! Readers then use its open file and its index, while the files get their names. A reader that has begun before keeps
 //! the old file, or starts again if it did not have it yet ([`Hosted::changes`]).
 
-pub mod pass;
+pub(crate) mod pass;
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -38,7 +38,7 @@ const LOOKS_PER_TURN: usize = 64;
 
 /// The compactions of a shard.
 #[derive(Default)]
-pub struct Compactions {
+pub(crate) struct Compactions {
     pub(super) runs: Cell<bool>,
     /// The last one found no disk space or no descriptor.
     lacks_space: Cell<bool>,
@@ -65,7 +65,7 @@ impl From<io::Error> for Halt {
 
 impl Maintenance {
     /// Runs for as long as the shard does.
-    pub async fn run_compactions(self: Rc<Self>) {
+    pub(crate) async fn run_compactions(self: Rc<Self>) {
         let (turns, shard) = (&self.hub.partitions.log_dirs.compactions, self.hub.id);
         // A log that could not be compacted waits for the others. It may lack space that they do not need.
         let mut failed = BTreeSet::new();

@@ -24,7 +24,7 @@ use crate::shard::storage::open_files::segment_path;
 
 /// The reasons why a log cannot be compacted.
 #[derive(Debug, Error)]
-pub enum PassError {
+pub(crate) enum PassError {
     #[error(transparent)]
     Io(#[from] io::Error),
     #[error("{}: {why}", path.display())]
@@ -32,7 +32,7 @@ pub enum PassError {
 }
 
 /// The input of a compaction.
-pub struct Task {
+pub(crate) struct Task {
     pub directory: PathBuf,
     pub config: LogConfig,
     /// The first offset that was never compacted.
@@ -48,7 +48,7 @@ pub struct Task {
 }
 
 /// A compaction between two steps.
-pub struct Pass {
+pub(crate) struct Pass {
     task: Task,
     stage: Stage,
 }
@@ -61,7 +61,7 @@ enum Stage {
 }
 
 /// The result of a step.
-pub enum Step {
+pub(crate) enum Step {
     Part {
         read: u64,
         written: u64,
@@ -73,13 +73,13 @@ pub enum Step {
 }
 
 impl Pass {
-    pub fn new(task: Task) -> Pass {
+    pub(crate) fn new(task: Task) -> Pass {
         let stage = Stage::Surveying(Box::new(Surveying::new(&task)));
         Pass { task, stage }
     }
 
     /// Reads about `bytes` more. An error or the end is the last step.
-    pub fn step(&mut self, bytes: u64) -> Result<Step, PassError> {
+    pub(crate) fn step(&mut self, bytes: u64) -> Result<Step, PassError> {
         match &mut self.stage {
             Stage::Surveying(surveying) => {
                 if let Some(read) = surveying.step(bytes)? {
@@ -393,7 +393,7 @@ fn draft_path(directory: &Path, base: Offset, kind: FileKind) -> PathBuf {
 }
 
 /// Removes the files of a new segment that does not become part of the log.
-pub fn remove_drafts(directory: &Path, base: Offset) -> io::Result<()> {
+pub(crate) fn remove_drafts(directory: &Path, base: Offset) -> io::Result<()> {
     let kinds = [
         FileKind::Log,
         FileKind::Index,
@@ -410,7 +410,7 @@ pub fn remove_drafts(directory: &Path, base: Offset) -> io::Result<()> {
 
 /// Carries out the next steps that put a new segment in place. Returns how many are done, since a full disk may interrupt
 /// them.
-pub fn swap(directory: &Path, steps: &[SwapStep]) -> (usize, io::Result<()>) {
+pub(crate) fn swap(directory: &Path, steps: &[SwapStep]) -> (usize, io::Result<()>) {
     for (done, step) in steps.iter().enumerate() {
         if let Err(error) = carry_out(directory, step) {
             return (done, Err(error));

@@ -17,7 +17,7 @@ const INDEXES: [FileKind; 3] = [FileKind::Index, FileKind::TimeIndex, FileKind::
 
 /// The written part of a segment.
 #[derive(Clone, Copy, Debug)]
-pub struct Written {
+pub(crate) struct Written {
     pub base: Offset,
     pub bytes: u64,
     /// Its files do not change any more.
@@ -26,7 +26,7 @@ pub struct Written {
 }
 
 /// A copy that is being made.
-pub struct Copy {
+pub(crate) struct Copy {
     from: PathBuf,
     to: PathBuf,
     /// The number of copied bytes of each segment, and if it was sealed then.
@@ -35,7 +35,7 @@ pub struct Copy {
 
 impl Copy {
     /// Begins an empty copy. The directory of an earlier one never goes: after a crash, it makes the start continue the move.
-    pub fn begin(from: &Path, to: &Path) -> io::Result<Copy> {
+    pub(crate) fn begin(from: &Path, to: &Path) -> io::Result<Copy> {
         create_directory(to)?;
         for entry in std::fs::read_dir(to)? {
             remove_file(&entry?.path())?;
@@ -48,13 +48,13 @@ impl Copy {
     }
 
     /// The number of bytes so far.
-    pub fn bytes(&self) -> u64 {
+    pub(crate) fn bytes(&self) -> u64 {
         self.segments.values().map(|(bytes, _)| bytes).sum()
     }
 
     /// Copies the next bytes, and makes them durable. Returns their number, which is smaller than [`MOVE_STEP_BYTES`] if
     /// they were the last ones.
-    pub fn step(&mut self, written: &[Written]) -> io::Result<u64> {
+    pub(crate) fn step(&mut self, written: &[Written]) -> io::Result<u64> {
         if let Some(first) = written.first() {
             self.remove_below(first.base)?;
         }
@@ -112,7 +112,7 @@ impl Copy {
     }
 
     /// Copies the small files that do not change, and makes the copy durable. [`finish`](Self::finish) then has little to do.
-    pub fn prepare(&mut self) -> io::Result<()> {
+    pub(crate) fn prepare(&mut self) -> io::Result<()> {
         for name in names(&self.from)? {
             if FileName::parse(&name).is_some_and(|it| it.kind == FileKind::Snapshot) {
                 match self.copy_whole(&name) {
@@ -125,7 +125,7 @@ impl Copy {
     }
 
     /// Completes the copy, durably. Nothing else may change the files meanwhile.
-    pub fn finish(&mut self, written: &[Written]) -> io::Result<()> {
+    pub(crate) fn finish(&mut self, written: &[Written]) -> io::Result<()> {
         while self.step(written)? > 0 {}
         let copied = |part: &Written| self.segments.get(&part.base).map_or(0, |it| it.0);
         if let Some(part) = written.iter().find(|part| copied(part) < part.bytes) {
@@ -171,7 +171,7 @@ impl Copy {
 
     /// Gives the copy the name of a partition's directory. The old directory gets a mark before that, so that recovery
     /// ignores it if the process ends now.
-    pub fn put_in_place(&self, directory: &Path) -> io::Result<()> {
+    pub(crate) fn put_in_place(&self, directory: &Path) -> io::Result<()> {
         let mark = self.from.join(MOVED);
         replace(&mark, b"")?;
         let renamed = rename(&self.to, directory);

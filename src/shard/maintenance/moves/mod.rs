@@ -11,7 +11,7 @@
 //! All moves of a partition to the same data directory use the same name for their copy, and remove it when they are given up.
 //! So a move begins only after the one before it has ended, and no request changes it during its last part.
 
-pub mod copy;
+pub(crate) mod copy;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -40,7 +40,7 @@ use copy::{Copy, Written};
 
 /// The moves of a shard.
 #[derive(Default)]
-pub struct Moves {
+pub(crate) struct Moves {
     with_files: Waiting,
     without_files: Waiting,
     /// The partitions whose move is under way.
@@ -69,7 +69,7 @@ impl From<io::Error> for Halt {
 
 impl Maintenance {
     /// Begins to move partitions.
-    pub async fn accept_moves(self: Rc<Self>, asked: Vec<MoveReplica>) -> Reply {
+    pub(crate) async fn accept_moves(self: Rc<Self>, asked: Vec<MoveReplica>) -> Reply {
         let mut errors = Vec::with_capacity(asked.len());
         for asked in asked {
             errors.push(self.accept_move(&asked).await);
@@ -160,7 +160,7 @@ impl Maintenance {
 
     /// Begins to move a partition to a data directory. If it is there already, this ends its move to another one. Returns
     /// the move that this one replaces.
-    pub fn move_to(&self, hosted: &Hosted, to: &Arc<LogDir>) -> Option<Rc<Move>> {
+    pub(crate) fn move_to(&self, hosted: &Hosted, to: &Arc<LogDir>) -> Option<Rc<Move>> {
         if hosted.is_moving_to(to) {
             return None;
         }

@@ -33,7 +33,7 @@ use crate::shard::replicas::offsets::{LATEST, leaders_offsets};
 use crate::shard::storage::open_files::segment_path;
 
 /// The leader's log, as a replica reads it for a repair.
-pub struct Source<'a> {
+pub(super) struct Source<'a> {
     pub partitions: &'a Rc<Partitions>,
     pub hosted: &'a Rc<Hosted>,
     pub link: Link,
@@ -43,7 +43,7 @@ pub struct Source<'a> {
 impl Source<'_> {
     /// Replaces the damaged parts where that is possible. If the log must still be copied again, this reads the leader's records
     /// for it, and returns that part.
-    pub async fn patch_or_prove(&mut self) -> io::Result<Option<Redo>> {
+    pub(super) async fn patch_or_prove(&mut self) -> io::Result<Option<Redo>> {
         let hosted = self.hosted;
         if !hosted.is_outdated() {
             let changes = hosted.changes();

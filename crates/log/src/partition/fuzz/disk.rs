@@ -23,7 +23,7 @@ pub(super) struct Disk {
 
 impl Disk {
     /// Fills in a batch. Each byte identifies its batch and is never zero.
-    pub fn fill(&mut self, segment: Offset, position: u32, size: u32, base_offset: Offset) {
+    pub(super) fn fill(&mut self, segment: Offset, position: u32, size: u32, base_offset: Offset) {
         let file = self.memory.entry(segment).or_default();
         assert_eq!(
             file.len(),
@@ -33,23 +33,23 @@ impl Disk {
         file.resize((position + size) as usize, tag(base_offset));
     }
 
-    pub fn is_written(&self, batch: &Stored) -> bool {
+    pub(super) fn is_written(&self, batch: &Stored) -> bool {
         holds(&self.written, batch)
     }
 
-    pub fn is_durable(&self, batch: &Stored) -> bool {
+    pub(super) fn is_durable(&self, batch: &Stored) -> bool {
         holds(&self.durable, batch)
     }
 
-    pub fn is_idle(&self) -> bool {
+    pub(super) fn is_idle(&self) -> bool {
         self.write.is_none() && self.sync.is_none() && self.seal.is_none() && self.reserve.is_none()
     }
 
-    pub fn start_write(&mut self, op: WriteOp) {
+    pub(super) fn start_write(&mut self, op: WriteOp) {
         assert!(self.write.replace(op).is_none(), "one write at a time");
     }
 
-    pub fn start_sync(&mut self, op: SyncOp) {
+    pub(super) fn start_sync(&mut self, op: SyncOp) {
         let bytes = self.written.get(&op.segment).cloned().unwrap_or_default();
         assert!(
             self.sync.replace((op, bytes)).is_none(),
@@ -58,18 +58,18 @@ impl Disk {
     }
 
     /// Submits the sync. It also covers the bytes that were written since it was requested.
-    pub fn sync_begins(&mut self) {
+    pub(super) fn sync_begins(&mut self) {
         if let Some((op, bytes)) = &mut self.sync {
             *bytes = self.written.get(&op.segment).cloned().unwrap_or_default();
         }
     }
 
-    pub fn start_seal(&mut self, op: SealOp) {
+    pub(super) fn start_seal(&mut self, op: SealOp) {
         assert!(self.is_idle(), "a segment is sealed at rest");
         self.seal = Some(op);
     }
 
-    pub fn start_reserve(&mut self, op: ReserveOp) {
+    pub(super) fn start_reserve(&mut self, op: ReserveOp) {
         assert!(op.from < op.to);
         assert!(
             self.reserve.replace(op).is_none(),
@@ -77,7 +77,7 @@ impl Disk {
         );
     }
 
-    pub fn finish_write(&mut self) -> bool {
+    pub(super) fn finish_write(&mut self) -> bool {
         let Some(op) = self.write.take() else {
             return false;
         };
@@ -95,7 +95,7 @@ impl Disk {
         true
     }
 
-    pub fn finish_sync(&mut self) -> bool {
+    pub(super) fn finish_sync(&mut self) -> bool {
         let Some((op, bytes)) = self.sync.take() else {
             return false;
         };
@@ -103,7 +103,7 @@ impl Disk {
         true
     }
 
-    pub fn finish_seal(&mut self) -> bool {
+    pub(super) fn finish_seal(&mut self) -> bool {
         let Some(op) = self.seal.take() else {
             return false;
         };
@@ -114,27 +114,27 @@ impl Disk {
         true
     }
 
-    pub fn finish_reserve(&mut self) -> bool {
+    pub(super) fn finish_reserve(&mut self) -> bool {
         self.reserve.take().is_some()
     }
 
-    pub fn lose_write(&mut self) -> bool {
+    pub(super) fn lose_write(&mut self) -> bool {
         self.write.take().is_some()
     }
 
-    pub fn lose_sync(&mut self) -> bool {
+    pub(super) fn lose_sync(&mut self) -> bool {
         self.sync.take().is_some()
     }
 
-    pub fn lose_seal(&mut self) -> bool {
+    pub(super) fn lose_seal(&mut self) -> bool {
         self.seal.take().is_some()
     }
 
-    pub fn lose_reserve(&mut self) -> bool {
+    pub(super) fn lose_reserve(&mut self) -> bool {
         self.reserve.take().is_some()
     }
 
-    pub fn delete(&mut self, segment: Offset) {
+    pub(super) fn delete(&mut self, segment: Offset) {
         assert!(self.write.is_none_or(|op| op.segment != segment));
         assert!(self.seal.is_none_or(|op| op.segment != segment));
         for files in [&mut self.memory, &mut self.written, &mut self.durable] {
@@ -143,7 +143,7 @@ impl Disk {
     }
 
     /// Cuts a segment's file and syncs it.
-    pub fn truncate(&mut self, segment: Offset, size_bytes: u32) {
+    pub(super) fn truncate(&mut self, segment: Offset, size_bytes: u32) {
         let file = self.written.entry(segment).or_default();
         file.truncate(size_bytes as usize);
         self.memory.insert(segment, file.clone());
@@ -151,7 +151,7 @@ impl Disk {
     }
 
     /// Drops all operations in flight. A power cut also drops all bytes that were not synced.
-    pub fn crash(&mut self, power: bool) {
+    pub(super) fn crash(&mut self, power: bool) {
         (self.write, self.sync, self.seal, self.reserve) = (None, None, None, None);
         if power {
             self.written = self.durable.clone();
@@ -160,7 +160,7 @@ impl Disk {
 
     /// Recovery has found that the log ends at `size_bytes` of `active`, and has synced it. Returns the allocated
     /// bytes.
-    pub fn recovered(&mut self, active: Offset, size_bytes: u32) -> u64 {
+    pub(super) fn recovered(&mut self, active: Offset, size_bytes: u32) -> u64 {
         self.written.retain(|&segment, _| segment <= active);
         let file = self.written.entry(active).or_default();
         file.truncate(size_bytes as usize);

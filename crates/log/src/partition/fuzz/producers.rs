@@ -13,7 +13,7 @@ pub(super) struct NaiveProducers {
 
 impl NaiveProducers {
     /// The expected result of an append: stored, a duplicate of the batch at an offset, or refused.
-    pub fn judge(&self, batch: &BatchInfo) -> Result<Option<Offset>, ErrorCode> {
+    pub(super) fn judge(&self, batch: &BatchInfo) -> Result<Option<Offset>, ErrorCode> {
         let Some(&(last, _)) = self.of(batch.producer_id).last() else {
             return Ok(None);
         };
@@ -44,13 +44,13 @@ impl NaiveProducers {
         }
     }
 
-    pub fn inherit(&mut self) {
+    pub(super) fn inherit(&mut self) {
         self.inherited.extend(&self.batches);
     }
 
     /// True if the batch repeats the one at this offset from before an election. A leader may know it although it is not among
     /// the last five.
-    pub fn is_inherited(&self, batch: &BatchInfo, offset: Offset) -> bool {
+    pub(super) fn is_inherited(&self, batch: &BatchInfo, offset: Offset) -> bool {
         let key = |b: &BatchInfo| {
             (
                 b.producer_id,
@@ -64,7 +64,7 @@ impl NaiveProducers {
     }
 
     /// An epoch and a sequence for the next batch: mostly the right ones, sometimes an old, a new or a wrong one.
-    pub fn suggest(&self, id: ProducerId, dice: u8) -> (i16, i32) {
+    pub(super) fn suggest(&self, id: ProducerId, dice: u8) -> (i16, i32) {
         if id == ProducerId::NONE {
             return (-1, -1);
         }
@@ -85,13 +85,13 @@ impl NaiveProducers {
         }
     }
 
-    pub fn append(&mut self, batch: &BatchInfo, offset: Offset) {
+    pub(super) fn append(&mut self, batch: &BatchInfo, offset: Offset) {
         if batch.has_producer() {
             self.batches.push((*batch, offset));
         }
     }
 
-    pub fn expire(&mut self, now: TimestampMs, expiration_ms: i64) {
+    pub(super) fn expire(&mut self, now: TimestampMs, expiration_ms: i64) {
         let idle: Vec<ProducerId> = (0..4)
             .map(ProducerId)
             .filter(|&id| {
@@ -102,17 +102,17 @@ impl NaiveProducers {
         self.batches.retain(|(b, _)| !idle.contains(&b.producer_id));
     }
 
-    pub fn clear(&mut self) {
+    pub(super) fn clear(&mut self) {
         self.batches.clear();
     }
 
-    pub fn truncate(&mut self, end: Offset) {
+    pub(super) fn truncate(&mut self, end: Offset) {
         let last = |b: &BatchInfo, offset: Offset| offset.plus(i64::from(b.last_offset_delta));
         self.batches.retain(|(b, offset)| last(b, *offset) < end);
     }
 
     /// The state that recovery would build from these batches.
-    pub fn replayed(&self) -> Producers {
+    pub(super) fn replayed(&self) -> Producers {
         let mut producers = Producers::default();
         for (batch, offset) in &self.batches {
             producers.replay(batch, *offset);

@@ -3,7 +3,7 @@ use crate::base::{ProducerEpoch, ProducerId, TimestampMs};
 use crate::log::write_plan::{IoFailed, ReserveError};
 use crate::log::{BatchInfo, Durability, EpochEnd, ReadStep, ScanFrom};
 
-pub fn now() -> Now {
+pub(super) fn now() -> Now {
     Now {
         wall: TimestampMs(1000),
         mono: MonoMs(0),
@@ -26,14 +26,14 @@ fn batch(sequence: i32) -> BatchInfo {
 }
 
 /// A partition, and the effects that it still waits for.
-pub struct Bench {
+pub(super) struct Bench {
     pub partition: Partition,
     pub out: Effects,
     sequence: i32,
 }
 
 impl Bench {
-    pub fn new(config: LogConfig) -> Bench {
+    pub(super) fn new(config: LogConfig) -> Bench {
         Bench {
             partition: Partition::new(now(), config, LeaderEpoch(3)),
             out: Effects::new(),
@@ -42,14 +42,14 @@ impl Bench {
     }
 
     /// Appends a batch of one record; its token is its sequence number.
-    pub fn append(&mut self, acks: Acks) {
+    pub(super) fn append(&mut self, acks: Acks) {
         let sequence = self.sequence;
         self.sequence += 1;
         let appended = self.append_again(sequence, acks, sequence as u64);
         assert!(matches!(appended, Ok(Appended::Stored { .. })));
     }
 
-    pub fn append_again(
+    pub(super) fn append_again(
         &mut self,
         sequence: i32,
         acks: Acks,
@@ -62,23 +62,23 @@ impl Bench {
         appended
     }
 
-    pub fn reserved(&mut self) {
+    pub(super) fn reserved(&mut self) {
         self.partition.on_reserved(Ok(()), &mut self.out);
         self.partition.invariants();
     }
 
-    pub fn written(&mut self) {
+    pub(super) fn written(&mut self) {
         self.partition.on_written(Ok(()), &mut self.out);
         self.partition.invariants();
     }
 
-    pub fn synced(&mut self) {
+    pub(super) fn synced(&mut self) {
         self.partition.on_synced(Ok(()), &mut self.out);
         self.partition.invariants();
     }
 
     /// The answers and wake-ups since the last call, as text. Other effects are dropped.
-    pub fn answers(&mut self) -> Vec<String> {
+    pub(super) fn answers(&mut self) -> Vec<String> {
         let told = |effect| match effect {
             Effect::Ack { token, result } => Some(match result {
                 Ok(()) => format!("ack {token}"),
@@ -484,7 +484,7 @@ fn producers_of_old_records_are_remembered_until_they_are_looked_for() {
 }
 
 #[test]
-pub fn leader_epochs_are_checked() {
+pub(super) fn leader_epochs_are_checked() {
     let partition = Bench::new(LogConfig::default()).partition;
     for (current, expected) in [
         (None, Ok(())),

@@ -12,7 +12,7 @@ const EVENTS: usize = 600;
 type Entry = (LeaderEpoch, u32);
 
 /// Runs a cluster, and panics if it loses a committed record.
-pub fn run(seed: u64) {
+pub(super) fn run(seed: u64) {
     let mut random = Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
     let mut world = World::new(&mut random);
     for _ in 0..EVENTS {
