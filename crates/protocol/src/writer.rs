@@ -289,6 +289,28 @@ impl Writer {
         Ok(())
     }
 
+    /// An array of numbers or ids, whose encoding cannot fail.
+    pub(crate) fn scalars<T: Copy>(
+        &mut self,
+        flexible: bool,
+        elements: &[T],
+        element: impl Fn(&mut Self, T),
+    ) -> Result<(), EncodeError> {
+        self.nullable_scalars(flexible, Some(elements), element)
+    }
+
+    pub(crate) fn nullable_scalars<T: Copy>(
+        &mut self,
+        flexible: bool,
+        elements: Option<&[T]>,
+        element: impl Fn(&mut Self, T),
+    ) -> Result<(), EncodeError> {
+        self.nullable_array(flexible, elements, |w, it| {
+            element(w, *it);
+            Ok(())
+        })
+    }
+
     /// The flag before a nullable struct.
     pub fn is_present(&mut self, present: bool) {
         self.i8(if present { 1 } else { -1 });

@@ -155,10 +155,7 @@ impl<'a> AddPartitionsToTxnTopic<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
-        w.array(true, &self.partitions, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.partitions, Writer::i32)?;
         w.uvarint(0);
         Ok(())
     }
@@ -185,10 +182,7 @@ impl<'a> AddPartitionsToTxnClientTopic<'a> {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 3;
         w.string(flexible, self.name)?;
-        w.array(flexible, &self.partitions, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(flexible, &self.partitions, Writer::i32)?;
         w.end_struct(flexible);
         Ok(())
     }

@@ -111,10 +111,7 @@ impl AlteredPartition {
         w.i32(self.partition_index);
         w.i32(self.leader_epoch);
         if version <= 2 {
-            w.array(true, &self.new_isr, |w, it| {
-                w.i32(*it);
-                Ok(())
-            })?;
+            w.scalars(true, &self.new_isr, Writer::i32)?;
         }
         if version >= 3 {
             w.array(true, &self.new_isr_with_epochs, |w, it| {
@@ -253,10 +250,7 @@ impl AlteredPartitionResult {
         w.error_code(self.error_code);
         w.i32(self.leader_id);
         w.i32(self.leader_epoch);
-        w.array(true, &self.isr, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.isr, Writer::i32)?;
         w.i8(self.leader_recovery_state);
         w.i32(self.partition_epoch);
         w.uvarint(0);

@@ -98,10 +98,7 @@ impl ReassignablePartition {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
-        w.nullable_array(true, self.replicas.as_deref(), |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.nullable_scalars(true, self.replicas.as_deref(), Writer::i32)?;
         w.uvarint(0);
         Ok(())
     }

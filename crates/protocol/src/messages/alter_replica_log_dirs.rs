@@ -80,10 +80,7 @@ impl<'a> AlterReplicaLogDirTopic<'a> {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.string(flexible, self.name)?;
-        w.array(flexible, &self.partitions, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(flexible, &self.partitions, Writer::i32)?;
         w.end_struct(flexible);
         Ok(())
     }

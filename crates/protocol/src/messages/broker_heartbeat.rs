@@ -77,21 +77,11 @@ impl<'a> Message<'a> for BrokerHeartbeatRequest {
         let has_cordoned_log_dirs = version >= 2 && self.cordoned_log_dirs.is_some();
         w.uvarint(u32::from(has_offline_log_dirs) + u32::from(has_cordoned_log_dirs));
         if has_offline_log_dirs {
-            w.tagged_field(0, |w| {
-                w.array(true, &self.offline_log_dirs, |w, it| {
-                    w.uuid(*it);
-                    Ok(())
-                })?;
-                Ok(())
-            })?;
+            w.tagged_field(0, |w| w.scalars(true, &self.offline_log_dirs, Writer::uuid))?;
         }
         if has_cordoned_log_dirs {
             w.tagged_field(1, |w| {
-                w.nullable_array(true, self.cordoned_log_dirs.as_deref(), |w, it| {
-                    w.uuid(*it);
-                    Ok(())
-                })?;
-                Ok(())
+                w.nullable_scalars(true, self.cordoned_log_dirs.as_deref(), Writer::uuid)
             })?;
         }
 

@@ -79,10 +79,7 @@ impl<'a> Message<'a> for BrokerRegistrationRequest<'a> {
             ));
         }
         if version >= 2 {
-            w.array(true, &self.log_dirs, |w, it| {
-                w.uuid(*it);
-                Ok(())
-            })?;
+            w.scalars(true, &self.log_dirs, Writer::uuid)?;
         }
         if version >= 3 {
             w.i64(self.previous_broker_epoch);

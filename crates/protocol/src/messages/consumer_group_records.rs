@@ -364,10 +364,7 @@ impl TopicPartition {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
-        w.array(true, &self.partitions, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.partitions, Writer::i32)?;
         w.uvarint(0);
         Ok(())
     }
@@ -445,19 +442,12 @@ impl TopicPartitions {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
-        w.array(true, &self.partitions, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.partitions, Writer::i32)?;
         let has_assignment_epochs = self.assignment_epochs.is_some();
         w.uvarint(u32::from(has_assignment_epochs));
         if has_assignment_epochs {
             w.tagged_field(0, |w| {
-                w.nullable_array(true, self.assignment_epochs.as_deref(), |w, it| {
-                    w.i32(*it);
-                    Ok(())
-                })?;
-                Ok(())
+                w.nullable_scalars(true, self.assignment_epochs.as_deref(), Writer::i32)
             })?;
         }
 

@@ -49,10 +49,7 @@ impl<'a> TopicPartition<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(false, self.topic)?;
-        w.array(false, &self.partitions, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(false, &self.partitions, Writer::i32)?;
         Ok(())
     }
 }

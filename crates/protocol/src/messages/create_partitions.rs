@@ -100,10 +100,7 @@ impl CreatePartitionsAssignment {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
-        w.array(flexible, &self.broker_ids, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(flexible, &self.broker_ids, Writer::i32)?;
         w.end_struct(flexible);
         Ok(())
     }

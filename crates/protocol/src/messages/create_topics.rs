@@ -108,10 +108,7 @@ impl CreatableReplicaAssignment {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 5;
         w.i32(self.partition_index);
-        w.array(flexible, &self.broker_ids, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(flexible, &self.broker_ids, Writer::i32)?;
         w.end_struct(flexible);
         Ok(())
     }

@@ -49,10 +49,7 @@ impl<'a> TopicRequest<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
-        w.array(true, &self.partition_indexes, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.partition_indexes, Writer::i32)?;
         w.uvarint(0);
         Ok(())
     }

@@ -248,26 +248,11 @@ impl DescribeTopicPartitionsResponsePartition {
         w.i32(self.partition_index);
         w.i32(self.leader_id);
         w.i32(self.leader_epoch);
-        w.array(true, &self.replica_nodes, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
-        w.array(true, &self.isr_nodes, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
-        w.nullable_array(true, self.eligible_leader_replicas.as_deref(), |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
-        w.nullable_array(true, self.last_known_elr.as_deref(), |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
-        w.array(true, &self.offline_replicas, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.replica_nodes, Writer::i32)?;
+        w.scalars(true, &self.isr_nodes, Writer::i32)?;
+        w.nullable_scalars(true, self.eligible_leader_replicas.as_deref(), Writer::i32)?;
+        w.nullable_scalars(true, self.last_known_elr.as_deref(), Writer::i32)?;
+        w.scalars(true, &self.offline_replicas, Writer::i32)?;
         w.uvarint(0);
         Ok(())
     }

@@ -123,10 +123,7 @@ impl<'a> TopicData<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.topic)?;
-        w.array(true, &self.partitions, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.partitions, Writer::i32)?;
         w.uvarint(0);
         Ok(())
     }

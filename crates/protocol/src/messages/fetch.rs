@@ -353,10 +353,7 @@ impl<'a> ForgottenTopic<'a> {
         if version >= 13 {
             w.uuid(self.topic_id);
         }
-        w.array(flexible, &self.partitions, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(flexible, &self.partitions, Writer::i32)?;
         w.end_struct(flexible);
         Ok(())
     }

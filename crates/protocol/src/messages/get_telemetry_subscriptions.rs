@@ -73,10 +73,7 @@ impl<'a> Message<'a> for GetTelemetrySubscriptionsResponse<'a> {
         w.error_code(self.error_code);
         w.uuid(self.client_instance_id);
         w.i32(self.subscription_id);
-        w.array(true, &self.accepted_compression_types, |w, it| {
-            w.i8(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.accepted_compression_types, Writer::i8)?;
         w.i32(self.push_interval_ms);
         w.i32(self.telemetry_max_bytes);
         w.bool(self.delta_temporality);

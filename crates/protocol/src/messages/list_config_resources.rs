@@ -30,10 +30,7 @@ impl<'a> Message<'a> for ListConfigResourcesRequest {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version >= 1 {
-            w.array(true, &self.resource_types, |w, it| {
-                w.i8(*it);
-                Ok(())
-            })?;
+            w.scalars(true, &self.resource_types, Writer::i8)?;
         } else if !self.resource_types.is_empty() {
             return Err(EncodeError::absent(
                 "ListConfigResourcesRequest.resource_types",

@@ -63,10 +63,7 @@ impl<'a> ListPartitionReassignmentsTopics<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
-        w.array(true, &self.partition_indexes, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.partition_indexes, Writer::i32)?;
         w.uvarint(0);
         Ok(())
     }
@@ -168,18 +165,9 @@ impl OngoingPartitionReassignment {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
-        w.array(true, &self.replicas, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
-        w.array(true, &self.adding_replicas, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
-        w.array(true, &self.removing_replicas, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.replicas, Writer::i32)?;
+        w.scalars(true, &self.adding_replicas, Writer::i32)?;
+        w.scalars(true, &self.removing_replicas, Writer::i32)?;
         w.uvarint(0);
         Ok(())
     }

@@ -48,10 +48,7 @@ impl<'a> Message<'a> for ListTransactionsRequest<'a> {
 
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(true, &self.state_filters, |w, it| w.string(true, it))?;
-        w.array(true, &self.producer_id_filters, |w, it| {
-            w.i64(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.producer_id_filters, Writer::i64)?;
         if version >= 1 {
             w.i64(self.duration_filter);
         } else if self.duration_filter != -1 {

@@ -408,19 +408,10 @@ impl MetadataResponsePartition {
         if version >= 7 {
             w.i32(self.leader_epoch);
         }
-        w.array(flexible, &self.replica_nodes, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
-        w.array(flexible, &self.isr_nodes, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(flexible, &self.replica_nodes, Writer::i32)?;
+        w.scalars(flexible, &self.isr_nodes, Writer::i32)?;
         if version >= 5 {
-            w.array(flexible, &self.offline_replicas, |w, it| {
-                w.i32(*it);
-                Ok(())
-            })?;
+            w.scalars(flexible, &self.offline_replicas, Writer::i32)?;
         }
         w.end_struct(flexible);
         Ok(())

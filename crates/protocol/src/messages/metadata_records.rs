@@ -93,21 +93,11 @@ impl<'a> Message<'a> for RegisterBrokerRecord {
         let has_cordoned_log_dirs = version >= 4 && self.cordoned_log_dirs.is_some();
         w.uvarint(u32::from(has_log_dirs) + u32::from(has_cordoned_log_dirs));
         if has_log_dirs {
-            w.tagged_field(0, |w| {
-                w.array(true, &self.log_dirs, |w, it| {
-                    w.uuid(*it);
-                    Ok(())
-                })?;
-                Ok(())
-            })?;
+            w.tagged_field(0, |w| w.scalars(true, &self.log_dirs, Writer::uuid))?;
         }
         if has_cordoned_log_dirs {
             w.tagged_field(1, |w| {
-                w.nullable_array(true, self.cordoned_log_dirs.as_deref(), |w, it| {
-                    w.uuid(*it);
-                    Ok(())
-                })?;
-                Ok(())
+                w.nullable_scalars(true, self.cordoned_log_dirs.as_deref(), Writer::uuid)
             })?;
         }
 
@@ -325,30 +315,15 @@ impl<'a> Message<'a> for PartitionRecord {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_id);
         w.uuid(self.topic_id);
-        w.array(true, &self.replicas, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
-        w.array(true, &self.isr, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
-        w.array(true, &self.removing_replicas, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
-        w.array(true, &self.adding_replicas, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.replicas, Writer::i32)?;
+        w.scalars(true, &self.isr, Writer::i32)?;
+        w.scalars(true, &self.removing_replicas, Writer::i32)?;
+        w.scalars(true, &self.adding_replicas, Writer::i32)?;
         w.i32(self.leader);
         w.i32(self.leader_epoch);
         w.i32(self.partition_epoch);
         if version >= 1 {
-            w.array(true, &self.directories, |w, it| {
-                w.uuid(*it);
-                Ok(())
-            })?;
+            w.scalars(true, &self.directories, Writer::uuid)?;
         }
         let has_leader_recovery_state = self.leader_recovery_state != 0;
         let has_eligible_leader_replicas = version >= 2 && self.eligible_leader_replicas.is_some();
@@ -368,20 +343,12 @@ impl<'a> Message<'a> for PartitionRecord {
         }
         if has_eligible_leader_replicas {
             w.tagged_field(1, |w| {
-                w.nullable_array(true, self.eligible_leader_replicas.as_deref(), |w, it| {
-                    w.i32(*it);
-                    Ok(())
-                })?;
-                Ok(())
+                w.nullable_scalars(true, self.eligible_leader_replicas.as_deref(), Writer::i32)
             })?;
         }
         if has_last_known_elr {
             w.tagged_field(2, |w| {
-                w.nullable_array(true, self.last_known_elr.as_deref(), |w, it| {
-                    w.i32(*it);
-                    Ok(())
-                })?;
-                Ok(())
+                w.nullable_scalars(true, self.last_known_elr.as_deref(), Writer::i32)
             })?;
         }
         if has_shard {
@@ -546,11 +513,7 @@ impl<'a> Message<'a> for PartitionChangeRecord {
         );
         if has_isr {
             w.tagged_field(0, |w| {
-                w.nullable_array(true, self.isr.as_deref(), |w, it| {
-                    w.i32(*it);
-                    Ok(())
-                })?;
-                Ok(())
+                w.nullable_scalars(true, self.isr.as_deref(), Writer::i32)
             })?;
         }
         if has_leader {
@@ -561,29 +524,17 @@ impl<'a> Message<'a> for PartitionChangeRecord {
         }
         if has_replicas {
             w.tagged_field(2, |w| {
-                w.nullable_array(true, self.replicas.as_deref(), |w, it| {
-                    w.i32(*it);
-                    Ok(())
-                })?;
-                Ok(())
+                w.nullable_scalars(true, self.replicas.as_deref(), Writer::i32)
             })?;
         }
         if has_removing_replicas {
             w.tagged_field(3, |w| {
-                w.nullable_array(true, self.removing_replicas.as_deref(), |w, it| {
-                    w.i32(*it);
-                    Ok(())
-                })?;
-                Ok(())
+                w.nullable_scalars(true, self.removing_replicas.as_deref(), Writer::i32)
             })?;
         }
         if has_adding_replicas {
             w.tagged_field(4, |w| {
-                w.nullable_array(true, self.adding_replicas.as_deref(), |w, it| {
-                    w.i32(*it);
-                    Ok(())
-                })?;
-                Ok(())
+                w.nullable_scalars(true, self.adding_replicas.as_deref(), Writer::i32)
             })?;
         }
         if has_leader_recovery_state {
@@ -594,29 +545,17 @@ impl<'a> Message<'a> for PartitionChangeRecord {
         }
         if has_eligible_leader_replicas {
             w.tagged_field(6, |w| {
-                w.nullable_array(true, self.eligible_leader_replicas.as_deref(), |w, it| {
-                    w.i32(*it);
-                    Ok(())
-                })?;
-                Ok(())
+                w.nullable_scalars(true, self.eligible_leader_replicas.as_deref(), Writer::i32)
             })?;
         }
         if has_last_known_elr {
             w.tagged_field(7, |w| {
-                w.nullable_array(true, self.last_known_elr.as_deref(), |w, it| {
-                    w.i32(*it);
-                    Ok(())
-                })?;
-                Ok(())
+                w.nullable_scalars(true, self.last_known_elr.as_deref(), Writer::i32)
             })?;
         }
         if has_directories {
             w.tagged_field(8, |w| {
-                w.nullable_array(true, self.directories.as_deref(), |w, it| {
-                    w.uuid(*it);
-                    Ok(())
-                })?;
-                Ok(())
+                w.nullable_scalars(true, self.directories.as_deref(), Writer::uuid)
             })?;
         }
 
@@ -1020,21 +959,11 @@ impl<'a> Message<'a> for BrokerRegistrationChangeRecord {
             })?;
         }
         if has_log_dirs {
-            w.tagged_field(2, |w| {
-                w.array(true, &self.log_dirs, |w, it| {
-                    w.uuid(*it);
-                    Ok(())
-                })?;
-                Ok(())
-            })?;
+            w.tagged_field(2, |w| w.scalars(true, &self.log_dirs, Writer::uuid))?;
         }
         if has_cordoned_log_dirs {
             w.tagged_field(3, |w| {
-                w.nullable_array(true, self.cordoned_log_dirs.as_deref(), |w, it| {
-                    w.uuid(*it);
-                    Ok(())
-                })?;
-                Ok(())
+                w.nullable_scalars(true, self.cordoned_log_dirs.as_deref(), Writer::uuid)
             })?;
         }
 

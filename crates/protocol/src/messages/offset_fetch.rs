@@ -118,10 +118,7 @@ impl<'a> OffsetFetchRequestTopic<'a> {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 6;
         w.string(flexible, self.name)?;
-        w.array(flexible, &self.partition_indexes, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(flexible, &self.partition_indexes, Writer::i32)?;
         w.end_struct(flexible);
         Ok(())
     }
@@ -209,10 +206,7 @@ impl<'a> OffsetFetchRequestTopics<'a> {
         if version >= 10 {
             w.uuid(self.topic_id);
         }
-        w.array(true, &self.partition_indexes, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.partition_indexes, Writer::i32)?;
         w.uvarint(0);
         Ok(())
     }

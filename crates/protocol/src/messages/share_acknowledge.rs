@@ -138,10 +138,7 @@ impl AcknowledgementBatch {
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i64(self.first_offset);
         w.i64(self.last_offset);
-        w.array(true, &self.acknowledge_types, |w, it| {
-            w.i8(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.acknowledge_types, Writer::i8)?;
         w.uvarint(0);
         Ok(())
     }

@@ -171,10 +171,7 @@ impl AcknowledgementBatch {
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i64(self.first_offset);
         w.i64(self.last_offset);
-        w.array(true, &self.acknowledge_types, |w, it| {
-            w.i8(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.acknowledge_types, Writer::i8)?;
         w.uvarint(0);
         Ok(())
     }
@@ -199,10 +196,7 @@ impl ForgottenTopic {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
-        w.array(true, &self.partitions, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.partitions, Writer::i32)?;
         w.uvarint(0);
         Ok(())
     }

@@ -275,18 +275,9 @@ impl CopartitionGroup {
     }
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
-        w.array(true, &self.source_topics, |w, it| {
-            w.i16(*it);
-            Ok(())
-        })?;
-        w.array(true, &self.source_topic_regex, |w, it| {
-            w.i16(*it);
-            Ok(())
-        })?;
-        w.array(true, &self.repartition_source_topics, |w, it| {
-            w.i16(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.source_topics, Writer::i16)?;
+        w.scalars(true, &self.source_topic_regex, Writer::i16)?;
+        w.scalars(true, &self.repartition_source_topics, Writer::i16)?;
         w.uvarint(0);
         Ok(())
     }
@@ -311,10 +302,7 @@ impl<'a> TaskIds<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.subtopology_id)?;
-        w.array(true, &self.partitions, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.partitions, Writer::i32)?;
         w.uvarint(0);
         Ok(())
     }
@@ -566,10 +554,7 @@ impl<'a> TopicPartition<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.topic)?;
-        w.array(true, &self.partitions, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.partitions, Writer::i32)?;
         w.uvarint(0);
         Ok(())
     }

@@ -348,10 +348,7 @@ impl<'a> TargetTaskIds<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.subtopology_id)?;
-        w.array(true, &self.partitions, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.partitions, Writer::i32)?;
         w.uvarint(0);
         Ok(())
     }
@@ -442,19 +439,12 @@ impl<'a> TaskIds<'a> {
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.subtopology_id)?;
-        w.array(true, &self.partitions, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.partitions, Writer::i32)?;
         let has_assignment_epochs = self.assignment_epochs.is_some();
         w.uvarint(u32::from(has_assignment_epochs));
         if has_assignment_epochs {
             w.tagged_field(0, |w| {
-                w.nullable_array(true, self.assignment_epochs.as_deref(), |w, it| {
-                    w.i32(*it);
-                    Ok(())
-                })?;
-                Ok(())
+                w.nullable_scalars(true, self.assignment_epochs.as_deref(), Writer::i32)
             })?;
         }
 
@@ -615,18 +605,9 @@ impl CopartitionGroup {
     }
 
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
-        w.array(true, &self.source_topics, |w, it| {
-            w.i16(*it);
-            Ok(())
-        })?;
-        w.array(true, &self.source_topic_regex, |w, it| {
-            w.i16(*it);
-            Ok(())
-        })?;
-        w.array(true, &self.repartition_source_topics, |w, it| {
-            w.i16(*it);
-            Ok(())
-        })?;
+        w.scalars(true, &self.source_topics, Writer::i16)?;
+        w.scalars(true, &self.source_topic_regex, Writer::i16)?;
+        w.scalars(true, &self.repartition_source_topics, Writer::i16)?;
         w.uvarint(0);
         Ok(())
     }

@@ -199,10 +199,7 @@ impl<'a> PartitionsSchema<'a> {
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 1;
         w.string(flexible, self.topic)?;
-        w.array(flexible, &self.partition_ids, |w, it| {
-            w.i32(*it);
-            Ok(())
-        })?;
+        w.scalars(flexible, &self.partition_ids, Writer::i32)?;
         w.end_struct(flexible);
         Ok(())
     }

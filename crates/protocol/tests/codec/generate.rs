@@ -507,19 +507,19 @@ impl Emitter<'_> {
                 "w.is_present(self.{name}.is_some()); if let Some(it) = &self.{name} {{ it.write(w, version)?; }}"
             ),
             Type::Array(element) => {
-                let element = match &**element {
+                let (array, element) = match &**element {
                     Type::String | Type::OwnedString => {
-                        format!("|w, it| w.string({flexible}, it)")
+                        ("array", format!("|w, it| w.string({flexible}, it)"))
                     }
-                    Type::Struct(_) => "|w, it| it.write(w, version)".to_owned(),
-                    scalar => format!("|w, it| {{ w.{}(*it); Ok(()) }}", method(scalar)),
+                    Type::Struct(_) => ("array", "|w, it| it.write(w, version)".to_owned()),
+                    scalar => ("scalars", format!("Writer::{}", method(scalar))),
                 };
                 let value = if nullable.is_empty() {
                     format!("&self.{name}")
                 } else {
                     format!("self.{name}.as_deref()")
                 };
-                format!("w.{nullable}array({flexible}, {value}, {element})?;")
+                format!("w.{nullable}{array}({flexible}, {value}, {element})?;")
             }
             _ if name == "throttle_time_ms" => format!("w.{name}(self.{name});"),
             _ if name.ends_with("error_code") => format!("w.error_code(self.{name});"),
