@@ -19,18 +19,15 @@ use crate::shard::Shard;
 use crate::shard::api::find_coordinator::ensure_topic;
 use crate::shard::api::init_producer_id::for_version;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::coordinators::route::ask_transaction;
 use crate::transaction::AddPartitions;
 
 /// The first version that knows PRODUCER_FENCED.
 const FENCED_SINCE: i16 = 2;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<AddOffsetsToTxnRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: AddOffsetsToTxnRequest<'_> = request.decode()?;
     let error = add(&shard, &request, &asked)
         .await
         .err()
@@ -39,7 +36,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         error_code: for_version(error, request.header.api_version, FENCED_SINCE).code(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 async fn add(

@@ -21,7 +21,7 @@ use crate::protocol::messages::add_partitions_to_txn::{
 use crate::shard::Shard;
 use crate::shard::api::init_producer_id::for_version;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::ask_transaction;
 use crate::transaction::{AddPartitions, EPOCH_PER_TRANSACTION, Named, VerifyPartitions};
@@ -41,11 +41,8 @@ struct Asked<'a> {
     access: Option<&'a Access>,
 }
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<AddPartitionsToTxnRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: AddPartitionsToTxnRequest<'_> = request.decode()?;
     let version = request.header.api_version;
     let access = match version {
         ..4 => Ok(()),
@@ -56,18 +53,14 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             error_code: error.code(),
             ..Default::default()
         };
-        return Response::encode(&request.header, &response);
+        return Ok(Response::encode(&request.header, &response));
     }
     let of_client = asked.v3_and_below_topics.iter();
     let of_client = of_client.map(|it| (it.name, &it.partitions[..]));
     let topics = asked.transactions.iter().flat_map(|it| &it.topics);
     let topics = topics.map(|it| (it.name, &it.partitions[..]));
     let named = of_client.clone().chain(topics);
-    if let Err(close) =
-        request.check_named(named.map(|(name, partitions)| (name, partitions.len())))
-    {
-        return close;
-    }
+    request.check_named(named.map(|(name, partitions)| (name, partitions.len())))?;
     if version < 4 {
         let producer = (
             ProducerId(asked.v3_and_below_producer_id),
@@ -85,7 +78,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             results_by_topic_v3_and_below: encode_for_client(&transaction, errors),
             ..Default::default()
         };
-        return Response::encode(&request.header, &response);
+        return Ok(Response::encode(&request.header, &response));
     }
     let shard = &shard;
     let results = asked.transactions.iter().map(|it| async move {
@@ -107,7 +100,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         results_by_transaction: join_all(results).await,
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 /// The error of each partition, in the order of the request.

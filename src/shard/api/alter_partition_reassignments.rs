@@ -17,17 +17,12 @@ use crate::protocol::messages::alter_partition_reassignments::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<AlterPartitionReassignmentsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: AlterPartitionReassignmentsRequest<'_> = request.decode()?;
     let topics = asked.topics.iter();
-    if let Err(close) = request.check_named(topics.map(|it| (it.name, it.partitions.len()))) {
-        return close;
-    }
+    request.check_named(topics.map(|it| (it.name, it.partitions.len())))?;
     let image = shard.image();
     let access = request.access.cluster(Operation::Alter);
     let access = access.map_err(|code| ApiError::new(code, ResourceType::Cluster.refusal_text()));
@@ -67,5 +62,5 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         responses: responses.collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }

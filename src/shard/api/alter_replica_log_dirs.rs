@@ -20,18 +20,13 @@ use crate::protocol::messages::alter_replica_log_dirs::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::hub::scatter::Scatter;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<AlterReplicaLogDirsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: AlterReplicaLogDirsRequest<'_> = request.decode()?;
     let topics = asked.dirs.iter().flat_map(|dir| &dir.topics);
-    if let Err(close) = request.check_named(topics.map(|it| (it.name, it.partitions.len()))) {
-        return close;
-    }
+    request.check_named(topics.map(|it| (it.name, it.partitions.len())))?;
     let mut paths: BTreeMap<&str, BTreeMap<i32, &str>> = BTreeMap::new();
     for dir in &asked.dirs {
         for topic in &dir.topics {
@@ -63,7 +58,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         results: results.collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 /// The move, and the shard of the replica.

@@ -16,29 +16,24 @@ use crate::protocol::messages::alter_share_group_offsets::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::coordinators::share_groups::change;
 use crate::share_state::StateError;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<AlterShareGroupOffsetsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
-    if let Err(close) = request.check_named(
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: AlterShareGroupOffsetsRequest<'_> = request.decode()?;
+    request.check_named(
         asked
             .topics
             .iter()
             .map(|it| (it.topic_name, it.partitions.len())),
-    ) {
-        return close;
-    }
+    )?;
     let image = shard.image();
     if image.share_version() == 0 {
-        return refuse(&request, &ErrorCode::UnsupportedVersion.into());
+        return Ok(refuse(&request, &ErrorCode::UnsupportedVersion.into()));
     }
     if let Err(error) = request.access.group(Operation::Read, asked.group_id) {
-        return refuse(&request, &error.into());
+        return Ok(refuse(&request, &error.into()));
     }
     let mut starts: BTreeMap<TopicId, BTreeMap<_, _>> = BTreeMap::new();
     let mut checked = Vec::with_capacity(asked.topics.len());
@@ -70,7 +65,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let payer = request.peer.principal().into();
     let outcomes = match change(&shard, &payer, asked.group_id, ShareChange::Start(starts)).await {
         Ok(outcomes) => outcomes,
-        Err(error) => return refuse(&request, &error),
+        Err(error) => return Ok(refuse(&request, &error)),
     };
     let topics = asked
         .topics
@@ -97,7 +92,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         responses: topics.collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 fn refuse(request: &Request, error: &StateError) -> Response {

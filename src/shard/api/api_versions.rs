@@ -20,15 +20,12 @@ use crate::protocol::messages::api_versions::{
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::shard::Shard;
 use crate::shard::api::request::{Header, Request};
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::api::to_control::FORWARDED;
 use crate::shard::peers::peer::{Introduced, Port};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<ApiVersionsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: ApiVersionsRequest<'_> = request.decode()?;
     introduce(&shard, &request, &asked);
     let image = shard.image();
     let version = request.header.api_version;
@@ -37,9 +34,9 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             error_code: error.code(),
             ..Default::default()
         };
-        return Response::encode(&request.header, &response);
+        return Ok(Response::encode(&request.header, &response));
     }
-    Response::encode(&request.header, &served(&image, version))
+    Ok(Response::encode(&request.header, &served(&image, version)))
 }
 
 /// Remembers the client's software name and version, for the log and the metrics.

@@ -21,17 +21,17 @@ use crate::protocol::messages::consumer_group_describe::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::api::room::{NO_ROOM, Room};
 use crate::shard::coordinators::spread::{HIDDEN_TOPICS, describe, once_each};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let (group_ids, with_operations) = match request.decode::<ConsumerGroupDescribeRequest<'_>>() {
-        Ok(asked) => (
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let (group_ids, with_operations) = {
+        let asked: ConsumerGroupDescribeRequest<'_> = request.decode()?;
+        (
             once_each(&asked.group_ids),
             asked.include_authorized_operations,
-        ),
-        Err(error) => return Response::malformed(error),
+        )
     };
     let image = shard.image();
     let groups = match image.has_consumer_groups() {
@@ -58,7 +58,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         groups: groups.collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 /// True if the client may see the topics of all members.

@@ -19,7 +19,7 @@ use crate::protocol::messages::consumer_group_heartbeat::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::coordinators::route::{ask, owned};
 
 const GROUP_ID_EMPTY: &str = "GroupId can't be empty.";
@@ -27,28 +27,25 @@ const MEMBER_ID_EMPTY: &str = "MemberId can't be empty.";
 /// The epoch of a static member that leaves for a moment.
 const LEAVES_FOR_A_MOMENT: i32 = -2;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<ConsumerGroupHeartbeatRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: ConsumerGroupHeartbeatRequest<'_> = request.decode()?;
     if !shard.image().has_consumer_groups() {
-        return refuse(&request, ErrorCode::UnsupportedVersion, None);
+        return Ok(refuse(&request, ErrorCode::UnsupportedVersion, None));
     }
     if let Err(error) = allows(&request.access, &asked) {
-        return refuse(&request, error, None);
+        return Ok(refuse(&request, error, None));
     }
     let assignors = shard.image().consumer_group(asked.group_id).assignors;
     if let Err(Refusal { error, message }) = check(&asked, request.header.api_version, &assignors) {
-        return refuse(&request, error, Some(&message));
+        return Ok(refuse(&request, error, Some(&message)));
     }
     let heartbeat = owned_request(&request, &asked);
     let heartbeat = Paid(request.peer.principal().into(), heartbeat);
-    match ask(&shard, asked.group_id, heartbeat).await {
+    Ok(match ask(&shard, asked.group_id, heartbeat).await {
         Ok(Ok(heard)) => Response::encode(&request.header, &encode(&heard)),
         Ok(Err(Refusal { error, message })) => refuse(&request, error, Some(&message)),
         Err(error) => refuse(&request, error, None),
-    }
+    })
 }
 
 /// The client may read as a member of the group, and may see the topics that it names.

@@ -5,38 +5,29 @@
 
 use std::rc::Rc;
 
-use crate::access::{Operation, ResourceType};
+use crate::access::{Access, Operation, ResourceType};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::create_acls::{
     AclCreation, AclCreationResult, CreateAclsRequest, CreateAclsResponse,
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::api::to_control;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<CreateAclsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: CreateAclsRequest<'_> = request.decode()?;
     let is_unknown = |acl: &AclCreation<'_>| {
         let types = [acl.resource_type, acl.resource_pattern_type];
         types.contains(&0) || [acl.operation, acl.permission_type].contains(&0)
     };
     if asked.creations.iter().any(is_unknown) {
-        return Response::close("CreateAcls with an unknown type".to_owned());
+        let why = "CreateAcls with an unknown type";
+        return Err(Response::close(why.to_owned()));
     }
-    let access = request.access.cluster(Operation::Alter);
-    let (error, message) = match access {
-        Err(error) => (error, ResourceType::Cluster.refusal_text()),
-        Ok(()) if !request.access.is_controlled() => {
-            (ErrorCode::SecurityDisabled, "No Authorizer is configured.")
-        }
-        Ok(()) => {
-            drop(asked);
-            return to_control::handle(shard, request).await;
-        }
+    let Some((error, message)) = refusal(&request.access) else {
+        drop(asked);
+        return Ok(to_control::handle(shard, request).await);
     };
     let refused = AclCreationResult {
         error_code: error.code(),
@@ -46,5 +37,14 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         results: vec![refused; asked.creations.len()],
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
+}
+
+/// The error and the message for a client that cannot change ACLs.
+pub(super) fn refusal(access: &Access) -> Option<(ErrorCode, &'static str)> {
+    match access.cluster(Operation::Alter) {
+        Err(error) => Some((error, ResourceType::Cluster.refusal_text())),
+        Ok(()) if access.is_controlled() => None,
+        Ok(()) => Some((ErrorCode::SecurityDisabled, "No Authorizer is configured.")),
+    }
 }

@@ -15,22 +15,23 @@ use crate::protocol::messages::{CreateDelegationTokenRequest, CreateDelegationTo
 use crate::quota::limit::Limit;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::api::to_control;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    match refusal(&shard, &request) {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let refusal = refusal(&shard, &request, &request.decode()?);
+    Ok(match refusal {
         Some(response) => response,
         None => to_control::handle(shard, request).await,
-    }
+    })
 }
 
 /// The response, unless the request is for the controller.
-fn refusal(shard: &Shard, request: &Request) -> Option<Response> {
-    let asked = match request.decode::<CreateDelegationTokenRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Some(Response::malformed(error)),
-    };
+fn refusal(
+    shard: &Shard,
+    request: &Request,
+    asked: &CreateDelegationTokenRequest<'_>,
+) -> Option<Response> {
     let requester = request.peer.principal();
     let own = (&*requester.kind, &*requester.name);
     let owner = match asked.owner_principal_name {

@@ -5,40 +5,31 @@
 
 use std::rc::Rc;
 
-use crate::access::{AclFilter, Operation, ResourceType};
+use crate::access::AclFilter;
 use crate::limits::COMPARED_ACLS_MAX;
-use crate::protocol::ErrorCode;
 use crate::protocol::messages::delete_acls::{
     DeleteAclsFilter, DeleteAclsFilterResult, DeleteAclsRequest, DeleteAclsResponse,
 };
 use crate::shard::Shard;
+use crate::shard::api::create_acls::refusal;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::api::to_control;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DeleteAclsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DeleteAclsRequest<'_> = request.decode()?;
     let is_unknown = |filter: &DeleteAclsFilter<'_>| {
         let types = [filter.resource_type_filter, filter.pattern_type_filter];
         types.contains(&0) || [filter.operation, filter.permission_type].contains(&0)
     };
     if asked.filters.iter().any(is_unknown) {
-        return Response::close("DeleteAcls with an unknown type".to_owned());
+        let why = "DeleteAcls with an unknown type";
+        return Err(Response::close(why.to_owned()));
     }
-    let access = request.access.cluster(Operation::Alter);
-    let (error, message) = match access {
-        Err(error) => (error, ResourceType::Cluster.refusal_text()),
-        Ok(()) if !request.access.is_controlled() => {
-            (ErrorCode::SecurityDisabled, "No Authorizer is configured.")
-        }
-        Ok(()) => {
-            watch(&shard, &request, &asked);
-            drop(asked);
-            return to_control::handle(shard, request).await;
-        }
+    let Some((error, message)) = refusal(&request.access) else {
+        watch(&shard, &request, &asked);
+        drop(asked);
+        return Ok(to_control::handle(shard, request).await);
     };
     let refused = DeleteAclsFilterResult {
         error_code: error.code(),
@@ -49,7 +40,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         filter_results: vec![refused; asked.filters.len()],
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 /// Counts the work of the filters for the limit on requests. The control thread refuses those beyond it.

@@ -14,17 +14,14 @@ use crate::protocol::messages::delete_groups::{
 use crate::quota::budget::Payer;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::{ask, ask_at};
 use crate::shard::coordinators::share_groups::change;
 use crate::shard::coordinators::spread::{by_coordinator, once_each};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let group_ids = match request.decode::<DeleteGroupsRequest<'_>>() {
-        Ok(asked) => once_each(&asked.groups_names),
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let group_ids = once_each(&request.decode::<DeleteGroupsRequest<'_>>()?.groups_names);
     let (spread, mut results) = by_coordinator(&shard, group_ids, |id| {
         request.access.group(Operation::Delete, id)
     });
@@ -47,13 +44,11 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             ..Default::default()
         })
         .collect();
-    Response::encode(
-        &request.header,
-        &DeleteGroupsResponse {
-            results: encoded,
-            ..Default::default()
-        },
-    )
+    let response = DeleteGroupsResponse {
+        results: encoded,
+        ..Default::default()
+    };
+    Ok(Response::encode(&request.header, &response))
 }
 
 /// Takes the further steps for share groups that still have share-partitions.

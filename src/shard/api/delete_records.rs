@@ -21,21 +21,16 @@ use crate::protocol::messages::delete_records::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::hub::scatter::Scatter;
 
 /// The offset that means the high watermark.
 const HIGH_WATERMARK: i64 = -1;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DeleteRecordsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DeleteRecordsRequest<'_> = request.decode()?;
     let topics = asked.topics.iter();
-    if let Err(close) = request.check_named(topics.map(|it| (it.name, it.partitions.len()))) {
-        return close;
-    }
+    request.check_named(topics.map(|it| (it.name, it.partitions.len())))?;
     let mut offsets: BTreeMap<&str, BTreeMap<i32, i64>> = BTreeMap::new();
     for topic in &asked.topics {
         for partition in &topic.partitions {
@@ -81,5 +76,5 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         topics: topics.collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }

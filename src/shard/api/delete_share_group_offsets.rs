@@ -16,25 +16,20 @@ use crate::protocol::messages::delete_share_group_offsets::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::coordinators::share_groups::change;
 use crate::share_state::StateError;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DeleteShareGroupOffsetsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DeleteShareGroupOffsetsRequest<'_> = request.decode()?;
     let names = || asked.topics.iter().map(|it| it.topic_name);
-    if let Err(close) = request.check_named(names().map(|name| (name, 1))) {
-        return close;
-    }
+    request.check_named(names().map(|name| (name, 1)))?;
     let image = shard.image();
     if image.share_version() == 0 {
-        return refuse(&request, &ErrorCode::UnsupportedVersion.into());
+        return Ok(refuse(&request, &ErrorCode::UnsupportedVersion.into()));
     }
     if let Err(error) = request.access.group(Operation::Delete, asked.group_id) {
-        return refuse(&request, &error.into());
+        return Ok(refuse(&request, &error.into()));
     }
     let ids = names().map(|name| {
         request.access.topic(Operation::Read, name)?;
@@ -48,7 +43,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let payer = request.peer.principal().into();
     let outcomes = match change(&shard, &payer, asked.group_id, delete).await {
         Ok(outcomes) => outcomes,
-        Err(error) => return refuse(&request, &error),
+        Err(error) => return Ok(refuse(&request, &error)),
     };
     let mut errors: HashMap<TopicId, Option<&StateError>> = HashMap::new();
     for (partition, outcome) in &outcomes {
@@ -76,7 +71,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         responses: topics.collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 fn refuse(request: &Request, error: &StateError) -> Response {

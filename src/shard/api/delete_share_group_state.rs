@@ -11,22 +11,16 @@ use crate::protocol::messages::delete_share_group_state::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::api::share_states::{Served, serve};
 use crate::share_state::Operation;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DeleteShareGroupStateRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DeleteShareGroupStateRequest<'_> = request.decode()?;
     let topics = asked.topics.iter();
     let topics = topics.map(|it| (it.topic_id, it.partitions.iter().map(operation).collect()));
     let access = request.access.cluster(ClusterAction);
-    let served = match serve(&shard, &request, access, asked.group_id, topics.collect()).await {
-        Ok(served) => served,
-        Err(close) => return close,
-    };
+    let served = serve(&shard, &request, access, asked.group_id, topics.collect()).await?;
     let results = served
         .iter()
         .map(|(topic_id, partitions)| DeleteStateResult {
@@ -34,7 +28,8 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             partitions: partitions.iter().map(result).collect(),
         });
     let results = results.collect();
-    Response::encode(&request.header, &DeleteShareGroupStateResponse { results })
+    let response = DeleteShareGroupStateResponse { results };
+    Ok(Response::encode(&request.header, &response))
 }
 
 fn operation(it: &PartitionData) -> (i32, Operation) {

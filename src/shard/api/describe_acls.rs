@@ -13,13 +13,10 @@ use crate::protocol::messages::describe_acls::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DescribeAclsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DescribeAclsRequest<'_> = request.decode()?;
     let access = request.access.cluster(Operation::Describe);
     let refusal = match access {
         Err(error) => Some((error, ResourceType::Cluster.refusal_text())),
@@ -35,12 +32,13 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             error_message: Some(message),
             ..Default::default()
         };
-        return Response::encode(&request.header, &response);
+        return Ok(Response::encode(&request.header, &response));
     }
     let filter = filter(&asked);
     let types = [filter.resource_type, filter.pattern_type];
     if types.contains(&0) || [filter.operation, filter.permission_type].contains(&0) {
-        return Response::close("DescribeAcls with an unknown type".to_owned());
+        let why = "DescribeAcls with an unknown type";
+        return Err(Response::close(why.to_owned()));
     }
     let image = shard.image();
     let mut left = usize::MAX;
@@ -49,7 +47,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         resources: by_resource(found.unwrap_or_default().into_iter().map(|(acl, _)| acl)),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 fn filter(asked: &DescribeAclsRequest<'_>) -> AclFilter {

@@ -14,7 +14,7 @@ use crate::protocol::messages::describe_client_quotas::{
 use crate::quota::{CLIENT_ID, Entity, Filter, IP, NameFilter, USER};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 
 /// Match the entity with this name.
 const EXACT: i8 = 0;
@@ -24,11 +24,8 @@ const DEFAULT: i8 = 1;
 const SPECIFIED: i8 = 2;
 
 /// Answers a DescribeClientQuotas request.
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DescribeClientQuotasRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DescribeClientQuotasRequest<'_> = request.decode()?;
     if let Err(error) = request.access.cluster(Operation::DescribeConfigs) {
         let response = DescribeClientQuotasResponse {
             error_code: error.code(),
@@ -36,7 +33,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             entries: None,
             ..Default::default()
         };
-        return Response::encode(&request.header, &response);
+        return Ok(Response::encode(&request.header, &response));
     }
     let filter = match filter(&asked.components) {
         Ok(filter) => filter,
@@ -47,7 +44,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
                 entries: None,
                 ..Default::default()
             };
-            return Response::encode(&request.header, &refusal);
+            return Ok(Response::encode(&request.header, &refusal));
         }
     };
     let image = shard.image();
@@ -57,7 +54,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         entries: Some(found.map(entry).collect()),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 fn entry<'a>((entity, values): (&'a Entity, &'a BTreeMap<String, f64>)) -> EntryData<'a> {

@@ -13,16 +13,13 @@ use crate::protocol::messages::describe_cluster::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DescribeClusterRequest>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DescribeClusterRequest = request.decode()?;
     if request.header.api_version >= 1 && asked.endpoint_type != BROKERS {
         let (error, message) = wrong_endpoint(asked.endpoint_type);
         let response = DescribeClusterResponse {
@@ -30,7 +27,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             error_message: Some(&message),
             ..Default::default()
         };
-        return Response::encode(&request.header, &response);
+        return Ok(Response::encode(&request.header, &response));
     }
     let image = shard.image();
     let listener = &request.peer.listener;
@@ -58,7 +55,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         },
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 fn wrong_endpoint(endpoint_type: i8) -> (ErrorCode, String) {

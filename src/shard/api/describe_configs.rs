@@ -26,7 +26,7 @@ use crate::protocol::messages::describe_configs::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::api::sizes::Tally;
 
 /// The resource type of topics.
@@ -36,11 +36,8 @@ const BROKER_LOGGER: i8 = 8;
 /// The number of resources to describe before other tasks of the core get their turn.
 const RESOURCES_PER_TURN: usize = 64;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DescribeConfigsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DescribeConfigsRequest<'_> = request.decode()?;
     let image = shard.image();
     let resources = once_each(&asked.resources);
     let mut described = Vec::with_capacity(resources.len());
@@ -65,13 +62,11 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         .zip(&described)
         .map(|(resource, described)| shown.result(resource, described))
         .collect();
-    Response::encode(
-        &request.header,
-        &DescribeConfigsResponse {
-            results,
-            ..Default::default()
-        },
-    )
+    let response = DescribeConfigsResponse {
+        results,
+        ..Default::default()
+    };
+    Ok(Response::encode(&request.header, &response))
 }
 
 /// The resources without duplicates. A resource needs a hundred times more bytes in the response than in the request.

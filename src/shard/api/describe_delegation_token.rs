@@ -16,20 +16,17 @@ use crate::protocol::messages::describe_delegation_token::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DescribeDelegationTokenRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DescribeDelegationTokenRequest<'_> = request.decode()?;
     let image = shard.image();
     let mut response = DescribeDelegationTokenResponse::default();
     match find(&image, &request, &asked) {
         Ok(tokens) => response.tokens = tokens,
         Err(error) => response.error_code = error.code(),
     }
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 fn find<'a>(

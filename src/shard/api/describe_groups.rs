@@ -16,20 +16,20 @@ use crate::protocol::messages::describe_groups::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::api::room::{NO_ROOM, Room};
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::ask_at;
 use crate::shard::coordinators::spread::{by_coordinator, once_each};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
     let version = request.header.api_version;
-    let (group_ids, with_operations) = match request.decode::<DescribeGroupsRequest<'_>>() {
-        Ok(asked) => (
+    let (group_ids, with_operations) = {
+        let asked: DescribeGroupsRequest<'_> = request.decode()?;
+        (
             once_each(&asked.groups),
             asked.include_authorized_operations,
-        ),
-        Err(error) => return Response::malformed(error),
+        )
     };
     let describes = |id: &str| request.access.group(Operation::Describe, id);
     let (spread, lost) = by_coordinator(&shard, group_ids.clone(), describes);
@@ -67,13 +67,11 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         .iter()
         .map(|group| encode(group, access))
         .collect();
-    Response::encode(
-        &request.header,
-        &DescribeGroupsResponse {
-            groups,
-            ..Default::default()
-        },
-    )
+    let response = DescribeGroupsResponse {
+        groups,
+        ..Default::default()
+    };
+    Ok(Response::encode(&request.header, &response))
 }
 
 fn member_bytes(group: &Described) -> usize {

@@ -26,26 +26,21 @@ use crate::protocol::messages::describe_log_dirs::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::hub::scatter::Scatter;
 use crate::shard::peers::peer::Port;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DescribeLogDirsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DescribeLogDirsRequest<'_> = request.decode()?;
     if let Err(error) = request.access.cluster(Operation::Describe) {
         let response = DescribeLogDirsResponse {
             error_code: error.code(),
             ..Default::default()
         };
-        return Response::encode(&request.header, &response);
+        return Ok(Response::encode(&request.header, &response));
     }
     let topics = asked.topics.iter().flatten();
-    if let Err(close) = request.check_named(topics.map(|it| (it.topic, it.partitions.len()))) {
-        return close;
-    }
+    request.check_named(topics.map(|it| (it.topic, it.partitions.len())))?;
     let image = shard.image();
     let partitions = partitions(&image, asked.topics.as_deref());
     let mut scatter = Scatter::default();
@@ -102,7 +97,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         results: results.collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 /// The id and the path of a data directory, and the size of its file system.

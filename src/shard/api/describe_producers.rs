@@ -17,19 +17,13 @@ use crate::protocol::messages::describe_producers::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::hub::scatter::Scatter;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let mut asked = match request.decode::<DescribeProducersRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let mut asked: DescribeProducersRequest<'_> = request.decode()?;
     let topics = asked.topics.iter();
-    if let Err(close) = request.check_named(topics.map(|it| (it.name, it.partition_indexes.len())))
-    {
-        return close;
-    }
+    request.check_named(topics.map(|it| (it.name, it.partition_indexes.len())))?;
     let mut seen = HashSet::new();
     for topic in &mut asked.topics {
         let name = topic.name;
@@ -77,7 +71,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         topics,
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 /// The error for all partitions of a topic that does not exist, or which the client may not read.

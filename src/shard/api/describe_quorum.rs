@@ -18,23 +18,20 @@ use crate::protocol::messages::describe_quorum::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DescribeQuorumRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DescribeQuorumRequest<'_> = request.decode()?;
     if let Err(error) = request.access.cluster(Operation::Describe) {
         let response = DescribeQuorumResponse {
             error_code: error.code(),
             error_message: Some(ResourceType::Cluster.refusal_text()),
             ..Default::default()
         };
-        return Response::encode(&request.header, &response);
+        return Ok(Response::encode(&request.header, &response));
     }
     if !is_about_metadata(&asked.topics) {
-        return Response::encode(&request.header, &unknown(&asked.topics));
+        return Ok(Response::encode(&request.header, &unknown(&asked.topics)));
     }
     let image = shard.image();
     let node_id = image.settings().node_id.get();
@@ -70,7 +67,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         },
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 fn is_about_metadata(topics: &[AskedTopic<'_>]) -> bool {

@@ -23,25 +23,20 @@ use crate::protocol::messages::describe_share_group_offsets::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::api::sizes::Tally;
 use crate::shard::coordinators::high_watermarks;
 use crate::shard::coordinators::route::ask;
 use crate::shard::coordinators::share_state::operate;
 use crate::share_state::{self, NO_START_OFFSET, ShareState, general_message};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DescribeShareGroupOffsetsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DescribeShareGroupOffsetsRequest<'_> = request.decode()?;
     let named = asked
         .groups
         .iter()
         .flat_map(|it| it.topics.iter().flatten());
-    if let Err(close) = request.check_named(named.map(|it| (it.topic_name, it.partitions.len()))) {
-        return close;
-    }
+    request.check_named(named.map(|it| (it.topic_name, it.partitions.len())))?;
     let image = shard.image();
     let mut tally = request.tally(SHARE_OFFSETS_DESCRIBED_MAX);
     let mut groups = Vec::with_capacity(asked.groups.len());
@@ -72,7 +67,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         groups,
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 /// The topics of one group's answer, without offsets. Those that are unknown or hidden have no id.

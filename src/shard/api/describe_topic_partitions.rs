@@ -18,13 +18,10 @@ use crate::protocol::messages::describe_topic_partitions::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DescribeTopicPartitionsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DescribeTopicPartitionsRequest<'_> = request.decode()?;
     let from = asked
         .cursor
         .as_ref()
@@ -38,7 +35,8 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let cursor_is_wrong = asked.cursor.is_some()
         && (from.1 < 0 || (!asked.topics.is_empty() && !named.contains(from.0)));
     if cursor_is_wrong {
-        return Response::encode(&request.header, &refused(&asked, ErrorCode::InvalidRequest));
+        let response = refused(&asked, ErrorCode::InvalidRequest);
+        return Ok(Response::encode(&request.header, &response));
     }
     let image = shard.image();
     let limit_max = shard.config().max_request_partition_size_limit;
@@ -53,7 +51,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         true => page.all(),
         false => page.named(&named),
     }
-    Response::encode(&request.header, &page.response)
+    Ok(Response::encode(&request.header, &page.response))
 }
 
 fn refused<'a>(

@@ -13,17 +13,14 @@ use crate::protocol::messages::describe_transactions::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::ask_transaction;
 use crate::shard::coordinators::spread::once_each;
 use crate::transaction::{DescribeTransaction, Described};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DescribeTransactionsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DescribeTransactionsRequest<'_> = request.decode()?;
     let ids = once_each(&asked.transactional_ids);
     let described = join_all(ids.iter().map(|id| describe(&shard, &request.access, id))).await;
     let states = ids.iter().zip(&described);
@@ -33,7 +30,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             .collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 async fn describe(shard: &Rc<Shard>, access: &Access, id: &str) -> Result<Described, ErrorCode> {

@@ -16,14 +16,11 @@ use crate::protocol::messages::describe_user_scram_credentials::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 
 /// Answers a DescribeUserScramCredentials request.
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<DescribeUserScramCredentialsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: DescribeUserScramCredentialsRequest<'_> = request.decode()?;
     if let Err(error) = request.access.cluster(Operation::Describe) {
         let refused = DescribeUserScramCredentialsResult {
             error_code: error.code(),
@@ -36,7 +33,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             results: vec![refused; asked.users.iter().flatten().count()],
             ..Default::default()
         };
-        return Response::encode(&request.header, &response);
+        return Ok(Response::encode(&request.header, &response));
     }
     let image = shard.image();
     let mut known: BTreeMap<&str, Vec<CredentialInfo>> = BTreeMap::new();
@@ -81,7 +78,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         results: results.collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 fn describe(

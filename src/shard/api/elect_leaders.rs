@@ -15,18 +15,12 @@ use crate::protocol::messages::elect_leaders::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<ElectLeadersRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: ElectLeadersRequest<'_> = request.decode()?;
     let named = asked.topic_partitions.as_deref().unwrap_or_default();
-    if let Err(close) = request.check_named(named.iter().map(|it| (it.topic, it.partitions.len())))
-    {
-        return close;
-    }
+    request.check_named(named.iter().map(|it| (it.topic, it.partitions.len())))?;
     let image = shard.image();
     let access = request.access.cluster(Operation::Alter);
     let refusal = access.map_err(|code| ApiError::new(code, ResourceType::Cluster.refusal_text()));
@@ -66,5 +60,5 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         replica_election_results: results,
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }

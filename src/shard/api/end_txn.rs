@@ -13,7 +13,7 @@ use crate::protocol::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 use crate::shard::Shard;
 use crate::shard::api::init_producer_id::{for_version, with_new_id};
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::coordinators::route::ask_transaction;
 use crate::transaction::{EPOCH_PER_TRANSACTION, EndTransaction};
 
@@ -22,11 +22,8 @@ const FENCED_SINCE: i16 = 2;
 /// The first version with an epoch for each transaction.
 const NEW_EPOCH_SINCE: i16 = 5;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<EndTxnRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: EndTxnRequest<'_> = request.decode()?;
     let version = request.header.api_version;
     let client_version = match version >= NEW_EPOCH_SINCE {
         true => EPOCH_PER_TRANSACTION,
@@ -62,5 +59,5 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             ..Default::default()
         },
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }

@@ -9,20 +9,18 @@ use std::rc::Rc;
 use crate::protocol::messages::{ExpireDelegationTokenRequest, ExpireDelegationTokenResponse};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::api::to_control;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    if let Err(error) = request.decode::<ExpireDelegationTokenRequest<'_>>() {
-        return Response::malformed(error);
-    }
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    request.decode::<ExpireDelegationTokenRequest<'_>>()?;
     let Err(error) = request.peer.check_token_requests() else {
-        return to_control::handle(shard, request).await;
+        return Ok(to_control::handle(shard, request).await);
     };
     let response = ExpireDelegationTokenResponse {
         error_code: error.code(),
         expiry_timestamp_ms: -1,
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }

@@ -20,7 +20,7 @@ use crate::protocol::messages::find_coordinator::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::coordinators::route::find_coordinator;
 use crate::share_state::ShareKey;
 
@@ -28,11 +28,8 @@ const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
 const SHARE: i8 = 2;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<FindCoordinatorRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: FindCoordinatorRequest<'_> = request.decode()?;
     let is_share = asked.key_type == SHARE && request.header.api_version >= 6;
     let of_brokers = match is_share {
         true => request.access.cluster(Operation::ClusterAction),
@@ -100,7 +97,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             ..Default::default()
         },
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 /// Reads the key of a share-partition. The id of its group may have colons.

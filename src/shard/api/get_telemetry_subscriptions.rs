@@ -14,16 +14,13 @@ use crate::protocol::messages::{
 use crate::protocol::records::Codec;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 
 /// The compression types that a push may have. Clients use the first one that they know.
 const ACCEPTED: [Codec; 4] = [Codec::Zstd, Codec::Lz4, Codec::Gzip, Codec::Snappy];
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<GetTelemetrySubscriptionsRequest>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: GetTelemetrySubscriptionsRequest = request.decode()?;
     let id = match asked.client_instance_id {
         id if id.is_zero() => fresh_id(),
         id => id,
@@ -41,7 +38,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
                 error_code: error.code(),
                 ..Default::default()
             };
-            return Response::encode(&request.header, &refusal);
+            return Ok(Response::encode(&request.header, &refusal));
         }
     };
     let response = GetTelemetrySubscriptionsResponse {
@@ -54,5 +51,5 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         requested_metrics: wanted.metrics.iter().map(String::as_str).collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }

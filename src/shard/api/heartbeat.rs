@@ -9,18 +9,16 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::coordinators::route::{ask, owned};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let beat = match request.decode::<HeartbeatRequest<'_>>() {
-        Ok(beat) => Heartbeat {
-            group_id: beat.group_id.to_owned(),
-            generation_id: GenerationId(beat.generation_id),
-            member_id: beat.member_id.to_owned(),
-            group_instance_id: owned(beat.group_instance_id),
-        },
-        Err(error) => return Response::malformed(error),
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: HeartbeatRequest<'_> = request.decode()?;
+    let beat = Heartbeat {
+        group_id: asked.group_id.to_owned(),
+        generation_id: GenerationId(asked.generation_id),
+        member_id: asked.member_id.to_owned(),
+        group_instance_id: owned(asked.group_instance_id),
     };
     let group_id = beat.group_id.clone();
     let access = request.access.group(Operation::Read, &group_id);
@@ -37,5 +35,5 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         error_code: error.code(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }

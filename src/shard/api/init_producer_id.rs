@@ -20,7 +20,7 @@ use crate::protocol::messages::init_producer_id::{InitProducerIdRequest, InitPro
 use crate::quota::budget::Payer;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::coordinators::producer_ids::next_id;
 use crate::shard::coordinators::route::ask_transaction;
 use crate::transaction::{self, Assigned};
@@ -28,11 +28,8 @@ use crate::transaction::{self, Assigned};
 /// The first version that knows PRODUCER_FENCED.
 const FENCED_SINCE: i16 = 4;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let init = match request.decode::<InitProducerIdRequest<'_>>() {
-        Ok(init) => init,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let init: InitProducerIdRequest<'_> = request.decode()?;
     let result = assign(&shard, &request, &init).await;
     let response = match result {
         Ok((id, epoch)) => InitProducerIdResponse {
@@ -47,7 +44,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             ..Default::default()
         },
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 async fn assign(

@@ -17,26 +17,24 @@ use crate::protocol::messages::join_group::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::coordinators::route::{ask, owned};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let join = match request.decode::<JoinGroupRequest<'_>>() {
-        Ok(join) => owned_request(&request, &join),
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let join = owned_request(&request, &request.decode()?);
     let header = request.header.clone();
     if let Err(error) = request.access.group(Operation::Read, &join.group_id) {
-        return Response::encode(&header, &refused(header.api_version, "", error));
+        let response = refused(header.api_version, "", error);
+        return Ok(Response::encode(&header, &response));
     }
     let payer = request.peer.principal().into();
     // The member may wait for minutes, so free its frame.
     drop(request);
     let (group_id, member_id) = (join.group_id.clone(), join.member_id.clone());
-    match ask(&shard, &group_id, Paid(payer, join)).await {
+    Ok(match ask(&shard, &group_id, Paid(payer, join)).await {
         Ok(joined) => Response::encode(&header, &encode(header.api_version, &joined)),
         Err(error) => Response::encode(&header, &refused(header.api_version, &member_id, error)),
-    }
+    })
 }
 
 fn owned_request(request: &Request, join: &JoinGroupRequest<'_>) -> JoinGroup {

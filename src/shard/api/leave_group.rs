@@ -13,23 +13,19 @@ use crate::protocol::messages::leave_group::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::coordinators::route::{ask, owned};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
     let version = request.header.api_version;
-    let leave = match request.decode::<LeaveGroupRequest<'_>>() {
-        Ok(leave) => LeaveGroup {
-            group_id: leave.group_id.to_owned(),
-            members: members(version, &leave),
-            reason: leave
-                .members
-                .first()
-                .and_then(|it| it.reason)
-                .unwrap_or_default()
-                .to_owned(),
-        },
-        Err(error) => return Response::malformed(error),
+    let leave = {
+        let asked: LeaveGroupRequest<'_> = request.decode()?;
+        let reason = asked.members.first().and_then(|it| it.reason);
+        LeaveGroup {
+            group_id: asked.group_id.to_owned(),
+            members: members(version, &asked),
+            reason: reason.unwrap_or_default().to_owned(),
+        }
     };
     let group_id = leave.group_id.clone();
     let failed = |error: ErrorCode| LeaveGroupResponse {
@@ -37,12 +33,12 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         ..Default::default()
     };
     if let Err(error) = request.access.group(Operation::Read, &group_id) {
-        return Response::encode(&request.header, &failed(error));
+        return Ok(Response::encode(&request.header, &failed(error)));
     }
-    match ask(&shard, &group_id, leave).await {
+    Ok(match ask(&shard, &group_id, leave).await {
         Ok(left) => Response::encode(&request.header, &encode(version, &left)),
         Err(error) => Response::encode(&request.header, &failed(error)),
-    }
+    })
 }
 
 fn members(version: i16, leave: &LeaveGroupRequest<'_>) -> Vec<LeavingMember> {

@@ -15,7 +15,7 @@ use crate::protocol::messages::list_config_resources::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
@@ -24,17 +24,14 @@ const CLIENT_METRICS: i8 = 16;
 const GROUP: i8 = 32;
 const ALL: [i8; 5] = [TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP];
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<ListConfigResourcesRequest>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: ListConfigResourcesRequest = request.decode()?;
     if let Err(error) = request.access.cluster(Operation::DescribeConfigs) {
         let response = ListConfigResourcesResponse {
             error_code: error.code(),
             ..Default::default()
         };
-        return Response::encode(&request.header, &response);
+        return Ok(Response::encode(&request.header, &response));
     }
     let types: BTreeSet<i8> = match &asked.resource_types[..] {
         _ if request.header.api_version == 0 => BTreeSet::from([CLIENT_METRICS]),
@@ -46,7 +43,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             error_code: ErrorCode::UnsupportedVersion.code(),
             ..Default::default()
         };
-        return Response::encode(&request.header, &response);
+        return Ok(Response::encode(&request.header, &response));
     }
     let image = shard.image();
     let nodes = image.nodes(&request.peer.listener);
@@ -67,5 +64,5 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         config_resources: resources,
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }

@@ -16,15 +16,15 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResponse, ListedGroup};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::calls::oneshot::join_all;
 use crate::shard::coordinators::route::ask_at;
 use crate::shard::peers::peer::Port;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let filter = match request.decode::<ListGroupsRequest<'_>>() {
-        Ok(asked) => ListGroups::new(&asked.states_filter, &asked.types_filter),
-        Err(error) => return Response::malformed(error),
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let filter = {
+        let asked: ListGroupsRequest<'_> = request.decode()?;
+        ListGroups::new(&asked.states_filter, &asked.types_filter)
     };
     let of_this_core = request.peer.port == Port::OfThisCore;
     let answers = ask_all(&shard, of_this_core, &filter).await;
@@ -46,7 +46,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         groups: visible.map(encode).collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 async fn ask_all(

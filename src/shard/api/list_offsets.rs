@@ -25,18 +25,13 @@ use crate::protocol::messages::list_offsets::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::hub::scatter::Scatter;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let list = match request.decode::<ListOffsetsRequest<'_>>() {
-        Ok(list) => list,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let list: ListOffsetsRequest<'_> = request.decode()?;
     let topics = list.topics.iter();
-    if let Err(close) = request.check_named(topics.map(|it| (it.name, it.partitions.len()))) {
-        return close;
-    }
+    request.check_named(topics.map(|it| (it.name, it.partitions.len())))?;
     let version = request.header.api_version;
     let duplicates = duplicates(&list);
     let isolation = match (list.replica_id, list.isolation_level) {
@@ -87,13 +82,11 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             topics[place].partitions.push(answer);
         }
     }
-    Response::encode(
-        &request.header,
-        &ListOffsetsResponse {
-            topics,
-            ..Default::default()
-        },
-    )
+    let response = ListOffsetsResponse {
+        topics,
+        ..Default::default()
+    };
+    Ok(Response::encode(&request.header, &response))
 }
 
 fn duplicates<'a>(list: &ListOffsetsRequest<'a>) -> HashSet<(&'a str, i32)> {

@@ -11,13 +11,10 @@ use crate::protocol::messages::list_partition_reassignments::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 
-pub(crate) async fn handle(_shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<ListPartitionReassignmentsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(_shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: ListPartitionReassignmentsRequest<'_> = request.decode()?;
     if let Err(error) = request.access.cluster(Operation::Describe) {
         let partition = |index: &i32| OngoingPartitionReassignment {
             partition_index: *index,
@@ -35,11 +32,11 @@ pub(crate) async fn handle(_shard: Rc<Shard>, request: Request) -> Response {
             topics: topics.collect(),
             ..Default::default()
         };
-        return Response::encode(&request.header, &response);
+        return Ok(Response::encode(&request.header, &response));
     }
     let response = ListPartitionReassignmentsResponse {
         error_message: None,
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }

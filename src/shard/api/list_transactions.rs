@@ -22,7 +22,7 @@ use crate::protocol::messages::list_transactions::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::api::room::Room;
 use crate::shard::coordinators::route::ask_transactions_at;
 use crate::shard::peers::peer::Port;
@@ -31,11 +31,8 @@ use crate::transaction::{ListSome, ListTransactions, Listed, State};
 /// A transaction in the response, without its id.
 const ENTRY_BYTES: usize = 24;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<ListTransactionsRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: ListTransactionsRequest<'_> = request.decode()?;
     let state = |name: &str| State::ALL.iter().find(|state| state.name() == name);
     let known = State::ALL.iter();
     let known = known.filter(|it| asked.state_filters.contains(&it.name()));
@@ -62,7 +59,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         transaction_states: listed.iter().flatten().map(encode).collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 /// A long list of names takes tens of milliseconds, so it is compiled off the core.

@@ -93,7 +93,7 @@ use std::rc::Rc;
 use crate::protocol::ApiKey;
 use crate::shard::Shard;
 use request::Request;
-use response::Response;
+use response::{Handled, Response};
 
 /// The future response to a request.
 pub type Answer = Pin<Box<dyn Future<Output = Response>>>;
@@ -115,98 +115,90 @@ fn answer(shard: Rc<Shard>, request: Request) -> Answer {
         ApiKey::Fetch => Box::pin(fetch::handle(shard, request)),
         ApiKey::ShareFetch => Box::pin(share_fetch::handle(shard, request)),
         ApiKey::ShareAcknowledge => Box::pin(share_acknowledge::handle(shard, request)),
-        ApiKey::ListOffsets => Box::pin(list_offsets::handle(shard, request)),
+        ApiKey::ListOffsets => boxed(list_offsets::handle(shard, request)),
         ApiKey::Metadata => Box::pin(metadata::handle(shard, request)),
         ApiKey::OffsetCommit => Box::pin(offset_commit::handle(shard, request)),
         ApiKey::OffsetFetch => Box::pin(offset_fetch::handle(shard, request)),
-        ApiKey::FindCoordinator => Box::pin(find_coordinator::handle(shard, request)),
-        ApiKey::JoinGroup => Box::pin(join_group::handle(shard, request)),
-        ApiKey::Heartbeat => Box::pin(heartbeat::handle(shard, request)),
-        ApiKey::LeaveGroup => Box::pin(leave_group::handle(shard, request)),
+        ApiKey::FindCoordinator => boxed(find_coordinator::handle(shard, request)),
+        ApiKey::JoinGroup => boxed(join_group::handle(shard, request)),
+        ApiKey::Heartbeat => boxed(heartbeat::handle(shard, request)),
+        ApiKey::LeaveGroup => boxed(leave_group::handle(shard, request)),
         ApiKey::SyncGroup => Box::pin(sync_group::handle(shard, request)),
-        ApiKey::DescribeGroups => Box::pin(describe_groups::handle(shard, request)),
-        ApiKey::ListGroups => Box::pin(list_groups::handle(shard, request)),
-        ApiKey::SaslHandshake => Box::pin(sasl_handshake::handle(shard, request)),
-        ApiKey::SaslAuthenticate => Box::pin(sasl_authenticate::handle(shard, request)),
-        ApiKey::ApiVersions => Box::pin(api_versions::handle(shard, request)),
-        ApiKey::InitProducerId => Box::pin(init_producer_id::handle(shard, request)),
+        ApiKey::DescribeGroups => boxed(describe_groups::handle(shard, request)),
+        ApiKey::ListGroups => boxed(list_groups::handle(shard, request)),
+        ApiKey::SaslHandshake => boxed(sasl_handshake::handle(shard, request)),
+        ApiKey::SaslAuthenticate => boxed(sasl_authenticate::handle(shard, request)),
+        ApiKey::ApiVersions => boxed(api_versions::handle(shard, request)),
+        ApiKey::InitProducerId => boxed(init_producer_id::handle(shard, request)),
         ApiKey::OffsetForLeaderEpoch => Box::pin(offset_for_leader_epoch::handle(shard, request)),
-        ApiKey::DescribeAcls => Box::pin(describe_acls::handle(shard, request)),
-        ApiKey::CreateAcls => Box::pin(create_acls::handle(shard, request)),
-        ApiKey::DeleteAcls => Box::pin(delete_acls::handle(shard, request)),
-        ApiKey::CreateDelegationToken => Box::pin(create_delegation_token::handle(shard, request)),
-        ApiKey::RenewDelegationToken => Box::pin(renew_delegation_token::handle(shard, request)),
-        ApiKey::ExpireDelegationToken => Box::pin(expire_delegation_token::handle(shard, request)),
-        ApiKey::DescribeDelegationToken => {
-            Box::pin(describe_delegation_token::handle(shard, request))
-        }
-        ApiKey::DescribeConfigs => Box::pin(describe_configs::handle(shard, request)),
-        ApiKey::DeleteGroups => Box::pin(delete_groups::handle(shard, request)),
+        ApiKey::DescribeAcls => boxed(describe_acls::handle(shard, request)),
+        ApiKey::CreateAcls => boxed(create_acls::handle(shard, request)),
+        ApiKey::DeleteAcls => boxed(delete_acls::handle(shard, request)),
+        ApiKey::CreateDelegationToken => boxed(create_delegation_token::handle(shard, request)),
+        ApiKey::RenewDelegationToken => boxed(renew_delegation_token::handle(shard, request)),
+        ApiKey::ExpireDelegationToken => boxed(expire_delegation_token::handle(shard, request)),
+        ApiKey::DescribeDelegationToken => boxed(describe_delegation_token::handle(shard, request)),
+        ApiKey::DescribeConfigs => boxed(describe_configs::handle(shard, request)),
+        ApiKey::DeleteGroups => boxed(delete_groups::handle(shard, request)),
         ApiKey::OffsetDelete => Box::pin(offset_delete::handle(shard, request)),
-        ApiKey::DescribeCluster => Box::pin(describe_cluster::handle(shard, request)),
-        ApiKey::ConsumerGroupHeartbeat => {
-            Box::pin(consumer_group_heartbeat::handle(shard, request))
-        }
-        ApiKey::ConsumerGroupDescribe => Box::pin(consumer_group_describe::handle(shard, request)),
-        ApiKey::ShareGroupHeartbeat => Box::pin(share_group_heartbeat::handle(shard, request)),
-        ApiKey::ShareGroupDescribe => Box::pin(share_group_describe::handle(shard, request)),
+        ApiKey::DescribeCluster => boxed(describe_cluster::handle(shard, request)),
+        ApiKey::ConsumerGroupHeartbeat => boxed(consumer_group_heartbeat::handle(shard, request)),
+        ApiKey::ConsumerGroupDescribe => boxed(consumer_group_describe::handle(shard, request)),
+        ApiKey::ShareGroupHeartbeat => boxed(share_group_heartbeat::handle(shard, request)),
+        ApiKey::ShareGroupDescribe => boxed(share_group_describe::handle(shard, request)),
         ApiKey::InitializeShareGroupState => {
-            Box::pin(initialize_share_group_state::handle(shard, request))
+            boxed(initialize_share_group_state::handle(shard, request))
         }
-        ApiKey::ReadShareGroupState => Box::pin(read_share_group_state::handle(shard, request)),
-        ApiKey::WriteShareGroupState => Box::pin(write_share_group_state::handle(shard, request)),
-        ApiKey::DeleteShareGroupState => Box::pin(delete_share_group_state::handle(shard, request)),
+        ApiKey::ReadShareGroupState => boxed(read_share_group_state::handle(shard, request)),
+        ApiKey::WriteShareGroupState => boxed(write_share_group_state::handle(shard, request)),
+        ApiKey::DeleteShareGroupState => boxed(delete_share_group_state::handle(shard, request)),
         ApiKey::ReadShareGroupStateSummary => {
-            Box::pin(read_share_group_state_summary::handle(shard, request))
+            boxed(read_share_group_state_summary::handle(shard, request))
         }
         ApiKey::DescribeShareGroupOffsets => {
-            Box::pin(describe_share_group_offsets::handle(shard, request))
+            boxed(describe_share_group_offsets::handle(shard, request))
         }
-        ApiKey::AlterShareGroupOffsets => {
-            Box::pin(alter_share_group_offsets::handle(shard, request))
-        }
+        ApiKey::AlterShareGroupOffsets => boxed(alter_share_group_offsets::handle(shard, request)),
         ApiKey::DeleteShareGroupOffsets => {
-            Box::pin(delete_share_group_offsets::handle(shard, request))
+            boxed(delete_share_group_offsets::handle(shard, request))
         }
-        ApiKey::StreamsGroupHeartbeat => Box::pin(streams_group_heartbeat::handle(shard, request)),
-        ApiKey::StreamsGroupDescribe => Box::pin(streams_group_describe::handle(shard, request)),
-        ApiKey::StreamsGroupTopologyDescriptionUpdate => Box::pin(
+        ApiKey::StreamsGroupHeartbeat => boxed(streams_group_heartbeat::handle(shard, request)),
+        ApiKey::StreamsGroupDescribe => boxed(streams_group_describe::handle(shard, request)),
+        ApiKey::StreamsGroupTopologyDescriptionUpdate => boxed(
             streams_group_topology_description_update::handle(shard, request),
         ),
-        ApiKey::DescribeTopicPartitions => {
-            Box::pin(describe_topic_partitions::handle(shard, request))
-        }
-        ApiKey::DeleteRecords => Box::pin(delete_records::handle(shard, request)),
-        ApiKey::AlterReplicaLogDirs => Box::pin(alter_replica_log_dirs::handle(shard, request)),
-        ApiKey::DescribeLogDirs => Box::pin(describe_log_dirs::handle(shard, request)),
-        ApiKey::ElectLeaders => Box::pin(elect_leaders::handle(shard, request)),
+        ApiKey::DescribeTopicPartitions => boxed(describe_topic_partitions::handle(shard, request)),
+        ApiKey::DeleteRecords => boxed(delete_records::handle(shard, request)),
+        ApiKey::AlterReplicaLogDirs => boxed(alter_replica_log_dirs::handle(shard, request)),
+        ApiKey::DescribeLogDirs => boxed(describe_log_dirs::handle(shard, request)),
+        ApiKey::ElectLeaders => boxed(elect_leaders::handle(shard, request)),
         ApiKey::AlterPartitionReassignments => {
-            Box::pin(alter_partition_reassignments::handle(shard, request))
+            boxed(alter_partition_reassignments::handle(shard, request))
         }
         ApiKey::ListPartitionReassignments => {
-            Box::pin(list_partition_reassignments::handle(shard, request))
+            boxed(list_partition_reassignments::handle(shard, request))
         }
-        ApiKey::DescribeClientQuotas => Box::pin(describe_client_quotas::handle(shard, request)),
+        ApiKey::DescribeClientQuotas => boxed(describe_client_quotas::handle(shard, request)),
         ApiKey::DescribeUserScramCredentials => {
-            Box::pin(describe_user_scram_credentials::handle(shard, request))
+            boxed(describe_user_scram_credentials::handle(shard, request))
         }
-        ApiKey::DescribeQuorum => Box::pin(describe_quorum::handle(shard, request)),
-        ApiKey::DescribeProducers => Box::pin(describe_producers::handle(shard, request)),
+        ApiKey::DescribeQuorum => boxed(describe_quorum::handle(shard, request)),
+        ApiKey::DescribeProducers => boxed(describe_producers::handle(shard, request)),
         ApiKey::UnregisterBroker => Box::pin(unregister_broker::handle(shard, request)),
-        ApiKey::DescribeTransactions => Box::pin(describe_transactions::handle(shard, request)),
-        ApiKey::ListTransactions => Box::pin(list_transactions::handle(shard, request)),
+        ApiKey::DescribeTransactions => boxed(describe_transactions::handle(shard, request)),
+        ApiKey::ListTransactions => boxed(list_transactions::handle(shard, request)),
         ApiKey::GetTelemetrySubscriptions => {
-            Box::pin(get_telemetry_subscriptions::handle(shard, request))
+            boxed(get_telemetry_subscriptions::handle(shard, request))
         }
-        ApiKey::PushTelemetry => Box::pin(push_telemetry::handle(shard, request)),
+        ApiKey::PushTelemetry => boxed(push_telemetry::handle(shard, request)),
         ApiKey::AlterConfigs => Box::pin(config_changes::replace(shard, request)),
         ApiKey::IncrementalAlterConfigs => Box::pin(loggers::handle(shard, request)),
-        ApiKey::ListConfigResources => Box::pin(list_config_resources::handle(shard, request)),
-        ApiKey::AddPartitionsToTxn => Box::pin(add_partitions_to_txn::handle(shard, request)),
-        ApiKey::AddOffsetsToTxn => Box::pin(add_offsets_to_txn::handle(shard, request)),
-        ApiKey::EndTxn => Box::pin(end_txn::handle(shard, request)),
-        ApiKey::TxnOffsetCommit => Box::pin(txn_offset_commit::handle(shard, request)),
-        ApiKey::WriteTxnMarkers => Box::pin(write_txn_markers::handle(shard, request)),
+        ApiKey::ListConfigResources => boxed(list_config_resources::handle(shard, request)),
+        ApiKey::AddPartitionsToTxn => boxed(add_partitions_to_txn::handle(shard, request)),
+        ApiKey::AddOffsetsToTxn => boxed(add_offsets_to_txn::handle(shard, request)),
+        ApiKey::EndTxn => boxed(end_txn::handle(shard, request)),
+        ApiKey::TxnOffsetCommit => boxed(txn_offset_commit::handle(shard, request)),
+        ApiKey::WriteTxnMarkers => boxed(write_txn_markers::handle(shard, request)),
         ApiKey::CreateTopics
         | ApiKey::DeleteTopics
         | ApiKey::CreatePartitions
@@ -214,4 +206,9 @@ fn answer(shard: Rc<Shard>, request: Request) -> Answer {
         | ApiKey::AlterClientQuotas
         | ApiKey::AlterUserScramCredentials => Box::pin(to_control::handle(shard, request)),
     }
+}
+
+/// Boxes a handler that can leave with `?`.
+fn boxed(handling: impl Future<Output = Handled> + 'static) -> Answer {
+    Box::pin(async move { handling.await.unwrap_or_else(|close| close) })
 }

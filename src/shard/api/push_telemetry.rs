@@ -13,14 +13,11 @@ use crate::protocol::messages::{PushTelemetryRequest, PushTelemetryResponse};
 use crate::protocol::records::Codec;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::telemetry::{Push, Pushed};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<PushTelemetryRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: PushTelemetryRequest<'_> = request.decode()?;
     let result = accept(&shard, &request, &asked);
     let response = PushTelemetryResponse {
         error_code: result.as_ref().err().map_or(0, |error| error.code()),
@@ -41,7 +38,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             let _ = blocking::read(keep).await;
         });
     }
-    response
+    Ok(response)
 }
 
 fn accept(

@@ -18,6 +18,9 @@ pub enum Response {
     Close(String),
 }
 
+/// The result of a handler that can leave with `?`. The error closes the connection.
+pub(crate) type Handled = Result<Response, Response>;
+
 /// A response frame: its pieces, in order.
 pub struct Frame {
     pub pieces: Vec<Piece>,
@@ -65,6 +68,12 @@ impl Response {
             "cannot encode the response to {:?}: {error}",
             header.api
         ))
+    }
+}
+
+impl From<DecodeError> for Response {
+    fn from(error: DecodeError) -> Response {
+        Response::malformed(error)
     }
 }
 

@@ -20,15 +20,12 @@ use crate::protocol::messages::sasl_authenticate::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::{Frame, Response};
+use crate::shard::api::response::{Frame, Handled, Response};
 use crate::shard::peers::peer::Peer;
 use crate::shard::peers::session::{Progress, Refused};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<SaslAuthenticateRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: SaslAuthenticateRequest<'_> = request.decode()?;
     if request.peer.session.is_open() {
         let response = SaslAuthenticateResponse {
             error_code: ErrorCode::IllegalSaslState.code(),
@@ -37,9 +34,9 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             ),
             ..Default::default()
         };
-        return Response::encode(&request.header, &response);
+        return Ok(Response::encode(&request.header, &response));
     }
-    match log_in(&shard, &request.peer, asked.auth_bytes).await {
+    let response = match log_in(&shard, &request.peer, asked.auth_bytes).await {
         Ok(progress) => {
             let response = SaslAuthenticateResponse {
                 auth_bytes: &progress.message,
@@ -57,7 +54,8 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             let response = Response::encode(&request.header, &response);
             after_delay(&shard, response, &refused.reason).await
         }
-    }
+    };
+    Ok(response)
 }
 
 /// Handles a message of the login that has no request around it.

@@ -12,22 +12,19 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::api::sasl_authenticate::after_delay;
 use crate::shard::peers::session::Form;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<SaslHandshakeRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: SaslHandshakeRequest<'_> = request.decode()?;
     let (session, now) = (&request.peer.session, shard.now().mono);
     let Some(logins) = session.logins().filter(|_| session.may_begin(now)) else {
         let response = SaslHandshakeResponse {
             error_code: ErrorCode::IllegalSaslState.code(),
             ..Default::default()
         };
-        return Response::encode(&request.header, &response);
+        return Ok(Response::encode(&request.header, &response));
     };
     let form = match request.header.api_version {
         0 => Form::Bare,
@@ -44,12 +41,12 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         mechanisms: offered.map(|(mechanism, _)| mechanism.name()).collect(),
     };
     let response = Response::encode(&request.header, &response);
-    match has_begun {
+    Ok(match has_begun {
         true => response,
         false => {
             let reason = "it asked for a SASL mechanism that its listener does not offer";
             request.peer.audit_login(asked.mechanism, Some(reason));
             after_delay(&shard, response, reason).await
         }
-    }
+    })
 }

@@ -18,15 +18,12 @@ use crate::protocol::messages::share_group_describe::{
 use crate::shard::Shard;
 use crate::shard::api::consumer_group_describe::{bytes, shows};
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::api::room::{NO_ROOM, Room};
 use crate::shard::coordinators::spread::{HIDDEN_TOPICS, describe, once_each};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<ShareGroupDescribeRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: ShareGroupDescribeRequest<'_> = request.decode()?;
     let (image, group_ids) = (shard.image(), once_each(&asked.group_ids));
     let groups = match image.share_version() {
         0 => {
@@ -65,7 +62,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         groups: groups.collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 fn failed<'a>(group_id: &'a str, error: ErrorCode, message: Option<&'a str>) -> DescribedGroup<'a> {

@@ -17,26 +17,23 @@ use crate::protocol::messages::share_group_heartbeat::{
 };
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::coordinators::route::{ask, owned};
 use crate::shard::coordinators::share_groups::initialize;
 
 /// The length of a UUID as text.
 const MEMBER_ID_CHARS_MAX: usize = 36;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<ShareGroupHeartbeatRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: ShareGroupHeartbeatRequest<'_> = request.decode()?;
     if shard.image().share_version() == 0 {
-        return refuse(&request, ErrorCode::UnsupportedVersion, None);
+        return Ok(refuse(&request, ErrorCode::UnsupportedVersion, None));
     }
     if let Err(error) = allows(&shard, &request.access, &asked) {
-        return refuse(&request, error, None);
+        return Ok(refuse(&request, error, None));
     }
     if let Some(wrong) = check(&asked) {
-        return refuse(&request, ErrorCode::InvalidRequest, Some(wrong));
+        return Ok(refuse(&request, ErrorCode::InvalidRequest, Some(wrong)));
     }
     let names = asked.subscribed_topic_names.as_ref();
     let heartbeat = ShareHeartbeat {
@@ -49,7 +46,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         client_host: format!("/{}", request.peer.host),
     };
     let heartbeat = Paid(request.peer.principal().into(), heartbeat);
-    match ask(&shard, asked.group_id, heartbeat).await {
+    Ok(match ask(&shard, asked.group_id, heartbeat).await {
         Ok(Ok((heard, work))) => {
             if !work.is_empty() {
                 initialize(
@@ -63,7 +60,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         }
         Ok(Err(Refusal { error, message })) => refuse(&request, error, Some(&message)),
         Err(error) => refuse(&request, error, None),
-    }
+    })
 }
 
 /// The checks whose errors have no message, in Kafka's order.

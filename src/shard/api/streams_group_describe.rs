@@ -17,7 +17,7 @@ use crate::protocol::messages::streams_group_describe as wire;
 use crate::protocol::messages::streams_group_topology_description_update as sent;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::api::room::{NO_ROOM, Room};
 use crate::shard::api::streams_group_topology_description_update::stored;
 use crate::shard::coordinators::spread::{HIDDEN_TOPICS, describe, once_each};
@@ -29,11 +29,8 @@ const AVAILABLE: i8 = 3;
 /// A decoded description needs at most this many times its bytes.
 const DECODED_FACTOR: usize = 16;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<wire::StreamsGroupDescribeRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: wire::StreamsGroupDescribeRequest<'_> = request.decode()?;
     let group_ids = once_each(&asked.group_ids);
     let groups = match shard.image().has_streams_groups() {
         true => describe(&shard, &request.access, group_ids, DescribeStreamsGroups).await,
@@ -75,7 +72,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         groups: groups.collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 /// True if the client may see all topics of the application.

@@ -23,34 +23,32 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::streams_group_heartbeat as wire;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::coordinators::route::{ask, owned};
 
 /// The epoch of a static member that leaves for a moment.
 const LEAVES_FOR_A_MOMENT: i32 = -2;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<wire::StreamsGroupHeartbeatRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: wire::StreamsGroupHeartbeatRequest<'_> = request.decode()?;
     if !shard.image().has_streams_groups() {
-        return refuse(&request, ErrorCode::UnsupportedVersion, None);
+        return Ok(refuse(&request, ErrorCode::UnsupportedVersion, None));
     }
     if let Err(error) = allows(&request.access, &asked) {
-        return refuse(&request, error, None);
+        return Ok(refuse(&request, error, None));
     }
     if let Err(Refusal { error, message }) = check(&asked) {
-        return refuse(&request, error, Some(&message));
+        return Ok(refuse(&request, error, Some(&message)));
     }
     let heartbeat = owned_request(&request, &asked);
     if let Some(topology) = &heartbeat.topology
         && let Err(why) = topology.check_within(|it| request.may_have(it, STREAMS_TOPICS_MAX))
     {
-        return refuse(&request, ErrorCode::StreamsInvalidTopology, Some(&why));
+        let error = ErrorCode::StreamsInvalidTopology;
+        return Ok(refuse(&request, error, Some(&why)));
     }
     let heartbeat = Paid(request.peer.principal().into(), heartbeat);
-    match ask(&shard, asked.group_id, heartbeat).await {
+    Ok(match ask(&shard, asked.group_id, heartbeat).await {
         Ok(Ok(mut heard)) => {
             if !heard.missing.is_empty()
                 && let Some(failure) = create(&shard, &request, &heard.missing).await
@@ -61,7 +59,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         }
         Ok(Err(Refusal { error, message })) => refuse(&request, error, Some(&message)),
         Err(error) => refuse(&request, error, None),
-    }
+    })
 }
 
 /// The client may read as a member of the group, and may see the topics of the application.

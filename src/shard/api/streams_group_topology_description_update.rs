@@ -17,7 +17,7 @@ use crate::protocol::messages::streams_group_topology_description_update as wire
 use crate::protocol::{ErrorCode, Message, Reader};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::coordinators::route::ask;
 
 type Update<'a> = wire::StreamsGroupTopologyDescriptionUpdateRequest<'a>;
@@ -29,11 +29,8 @@ const SOURCE: i8 = 1;
 const PROCESSOR: i8 = 2;
 const SINK: i8 = 3;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<Update<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: Update<'_> = request.decode()?;
     let (error, message) = match store(&shard, &request, &asked).await {
         Ok(Ok(())) => (ErrorCode::None, None),
         Ok(Err(Refusal { error, message })) => (error, Some(message)),
@@ -44,7 +41,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         error_message: message.as_deref(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 /// Decodes a description that a coordinator has kept.

@@ -28,7 +28,7 @@ use crate::quota::budget::Payer;
 use crate::shard::Shard;
 use crate::shard::api::offset_commit::{TopicAnswer, fail, merge, refuse, split};
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::coordinators::joining::{Arrival, ClientTransaction, join};
 use crate::shard::coordinators::route::{ask_at, coordinator_of};
 
@@ -41,11 +41,8 @@ const ABORTABLE_SINCE: i16 = 4;
 /// The first version that adds the partition to the transaction.
 const ADDS_SINCE: i16 = 5;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<TxnOffsetCommitRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: TxnOffsetCommitRequest<'_> = request.decode()?;
     let version = request.header.api_version;
     // OffsetCommit has the same fields, with topic ids from version 10.
     let of_commit = if version >= TOPIC_IDS_SINCE { 10 } else { 8 };
@@ -84,7 +81,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         topics: answers.iter().map(encode).collect(),
         ..Default::default()
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 async fn commit_to(

@@ -18,20 +18,14 @@ use crate::protocol::messages::write_txn_markers::{
 use crate::protocol::records::EndTxnMarker;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Handled, Response};
 use crate::shard::hub::scatter::Scatter;
 use crate::transaction::EPOCH_PER_TRANSACTION;
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    let asked = match request.decode::<WriteTxnMarkersRequest<'_>>() {
-        Ok(asked) => asked,
-        Err(error) => return Response::malformed(error),
-    };
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: WriteTxnMarkersRequest<'_> = request.decode()?;
     let topics = asked.markers.iter().flat_map(|marker| &marker.topics);
-    if let Err(close) = request.check_named(topics.map(|it| (it.name, it.partition_indexes.len())))
-    {
-        return close;
-    }
+    request.check_named(topics.map(|it| (it.name, it.partition_indexes.len())))?;
     let alters = request
         .access
         .shows(Operation::Alter, ResourceType::Cluster, CLUSTER);
@@ -78,7 +72,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let response = WriteTxnMarkersResponse {
         markers: markers.collect(),
     };
-    Response::encode(&request.header, &response)
+    Ok(Response::encode(&request.header, &response))
 }
 
 fn ending(asked: &WritableTxnMarker<'_>, partition: TopicPartition) -> TxnMarker {
