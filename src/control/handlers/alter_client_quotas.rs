@@ -36,9 +36,7 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
         entries: results.iter().map(answer).collect(),
         ..Default::default()
     };
-    let frame = request.encode(&response)?;
-    draft.change(outcome.records)?;
-    Ok(frame)
+    request.conclude(&response, draft, outcome.records)
 }
 
 fn wanted(entry: &EntryData<'_>) -> AlterQuotas {

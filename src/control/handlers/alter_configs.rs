@@ -20,8 +20,6 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
     let asked: AlterConfigsRequest<'_> = request.decode(&lossy)?;
     let resources: Vec<AlterResource> = asked.resources.iter().map(replace_resource).collect();
     let outcome = alter_allowed(draft, request, resources, true, asked.validate_only);
-    let results = outcome.result.into_iter().map(|result| draft.told(result));
-    let results: Vec<_> = results.collect();
     let answer = |(asked, result)| {
         let asked: &AlterConfigsResource<'_> = asked;
         let (error_code, error_message) = error_fields(result);
@@ -32,11 +30,10 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
             resource_name: asked.resource_name,
         }
     };
+    let results = asked.resources.iter().zip(&outcome.result);
     let response = AlterConfigsResponse {
-        responses: asked.resources.iter().zip(&results).map(answer).collect(),
+        responses: results.map(answer).collect(),
         ..Default::default()
     };
-    let frame = request.encode(&response)?;
-    draft.change(outcome.records)?;
-    Ok(frame)
+    request.conclude(&response, draft, outcome.records)
 }

@@ -33,9 +33,7 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
         results: answers.collect(),
         ..Default::default()
     };
-    let frame = request.encode(&response)?;
-    draft.change(outcome.records)?;
-    Ok(frame)
+    request.conclude(&response, draft, outcome.records)
 }
 
 fn wanted(asked: &AclCreation<'_>) -> Acl {

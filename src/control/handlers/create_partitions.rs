@@ -66,7 +66,5 @@ pub(super) fn handle(
         results: results.collect(),
         ..Default::default()
     };
-    let frame = request.encode(&response)?;
-    draft.change(outcome.records)?;
-    Ok(frame)
+    request.conclude(&response, draft, outcome.records)
 }

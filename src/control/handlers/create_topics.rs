@@ -57,9 +57,7 @@ pub(super) fn handle(
             .collect(),
         ..Default::default()
     };
-    let frame = request.encode(&response)?;
-    draft.change(outcome.records)?;
-    Ok(frame)
+    request.conclude(&response, draft, outcome.records)
 }
 
 fn wanted(topic: &CreatableTopic<'_>) -> CreateTopic {

@@ -47,9 +47,7 @@ pub(super) fn create(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
         response.token_id = &token.record.token_id;
         response.hmac = &token.hmac;
     }
-    let frame = request.encode(&response)?;
-    draft.change(outcome.records)?;
-    Ok(frame)
+    request.conclude(&response, draft, outcome.records)
 }
 
 pub(super) fn renew(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
@@ -62,13 +60,12 @@ pub(super) fn renew(draft: &mut Draft, request: &ForwardedRequest) -> Result<Enc
     };
     let outcome = renew_token(draft.image(), change, clock::now().wall);
     let result = draft.told(outcome.result);
-    let frame = request.encode(&RenewDelegationTokenResponse {
+    let response = RenewDelegationTokenResponse {
         error_code: error_fields(&result).0,
         expiry_timestamp_ms: result.as_ref().map_or(0, |expiry| expiry.0),
         ..Default::default()
-    })?;
-    draft.change(outcome.records)?;
-    Ok(frame)
+    };
+    request.conclude(&response, draft, outcome.records)
 }
 
 pub(super) fn expire(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
@@ -81,11 +78,10 @@ pub(super) fn expire(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
     };
     let outcome = expire_token(draft.image(), change, clock::now().wall);
     let result = draft.told(outcome.result);
-    let frame = request.encode(&ExpireDelegationTokenResponse {
+    let response = ExpireDelegationTokenResponse {
         error_code: error_fields(&result).0,
         expiry_timestamp_ms: result.as_ref().map_or(0, |expiry| expiry.0),
         ..Default::default()
-    })?;
-    draft.change(outcome.records)?;
-    Ok(frame)
+    };
+    request.conclude(&response, draft, outcome.records)
 }

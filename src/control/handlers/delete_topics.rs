@@ -45,9 +45,7 @@ pub(super) fn handle(
         responses: results.iter().map(answer).collect(),
         ..Default::default()
     };
-    let frame = request.encode(&response)?;
-    draft.change(outcome.records)?;
-    Ok(frame)
+    request.conclude(&response, draft, outcome.records)
 }
 
 fn answer(deleted: &DeletedTopic) -> DeletableTopicResult<'_> {

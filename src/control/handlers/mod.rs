@@ -15,9 +15,9 @@ mod update_features;
 
 use super::draft::Draft;
 use crate::access::ResourceType;
+use crate::kraft::Record;
 use crate::metadata::ApplyError;
-use crate::metadata::controller::ApiError;
-use crate::metadata::controller::{AlterResource, Outcome, alter_configs};
+use crate::metadata::controller::{AlterResource, ApiError, Outcome, alter_configs};
 use crate::node::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
 use crate::protocol::{
     ApiKey, DecodeError, EncodeError, Encoded, ErrorCode, LossyStrings, Message, encode_response,
@@ -80,12 +80,16 @@ impl ForwardedRequest {
         M::decode(&mut self.reader(lossy), self.version)
     }
 
-    fn encode<'a>(&self, response: &impl Message<'a>) -> Result<Encoded, Unanswered> {
-        Ok(encode_response(
-            self.correlation_id,
-            self.version,
-            response,
-        )?)
+    /// Encodes the response, and adds its change to the draft. If the response cannot be encoded, nothing changes.
+    fn conclude<'a>(
+        &self,
+        response: &impl Message<'a>,
+        draft: &mut Draft,
+        records: Vec<Record>,
+    ) -> Result<Encoded, Unanswered> {
+        let frame = encode_response(self.correlation_id, self.version, response)?;
+        draft.change(records)?;
+        Ok(frame)
     }
 }
 
@@ -111,7 +115,7 @@ fn alter_allowed(
     let mut decided = outcome.result.into_iter();
     let results = checked.into_iter().map(|checked| {
         checked?;
-        decided.next().unwrap_or(Ok(()))
+        draft.told(decided.next().unwrap_or(Ok(())))
     });
     Outcome {
         result: results.collect(),

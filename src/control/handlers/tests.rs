@@ -21,9 +21,8 @@ fn draft() -> Draft {
     Draft::new(Arc::new(empty_image(2)))
 }
 
-/// Handles a request and returns the frame of the response.
-fn ask<'a>(draft: &mut Draft, api: ApiKey, version: i16, body: &impl Message<'a>) -> Vec<u8> {
-    let request = ForwardedRequest {
+fn forwarded(api: ApiKey, version: i16, body: Vec<u8>) -> ForwardedRequest {
+    ForwardedRequest {
         principal: Arc::new(Principal::anonymous()),
         access: free_access(),
         host: IpAddr::V4(Ipv4Addr::LOCALHOST),
@@ -31,9 +30,14 @@ fn ask<'a>(draft: &mut Draft, api: ApiKey, version: i16, body: &impl Message<'a>
         version,
         correlation_id: 9,
         client_id: None,
-        body: body.to_bytes(version).unwrap().into(),
+        body: body.into(),
         mutations: Mutations::unlimited(),
-    };
+    }
+}
+
+/// Handles a request and returns the frame of the response.
+fn ask<'a>(draft: &mut Draft, api: ApiKey, version: i16, body: &impl Message<'a>) -> Vec<u8> {
+    let request = forwarded(api, version, body.to_bytes(version).unwrap());
     handle(draft, &request).expect("a response").frame.buf
 }
 
@@ -59,6 +63,15 @@ fn create<'a>(name: &'a str, configs: Vec<CreatableTopicConfig<'a>>) -> CreateTo
         }],
         ..Default::default()
     }
+}
+
+fn with_topics(names: &[&str]) -> Draft {
+    let mut draft = draft();
+    for name in names {
+        let request = create(name, Vec::new());
+        ask(&mut draft, ApiKey::CreateTopics, 7, &request);
+    }
+    draft
 }
 
 fn versions(api: ApiKey) -> std::ops::RangeInclusive<i16> {
@@ -161,19 +174,7 @@ fn validate_only_answers_and_changes_nothing() {
 #[test]
 fn topics_are_deleted_by_name_and_by_id_in_every_version() {
     for version in versions(ApiKey::DeleteTopics) {
-        let mut draft = draft();
-        ask(
-            &mut draft,
-            ApiKey::CreateTopics,
-            7,
-            &create("a", Vec::new()),
-        );
-        ask(
-            &mut draft,
-            ApiKey::CreateTopics,
-            7,
-            &create("b", Vec::new()),
-        );
+        let mut draft = with_topics(&["a", "b"]);
         let id = draft.image().topic("b").unwrap().id;
         let request = match version {
             ..6 => DeleteTopicsRequest {
@@ -210,13 +211,7 @@ fn topics_are_deleted_by_name_and_by_id_in_every_version() {
 #[test]
 fn partitions_are_added_in_every_version() {
     for version in versions(ApiKey::CreatePartitions) {
-        let mut draft = draft();
-        ask(
-            &mut draft,
-            ApiKey::CreateTopics,
-            7,
-            &create("a", Vec::new()),
-        );
+        let mut draft = with_topics(&["a"]);
         for (count, code) in [(5, ErrorCode::None), (4, ErrorCode::InvalidPartitions)] {
             let topic = CreatePartitionsTopic {
                 name: "a",
@@ -243,7 +238,7 @@ fn settings_are_altered_in_every_version() {
     let retention = |draft: &Draft| draft.image().topic("a").unwrap().config.retention_ms;
     for version in versions(ApiKey::IncrementalAlterConfigs) {
         use crate::protocol::messages::incremental_alter_configs::*;
-        let mut draft = with_a_topic();
+        let mut draft = with_topics(&["a"]);
         let resource = |name| AlterConfigsResource {
             resource_type: 2,
             resource_name: name,
@@ -275,7 +270,7 @@ fn settings_are_altered_in_every_version() {
     }
     for version in versions(ApiKey::AlterConfigs) {
         use crate::protocol::messages::alter_configs::*;
-        let mut draft = with_a_topic();
+        let mut draft = with_topics(&["a"]);
         for (configs, expected) in [
             (vec![("retention.ms", Some("6"))], Some(6)),
             (Vec::new(), Some(604_800_000)),
@@ -300,30 +295,9 @@ fn settings_are_altered_in_every_version() {
     }
 }
 
-fn with_a_topic() -> Draft {
-    let mut draft = draft();
-    ask(
-        &mut draft,
-        ApiKey::CreateTopics,
-        7,
-        &create("a", Vec::new()),
-    );
-    draft
-}
-
 #[test]
 fn an_api_of_the_shards_is_our_fault_here() {
-    let request = ForwardedRequest {
-        principal: Arc::new(Principal::anonymous()),
-        access: free_access(),
-        host: IpAddr::V4(Ipv4Addr::LOCALHOST),
-        api: ApiKey::Fetch,
-        version: 4,
-        correlation_id: 1,
-        client_id: None,
-        body: bytes::Bytes::new(),
-        mutations: Mutations::unlimited(),
-    };
+    let request = forwarded(ApiKey::Fetch, 4, Vec::new());
     let reply = handle(&mut draft(), &request);
     assert_eq!(
         reply,

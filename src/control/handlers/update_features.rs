@@ -44,9 +44,7 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
         results,
         ..Default::default()
     };
-    let frame = request.encode(&response)?;
-    draft.change(outcome.records)?;
-    Ok(frame)
+    request.conclude(&response, draft, outcome.records)
 }
 
 /// Kafka's message for a success is the name of its code.
