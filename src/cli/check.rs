@@ -52,9 +52,7 @@ struct Report {
 impl Report {
     fn of(config: &BootConfig, host: &Host) -> Report {
         let seen = preview(config);
-        let mut findings = own_findings(&seen);
-        findings.extend(advise(host, &config.cores, &data_dirs(config)));
-        findings.sort_by_key(|finding| finding.cost);
+        let findings = all_findings(&seen, host, &config.cores, &data_dirs(config));
         let tell = |errors: &[BootError]| errors.iter().map(BootError::to_string).collect();
         Report {
             obstacles: tell(&seen.obstacles),
@@ -161,8 +159,21 @@ fn describe(directories: &str, topics: Option<usize>, release: &str) -> String {
     }
 }
 
+/// The findings about this process and its host. The most important ones come first.
+pub(crate) fn all_findings(
+    seen: &Preview,
+    host: &Host,
+    cores: &[usize],
+    data_dirs: &[PathBuf],
+) -> Vec<Finding> {
+    let mut findings = own_findings(seen);
+    findings.extend(advise(host, cores, data_dirs));
+    findings.sort_by_key(|finding| finding.cost);
+    findings
+}
+
 /// Findings that need a process on this host.
-pub(crate) fn own_findings(seen: &Preview) -> Vec<Finding> {
+fn own_findings(seen: &Preview) -> Vec<Finding> {
     let mut findings = Vec::new();
     for directory in &seen.indirect {
         findings.push(Finding {

@@ -25,7 +25,7 @@ use crate::boot::advice::journal::JournalError;
 use crate::io::terminal;
 use crate::tools::cluster::{self, ClusterCommand, CommandError};
 use crate::tools::{health, top};
-pub(crate) use check::own_findings;
+pub(crate) use check::all_findings;
 
 /// A Kafka-compatible broker for Linux.
 #[derive(Clone, Debug, Parser)]

@@ -11,9 +11,9 @@ use tokio::task::spawn_blocking;
 
 use super::Node;
 use crate::admin::web::Launch;
-use crate::boot::advice::{Cost, Finding, Host, advise};
+use crate::boot::advice::{Cost, Finding, Host};
 use crate::boot::preview::Preview;
-use crate::cli::own_findings;
+use crate::cli::all_findings;
 use crate::console::http::{Answer, Json};
 use crate::console::visitor::Visitor;
 
@@ -32,14 +32,13 @@ pub(super) async fn findings(State(node): State<Arc<Node>>, visitor: Visitor) ->
 fn check(launch: &Launch) -> Value {
     let resolved = |path: &PathBuf| path.canonicalize().unwrap_or_else(|_| path.clone());
     let data_dirs = Vec::from_iter(launch.data_dirs.iter().map(resolved));
-    let mut findings = own_findings(&Preview {
+    let seen = Preview {
         indirect: launch.indirect.clone(),
         nofile: Some(launch.nofile),
         ..Preview::default()
-    });
+    };
     let host = Host { root: "/".into() };
-    findings.extend(advise(&host, &launch.cores, &data_dirs));
-    findings.sort_by_key(|finding| finding.cost);
+    let findings = all_findings(&seen, &host, &launch.cores, &data_dirs);
     let kernel = |name| {
         let text = fs::read_to_string(format!("/proc/sys/kernel/{name}"));
         text.ok().map(|text| text.trim().to_owned())
