@@ -1,6 +1,5 @@
 //! Runs a broker repeatedly, with kills, power cuts and disk problems. The clients work all the time.
 
-use std::cell::{Cell, RefCell};
 use std::path::Path;
 use std::rc::Rc;
 
@@ -53,20 +52,7 @@ enum End {
 pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
     random::seed(seed);
     fs::mount(directory);
-    let world = Rc::new(World {
-        brokers: 0,
-        history: RefCell::default(),
-        ledger: RefCell::default(),
-        leader_epochs: RefCell::default(),
-        has_learned: Cell::new(false),
-        is_ending: Cell::new(false),
-        producers: Cell::new(0),
-        clients: Cell::new(1),
-        busy_second: random::below(60),
-        calm_ms: 1 << random::between(9, 13),
-        process: Cell::new(1),
-        audits: Cell::new(0),
-    });
+    let world = Rc::new(World::draw(0, 9..=13));
     executor::start(OUTSIDE, join_all(world.clone()));
     let end_us = (hours * 3600.0 * SECOND_US as f64) as u64;
     let shards = random::between(1, 3) as usize;

@@ -2,6 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use crate::io::{clock, random};
 use crate::sim::client::{Client, leader_of, pause};
@@ -36,6 +37,24 @@ pub struct World {
 }
 
 impl World {
+    /// The world at the start. `calm_ms` is 2 to one of the powers `calm_powers`.
+    pub(super) fn draw(brokers: u32, calm_powers: RangeInclusive<u64>) -> World {
+        World {
+            brokers,
+            history: RefCell::default(),
+            ledger: RefCell::default(),
+            leader_epochs: RefCell::default(),
+            has_learned: Cell::new(false),
+            is_ending: Cell::new(false),
+            producers: Cell::new(0),
+            clients: Cell::new(1),
+            busy_second: random::below(60),
+            calm_ms: 1 << random::between(*calm_powers.start(), *calm_powers.end()),
+            process: Cell::new(1),
+            audits: Cell::new(0),
+        }
+    }
+
     /// The longest pause of a client between two requests.
     pub fn think_ms(&self) -> u64 {
         let is_busy = clock::mono_us() / SECOND_US % 60 == self.busy_second;

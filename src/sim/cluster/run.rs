@@ -81,20 +81,7 @@ struct Topic {
 pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
     let mix = Mix::draw(seed);
     IN_CLUSTER.set(true);
-    let world = Rc::new(World {
-        brokers: BROKERS,
-        history: RefCell::default(),
-        ledger: RefCell::default(),
-        leader_epochs: RefCell::default(),
-        has_learned: Cell::new(false),
-        is_ending: Cell::new(false),
-        producers: Cell::new(0),
-        clients: Cell::new(1),
-        busy_second: random::below(60),
-        calm_ms: 1 << random::between(7, 12),
-        process: Cell::new(1),
-        audits: Cell::new(0),
-    });
+    let world = Rc::new(World::draw(BROKERS, 7..=12));
     let cluster = Rc::new(Cluster {
         world: world.clone(),
         controller: Rc::new(RefCell::new(Controller::new())),
