@@ -26,6 +26,8 @@ fn silent_connections_lock_nobody_out() {
     let connect = |_| TcpStream::connect(broker.address()).expect("it listens");
     let _flood: Vec<_> = (0..400).map(connect).collect();
     assert_eq!(oldest.hear(LIMIT), Heard::Closed);
+    // The time limit of a login would close it, too.
+    broker.await_log(&["too many connections have not finished"]);
     log_in(&broker, "admin").metadata("a");
     early.metadata("a");
 }

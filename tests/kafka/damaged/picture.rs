@@ -8,7 +8,7 @@ use kafka_protocol::messages::offset_for_leader_epoch_request::{
 };
 use kafka_protocol::messages::{OffsetForLeaderEpochRequest, TopicName};
 
-use crate::common::codes::NOT_COORDINATOR;
+use crate::common::codes::{KAFKA_STORAGE_ERROR, NOT_COORDINATOR};
 use crate::common::groups::offsets_request;
 use crate::common::wait_for;
 use crate::common::wire::{Connection, EARLIEST, LATEST, decode_records, fetch_request, text};
@@ -21,9 +21,6 @@ pub const GROUP: &str = "readers";
 pub const TOPICS: [&str; 5] = ["plain", "idem", "cut", "txn", "empty"];
 
 const READ_COMMITTED: i8 = 1;
-
-/// A coordinator that is about to load may refuse a few requests.
-const REFUSALS_MAX: i32 = 50;
 
 /// The answers about each topic, as text.
 pub struct Picture(BTreeMap<&'static str, String>);
@@ -104,14 +101,22 @@ fn epoch_end(connection: &mut Connection, topic: &str) -> i64 {
 
 fn committed(connection: &mut Connection, topic: &str) -> i64 {
     let request = offsets_request(GROUP, topic, vec![0]);
-    let mut refusals = 0;
     wait_for("the offsets of the group", LIMIT, || {
         let answer = connection.call(5, &request);
-        refusals += i32::from(answer.error_code == NOT_COORDINATOR);
-        if refusals > REFUSALS_MAX {
+        // A coordinator that is about to load refuses, too.
+        if answer.error_code == NOT_COORDINATOR && are_offsets_offline(connection) {
             return Some(i64::MIN);
         }
         let found = &answer.topics.first()?.partitions[0];
         (answer.error_code == 0 && found.error_code == 0).then_some(found.committed_offset)
+    })
+}
+
+fn are_offsets_offline(connection: &mut Connection) -> bool {
+    let topic = "__consumer_offsets";
+    let partitions = connection.metadata(topic).topics.remove(0).partitions;
+    partitions.iter().any(|it| {
+        let answer = connection.call(11, &fetch_request(topic, it.partition_index, 0, 1));
+        answer.responses[0].partitions[0].error_code == KAFKA_STORAGE_ERROR
     })
 }
