@@ -99,6 +99,35 @@ pub struct RecoveredPartition {
 }
 
 #[cfg(test)]
+impl ShardStart {
+    /// The only shard of a broker without listeners.
+    pub(super) fn alone(data_dir: &std::path::Path, image: ClusterImage) -> ShardStart {
+        use crate::mesh::{MeshBounds, connect};
+
+        let mut mesh = connect(1, MeshBounds::for_shards(1)).expect("a mesh");
+        ShardStart {
+            id: ShardId(0),
+            shards: 1,
+            image: Arc::new(image),
+            log_dirs: Arc::new(LogDirs::one(data_dir, false)),
+            recovered: Vec::new(),
+            descriptors: Descriptors {
+                segment_files: 8,
+                connections: 1,
+            },
+            mesh: mesh.shards.remove(0),
+            certificates: Default::default(),
+            audit: None,
+            listeners: Vec::new(),
+            metrics: Arc::from([Default::default()]),
+            quota_buckets: Arc::default(),
+            connection_counts: Arc::default(),
+            telemetry: Arc::default(),
+        }
+    }
+}
+
+#[cfg(test)]
 mod tests {
     use super::*;
     use crate::limits::SHARD_DESCRIPTORS_MIN;

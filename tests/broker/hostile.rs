@@ -14,6 +14,7 @@ use kafka_protocol::messages::{
     MetadataRequest, OffsetCommitRequest, OffsetFetchRequest, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
+use ringlog_base::testing::Random;
 
 use crate::common::broker::Kind;
 use crate::common::codes::{CORRUPT_MESSAGE, TOPIC_RESOURCE};
@@ -158,13 +159,8 @@ fn a_request_cut_anywhere_harms_nobody() {
 #[test]
 fn noise_behind_any_header_harms_nobody() {
     let mut broker = Broker::start(Options::default());
-    let mut random = 0x9e37_79b9_7f4a_7c15_u64;
-    let mut next = move || {
-        random ^= random << 13;
-        random ^= random >> 7;
-        random ^= random << 17;
-        random
-    };
+    let mut random = Random(0x9e37_79b9_7f4a_7c15);
+    let mut next = || random.next();
     for round in 0..3000 {
         let length = 10 + (next() % 200) as usize;
         let mut frame: Vec<u8> = (length as i32).to_be_bytes().to_vec();

@@ -12,6 +12,7 @@ use bytes::Bytes;
 use kafka_protocol::messages::ProduceRequest;
 use ringlog::base::TimestampMs;
 use ringlog::protocol::records::{BatchBuilder, BatchView};
+use ringlog_base::testing::Random;
 
 use crate::common::history::now_ms;
 use crate::common::wire::{Connection, fetch_request, produce_request};
@@ -354,14 +355,11 @@ fn hear_success(connection: &mut Connection) {
 /// A batch of about this size, of records below 1 KiB that no compression would shrink.
 fn batch_of(bytes: usize) -> Bytes {
     let mut builder = BatchBuilder::new();
-    let mut noise = 0x9e37_79b9_7f4a_7c15_u64;
+    let mut noise = Random(0x9e37_79b9_7f4a_7c15);
     while builder.is_empty() || builder.len_bytes() + 900 <= bytes {
         let mut value = Vec::with_capacity(880);
         while value.len() < 880 {
-            noise ^= noise << 13;
-            noise ^= noise >> 7;
-            noise ^= noise << 17;
-            value.extend(noise.to_le_bytes());
+            value.extend(noise.next().to_le_bytes());
         }
         builder.push(TimestampMs(now_ms()), None, Some(&value), &[]);
     }

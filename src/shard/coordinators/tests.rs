@@ -1,6 +1,5 @@
 //! A coordinator on a real shard, with several elections for its partition.
 
-use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,11 +17,9 @@ use crate::io::executor::{self, allowed_cores, spawn_shard};
 use crate::io::timer::{self, sleep};
 use crate::limits::COORDINATOR_WAITING_MAX;
 use crate::log::JoiningProducer;
-use crate::mesh::{MeshBounds, connect};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::metadata::{ClusterImage, ImageUpdate, testing};
 use crate::node::calls::shard::{GroupJob, JoinTransaction, TxnMarker};
-use crate::node::log_dirs::LogDirs;
 use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::metadata_records::PartitionRecord;
@@ -32,7 +29,7 @@ use crate::shard::calls::oneshot::oneshot;
 use crate::shard::clients::Clients;
 use crate::shard::metrics::Metrics;
 use crate::shard::partitions::Partitions;
-use crate::shard::start::{Descriptors, ShardStart};
+use crate::shard::start::ShardStart;
 
 const PARTITION: TopicPartition = TopicPartition {
     topic: TopicId([1; 16]),
@@ -42,29 +39,6 @@ const CONSUMED: TopicId = TopicId([2; 16]);
 const ME: NodeId = NodeId(1);
 const OTHER: NodeId = NodeId(2);
 const THIRD: NodeId = NodeId(3);
-
-fn start(data_dir: &Path) -> ShardStart {
-    let mut mesh = connect(1, MeshBounds::for_shards(1)).expect("a mesh");
-    ShardStart {
-        id: ShardId(0),
-        shards: 1,
-        image: Arc::new(ClusterImage::empty(Arc::default())),
-        log_dirs: Arc::new(LogDirs::one(data_dir, false)),
-        recovered: Vec::new(),
-        descriptors: Descriptors {
-            segment_files: 8,
-            connections: 1,
-        },
-        mesh: mesh.shards.remove(0),
-        certificates: Default::default(),
-        audit: None,
-        listeners: Vec::new(),
-        metrics: Arc::from([Default::default()]),
-        quota_buckets: Arc::default(),
-        connection_counts: Arc::default(),
-        telemetry: Arc::default(),
-    }
-}
 
 /// Applies an image with a new leader of the partition.
 fn elect(shard: &Rc<Shard>, leader: NodeId, epoch: i32) {
@@ -268,7 +242,7 @@ async fn check_elections(shard: Rc<Shard>) {
 
 fn on_shard<F: Future<Output = ()> + 'static>(check: fn(Rc<Shard>) -> F) {
     let data_dir = tempfile::tempdir().expect("a directory");
-    let start = start(data_dir.path());
+    let start = ShardStart::alone(data_dir.path(), ClusterImage::empty(Arc::default()));
     let core = allowed_cores().expect("the cores")[0];
     let thread = spawn_shard(core, "elections", move || async move {
         executor::spawn(timer::start()).detach();

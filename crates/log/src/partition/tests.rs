@@ -1,4 +1,5 @@
 use super::*;
+use crate::base::testing::Random;
 
 mod beginnings;
 mod roles;
@@ -8,16 +9,9 @@ mod transactions;
 /// Some hundred sequences of events from one seed. Each is long enough for several segments.
 #[test]
 fn arbitrary_events_agree_with_the_model() {
-    let mut state = 0x9e37_79b9_7f4a_7c15_u64;
+    let mut random = Random(0x9e37_79b9_7f4a_7c15);
     for _ in 0..300 {
-        let bytes: Vec<u8> = std::iter::repeat_with(|| {
-            state ^= state << 13;
-            state ^= state >> 7;
-            state ^= state << 17;
-            (state >> 32) as u8
-        })
-        .take(900)
-        .collect();
+        let bytes: Vec<u8> = (0..900).map(|_| (random.next() >> 32) as u8).collect();
         fuzz_partition(&bytes);
     }
 }

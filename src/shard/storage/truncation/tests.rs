@@ -2,9 +2,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::*;
+use crate::base::testing::Random;
 use crate::base::{
-    LeaderEpoch, NodeId, PartitionIndex, ProducerEpoch, ProducerId, ShardId, TopicId,
-    TopicPartition,
+    LeaderEpoch, NodeId, PartitionIndex, ProducerEpoch, ProducerId, TopicId, TopicPartition,
 };
 use crate::boot::recover::Recovery;
 use crate::io::clock;
@@ -15,12 +15,10 @@ use crate::io::timer;
 use crate::log::files::{LEADER_EPOCHS, REMOVED_SUFFIX, parse_leader_epochs};
 use crate::log::locate::ReadAt;
 use crate::log::{ActiveSegment, LogConfig};
-use crate::mesh::{MeshBounds, connect};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{ClusterImage, testing};
 use crate::node::calls::shard::{FetchItem, FetchJob, Follower, ProduceItem, ProduceJob, Reply};
 use crate::node::log_dirs::LogDirs;
-use crate::node::metrics::ShardMetrics;
 use crate::partition::Partition;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchBuilder, BatchView, EndTxnMarker, HEADER_BYTES};
@@ -30,7 +28,7 @@ use crate::shard::metrics::Metrics;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::append::produce;
 use crate::shard::partitions::read::fetch;
-use crate::shard::start::{Descriptors, ShardStart};
+use crate::shard::start::ShardStart;
 use std::time::Duration;
 
 const ID: TopicPartition = TopicPartition {
@@ -50,41 +48,6 @@ fn with_topic(empty: &ClusterImage) -> ClusterImage {
     empty.apply(&records).unwrap()
 }
 
-fn shard_start(data_dir: &Path) -> ShardStart {
-    let mut mesh = connect(1, MeshBounds::for_shards(1)).unwrap();
-    let image = Arc::new(image());
-    ShardStart {
-        id: ShardId(0),
-        shards: 1,
-        log_dirs: Arc::new(LogDirs::one(data_dir, false)),
-        image,
-        recovered: Vec::new(),
-        descriptors: Descriptors {
-            segment_files: 8,
-            connections: 1,
-        },
-        mesh: mesh.shards.remove(0),
-        certificates: Default::default(),
-        audit: None,
-        listeners: Vec::new(),
-        metrics: Arc::new([ShardMetrics::default()]),
-        quota_buckets: Arc::default(),
-        connection_counts: Arc::default(),
-        telemetry: Arc::default(),
-    }
-}
-
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, n: usize) -> usize {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        ((self.0 >> 33) % n as u64) as usize
-    }
-}
-
 /// An expected batch: its offsets, and its bytes after the header.
 type Stored = (i64, i64, Vec<u8>);
 
@@ -99,7 +62,7 @@ struct Bench {
 
 impl Bench {
     fn new(data_dir: &Path, seed: u64) -> Bench {
-        let start = shard_start(data_dir);
+        let start = ShardStart::alone(data_dir, image());
         let metrics = Metrics::new(start.metrics.clone(), start.id);
         let partitions = Partitions::new(&start, metrics);
         partitions.storage.start();
@@ -265,13 +228,19 @@ impl Bench {
     }
 }
 
-#[test]
-fn a_truncated_partition_goes_on() {
+/// Runs a test on a shard, in a new data directory.
+fn on_bench<F: Future<Output = ()> + 'static>(seed: u64, test: fn(Bench) -> F) {
     let data = tempfile::tempdir().unwrap();
     let data_dir = data.path().to_owned();
-    run_on_shard(|| async move {
+    run_on_shard(move || async move {
         executor::spawn(timer::start()).detach();
-        let mut bench = Bench::new(&data_dir, 0x9e37_79b9_7f4a_7c15);
+        test(Bench::new(&data_dir, seed)).await;
+    });
+}
+
+#[test]
+fn a_truncated_partition_goes_on() {
+    on_bench(0x9e37_79b9_7f4a_7c15, |mut bench| async move {
         for round in 0..60 {
             bench.append().await;
             bench.truncate().await;
@@ -286,11 +255,7 @@ fn a_truncated_partition_goes_on() {
 /// All records of the leader have expired, so the new replica has nothing to write.
 #[test]
 fn a_new_replica_without_records_keeps_its_offset() {
-    let data = tempfile::tempdir().unwrap();
-    let data_dir = data.path().to_owned();
-    run_on_shard(|| async move {
-        executor::spawn(timer::start()).detach();
-        let mut bench = Bench::new(&data_dir, 1);
+    on_bench(1, |mut bench| async move {
         bench.follow();
         bench.hosted.continue_at(&bench.partitions, Offset(1000));
         assert_eq!(bench.recovered_end().await, 1000);
@@ -303,11 +268,7 @@ fn a_new_replica_without_records_keeps_its_offset() {
 /// A reassignment is cancelled and begins again, while the disk is slow.
 #[test]
 fn a_replica_that_returns_waits_until_the_old_one_has_left() {
-    let data = tempfile::tempdir().unwrap();
-    let data_dir = data.path().to_owned();
-    run_on_shard(|| async move {
-        executor::spawn(timer::start()).detach();
-        let mut bench = Bench::new(&data_dir, 1);
+    on_bench(1, |mut bench| async move {
         bench.append().await;
         bench.settle().await;
         let (partitions, old) = (bench.partitions.clone(), bench.hosted.clone());
@@ -349,11 +310,7 @@ fn markers_count_when_producers_are_loaded_again() {
 /// The leader epochs of many partitions may be queued for writing, while one of them fills its segment.
 #[test]
 fn a_sealed_segment_leaves_its_leader_epochs() {
-    let data = tempfile::tempdir().unwrap();
-    let data_dir = data.path().to_owned();
-    run_on_shard(|| async move {
-        executor::spawn(timer::start()).detach();
-        let mut bench = Bench::new(&data_dir, 5);
+    on_bench(5, |mut bench| async move {
         bench.append().await;
         bench.hosted.epoch_file.set(EpochFile::Queued);
         for _ in 0..20 {
@@ -363,7 +320,7 @@ fn a_sealed_segment_leaves_its_leader_epochs() {
             let (open, _) = state.writes().position();
             let sealed = state.log().epochs().entries().iter();
             let sealed = sealed.filter(|entry| entry.start_offset < open);
-            let text = fs::read_to_string(data_dir.join("t-0").join(LEADER_EPOCHS)).unwrap();
+            let text = fs::read_to_string(bench.data_dir.join("t-0").join(LEADER_EPOCHS)).unwrap();
             let written = parse_leader_epochs(&text).unwrap();
             for entry in sealed {
                 assert!(written.contains(entry), "{entry:?} is not in {written:?}");
@@ -376,11 +333,7 @@ fn a_sealed_segment_leaves_its_leader_epochs() {
 /// After an unclean election, committed records are removed while consumers still read them.
 #[test]
 fn readers_keep_what_a_truncation_removes() {
-    let data = tempfile::tempdir().unwrap();
-    let data_dir = data.path().to_owned();
-    run_on_shard(|| async move {
-        executor::spawn(timer::start()).detach();
-        let mut bench = Bench::new(&data_dir, 1);
+    on_bench(1, |mut bench| async move {
         bench.append().await;
         bench.lead();
         let before = bench.read().await;
@@ -422,16 +375,12 @@ fn readers_keep_what_a_truncation_removes() {
 
 #[test]
 fn removed_segments_stay_for_the_retention_time() {
-    let data = tempfile::tempdir().unwrap();
-    let data_dir = data.path().to_owned();
-    run_on_shard(|| async move {
-        executor::spawn(timer::start()).detach();
-        let mut bench = Bench::new(&data_dir, 1);
+    on_bench(1, |mut bench| async move {
         bench.append().await;
         bench.settle().await;
         bench.hosted.continue_at(&bench.partitions, Offset(0));
         bench.settle().await;
-        let directory = data_dir.join("t-0");
+        let directory = bench.data_dir.join("t-0");
         let old = directory.join(format!("{:020}-1000{REMOVED_SUFFIX}", 0));
         fs::write(&old, "records").unwrap();
         bench.hosted.expire_removed(clock::now().wall).await;
@@ -480,11 +429,7 @@ impl Bench {
 /// A follower reads records that are not in the file yet. `fetch.zero.copy`, or a lack of memory, must not change that.
 #[test]
 fn followers_get_what_is_not_written_from_memory() {
-    let data = tempfile::tempdir().unwrap();
-    let data_dir = data.path().to_owned();
-    run_on_shard(|| async move {
-        executor::spawn(timer::start()).detach();
-        let bench = Bench::new(&data_dir, 1);
+    on_bench(1, |bench| async move {
         bench.with_follower(&[("fetch.zero.copy", "always")]);
         let batch = bench.batch();
         bench.hosted.append_own(&bench.partitions, &batch).unwrap();
@@ -519,11 +464,7 @@ fn followers_get_what_is_not_written_from_memory() {
 
 #[test]
 fn a_producer_waits_for_followers_as_long_as_it_says() {
-    let data = tempfile::tempdir().unwrap();
-    let data_dir = data.path().to_owned();
-    run_on_shard(|| async move {
-        executor::spawn(timer::start()).detach();
-        let bench = Bench::new(&data_dir, 1);
+    on_bench(1, |bench| async move {
         bench.with_follower(&MEMBER);
         let item = ProduceItem {
             partition: ID,
@@ -548,11 +489,7 @@ fn a_producer_waits_for_followers_as_long_as_it_says() {
 /// One image brings two elections. Broker 3 has led meanwhile, so broker 2 has truncated the record that it had fetched.
 #[test]
 fn a_former_leader_commits_nothing_with_the_isr_of_a_later_epoch() {
-    let data = tempfile::tempdir().unwrap();
-    let data_dir = data.path().to_owned();
-    run_on_shard(|| async move {
-        executor::spawn(timer::start()).detach();
-        let bench = Bench::new(&data_dir, 1);
+    on_bench(1, |bench| async move {
         let (partitions, hosted) = (&bench.partitions, &bench.hosted);
         let topic = hosted.topic.borrow().clone();
         let mut info = topic.partitions[0].clone();

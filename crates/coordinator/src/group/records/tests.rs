@@ -1,3 +1,4 @@
+use crate::base::testing::Random;
 use proptest::prelude::*;
 
 use super::*;
@@ -230,13 +231,7 @@ fn subscriptions_are_read_as_their_first_version() {
 #[test]
 fn arbitrary_bytes_upset_nothing() {
     let seeds = OFFSET_VALUES.map(|(hex, _, _)| bytes(hex));
-    let mut state = 0x9e37_79b9_7f4a_7c15_u64;
-    let mut random = || {
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        state
-    };
+    let mut random = Random(0x9e37_79b9_7f4a_7c15);
     for round in 0..4_000usize {
         let key = match round % 2 {
             0 => offset_tombstone("g", "t", PartitionIndex(0)).key,
@@ -245,12 +240,14 @@ fn arbitrary_bytes_upset_nothing() {
         let mut value = match round % 3 {
             0 => seeds[round % seeds.len()].clone(),
             1 => group(Some("i"), 300, None).encode().to_vec(),
-            _ => (0..random() % 64).map(|_| random() as u8).collect(),
+            _ => (0..random.next() % 64)
+                .map(|_| random.next() as u8)
+                .collect(),
         };
-        for _ in 0..random() % 4 {
+        for _ in 0..random.next() % 4 {
             if !value.is_empty() {
-                let at = random() as usize % value.len();
-                value[at] = random() as u8;
+                let at = random.next() as usize % value.len();
+                value[at] = random.next() as u8;
             }
         }
         let input = [&[key.len() as u8], &*key, &*value].concat();

@@ -1,4 +1,5 @@
 use super::*;
+use crate::base::testing::Random;
 use crate::protocol::records::{BatchBuilder, BatchView};
 
 /// A batch (epoch, sequence, records), and its expected offset or error code.
@@ -208,20 +209,18 @@ fn damaged_snapshots_are_refused() {
 
 #[test]
 fn no_snapshot_bytes_cause_harm() {
-    let mut state = 0x1234_5678_9abc_def1_u64;
-    let mut random = || {
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        state
-    };
+    let mut random = Random(0x1234_5678_9abc_def1);
     for _ in 0..3000 {
         // Mostly valid counts, so that the entries are read.
-        let entries = random() % 4;
+        let entries = random.next() % 4;
         let mut bytes = vec![0, 0, 0, entries as u8];
-        let extra = if random() % 8 == 0 { random() % 46 } else { 0 };
+        let extra = if random.next().is_multiple_of(8) {
+            random.next() % 46
+        } else {
+            0
+        };
         bytes.extend((0..entries * 46 + extra).map(|_| {
-            let byte = (random() >> 24) as u8;
+            let byte = (random.next() >> 24) as u8;
             if byte.is_multiple_of(3) { byte } else { 0 }
         }));
         fuzz_producer_snapshot(&bytes);

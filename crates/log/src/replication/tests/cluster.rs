@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::*;
+use crate::base::testing::Random;
 
 const NODES: usize = 3;
 const EVENTS: usize = 600;
@@ -19,17 +20,6 @@ pub(super) fn run(seed: u64) {
         world.event(&mut random);
     }
     world.heal();
-}
-
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, n: usize) -> usize {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        ((self.0 >> 33) % n as u64) as usize
-    }
 }
 
 struct Node {

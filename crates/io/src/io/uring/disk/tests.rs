@@ -2,21 +2,15 @@ use std::path::Path;
 
 use super::*;
 use crate::base::ReadAt;
+use crate::base::testing::Random;
 use crate::io::chunk::ChunkPool;
 use crate::io::executor::testing::run_on_shard;
 use crate::io::tail_buffer::TailBuffer;
 use crate::limits::PAGE_BYTES;
 
 fn pattern(seed: u64, len: usize) -> Vec<u8> {
-    let mut state = seed | 1;
-    std::iter::repeat_with(|| {
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        state as u8
-    })
-    .take(len)
-    .collect()
+    let mut random = Random(seed | 1);
+    (0..len).map(|_| random.next() as u8).collect()
 }
 
 fn create(directory: &Path, name: &str) -> Arc<SegmentFile> {
