@@ -112,6 +112,11 @@ impl Checkpoints {
         self.find(&self.high_watermarks, topic, partition)
     }
 
+    /// True if the files are known to be about this very topic.
+    pub(crate) fn names(&self, topic: &Topic) -> bool {
+        self.topics.get(&*topic.name) == Some(&topic.id)
+    }
+
     /// Keeps the offsets of a partition that stays offline. The next start needs them to tell its loss from that of a crash.
     pub(crate) fn carry_over(&self, topic: &Topic, partition: PartitionIndex) {
         let Some(recovery_point) = self.recovery_point(topic, partition) else {

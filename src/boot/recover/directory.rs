@@ -5,14 +5,15 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::compaction;
+use super::{Job, compaction};
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicId};
 use crate::io::files::replace;
 use crate::io::fs::remove_file;
 use crate::log::files::{
     FRESH_SUFFIX, FileKind, FileName, LEADER_EPOCHS, PARTITION_METADATA, RECOVERY_POINT,
-    format_partition_metadata, parse_leader_epochs, parse_partition_metadata, parse_recovery_point,
+    format_partition_metadata, format_recovery_point, parse_leader_epochs,
+    parse_partition_metadata, parse_recovery_point,
 };
 use crate::log::transactions::{AbortedTxn, decode_aborted, encode_aborted};
 use crate::log::{LeaderEpochs, Producers, Segment};
@@ -133,8 +134,7 @@ impl<'a> Directory<'a> {
 
     /// The last stored recovery point. The log was synced at least up to it.
     pub(super) fn recovery_point(&self) -> Option<Offset> {
-        let text = fs::read_to_string(self.path.join(RECOVERY_POINT)).ok()?;
-        parse_recovery_point(&text)
+        recovery_point(self.path)
     }
 
     /// The offset up to which the log was synced, at least. A new segment and a snapshot are created only after a sync, and
@@ -251,6 +251,21 @@ impl<'a> Directory<'a> {
         let kinds = [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex];
         let paths = kinds.map(|kind| self.file(base, kind));
         paths.into_iter().filter(|path| path.exists())
+    }
+}
+
+fn recovery_point(directory: &Path) -> Option<Offset> {
+    parse_recovery_point(&fs::read_to_string(directory.join(RECOVERY_POINT)).ok()?)
+}
+
+/// Stores where the log of a refused partition ended. It keeps the next shutdown from being clean, and the start after that
+/// would take the loss for that of a crash.
+pub(super) fn keep_clean_end(job: &Job) {
+    let stored = recovery_point(&job.directory).unwrap_or(Offset::ZERO);
+    if let Some(end) = job.clean_end.filter(|end| *end > stored) {
+        // The refusal names the fault of a directory that cannot be written.
+        let path = job.directory.join(RECOVERY_POINT);
+        let _ = replace(&path, format_recovery_point(end).as_bytes());
     }
 }
 

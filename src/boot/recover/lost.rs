@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 
 use super::Job;
 use super::directory::Directory;
+use super::refusal::LOST_MARKERS;
 use super::segment::{Opened, modified};
 use crate::base::{Now, Offset};
 use crate::log::Segment;
@@ -37,7 +38,7 @@ pub(super) fn find(
         tracing::error!(
             file = %file.display(),
             "a segment is missing: requests for its records get CORRUPT_MESSAGE. If no other broker has them, restore the file \
-             with the broker stopped, or remove the indexes with that name to accept the loss"
+             with the broker stopped, or remove the indexes with that name to accept the loss. {LOST_MARKERS}"
         );
         // Retention goes by the time at which it was closed.
         let index = |kind| std::fs::metadata(directory.file(base, kind));

@@ -2,7 +2,7 @@
 //!
 //! After a clean shutdown, recovery loads the newest segment from its indexes. Otherwise it checks every batch of all
 //! segments that were not sealed, and cuts off an incomplete end. If no crash explains the damage of a partition, its
-//! files stay unchanged. That partition is offline, and all others work.
+//! records stay unchanged. That partition is offline, and all others work.
 //!
 //! **Never cut: records that were synced.** A log was durable at least up to the largest of these offsets:
 //! - the recovery point, which the broker writes after its syncs;
@@ -90,6 +90,8 @@ struct Job {
     clean_end: Option<Offset>,
     /// The recovery point in the checkpoint of the data directory.
     recovery_point: Offset,
+    /// True if that checkpoint names the id of the topic, so that it is not that of an earlier one.
+    is_checkpointed: bool,
     log_start: Offset,
     /// The end of the last compaction, also if the topic has another `cleanup.policy` by now.
     compacted: Option<Offset>,
@@ -306,6 +308,7 @@ impl Recovery<'_> {
             config: log_config(id, &topic.name, &topic.config, self.image.settings()),
             clean_end: recovery_point.filter(|_| log_dir.was_clean),
             recovery_point: recovery_point.unwrap_or(Offset::ZERO),
+            is_checkpointed: log_dir.checkpoints.names(topic),
             log_start: log_start.unwrap_or(Offset::ZERO),
             compacted: log_dir.checkpoints.compacted(&topic.name, index),
             moves_to: None,
@@ -390,7 +393,10 @@ impl Recovery<'_> {
                     Err(why) => Refusal::io(&job.directory, why),
                 }
             }
-            Err(refusal) => refusal,
+            Err(refusal) => {
+                directory::keep_clean_end(job);
+                refusal
+            }
         };
         (!self.gives_up(job, &refusal)).then(|| self.refuse(job, &refusal))
     }

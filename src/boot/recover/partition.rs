@@ -66,8 +66,9 @@ pub(super) fn recover(job: &Job, now: Now) -> Result<Found, Refusal> {
     bases.sort_unstable();
     let mut work = Work::begin(job, &directory).map_err(in_directory)?;
     let Some((newest, older)) = bases.split_last() else {
-        // A partition with synced records must have a segment.
-        return match work.synced {
+        // A partition with synced records must have a segment. Only a follower loses them again, by a truncation.
+        let checkpointed = (job.is_checkpointed && !job.has_others).then_some(job.recovery_point);
+        return match work.synced.max(checkpointed.unwrap_or(Offset::ZERO)) {
             Offset::ZERO => {
                 directory.remove_unused();
                 Ok(Found::Nothing)
@@ -255,6 +256,8 @@ impl<'a> Work<'a> {
         let opened = self.open(base)?;
         if let Some(end) = self.job.clean_end
             && let Some(active) = opened.closed_in_order(self.directory, base, end)
+            // For damage, the scan below knows the better remedy.
+            && (!self.history.lacks(end) || walk(&opened, &active.segment, |_, _| {}).is_ok())
         {
             if self.history.lacks(end) {
                 walk(&opened, &active.segment, |header, bytes| {

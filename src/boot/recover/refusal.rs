@@ -1,4 +1,4 @@
-//! The reasons why a partition stays offline, each with its remedy. Its files stay unchanged.
+//! The reasons why a partition stays offline, each with its remedy. Its records stay unchanged.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -9,6 +9,9 @@ use crate::base::Offset;
 use crate::log::DisorderedSegments;
 use crate::log::files::{CLEAN_SHUTDOWN, RECOVERY_POINT};
 use crate::log::locate::LocateError;
+
+/// What an operator accepts with the loss of a segment.
+pub(super) const LOST_MARKERS: &str = "Earlier records of transactions that were aborted in that segment may then be read as committed";
 
 #[derive(Debug, Error)]
 pub(super) enum Refusal {
@@ -59,7 +62,8 @@ pub(super) enum Refusal {
     },
     /// The batches of a sealed segment cannot be read, and no snapshot has the producers after them.
     #[error(
-        "{}: {why}: restore the file. To accept the loss of this segment, move all files with its number to another place",
+        "{}: {why}: restore the file. To accept the loss of this segment, move all files with its number to another place. \
+         {LOST_MARKERS}",
         path.display()
     )]
     Unreadable { path: PathBuf, why: LocateError },

@@ -84,6 +84,7 @@ impl Bench {
             config: self.config.clone(),
             clean_end: clean_end.map(Offset),
             recovery_point: Offset::ZERO,
+            is_checkpointed: false,
             log_start: Offset::ZERO,
             compacted: None,
             moves_to: None,

@@ -6,6 +6,7 @@ use super::*;
 use crate::group::partition_for;
 use crate::group::records::{CommittedOffset, RecordKey, offset_record, offset_tombstone};
 use crate::log::files::CLEANER_OFFSETS;
+use crate::log::files::{CHECKPOINTED_TOPICS, format_topic_ids};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::protocol::records::Batches;
 
@@ -128,11 +129,30 @@ fn a_partition_that_was_closed_must_be_whole() {
     let data_dir = root.path();
     make_partition(data_dir, "topic-0", TOPIC, &batches(0, 20));
     fs::write(data_dir.join(RECOVERY_POINTS), "0\n1\ntopic 0 90\n").unwrap();
-    let clean = recover_all(data_dir, &image(1), true);
-    assert!(clean[0][0].state.unavailable().is_some());
     // The checkpoint may be older than the topic.
     let unclean = recover_all(data_dir, &image(1), false);
     assert_eq!(unclean[0][0].state.log().log_end_offset(), Offset(20));
+    // The refusal keeps the next shutdown from being clean.
+    for was_clean in [true, false] {
+        let found = recover_all(data_dir, &image(1), was_clean);
+        assert!(found[0][0].state.unavailable().is_some(), "{was_clean}");
+    }
+}
+
+/// As a disk that is not mounted leaves it.
+#[test]
+fn an_emptied_directory_is_refused_after_a_crash_too() {
+    let root = tempfile::tempdir().unwrap();
+    let data_dir = root.path();
+    fs::create_dir(data_dir.join("topic-0")).unwrap();
+    fs::write(data_dir.join(RECOVERY_POINTS), "0\n1\ntopic 0 90\n").unwrap();
+    for (id, offline) in [(TopicId([77; 16]), 0), (TOPIC, 1)] {
+        let text = format_topic_ids(&[("topic".to_owned(), id)]);
+        fs::write(data_dir.join(CHECKPOINTED_TOPICS), text).unwrap();
+        let found = recover_all(data_dir, &image(1), false).remove(0);
+        let found = found.iter().filter_map(|it| it.state.unavailable());
+        assert_eq!(found.count(), offline);
+    }
 }
 
 /// Kafka leaves no other record of its syncs than the checkpoint of the data directory.
@@ -180,6 +200,18 @@ fn an_unreadable_segment_is_refused_with_a_remedy_that_works() {
         fs::remove_file(bench.path(100, kind)).unwrap();
     }
     assert_eq!(bench.check_end(None, 300).segments().count(), 2);
+}
+
+#[test]
+fn an_unreadable_newest_segment_is_refused_with_its_position() {
+    let bench = three_segments();
+    bench.seal(200, 300);
+    fs::remove_file(bench.path(300, FileKind::Snapshot)).unwrap();
+    let position = batch(200, b"value").len() as u64;
+    bench.patch(200, position + 16, &[9]); // The magic byte.
+    let refusal = bench.recover(Some(300)).unwrap_err().to_string();
+    let remedy = format!("truncate -s {position}");
+    assert!(refusal.contains(&remedy), "{refusal}");
 }
 
 #[test]
