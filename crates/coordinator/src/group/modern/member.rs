@@ -8,7 +8,7 @@ use crate::group::memory::{CountedBytes, Memory};
 use crate::group::repeat::Repeat;
 
 /// The epoch of a static member that left for a moment.
-pub(super) const EPOCH_LEFT_FOR_A_MOMENT: i32 = -2;
+pub(crate) const EPOCH_LEFT_FOR_A_MOMENT: i32 = -2;
 /// The epoch of a member that left, and of one whose record with its partitions is gone.
 pub(crate) const EPOCH_LEFT: i32 = -1;
 

@@ -16,7 +16,9 @@ mod refusal;
 pub(super) use group::{FIRST_EPOCH, Kind, ModernGroup, State};
 pub(super) use heartbeat::{Claim, Sender};
 pub(super) use key::Key;
-pub(super) use member::{Current, EPOCH_LEFT, Member, MemberDetails, MemberState};
+pub(super) use member::{
+    Current, EPOCH_LEFT, EPOCH_LEFT_FOR_A_MOMENT, Member, MemberDetails, MemberState,
+};
 pub(super) use records::{RecordTypes, Records, write};
 pub use refusal::Refusal;
 pub(super) use refusal::no_group;

@@ -14,6 +14,7 @@ use crate::coordinator::ReplyToken;
 use crate::group::context::Context;
 use crate::group::coordinator::Coordinator;
 use crate::group::maps::map_of;
+use crate::group::modern::EPOCH_LEFT_FOR_A_MOMENT;
 use crate::group::modern::{Claim, Refusal};
 use crate::group::sizes::record_bytes_max;
 use crate::group::story::Reason;
@@ -37,8 +38,10 @@ impl Coordinator {
                 return group.beat(&request, cx);
             }
             group.note_shutdown(&request, claim.member_id);
+            let left = group.leave(claim, cx);
+            group.end_shutdown();
             Ok(StreamsHeard {
-                member_id: group.leave(claim, cx)?,
+                member_id: left?,
                 member_epoch: claim.epoch,
                 acceptable_recovery_lag: -1,
                 ..StreamsHeard::default()
@@ -241,11 +244,19 @@ impl StreamsGroup {
         })
     }
 
-    /// The first member that asks is the one whose log has the cause. An empty group would keep the request for the next run.
+    /// The first member that asks is the one whose log has the cause.
     fn note_shutdown(&mut self, request: &StreamsHeartbeat, member_id: &str) {
-        if request.shuts_down && !self.members.is_empty() {
+        if request.shuts_down {
             let by = &mut self.own.shut_down_by;
             by.get_or_insert_with(|| member_id.into());
+        }
+    }
+
+    /// The next run of the application must not get the request. Static members stay in the group between two runs.
+    pub(super) fn end_shutdown(&mut self) {
+        let mut epochs = self.members.values().map(|member| member.current.epoch);
+        if self.own.shut_down_by.is_some() && epochs.all(|it| it == EPOCH_LEFT_FOR_A_MOMENT) {
+            self.own.shut_down_by = None;
         }
     }
 

@@ -60,9 +60,7 @@ impl Kind for Streams {
 
     fn on_expelled(group: &mut StreamsGroup, cause: Cause<'_>, cx: &mut Context<'_>) {
         group.update_edition(Some(cause), cx);
-        if group.members.is_empty() {
-            group.own.shut_down_by = None;
-        }
+        group.end_shutdown();
     }
 
     /// Only active tasks read partitions.

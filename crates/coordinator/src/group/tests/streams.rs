@@ -194,6 +194,20 @@ fn a_shutdown_names_its_first_cause_and_ends_with_the_last_member() {
 }
 
 #[test]
+fn a_shutdown_ends_when_all_static_members_have_left() {
+    let mut desk = Desk::with_word_count();
+    let of = |shuts_down, request| StreamsHeartbeat {
+        instance_id: Some("i".into()),
+        shuts_down,
+        ..request
+    };
+    desk.streams_beat(of(false, entering("a"))).unwrap();
+    desk.streams_beat(of(true, running("a", -2, &[]))).unwrap();
+    let heard = desk.streams_beat(of(false, entering("b"))).unwrap();
+    assert!(heard.status.iter().all(|it| it.code != 4));
+}
+
+#[test]
 fn tasks_are_sent_again_after_a_failed_append() {
     let mut desk = Desk::with_word_count();
     desk.streams_beat(entering("a")).unwrap();
