@@ -55,8 +55,8 @@ struct Followed {
     epoch: LeaderEpoch,
     /// It is not fetched before this time, because the leader has refused it.
     not_before: MonoMs,
-    /// True after an error that an election does not explain. Only the first one is logged.
-    has_failed: bool,
+    /// The last error that an election does not explain. Its repetitions are not logged.
+    failure: Option<(ErrorCode, Offset)>,
 }
 
 /// A partition in a request.
@@ -97,7 +97,7 @@ impl Replication {
             hosted: hosted.clone(),
             epoch,
             not_before: MonoMs(0),
-            has_failed: false,
+            failure: None,
         };
         leader.followed.borrow_mut().insert(hosted.id, followed);
         leader.bell.ring();
@@ -298,7 +298,8 @@ impl Leader {
                 | ErrorCode::UnknownTopicId
                 | ErrorCode::UnknownTopicOrPartition
         );
-        if !is_election && !std::mem::replace(&mut followed.has_failed, true) {
+        let failure = Some((error, asked.offset));
+        if !is_election && std::mem::replace(&mut followed.failure, failure) != failure {
             tracing::warn!(
                 partition = %asked.hosted.name(), leader = self.node.get(), %error, why,
                 "cannot copy the partition from its leader: trying again"
