@@ -31,7 +31,8 @@ impl Backoff {
         sleep(self.advance()).await;
     }
 
-    fn advance(&mut self) -> Duration {
+    /// Returns the next pause, for a thread that sleeps by itself.
+    pub fn advance(&mut self) -> Duration {
         let doubled = (self.next * 2).min(self.longest);
         std::mem::replace(&mut self.next, doubled)
     }

@@ -6,6 +6,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::fetch::{Failure, is_exposed};
+use crate::io::backoff::Backoff;
 use crate::limits::{PROVIDER_ASKED_MS_MIN, PROVIDER_PAUSE_MS_MIN, PROVIDER_SOURCES_MAX};
 use crate::metadata::config::provider::Endpoint;
 
@@ -57,13 +58,13 @@ impl<S: Source> Store<S> {
         }
         let (endpoint, begun) = (source.endpoint(), Instant::now());
         let (name, location) = (S::NAME, &endpoint.location);
-        let mut failures = 0;
+        let mut backoff = backoff(endpoint);
         let fetched = loop {
             let failure = match source.fetch() {
                 Ok(fetched) => break fetched,
                 Err(failure) => failure,
             };
-            let pause = backoff(endpoint, failures);
+            let pause = backoff.advance();
             let is_late = begun.elapsed() + pause > Duration::from_millis(endpoint.backoff_ms_max);
             if is_late || !failure.is_passing {
                 return Err(format!(
@@ -72,7 +73,6 @@ impl<S: Source> Store<S> {
                 ));
             }
             thread::sleep(pause);
-            failures += 1;
         };
         if is_exposed(endpoint) {
             tracing::warn!(
@@ -156,7 +156,7 @@ impl<S: Source> Kept<S> {
 }
 
 fn keep_fresh<S: Source>(kept: &Weak<Kept<S>>, wishes: &Receiver<()>, mut next: Duration) {
-    let mut failures = 0;
+    let mut failing: Option<Backoff> = None;
     loop {
         let last = Instant::now();
         match wishes.recv_timeout(next) {
@@ -173,29 +173,28 @@ fn keep_fresh<S: Source>(kept: &Weak<Kept<S>>, wishes: &Receiver<()>, mut next: 
         let (name, location) = (S::NAME, &endpoint.location);
         match kept.renew() {
             Ok(fresh_ms) => {
-                if failures > 0 {
+                if failing.take().is_some() {
                     tracing::info!(target: "ringlog::control::provider::kept", "{location} delivers {name} again");
                 }
-                (next, failures) = (pause(fresh_ms), 0);
+                next = pause(fresh_ms);
             }
             Err(Failure { why, .. }) => {
-                if failures == 0 {
+                if failing.is_none() {
                     tracing::warn!(
                         target: "ringlog::control::provider::kept",
                         "cannot renew {name} from {location}, so the broker uses its last copy and retries: {why}"
                     );
                 }
-                (next, failures) = (backoff(endpoint, failures), failures.saturating_add(1));
+                next = failing.get_or_insert_with(|| backoff(endpoint)).advance();
             }
         }
     }
 }
 
-/// The pause after a failure that follows so many others.
-fn backoff(endpoint: &Endpoint, failures: u32) -> Duration {
-    let factor = 2_u64.saturating_pow(failures);
-    let doubled = endpoint.backoff_ms.saturating_mul(factor);
-    pause(doubled.min(endpoint.backoff_ms_max))
+fn backoff(endpoint: &Endpoint) -> Backoff {
+    let longest = endpoint.backoff_ms_max.max(PROVIDER_PAUSE_MS_MIN);
+    let first = endpoint.backoff_ms.clamp(PROVIDER_PAUSE_MS_MIN, longest);
+    Backoff::from_ms(first, longest)
 }
 
 fn pause(ms: u64) -> Duration {
