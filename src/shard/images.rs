@@ -19,6 +19,7 @@ impl Shard {
         let version = update.image.version();
         self.applying.borrow_mut().begin(version);
         let removed = self.reconcile(update);
+        self.new_image.notify();
         let shard = self.clone();
         self.spawn(async move {
             shard.partitions.storage.remove_all_files(removed).await;

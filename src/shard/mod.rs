@@ -17,7 +17,7 @@
 //! | [`Shard`] | all of these |
 //! | [`api`] | one file for each API; [`api::dispatch`] finds it |
 //! | [`clients`] | connections, which turn frames into answers |
-//! | [`images`], [`upkeep`], [`run`], [`drain`] | new cluster state, periodic work, start and stop |
+//! | [`images`], [`messages`], [`upkeep`], [`run`], [`drain`] | new cluster state, the mesh, periodic work, start and stop |
 
 pub mod api;
 mod applying;
@@ -33,6 +33,7 @@ mod hub;
 mod images;
 mod limits;
 pub(crate) mod maintenance;
+mod messages;
 mod metrics;
 pub(crate) mod partitions;
 mod peers;
@@ -56,6 +57,7 @@ use crate::base::ShardId;
 use crate::mesh::Sender;
 use crate::node::calls::Message;
 use crate::node::calls::shard::{Call, Reply};
+use calls::condition::Condition;
 use calls::links::Links;
 use coordinators::{Coordinators, markers};
 use hub::{Hub, Owner};
@@ -74,6 +76,7 @@ pub struct Shard {
     pub shares: Rc<Shares>,
     pub clients: Clients,
     applying: RefCell<applying::Applying>,
+    new_image: Condition,
 }
 
 /// Every handler needs the hub, so a shard offers its fields and methods as its own.
@@ -116,6 +119,7 @@ impl Shard {
                 shares: Shares::new(&hub),
                 clients,
                 applying: RefCell::default(),
+                new_image: Condition::default(),
                 hub,
             }
         })

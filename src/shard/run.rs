@@ -1,28 +1,22 @@
-//! The tasks of a shard, and the messages that it receives from other threads.
+//! The tasks of a shard, from its start to its shutdown.
 
 use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
 
 use crate::io::executor::{self, yield_to_io};
-use crate::io::listener::{Listener, RawConnection};
+use crate::io::listener::Listener;
 use crate::io::timer;
 use crate::limits::{ACCEPTS_PER_TURN, MESH_TURNS};
-use crate::mesh::{Address, Receiver};
+use crate::mesh::Receiver;
 use crate::metadata::{ClusterImage, ImageUpdate};
 use crate::node::calls::Message;
-use crate::quota::Counted;
-use crate::shard::clients::{Clients, certificates, connection};
-use crate::shard::hub::Owner;
+use crate::shard::clients::{Clients, certificates};
 use crate::shard::metrics::Metrics;
 use crate::shard::partitions::Partitions;
 use crate::shard::peers::peer::Port;
 use crate::shard::start::{ShardListener, ShardStart};
 use crate::shard::{Shard, audit, drain, limits, survey, upkeep};
-
-/// The time between two looks of a starting broker whether its cluster has let it in.
-const UNFENCED_CHECK: Duration = Duration::from_millis(10);
 
 /// Runs a shard on the current executor until it has drained.
 pub(crate) async fn run(start: ShardStart) -> io::Result<()> {
@@ -95,13 +89,8 @@ async fn serve_mesh(shard: &Rc<Shard>, receiver: &mut Receiver<Message>) {
 /// Accepts connections, and gives each one to the shard with the fewest.
 async fn accept(shard: Rc<Shard>, listener: Listener, name: Arc<str>) {
     // Clients give a broker up that does not name itself in its metadata.
-    while shard
-        .image()
-        .broker(shard.image().settings().node_id)
-        .is_none()
-    {
-        timer::sleep(UNFENCED_CHECK).await;
-    }
+    let is_named = |image: &ClusterImage| image.broker(image.settings().node_id).is_some();
+    shard.new_image.until(|| is_named(&shard.image())).await;
     loop {
         for _ in 0..ACCEPTS_PER_TURN {
             let connection = listener.accept().await;
@@ -124,77 +113,5 @@ async fn accept_for_this_core(shard: Rc<Shard>, listener: Listener, name: Arc<st
             }
         }
         yield_to_io().await;
-    }
-}
-
-impl Shard {
-    /// Handles one message of the mesh.
-    pub fn take_message(self: &Rc<Self>, message: Message) {
-        match message {
-            Message::Adopt {
-                connection,
-                counted,
-            } => self.adopt(connection, counted, Port::Shared),
-            Message::Call { from, token, call } => self.serve_remote(from, token, call),
-            Message::Reply { token, reply } => self.calls.answer(token, reply),
-            Message::Cancel { from, token } => {
-                // Dropping the task cancels the work.
-                drop(self.calls.served(from, token));
-            }
-            Message::FromControl { token, reply } => self.calls.answer_control(token, reply),
-            Message::Image(update) => self.apply_image(&update),
-            Message::Drain => self.draining.set(true),
-            Message::ToControl(_) | Message::ImageApplied { .. } | Message::Drained => {
-                debug_assert!(false, "a message of the control thread's came to a shard");
-            }
-        }
-    }
-
-    fn serve_remote(self: &Rc<Self>, from: crate::base::ShardId, token: u64, call: super::Call) {
-        let mut work = self.serve(call);
-        let mut cx = std::task::Context::from_waker(std::task::Waker::noop());
-        if let std::task::Poll::Ready(reply) = work.as_mut().poll(&mut cx) {
-            self.reply(from, token, reply);
-            return;
-        }
-        let shard = self.clone();
-        let task = executor::spawn(async move {
-            let reply = work.await;
-            // This may be the running task, which must not be dropped. So detach it.
-            if let Some(task) = shard.calls.served(from, token) {
-                task.detach();
-            }
-            shard.reply(from, token, reply);
-        });
-        self.calls.serving(from, token, task);
-    }
-
-    fn reply(&self, to: crate::base::ShardId, token: u64, reply: super::Reply) {
-        self.metrics.mesh_messages.increment();
-        self.mesh
-            .reply(Address::Shard(to), Message::Reply { token, reply });
-    }
-
-    /// Gives a new connection to the shard that has the fewest.
-    fn place(self: &Rc<Self>, connection: RawConnection, counted: Box<Counted>) {
-        let to = self.metrics.place();
-        if to == self.id {
-            self.adopt(connection, counted, Port::Shared);
-        } else {
-            let adopt = Message::Adopt {
-                connection,
-                counted,
-            };
-            self.send(to, adopt);
-        }
-    }
-
-    fn adopt(self: &Rc<Self>, connection: RawConnection, counted: Box<Counted>, port: Port) {
-        if self.draining.get() {
-            // Another shard has sent the connection before it knew of the shutdown. Close it.
-            return self.metrics.displace();
-        }
-        self.metrics.connections_total.increment();
-        self.spawn(connection::serve(self.clone(), connection, counted, port));
     }
 }

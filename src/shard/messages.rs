@@ -1,0 +1,90 @@
+//! The messages that a shard receives from other threads, and the connections that it passes on or takes.
+
+use std::rc::Rc;
+
+use crate::io::executor;
+use crate::io::listener::RawConnection;
+use crate::mesh::Address;
+use crate::node::calls::Message;
+use crate::quota::Counted;
+use crate::shard::Shard;
+use crate::shard::clients::connection;
+use crate::shard::hub::Owner;
+use crate::shard::peers::peer::Port;
+
+impl Shard {
+    /// Handles one message of the mesh.
+    pub fn take_message(self: &Rc<Self>, message: Message) {
+        match message {
+            Message::Adopt {
+                connection,
+                counted,
+            } => self.adopt(connection, counted, Port::Shared),
+            Message::Call { from, token, call } => self.serve_remote(from, token, call),
+            Message::Reply { token, reply } => self.calls.answer(token, reply),
+            Message::Cancel { from, token } => {
+                // Dropping the task cancels the work.
+                drop(self.calls.served(from, token));
+            }
+            Message::FromControl { token, reply } => self.calls.answer_control(token, reply),
+            Message::Image(update) => self.apply_image(&update),
+            Message::Drain => self.draining.set(true),
+            Message::ToControl(_) | Message::ImageApplied { .. } | Message::Drained => {
+                debug_assert!(false, "a message of the control thread's came to a shard");
+            }
+        }
+    }
+
+    fn serve_remote(self: &Rc<Self>, from: crate::base::ShardId, token: u64, call: super::Call) {
+        let mut work = self.serve(call);
+        let mut cx = std::task::Context::from_waker(std::task::Waker::noop());
+        if let std::task::Poll::Ready(reply) = work.as_mut().poll(&mut cx) {
+            self.reply(from, token, reply);
+            return;
+        }
+        let shard = self.clone();
+        let task = executor::spawn(async move {
+            let reply = work.await;
+            // This may be the running task, which must not be dropped. So detach it.
+            if let Some(task) = shard.calls.served(from, token) {
+                task.detach();
+            }
+            shard.reply(from, token, reply);
+        });
+        self.calls.serving(from, token, task);
+    }
+
+    fn reply(&self, to: crate::base::ShardId, token: u64, reply: super::Reply) {
+        self.metrics.mesh_messages.increment();
+        self.mesh
+            .reply(Address::Shard(to), Message::Reply { token, reply });
+    }
+
+    /// Gives a new connection to the shard that has the fewest.
+    pub(super) fn place(self: &Rc<Self>, connection: RawConnection, counted: Box<Counted>) {
+        let to = self.metrics.place();
+        if to == self.id {
+            self.adopt(connection, counted, Port::Shared);
+        } else {
+            let adopt = Message::Adopt {
+                connection,
+                counted,
+            };
+            self.send(to, adopt);
+        }
+    }
+
+    pub(super) fn adopt(
+        self: &Rc<Self>,
+        connection: RawConnection,
+        counted: Box<Counted>,
+        port: Port,
+    ) {
+        if self.draining.get() {
+            // Another shard has sent the connection before it knew of the shutdown. Close it.
+            return self.metrics.displace();
+        }
+        self.metrics.connections_total.increment();
+        self.spawn(connection::serve(self.clone(), connection, counted, port));
+    }
+}
