@@ -93,8 +93,14 @@ pub fn reload(mut all: Certificates, config: &BrokerConfig, logs: bool) -> Certi
         (old.stamps, old.settings) = (stamps, Arc::new(settings.clone()));
         match Loaded::new(settings.clone()).map(|new| *old = new) {
             _ if !logs => {}
-            Ok(()) => tracing::info!(listener, "new connections get the changed certificate"),
+            Ok(()) => {
+                tracing::info!(
+                    target: "ringlog::shard::clients::certificates", listener,
+                    "new connections get the changed certificate"
+                )
+            }
             Err(why) => tracing::warn!(
+                target: "ringlog::shard::clients::certificates",
                 listener,
                 "cannot read the changed certificate, so clients still get the old one: {why}"
             ),

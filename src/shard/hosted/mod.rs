@@ -378,6 +378,7 @@ impl Hosted {
         let ended = self.state.borrow().refusal();
         ended.unwrap_or_else(|| {
             tracing::error!(
+                target: "ringlog::shard::partitions::hosted",
                 partition = %self.name(), %error,
                 "cannot read the log: the request was answered with KAFKA_STORAGE_ERROR"
             );

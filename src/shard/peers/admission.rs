@@ -45,6 +45,7 @@ fn addresses(hosts: &[(String, usize)]) -> BTreeMap<IpAddr, usize> {
         match (host.as_str(), 0).to_socket_addrs() {
             Ok(found) => limits.extend(found.map(|it| (it.ip().to_canonical(), *max))),
             Err(error) => tracing::warn!(
+                target: "ringlog::shard::clients::admission",
                 %host, %error,
                 "cannot look up a host of max.connections.per.ip.overrides, so its limit has no effect: write its address"
             ),

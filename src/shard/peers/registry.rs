@@ -334,7 +334,7 @@ impl Connections {
             return;
         };
         let reason: String = reason.chars().take(FAULT_LOG_CHARS_MAX).collect();
-        tracing::warn!(client = host, suppressed, "closed a connection: {reason}");
+        tracing::warn!(target: "ringlog::shard::clients::registry", client = host, suppressed, "closed a connection: {reason}");
     }
 }
 

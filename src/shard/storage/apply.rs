@@ -27,6 +27,9 @@ use crate::shard::storage::files::{
     create_segment, cut, rename_deleted, write_indexes, write_snapshot,
 };
 
+/// Operators set levels by this released name.
+const LOGGER: &str = "ringlog::shard::partitions::apply";
+
 mod dating;
 
 /// The pause before the next attempt, if the disk is full or no descriptor is free.
@@ -152,7 +155,7 @@ impl Storage {
         times.observe(now_us.saturating_sub(at_us));
         let result = completion.result.map(|_| ()).map_err(|error| {
             tracing::error!(
-                partition = %hosted.name(), %error,
+                target: LOGGER, partition = %hosted.name(), %error,
                 "disk I/O failed: the partition is offline until the broker restarts"
             );
             IoFailed
@@ -181,7 +184,7 @@ impl Storage {
     /// for it.
     pub(crate) fn not_begun(self: &Rc<Self>, hosted: &Rc<Hosted>, op: DiskOp, error: &io::Error) {
         tracing::error!(
-            partition = %hosted.name(), %error,
+            target: LOGGER, partition = %hosted.name(), %error,
             "cannot open a segment: the partition is offline until the broker restarts"
         );
         self.ended(hosted, op, Err(IoFailed), &mut Effects::new());
@@ -239,7 +242,7 @@ impl Storage {
     /// Takes a partition offline, because its files cannot be used.
     pub(crate) fn io_failed(self: &Rc<Self>, hosted: &Rc<Hosted>, what: &str, error: &io::Error) {
         tracing::error!(
-            partition = %hosted.name(), %error,
+            target: LOGGER, partition = %hosted.name(), %error,
             "cannot {what}: the partition is offline until the broker restarts"
         );
         hosted.log_dir().note_failure();
@@ -258,7 +261,7 @@ impl Storage {
                     return ReserveError::NoSpace;
                 }
                 tracing::error!(
-                    partition = %hosted.name(), %error,
+                    target: LOGGER, partition = %hosted.name(), %error,
                     "cannot reserve disk space: the partition is offline until the broker restarts"
                 );
                 hosted.log_dir().note_failure();
@@ -319,7 +322,7 @@ impl Storage {
         }
         if let Some(error) = shortage.filter(|_| !was_full) {
             tracing::warn!(
-                partition = %hosted.name(), %error,
+                target: LOGGER, partition = %hosted.name(), %error,
                 "out of disk space or file descriptors: produce is refused when the reserved space is used, until a retry succeeds"
             );
         }
@@ -346,7 +349,7 @@ impl Storage {
                 Ok(Some(_)) => state.on_seal_without_space(&mut effects),
                 Err(error) => {
                     tracing::error!(
-                        partition = %hosted.name(), %error,
+                        target: LOGGER, partition = %hosted.name(), %error,
                         "cannot finish a full segment: the partition is offline until the broker restarts"
                     );
                     hosted.log_dir().note_failure();
@@ -390,7 +393,7 @@ impl Storage {
 
     fn delete(self: &Rc<Self>, hosted: &Rc<Hosted>, segment: SegmentToDelete) {
         tracing::info!(
-            partition = %hosted.name(), segment = %segment.segment,
+            target: LOGGER, partition = %hosted.name(), segment = %segment.segment,
             "deleted a segment: {:?}", segment.reason
         );
         self.files.forget((hosted.id, segment.segment));
@@ -420,7 +423,7 @@ impl Storage {
                 Ok(paths) => storage.remove_later(&hosted, paths),
                 // A restart takes the segment for part of the log again.
                 Err(error) => tracing::warn!(
-                    %error,
+                    target: LOGGER, %error,
                     "cannot rename a deleted segment: its records return at the next start"
                 ),
             }
@@ -444,7 +447,10 @@ impl Storage {
                 failures.next().map_or(Ok(()), Err)
             };
             if let Err(error) = blocking::background(remove).await {
-                tracing::warn!(%error, "cannot remove the files of a deleted segment: the next start tries again");
+                tracing::warn!(
+                    target: LOGGER, %error,
+                    "cannot remove the files of a deleted segment: the next start tries again"
+                );
             }
         });
     }

@@ -156,6 +156,7 @@ impl Storage {
     fn damage_found(&self, hosted: &Rc<Hosted>, damage: &Damage) {
         let file = segment_path(&hosted.directory(), damage.segment, FileKind::Log);
         tracing::error!(
+            target: "ringlog::shard::partitions::scrubs",
             partition = %hosted.name(), file = %file.display(), position = damage.from.position, end = damage.to.position,
             from_offset = %damage.from.offset, to_offset = %damage.to.offset,
             "records on the disk are damaged: they are not sent any more. Check the disk. If no other broker has them, restore the \
@@ -210,7 +211,10 @@ impl Hosted {
             None => remove_file(&path),
         });
         if let Err(error) = noted.await {
-            tracing::warn!(%error, "cannot store which records are damaged: the next start has to find them again");
+            tracing::warn!(
+                target: "ringlog::shard::partitions::scrubs", %error,
+                "cannot store which records are damaged: the next start has to find them again"
+            );
         }
     }
 

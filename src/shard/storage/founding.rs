@@ -128,7 +128,10 @@ impl Founding {
                 }
                 // The waiting partitions then try again.
                 Err(error) => {
-                    tracing::error!(%error, "cannot create the files of new partitions: the next write tries again")
+                    tracing::error!(
+                        target: "ringlog::shard::partitions::founding", %error,
+                        "cannot create the files of new partitions: the next write tries again"
+                    )
                 }
             }
             self.bell.ring(); // More partitions may be waiting.

@@ -43,6 +43,7 @@ impl Storage {
                 for (path, point) in points {
                     if let Err(error) = overwrite(&path, format_recovery_point(point).as_bytes()) {
                         tracing::debug!(
+                            target: "ringlog::shard::partitions::recovery_points",
                             file = %path.display(), %error,
                             "cannot write a recovery point: the next sync writes a newer one"
                         );

@@ -66,6 +66,7 @@ impl Storage {
             .is_none()
         {
             tracing::warn!(
+                target: "ringlog::shard::partitions::removal",
                 partitions = left.get(),
                 "slow disk: deletion of partition directories continues in the background"
             );
@@ -130,6 +131,7 @@ impl Storage {
             Ok(true) => {}
             Err(error) => {
                 return tracing::error!(
+                    target: "ringlog::shard::partitions::removal",
                     directory = %directory.display(), %error,
                     "cannot remove the directory of a deleted partition: remove it by hand"
                 );
@@ -141,6 +143,7 @@ impl Storage {
             let removed = blocking::run(move || files::remove_directory(&aside)).await;
             if let Err(error) = removed {
                 tracing::warn!(
+                    target: "ringlog::shard::partitions::removal",
                     %error,
                     "cannot remove the directory of a deleted partition: the next start tries again"
                 );
@@ -180,7 +183,10 @@ fn free_space(directory: &Path, deleted: TopicId) -> io::Result<()> {
 /// Removes the incomplete copy of a partition.
 pub(crate) async fn remove_copy(remove: impl FnOnce() -> io::Result<()> + Send + 'static) {
     if let Err(error) = blocking::run(remove).await {
-        tracing::warn!(%error, "cannot remove an incomplete copy of a partition: the next start does it");
+        tracing::warn!(
+            target: "ringlog::shard::partitions::moves", %error,
+            "cannot remove an incomplete copy of a partition: the next start does it"
+        );
     }
 }
 

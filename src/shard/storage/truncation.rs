@@ -32,6 +32,9 @@ use crate::shard::storage::apply::SPACE_RETRY;
 use crate::shard::storage::files::{create_segment, cut, tail_page};
 use crate::shard::storage::open_files::segment_path;
 
+/// Operators set levels by this released name.
+const LOGGER: &str = "ringlog::shard::partitions::truncation";
+
 /// A log after its truncation.
 struct Truncated {
     remains: Remains,
@@ -60,12 +63,12 @@ impl Storage {
                 }
                 // It was deleted while it waited for space, so the disk has not failed.
                 Err(error) if hosted.is_closed() => {
-                    tracing::debug!(%error, "a closed partition was not truncated");
+                    tracing::debug!(target: LOGGER, %error, "a closed partition was not truncated");
                     Err(IoFailed)
                 }
                 Err(error) => {
                     tracing::error!(
-                        partition = %hosted.name(), %error,
+                        target: LOGGER, partition = %hosted.name(), %error,
                         "cannot truncate the log: the partition is offline until the broker restarts"
                     );
                     hosted.log_dir().note_failure();
@@ -105,7 +108,7 @@ impl Storage {
             });
         }
         tracing::info!(
-            partition = %hosted.name(), offset = %op.target,
+            target: LOGGER, partition = %hosted.name(), offset = %op.target,
             "removing the end of the log"
         );
         if hosted.compacted.get() > Some(op.target) {

@@ -33,6 +33,9 @@ use crate::shard::maintenance::Maintenance;
 use crate::shard::storage::apply::SPACE_RETRY;
 use pass::{Pass, PassError, Step, Task, remove_drafts, swap};
 
+/// Operators set levels by this released name.
+const LOGGER: &str = "ringlog::shard::partitions::compaction";
+
 /// Partitions that are looked at before others on the core have their turn.
 const LOOKS_PER_TURN: usize = 64;
 
@@ -189,12 +192,12 @@ impl Maintenance {
             }
         };
         let bytes = hosted.state.borrow().log().size_bytes();
-        tracing::info!(partition = %hosted.name(), %from, %end, bytes_before, bytes, "compacted a log");
+        tracing::info!(target: LOGGER, partition = %hosted.name(), %from, %end, bytes_before, bytes, "compacted a log");
         self.compactions.lacks_space.set(false);
         self.hub.metrics.compactions.increment();
         if let Err(error) = hosted.note_compacted(end).await {
             tracing::warn!(
-                partition = %hosted.name(), %error,
+                target: LOGGER, partition = %hosted.name(), %error,
                 "cannot write the checkpoint of a compaction: after a restart, the log is compacted again"
             );
         }
@@ -206,13 +209,13 @@ impl Maintenance {
         if !is_passing {
             hosted.compaction.set(Compaction::Uncleanable);
             tracing::error!(
-                partition = %hosted.name(), %error,
+                target: LOGGER, partition = %hosted.name(), %error,
                 "cannot compact a log: it keeps growing until the damaged records are repaired or deleted, or the broker restarts"
             );
             self.storage.suspect(hosted, Offset::ZERO, u64::MAX);
         } else if !self.compactions.lacks_space.replace(true) {
             tracing::warn!(
-                partition = %hosted.name(), %error,
+                target: LOGGER, partition = %hosted.name(), %error,
                 "out of disk space or file descriptors: the log is not compacted until a retry succeeds"
             );
         }

@@ -367,7 +367,10 @@ impl Drop for Draft {
         if !self.is_complete
             && let Err(why) = remove_drafts(&self.directory, base)
         {
-            tracing::debug!(%why, "cannot remove the files of a compaction: the next start does it");
+            tracing::debug!(
+                target: "ringlog::shard::partitions::compaction::pass", %why,
+                "cannot remove the files of a compaction: the next start does it"
+            );
         }
     }
 }

@@ -38,6 +38,9 @@ use crate::shard::maintenance::Maintenance;
 use crate::shard::storage::removal::remove_copy;
 use copy::{Copy, Written};
 
+/// Operators set levels by this released name.
+const LOGGER: &str = "ringlog::shard::partitions::moves";
+
 /// The moves of a shard.
 #[derive(Default)]
 pub(crate) struct Moves {
@@ -138,7 +141,7 @@ impl Maintenance {
             let created = blocking::run(move || files::create_directory(&copy)).await;
             if let Err(error) = created {
                 tracing::error!(
-                    partition = %hosted.name(), to = %to.path.display(), %error,
+                    target: LOGGER, partition = %hosted.name(), to = %to.path.display(), %error,
                     "cannot create a directory in the target data directory: the partition does not move"
                 );
                 return ErrorCode::KafkaStorageError;
@@ -206,13 +209,13 @@ impl Maintenance {
         let to = this.to.path.display();
         match &moved {
             Ok(()) => {
-                tracing::info!(partition = %hosted.name(), %to, "moved a partition to another data directory")
+                tracing::info!(target: LOGGER, partition = %hosted.name(), %to, "moved a partition to another data directory")
             }
             Err(Halt::Interrupted) => {}
             // A deleted topic takes its files away from the copy, and a later request the copy itself.
             Err(Halt::Failed(_)) if !is_wanted => {}
             Err(Halt::Failed(error)) => tracing::error!(
-                partition = %hosted.name(), %to, %error,
+                target: LOGGER, partition = %hosted.name(), %to, %error,
                 "cannot move a partition to another data directory: repair the target directory, then repeat the move"
             ),
         }

@@ -71,7 +71,10 @@ impl Hosted {
     /// Deletes the kept segments whose records this replica has copied again.
     pub(crate) async fn delete_copied(self: Rc<Self>, now: TimestampMs) {
         if let Err(error) = self.try_to_delete_copied(now).await {
-            tracing::debug!(%error, "cannot delete the segments from before the repair");
+            tracing::debug!(
+                target: "ringlog::shard::replicas::aside", %error,
+                "cannot delete the segments from before the repair"
+            );
         }
     }
 
@@ -90,6 +93,7 @@ impl Hosted {
         let (needless, left) = blocking::background(move || copied.divide(&directory)).await?;
         if left > 0 {
             tracing::warn!(
+                target: "ringlog::shard::partitions::truncation",
                 directory = %self.directory().display(), files = left,
                 "some *{REMOVED_SUFFIX} files stay, because no replica may have their records: copy them if you need them"
             );
@@ -112,6 +116,7 @@ pub(crate) fn keep(directory: &Path, op: &Truncation, now: TimestampMs) {
     });
     if let files @ 1.. = kept.count() {
         tracing::warn!(
+            target: "ringlog::shard::partitions::truncation",
             directory = %directory.display(), offset = %op.target, files,
             "removing committed records: their segments stay as *{REMOVED_SUFFIX} for the topic's retention time, so copy them if you need them"
         );
