@@ -306,7 +306,7 @@ fn decide(draft: &mut Draft, request: &ControlRequest) -> ControlReply {
             let is_removed = draft.change(records).is_ok() && draft.told(Ok(())).is_ok();
             ControlReply::RemoveTokens(result && is_removed)
         }
-        // A node of its own has no other replicas.
+        // A single node has no other replicas.
         ControlCall::AlterIsr(changes) => ControlReply::AlterIsr(IsrAltered {
             refused: changes.iter().map(|change| change.partition).collect(),
             unsent: Vec::new(),

@@ -78,7 +78,7 @@ impl LogDir {
         self.has_failed.load(Ordering::Relaxed)
     }
 
-    /// True if it has failed in a cluster, whose controller then takes all its replicas offline. A node of its own goes on with
+    /// True if it has failed in a cluster, whose controller then takes all its replicas offline. A single node goes on with
     /// the partitions that have not failed themselves, unless the directory is gone: they would write to files without a name.
     ///
     /// Its checkpoints then stay as they are. New ones would lack the offline replicas, and so the proof that they had records.

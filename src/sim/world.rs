@@ -28,7 +28,7 @@ pub struct World {
     pub busy_second: u64,
     /// The longest pause at other times.
     pub calm_ms: u64,
-    /// The number of brokers in the cluster, or 0 for a node of its own.
+    /// The number of brokers in the cluster, or 0 for a single node.
     pub brokers: u32,
     /// The number of the broker's process. It changes only after a crash, because a clean shutdown loses nothing.
     pub process: Cell<u32>,
@@ -82,7 +82,7 @@ impl World {
         self.leave();
     }
 
-    /// Connects to a leader of this epoch or a later one, and returns its epoch. A node of its own has -1.
+    /// Connects to a leader of this epoch or a later one, and returns its epoch. A single node has -1.
     pub async fn connect_since(&self, place: Place, epoch: i32) -> (Client, i32) {
         if self.brokers == 0 {
             return (Client::connect().await, -1);
@@ -118,7 +118,7 @@ impl World {
         self.history.borrow().power_cuts()
     }
 
-    /// The controller's leader epoch of a partition. A node of its own has -1.
+    /// The controller's leader epoch of a partition. A single node has -1.
     pub fn leader_epoch(&self, place: Place) -> i32 {
         *self.leader_epochs.borrow().get(&place).unwrap_or(&-1)
     }

@@ -32,7 +32,7 @@ pub const TOKEN_BYTES_MAX: usize = 512 << 10;
 /// The header of a token, which is parsed before any signature is checked. A chain of certificates fits.
 pub(crate) const TOKEN_HEADER_BYTES_MAX: usize = 16 << 10;
 
-/// The groups and roles of a token that earlier releases allowed. Only the size of the token limits them now: the provider
+/// The groups and roles of a token that earlier releases allowed. Only the size of the token limits them: the provider
 /// chooses them, and only those with ACLs cost work in a request.
 pub const TOKEN_GROUPS_MAX: usize = 256;
 

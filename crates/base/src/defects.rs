@@ -1,5 +1,5 @@
-//! Defects that a simulation switches on, to prove that it would find them. Ringlog once had most of them. Unit tests
-//! switch them on, too. An optimised build without the feature `sim` has none, and the compiler removes the checks.
+//! Defects that a simulation switches on, to prove that it would find them. Unit tests switch them on, too.
+//! An optimised build without the feature `sim` has none, and the compiler removes the checks.
 
 macro_rules! defects {
     ($($name:ident: $text:literal;)*) => {
@@ -51,7 +51,7 @@ defects! {
 }
 
 impl Defect {
-    /// The defects of replication. A node of its own does not show them.
+    /// The defects of replication. A single node does not show them.
     pub const OF_CLUSTERS: &[Defect] = &[
         Defect::ProposedDoNotCount,
         Defect::LeavingDoNotCount,

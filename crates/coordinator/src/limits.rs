@@ -21,7 +21,7 @@ pub(crate) const GROUP_WATCHED_BYTES_MIN: usize = 1 << 20;
 pub(crate) const DELAYS_PACKED_RUNS_MAX: usize = 128;
 
 /// The member ids that nobody has joined with yet, which earlier releases allowed in one group. They count as memory of its
-/// members now.
+/// members.
 pub const GROUP_PENDING_JOINS_MAX: usize = 100_000;
 
 /// The memory limit for one group member: names, metadata for each protocol, and its assignment. The metadata of all

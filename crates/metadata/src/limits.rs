@@ -184,7 +184,7 @@ pub const REFUSALS_KEPT_MAX: usize = 256;
 /// The default of `ringlog.delegation.tokens.max`. Every user may create tokens, and each change copies their index.
 pub const DELEGATION_TOKENS_MAX: usize = 100_000;
 
-/// The tokens of one owner that earlier releases allowed. Owners now share the tokens like any other budget.
+/// The tokens of one owner that earlier releases allowed. Owners share the tokens like any other budget.
 pub const OWNER_TOKENS_MAX: usize = 4_000;
 
 /// The expired tokens that one batch of the metadata log removes, as in Kafka.

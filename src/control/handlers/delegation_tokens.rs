@@ -1,4 +1,4 @@
-//! The changes of delegation tokens on a node of its own. The shards have checked that the client may ask for them: see
+//! The changes of delegation tokens on a single node. The shards have checked that the client may ask for them: see
 //! the files of these APIs in `shard::api`.
 
 use super::{Unanswered, error_fields};

@@ -96,7 +96,7 @@ fn is_sane(name: &str) -> bool {
 
 fn served(image: &ClusterImage, version: i16) -> ApiVersionsResponse<'_> {
     let with_unstable = image.settings().unstable_api_versions_enable;
-    // The features of a cluster's controllers mean nothing on a node of its own.
+    // The features of a cluster's controllers mean nothing on a single node.
     let is_shown = |name: &str| {
         FEATURES.iter().any(|it| it.name == name)
             || !image.is_alone() && [ELIGIBLE_LEADERS, KRAFT_VERSION].contains(&name)

@@ -1,5 +1,5 @@
 //! Passes changes of settings on. The controllers of a cluster store any value for a broker, so the broker checks them first.
-//! A node of its own does so for new certificates, because the control thread reads no such files.
+//! A single node does so for new certificates, because the control thread reads no such files.
 
 use std::collections::HashMap;
 use std::rc::Rc;

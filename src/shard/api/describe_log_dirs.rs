@@ -103,7 +103,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
 /// The id and the path of a data directory, and the size of its file system.
 type Measured = (TopicId, String, io::Result<Volume>);
 
-/// A node of its own goes on with the intact partitions of a failed directory, so it still shows them.
+/// A single node goes on with the intact partitions of a failed directory, so it still shows them.
 async fn measure(log_dirs: &Arc<LogDirs>, is_alone: bool) -> io::Result<Vec<Measured>> {
     let log_dirs = log_dirs.clone();
     let measure = move |log_dir: &Arc<LogDir>| {

@@ -101,7 +101,7 @@ pub type Answer = Pin<Box<dyn Future<Output = Response>>>;
 /// Calls the handler of the request's API.
 fn answer(shard: Rc<Shard>, request: Request) -> Answer {
     match request.header.api {
-        // In a cluster, the controller decides these. A node of its own knows the answers.
+        // In a cluster, the controller decides these. A single node knows the answers.
         ApiKey::ElectLeaders
         | ApiKey::AlterPartitionReassignments
         | ApiKey::ListPartitionReassignments

@@ -75,7 +75,7 @@ pub struct Pipeline {
     copiers: Cell<u32>,
 }
 
-/// Creates the topics on a node of its own, and runs the pipelines.
+/// Creates the topics on a single node, and runs the pipelines.
 pub async fn run_alone(world: Rc<World>, input_name: &'static str, input: TopicId) {
     loop {
         if let Ok([Some(plain), Some(compacted), Some(offsets), Some(states)]) = create().await {

@@ -158,7 +158,7 @@ fn topics_of_dead_letters_are_audited_and_limited() {
 #[test]
 fn an_abort_by_an_administrator_is_audited() {
     let it = Audited::start();
-    // A node of its own has no other brokers, whatever a client calls itself.
+    // A single node has no other brokers, whatever a client calls itself.
     let mut admin = it.broker.connect().with_client_id("broker-2-txn");
     assert_eq!(write_marker(&mut admin, marker("jobs", 7)), 0);
     let event = it.event("WriteTxnMarkers", "jobs");

@@ -36,7 +36,7 @@ pub const NAMED: &[Named] = &[
     },
     Named {
         name: "features not served",
-        reason: "The features of a cluster's controllers mean nothing on a node of its own.",
+        reason: "The features of a cluster's controllers mean nothing on a single node.",
         covers: |d| {
             d.is(ApiKey::ApiVersions)
                 && d.only_kafka()

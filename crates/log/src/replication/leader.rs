@@ -41,7 +41,8 @@ pub struct FollowerFetch {
     pub broker_epoch: i64,
     /// The fetch offset.
     pub log_end: Offset,
-    /// The offset up to which the follower has synced its log, if it says so and the topic needs syncs.
+    /// The offset up to which the follower has synced its log, if it says so and the topic needs syncs. Kafka's Fetch has no such
+    /// field, so the broker passes `None`.
     pub synced_end: Option<Offset>,
     /// The start of the follower's log.
     pub log_start: Offset,

@@ -25,7 +25,7 @@ pub struct PartitionInfo {
     pub shard: ShardId,
     /// True if a request has chosen the shard.
     pub is_pinned: bool,
-    /// `None` on a node of its own.
+    /// `None` on a single node.
     pub standing: Option<Arc<Standing>>,
 }
 

@@ -23,12 +23,12 @@ impl BrokerConfig {
         Duration::from_millis(HEARTBEAT_MS_IN_CHANGE.max(ms as u64))
     }
 
-    /// How long a request to a coordinator waits for other replicas. A node of its own waits only for its disk.
+    /// How long a request to a coordinator waits for other replicas. A single node waits only for its disk.
     pub fn commit_timeout_ms(&self) -> Option<u64> {
         (!self.is_controller()).then(|| self.within("offsets.commit.timeout.ms", i32::MAX) as u64)
     }
 
-    /// The time between two writes of high watermarks that have moved. A node of its own commits all its records at a start.
+    /// The time between two writes of high watermarks that have moved. A single node commits all its records at a start.
     #[doc(hidden)]
     pub fn high_watermark_interval_ms(&self) -> Option<i64> {
         let name = "replica.high.watermark.checkpoint.interval.ms";

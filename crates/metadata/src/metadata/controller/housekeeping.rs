@@ -83,7 +83,7 @@ pub fn missing_topics<'a>(
 /// creation of the topic.
 const SEGMENT_BYTES_MIN: i32 = 1 << 20;
 
-/// The topic of a coordinator. A node of its own gives it one replica. In a cluster, it waits for enough brokers, because it
+/// The topic of a coordinator. A single node gives it one replica. In a cluster, it waits for enough brokers, because it
 /// keeps its replicas for ever.
 pub fn internal_topic(name: &str, image: &ClusterImage) -> CreateTopic {
     if name == topic_name::SHARE_GROUP_STATE {
