@@ -8,7 +8,7 @@ use std::ops::Bound;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset, TopicPartition};
+use crate::base::{LeaderEpoch, LogLimit, MonoMs, NodeId, Offset, TopicPartition};
 use crate::io::clock;
 use crate::io::executor::yield_to_io;
 use crate::io::timer::in_time;
@@ -49,14 +49,14 @@ pub(super) struct Leader {
 }
 
 /// A partition that is copied.
-#[derive(Clone)]
 struct Followed {
     hosted: Rc<Hosted>,
     epoch: LeaderEpoch,
     /// It is not fetched before this time, because the leader has refused it.
     not_before: MonoMs,
-    /// The last error that an election does not explain. Its repetitions are not logged.
+    /// The last error that was logged. Its repetitions are not.
     failure: Option<(ErrorCode, Offset)>,
+    warnings: LogLimit<1, 60_000>,
 }
 
 /// A partition in a request.
@@ -98,6 +98,7 @@ impl Replication {
             epoch,
             not_before: MonoMs(0),
             failure: None,
+            warnings: LogLimit::default(),
         };
         leader.followed.borrow_mut().insert(hosted.id, followed);
         leader.bell.ring();
@@ -299,7 +300,9 @@ impl Leader {
                 | ErrorCode::UnknownTopicOrPartition
         );
         let failure = Some((error, asked.offset));
-        if !is_election && std::mem::replace(&mut followed.failure, failure) != failure {
+        let is_new = !is_election && followed.failure != failure;
+        if is_new && followed.warnings.admit(clock::now().mono).is_some() {
+            followed.failure = failure;
             tracing::warn!(
                 partition = %asked.hosted.name(), leader = self.node.get(), %error, why,
                 "cannot copy the partition from its leader: trying again"
