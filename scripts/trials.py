@@ -99,8 +99,18 @@ class Writer(threading.Thread):
                     self.sent += 10
                 self.serve()
             except KafkaException as error:
-                self.fatal_errors.append(f"{self.topic}: {error}")
+                self.fatal_errors.append(f"{self.topic}: {self.cause(error)}")
                 self.begin_again()
+
+    def cause(self, error):
+        """A new record that meets a fatal error gets no reason. A later poll has it."""
+        deadline = time.monotonic() + CLIENT_LIMIT
+        try:
+            while error.args[0].code() == KafkaError._FATAL and time.monotonic() < deadline:
+                self.producer.poll(0.1)
+        except KafkaException as named:
+            return named
+        return error
 
     def begin_again(self):
         """Starts another producer, which sends what has no answer."""
