@@ -258,8 +258,8 @@ fn recovery_point(directory: &Path) -> Option<Offset> {
     parse_recovery_point(&fs::read_to_string(directory.join(RECOVERY_POINT)).ok()?)
 }
 
-/// Stores where the log of a refused partition ended. It keeps the next shutdown from being clean, and the start after that
-/// would take the loss for that of a crash.
+/// Stores where the log of a refused partition ended. Such a partition keeps the next shutdown from being clean, and the
+/// start after that would take the loss for that of a crash.
 pub(super) fn keep_clean_end(job: &Job) {
     let stored = recovery_point(&job.directory).unwrap_or(Offset::ZERO);
     if let Some(end) = job.clean_end.filter(|end| *end > stored) {
