@@ -9,9 +9,9 @@
 //! | one core: connections, APIs, partitions, coordinators | [`shard`] |
 //! | from a frame to its handler | [`shard::clients::connection`], [`shard::api::dispatch`] |
 //! | the one place where effects become I/O | [`shard::storage::apply`] |
-//! | what all threads share, and what crosses between them | [`node`], [`calls`] |
+//! | what all threads share, and what crosses between them | `ringlog_node`, [`calls`] |
 //! | the metadata log, or the way to a cluster's controllers | [`control`] |
-//! | metrics and health; the web console | [`admin`], [`console`] |
+//! | metrics and health; the web console | [`control::web`], [`console`] |
 //! | settings, recovery, start and stop | [`boot`] |
 //! | subcommands | [`cli`] |
 //! | a simulation of the whole broker, with the feature `sim` | `sim` |
@@ -20,19 +20,13 @@
 #![forbid(unsafe_code)]
 
 #[cfg(feature = "broker")]
-mod admin;
-#[cfg(feature = "broker")]
 pub mod boot;
 #[cfg(feature = "broker")]
 pub mod cli;
 #[cfg(feature = "broker")]
 pub mod console;
-#[cfg(feature = "broker")]
-pub mod control;
 #[cfg_attr(not(feature = "broker"), expect(dead_code, unused_imports))]
 mod limits;
-#[cfg(feature = "broker")]
-mod node;
 #[cfg(feature = "broker")]
 pub mod shard;
 #[cfg(any(test, feature = "sim"))]
@@ -52,6 +46,18 @@ pub use ringlog_protocol as protocol;
 pub use {node::calls, ringlog_io::io, ringlog_io::mesh};
 #[cfg(feature = "broker")]
 use {ringlog_bench as bench, ringlog_net as net, ringlog_tools as tools};
+#[cfg(feature = "broker")]
+use {ringlog_control::admin, ringlog_node as node};
+
+/// The control plane: ordinary threads that decide metadata changes, write or follow the metadata log, and serve the admin port.
+#[cfg(feature = "broker")]
+pub mod control {
+    pub use ringlog_control::admin::{gate, surveyor, web};
+    pub(crate) use ringlog_control::control::{controller, member};
+    pub use ringlog_control::control::{metadata_log, run};
+    pub use ringlog_net::{provider, tls};
+    pub use ringlog_node::{audit, mailbox, metrics, turns};
+}
 
 /// The basic types: ids, offsets, epochs and times.
 pub mod base {

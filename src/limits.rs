@@ -4,23 +4,19 @@ mod batches;
 mod budgets;
 mod cleaning;
 mod cluster;
-mod console;
 mod groups;
 mod logins;
 mod metrics;
-mod node;
 mod shares;
 
 pub use batches::*;
 pub(crate) use budgets::*;
 pub use cleaning::*;
 pub use cluster::*;
-pub use console::*;
 pub use groups::*;
 pub use logins::*;
 pub use metrics::*;
-pub use node::*;
-pub use ringlog_coordinator::limits::*;
+pub use ringlog_limits::*;
 pub use shares::*;
 
 /// A search by time opens no further batch once it has read and decompressed this much: a few large batches. One is enough
@@ -143,22 +139,6 @@ pub const FAREWELL_MS_MAX: u64 = 250;
 /// How long a shutdown waits for requests and disks before it leaves the rest to recovery.
 pub const DRAIN_MS_MAX: i64 = 20_000;
 
-/// The smallest length of the metadata log for a snapshot. A start reads this much at once.
-pub const METADATA_LOG_BYTES_MAX: u64 = 4 << 20;
-
-/// Space after the end of the metadata log that is reserved for a full disk. The deletion of a topic needs a few
-/// hundred bytes.
-pub const METADATA_RESERVE_BYTES: u64 = 64 << 10;
-
-/// Topics that one log line names. One request or one changed default may affect thousands.
-pub const TOPICS_NAMED_MAX: usize = 10;
-
-/// The longest duration of an admin connection. Any scrape is faster.
-pub const ADMIN_CONNECTION_MS_MAX: u64 = 60_000;
-
-/// How long a shutdown waits for the shards, which have [`DRAIN_MS_MAX`] for their own work.
-pub const STOP_MS_MAX: u64 = 25_000;
-
 const _: () = assert!(STOP_MS_MAX > DRAIN_MS_MAX as u64);
 
 /// How long the first produce requests of a partition wait while its files cannot be created, mostly because a deleted
@@ -183,17 +163,6 @@ pub const MESH_TURNS: u32 = 4;
 
 /// The requests that wait for one coordinator while its replicas commit nothing. Clients then give up, and add their retries.
 pub const COORDINATOR_WAITING_MAX: usize = 50_000;
-
-/// The bytes of events that are written together. A core may have to compress them.
-pub const AUDIT_BATCH_BYTES_MAX: usize = 64 << 10;
-
-/// How often the writers of the audit log look for events, and how often they try again after a failure.
-pub const AUDIT_INTERVAL_MS: u64 = 100;
-pub const AUDIT_RETRY_MS: u64 = 1000;
-
-/// How long a batch for the audit topic waits for replicas, and how long a shutdown waits for the last events.
-pub const AUDIT_PRODUCE_MS_MAX: u16 = 10_000;
-pub const AUDIT_STOP_MS_MAX: u64 = 2000;
 
 /// The renewers of one token. Tools name one or two. This bound and the next grow with `ringlog.request.decoded.max.bytes`.
 pub const TOKEN_RENEWERS_MAX: usize = 32;

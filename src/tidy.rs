@@ -9,7 +9,15 @@ mod source;
 use source::{Named, Source};
 
 /// The crates of bytes and state machines.
-const PURE: [&str; 6] = ["base", "protocol", "log", "auth", "metadata", "coordinator"];
+const PURE: [&str; 7] = [
+    "base",
+    "protocol",
+    "log",
+    "auth",
+    "metadata",
+    "coordinator",
+    "limits",
+];
 
 /// The parts of the standard library that access the operating system.
 const IMPURE: [&str; 6] = [

@@ -5,7 +5,6 @@
 //! threads.
 
 pub(crate) mod address;
-pub(crate) mod advice;
 pub(crate) mod config;
 pub(crate) mod data_dir;
 pub(crate) mod data_dirs;

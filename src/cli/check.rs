@@ -6,11 +6,11 @@ use std::process::ExitCode;
 use serde_json::{Value, json};
 
 use super::{CheckArgs, serve};
-use crate::boot::advice::{Cost, Finding, Host, advise};
 use crate::boot::preview::{Preview, preview};
 use crate::boot::{BootConfig, BootError};
 use crate::io::{kernel_tls, terminal};
 use crate::kraft::oldest_kafka;
+use crate::tools::advice::{Cost, Finding, Host, advise};
 
 /// A limit of open files below this is too low for many partitions or connections.
 const NOFILE_ENOUGH: u64 = 65_536;

@@ -2,8 +2,6 @@
 
 mod bench;
 mod check;
-mod debug;
-mod generate;
 mod log;
 mod serve;
 #[cfg(feature = "sim")]
@@ -21,10 +19,10 @@ use crate::admin::web::ConsoleRoutes;
 use crate::bench::error::BenchError;
 use crate::bench::output::OutputError;
 use crate::boot::BootError;
-use crate::boot::advice::journal::JournalError;
 use crate::io::terminal;
+use crate::tools::advice::journal::JournalError;
 use crate::tools::cluster::{self, ClusterCommand, CommandError};
-use crate::tools::{health, top};
+use crate::tools::{debug, generate, health, top};
 pub(crate) use check::all_findings;
 
 /// A Kafka-compatible broker for Linux.

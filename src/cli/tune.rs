@@ -10,11 +10,11 @@ use serde_json::{Value, json};
 
 use super::{CliError, ServeArgs, check, serve};
 use crate::boot::BootError;
-use crate::boot::advice::journal::Journal;
-use crate::boot::advice::steps::{Kind, STEPS, Step};
-use crate::boot::advice::{Change, Finding, Host, Site};
 use crate::io::terminal;
 use crate::io::topology::{CoreChoice, choose_among};
+use crate::tools::advice::journal::Journal;
+use crate::tools::advice::steps::{Kind, STEPS, Step};
+use crate::tools::advice::{Change, Finding, Host, Site};
 use crate::tools::cluster::{CommandError, NOT_CONFIRMED};
 
 /// The changes of one step that the text lists, besides those that failed. A step may have several for each core.

@@ -13,9 +13,6 @@ pub const READABLE_WAIT_MS_MAX: i64 = 5_000;
 /// How long a connection to another broker may take. It is tried again.
 pub const PEER_CONNECT_MS_MAX: u64 = 5_000;
 
-/// How long another broker may take for a response: Kafka's default of `replica.socket.timeout.ms`.
-pub const PEER_RESPONSE_MS_MAX: u64 = 30_000;
-
 /// The single requests of a shard that are in flight to one other broker, each on a connection of its own. Further ones wait.
 pub const BUSY_LINKS_MAX: usize = 128;
 
@@ -77,24 +74,3 @@ pub const FOLLOWER_RESTART_MS_MAX: u64 = 5_000;
 
 /// The pause before a change of the ISR is sent again.
 pub const ISR_RETRY_MS: u64 = 50;
-
-/// The pause before another attempt to reach the active controller.
-pub const CONTROLLER_RETRY_MS: u64 = 100;
-
-/// How long a controller may take to accept a connection, or to answer a fetch of the metadata log: Kafka's default of
-/// `controller.quorum.request.timeout.ms`. If it is frozen or cut off, the broker must find its successor before its own session
-/// of 9 s ends.
-pub const CONTROLLER_SILENCE_MS_MAX: u64 = 2_000;
-
-/// How long a controller may take for a heartbeat or a change of the ISR: half of a session, as in Kafka. The broker then sends
-/// it again on a new connection. After a cut, the old one may need much longer to recover.
-pub const CONTROLLER_DECISION_MS_MAX: u64 = 4_500;
-
-/// How long a client's request may wait for the active controller. Clients give up after 30 s.
-pub const CONTROLLER_ANSWER_MS_MAX: u64 = 25_000;
-
-/// A snapshot of the cluster's metadata, which is in memory while it arrives. 100,000 partitions have 20 MB.
-pub const METADATA_SNAPSHOT_BYTES_MAX: usize = 1 << 30;
-
-/// How long a shutdown waits until other brokers lead the partitions of this one.
-pub const LEAVE_MS_MAX: u64 = 20_000;

@@ -31,7 +31,10 @@ fn the_api_table_is_documented() {
 #[test]
 fn the_file_of_an_api_names_its_versions() {
     let is_handler = |file: &&Source| {
-        file.path.starts_with("src/shard/api/") || file.path.starts_with("src/control/handlers/")
+        file.path.starts_with("src/shard/api/")
+            || file
+                .path
+                .starts_with("crates/control/src/control/handlers/")
     };
     let handlers: Vec<&Source> = source::tree().iter().filter(is_handler).collect();
     let missing = ApiKey::ALL.iter().filter_map(|api| {

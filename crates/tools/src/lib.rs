@@ -1,8 +1,12 @@
-//! The commands that talk to a running cluster, Kafka or Ringlog. The console builds on them.
+//! The commands that need no broker in their process. Most talk to a running cluster, Kafka or Ringlog, and the console builds
+//! on them. [`advice`] judges the host, and [`generate`] prints files.
 #![forbid(unsafe_code)]
 
 pub mod admin;
+pub mod advice;
 pub mod cluster;
+pub mod debug;
+pub mod generate;
 pub mod health;
 pub mod progress;
 pub mod top;

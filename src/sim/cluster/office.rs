@@ -1,4 +1,4 @@
-//! How a broker reaches its controller. Tasks take the place of the threads in `src/control/member`, and messages that of
+//! How a broker reaches its controller. Tasks take the place of the threads in `crates/control/src/control/member`, and messages that of
 //! connections. They may be late, and their answers may be lost.
 
 use std::cell::RefCell;

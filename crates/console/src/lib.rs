@@ -1,0 +1,128 @@
+//! The web console, at `/` of the admin port. docs/internals/console.md has the decisions.
+//!
+//! | to see | look at |
+//! | --- | --- |
+//! | the files of the page | [`files`], [`assets`] |
+//! | who may ask, and who may write | [`visitor`] |
+//! | parameters, answers and errors | [`http`] |
+//! | how the console asks the brokers as its visitor | [`login`], [`workers`] |
+//! | the last hour | [`history`] |
+//! | how records are found and shown | [`scan`], [`data`], [`schemas`] |
+//! | clients, shards, the host and benchmarks | [`node`] |
+#![forbid(unsafe_code)]
+
+mod assets;
+mod data;
+mod files;
+mod groups;
+mod history;
+mod http;
+mod letters;
+mod login;
+mod node;
+mod overview;
+mod records;
+mod scan;
+mod schemas;
+mod settings;
+mod topics;
+mod visitor;
+mod workers;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use axum::Router;
+use axum::http::{HeaderValue, StatusCode};
+use axum::middleware::{from_fn, map_response};
+use axum::response::Response;
+use axum::routing::{get, post};
+use tokio::sync::watch;
+
+use ringlog_auth::{access, sasl};
+use ringlog_control::{admin, control};
+use ringlog_io::io;
+use ringlog_limits as limits;
+use ringlog_metadata::{metadata, metrics, telemetry};
+use {ringlog_base as base, ringlog_bench as bench, ringlog_net as net};
+use {ringlog_protocol as protocol, ringlog_tools as tools};
+
+use crate::admin::web::Pages;
+use crate::metadata::ClusterImage;
+use history::History;
+use http::Failure;
+pub use node::HostCheck;
+use workers::Workers;
+
+/// The headers of every answer. The page loads nothing from other sites, and no other site can embed it.
+const PROTECTION: [(&str, &str); 5] = [
+    (
+        "content-security-policy",
+        "default-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+    ),
+    ("cross-origin-resource-policy", "same-origin"),
+    ("referrer-policy", "no-referrer"),
+    ("x-content-type-options", "nosniff"),
+    ("x-frame-options", "DENY"),
+];
+
+/// The state that all handlers share.
+struct Console {
+    pages: Pages,
+    workers: Workers,
+    history: Mutex<History>,
+    /// Two redrives at the same time could both write a record.
+    redriving: Mutex<()>,
+}
+
+impl Console {
+    fn history(&self) -> MutexGuard<'_, History> {
+        self.history.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The routes of the console. Call this on the runtime of the admin server.
+pub fn routes(pages: Pages, image: watch::Receiver<Arc<ClusterImage>>, check: HostCheck) -> Router {
+    let of_node = node::routes(pages.clone(), image.clone(), check);
+    let console = Arc::new(Console {
+        pages,
+        workers: Workers::new(),
+        history: Mutex::default(),
+        redriving: Mutex::default(),
+    });
+    tokio::spawn(overview::sample(console.clone()));
+    tokio::spawn(overview::follow(console.clone(), image));
+    let api = Router::new()
+        .route("/session", get(overview::session))
+        .route("/overview", get(overview::overview))
+        .route("/topics", get(topics::list))
+        .route("/topic", get(topics::one))
+        .route("/topic/create", post(topics::create))
+        .route("/topic/grow", post(topics::grow))
+        .route("/topic/delete", post(topics::delete))
+        .route("/records", get(records::search))
+        .route("/produce", post(records::produce))
+        .route("/settings", get(settings::show).post(settings::change))
+        .route("/groups", get(groups::list))
+        .route("/group", get(groups::one))
+        .route("/group/reset", get(groups::preview).post(groups::reset))
+        .route("/group/delete", post(groups::delete))
+        .route("/letters", get(letters::list))
+        .route("/letters/show", get(letters::show))
+        .route("/letters/redrive", post(letters::redrive))
+        .route("/letters/purge", post(letters::purge))
+        .merge(of_node)
+        .fallback(|| async { Failure::new(StatusCode::NOT_FOUND, "This address does not exist.") })
+        .layer(from_fn(visitor::admit))
+        .with_state(console);
+    assets::routes()
+        .nest("/api", api)
+        .layer(map_response(protect))
+}
+
+async fn protect(mut response: Response) -> Response {
+    for (name, value) in PROTECTION {
+        let value = HeaderValue::from_static(value);
+        response.headers_mut().insert(name, value);
+    }
+    response
+}

@@ -1,0 +1,227 @@
+//! How a benchmark reaches the broker: through a listener, as the visitor. So the broker checks each of its requests.
+
+use std::time::Duration;
+
+use axum::http::{HeaderMap, header};
+
+use crate::bench::cluster::delete;
+use crate::bench::dialer::Dialer;
+use crate::bench::error::BenchError;
+use crate::limits::{BENCH_PATIENCE_S, BENCH_RETENTION_MS};
+use crate::metadata::ClusterImage;
+use crate::metadata::config::{
+    ClientCertificates, ListenerSecurity, Logins, Place, SecurityProtocol, Tls, client_security,
+};
+use crate::net::client::{ClientError, check_with};
+use crate::protocol::messages::create_topics::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
+};
+use crate::protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
+use crate::protocol::{ApiKey, ErrorCode};
+use crate::sasl::Mechanism;
+use crate::sasl::http::{Authorization, Basic};
+use crate::visitor::Visitor;
+
+const PATIENCE: Duration = Duration::from_secs(BENCH_PATIENCE_S);
+
+/// The settings of a Java client.
+type Settings = Vec<(&'static str, String)>;
+
+pub(super) struct Link {
+    pub address: String,
+    pub topic: String,
+    /// The node for all partitions. `None` if the cluster has no other broker.
+    node: Option<i32>,
+    /// True if an earlier run has left the topic.
+    has_leftover: bool,
+    settings: Settings,
+    dialer: Dialer,
+}
+
+/// Each broker has a topic of its own.
+pub(super) fn topic_of(image: &ClusterImage) -> String {
+    format!("__ringlog_bench_{}", image.settings().node_id.get())
+}
+
+impl Link {
+    /// The error says why this visitor cannot start a benchmark.
+    pub(super) fn of(visitor: &Visitor, headers: &HeaderMap) -> Result<Link, String> {
+        let login = headers.get(header::AUTHORIZATION);
+        let basic = match login.and_then(|it| Authorization::parse(it.as_bytes())) {
+            Some(Authorization::Basic(basic)) => Some(basic),
+            Some(Authorization::Bearer(_)) | None => None,
+        };
+        let caller = &visitor.caller;
+        Link::new(&caller.image, caller.has_login(), basic.as_ref()).map_err(|why| {
+            format!("The console cannot start a benchmark, because {why}. Run ringlog bench with --command-config FILE.")
+        })
+    }
+
+    pub(super) fn without_login(image: &ClusterImage) -> Result<Link, String> {
+        Link::new(image, false, None)
+    }
+
+    fn new(image: &ClusterImage, has_login: bool, basic: Option<&Basic>) -> Result<Link, String> {
+        let config = image.settings();
+        if !config.delete_topic_enable {
+            return Err("it could not delete its topic (delete.topic.enable)".to_owned());
+        }
+        let this = image.broker(config.node_id);
+        let this = this.ok_or("the broker has not joined its cluster")?;
+        let endpoints = this.endpoints.iter();
+        let mut listeners =
+            endpoints.filter_map(|it| Some((it, &**config.security(&it.listener)?)));
+        let found = listeners.find(|(_, security)| match config.admin_security() {
+            Some(of_admin) => std::ptr::eq(of_admin, *security),
+            None => security.protocol == SecurityProtocol::Plaintext,
+        });
+        let (endpoint, security) = found.ok_or(
+            "no listener has the protection of the admin port (ringlog.admin.listener.name)",
+        )?;
+        let settings = settings(image, security, has_login, basic)?;
+        let pairs = Vec::from_iter(settings.iter().map(|(name, value)| (*name, &**value)));
+        let dialer = Dialer {
+            timeout: PATIENCE,
+            security: client_security(&pairs)?.into(),
+        };
+        Ok(Link {
+            address: match endpoint.host.contains(':') {
+                true => format!("[{}]:{}", endpoint.host, endpoint.port),
+                false => format!("{}:{}", endpoint.host, endpoint.port),
+            },
+            topic: topic_of(image),
+            node: (image.brokers().len() > 1).then_some(config.node_id.get()),
+            has_leftover: image.topic(&topic_of(image)).is_some(),
+            settings,
+            dialer,
+        })
+    }
+
+    /// The text of a file for `--command-config`.
+    pub(super) fn settings(&self) -> String {
+        let line = |(name, value): &(&str, String)| format!("{name}={}\n", property(value));
+        self.settings.iter().map(line).collect()
+    }
+
+    /// Replaces a topic that an earlier run has left.
+    pub(super) fn create_topic(&self, partitions: u64) -> Result<(), BenchError> {
+        if self.has_leftover {
+            self.remove_topic()?;
+        }
+        let (partitions, retention) = (partitions as i32, BENCH_RETENTION_MS.to_string());
+        let configs = [("retention.ms", &*retention), ("cleanup.policy", "delete")];
+        let configs = configs.map(|(name, value)| CreatableTopicConfig {
+            name,
+            value: Some(value),
+        });
+        let mut topic = CreatableTopic {
+            name: &self.topic,
+            num_partitions: partitions,
+            replication_factor: 1,
+            assignments: Vec::new(),
+            configs: configs.into(),
+        };
+        if let Some(node) = self.node {
+            let here = |partition_index| CreatableReplicaAssignment {
+                partition_index,
+                broker_ids: vec![node],
+            };
+            (topic.num_partitions, topic.replication_factor) = (-1, -1);
+            topic.assignments = (0..partitions).map(here).collect();
+        }
+        let request = CreateTopicsRequest {
+            topics: vec![topic],
+            timeout_ms: PATIENCE.as_millis() as i32,
+            validate_only: false,
+        };
+        let mut client = self.dialer.connect(&self.address)?;
+        let answer = client.call(ApiKey::CreateTopics, &request)?;
+        for topic in answer.read::<CreateTopicsResponse<'_>>()?.topics {
+            let what = || format!("creating the topic {}", self.topic);
+            check_with(topic.error_code, topic.error_message, what)?;
+        }
+        Ok(())
+    }
+
+    /// Succeeds if the topic does not exist.
+    pub(super) fn remove_topic(&self) -> Result<(), BenchError> {
+        let mut client = self.dialer.connect(&self.address)?;
+        let unknown = ErrorCode::UnknownTopicOrPartition.name();
+        match delete(&mut client, std::slice::from_ref(&self.topic), PATIENCE) {
+            Err(BenchError::Client(ClientError::Refused { why, .. }))
+                if why.starts_with(unknown) =>
+            {
+                Ok(())
+            }
+            result => result,
+        }
+    }
+}
+
+fn settings(
+    image: &ClusterImage,
+    security: &ListenerSecurity,
+    has_login: bool,
+    basic: Option<&Basic>,
+) -> Result<Settings, &'static str> {
+    let mut settings = vec![("security.protocol", security.protocol.name().to_owned())];
+    if let Some(tls) = &security.tls {
+        if tls.client_certificates == ClientCertificates::Required
+            || (has_login && security.logins.is_none())
+        {
+            return Err("it does not have the key of your certificate");
+        }
+        settings.extend(trust(tls));
+    }
+    if let Some(logins) = &security.logins {
+        let basic = basic.ok_or("it can log in only with a password")?;
+        let mechanism = mechanism(image, logins, basic).ok_or("no mechanism has your user")?;
+        let [user, password] = [&basic.user, &basic.password.0].map(|it| quoted(it));
+        let entry = format!("Console required username={user} password={password};");
+        settings.push(("sasl.mechanism", mechanism.name().to_owned()));
+        settings.push(("sasl.jaas.config", entry));
+    }
+    Ok(settings)
+}
+
+/// The authority of the broker's certificate is in its truststore, or else in the chain of its keystore.
+fn trust(tls: &Tls) -> Settings {
+    let store = tls.authorities.as_ref().unwrap_or(&tls.identity);
+    let place = match &store.place {
+        Place::File(path) => ("ssl.truststore.location", path.clone()),
+        Place::Text(text) => ("ssl.truststore.certificates", text.0.clone()),
+    };
+    vec![place, ("ssl.truststore.password", store.password.0.clone())]
+}
+
+fn mechanism(image: &ClusterImage, logins: &Logins, basic: &Basic) -> Option<Mechanism> {
+    let mut offered = logins.mechanisms.iter().map(|(mechanism, _)| *mechanism);
+    let is_plain = basic.is_among(&logins.passwords);
+    offered.find(|mechanism| match mechanism {
+        Mechanism::Plain => is_plain,
+        Mechanism::Scram(hash) => !is_plain && image.credential(hash.code(), &basic.user).is_some(),
+        Mechanism::Gssapi | Mechanism::OAuthBearer => false,
+    })
+}
+
+/// A value in `sasl.jaas.config`.
+fn quoted(text: &str) -> String {
+    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
+}
+
+/// A value in a file of properties.
+fn property(text: &str) -> String {
+    let escaped = |unit| format!("\\u{unit:04x}");
+    text.encode_utf16().map(escaped).collect()
+}
+
+#[test]
+fn any_password_arrives_unchanged() {
+    let password = " a\"; b='\\n\nsecurity.protocol=PLAINTEXT é😀\\";
+    let entry = format!("Console required password={};", quoted(password));
+    let file = crate::metadata::config::properties::parse(&format!("name={}\n", property(&entry)))
+        .unwrap();
+    assert_eq!(file.len(), 1);
+    let entry = crate::sasl::jaas::Entry::parse(&file[0].value).unwrap();
+    assert_eq!(entry.options["password"], password);
+}

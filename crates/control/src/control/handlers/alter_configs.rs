@@ -1,0 +1,39 @@
+//! AlterConfigs (key 33), versions 0 to 2.
+//!
+//! - The request has all settings of a resource: the ones that it does not name are removed. Kafka replaced it by
+//!   IncrementalAlterConfigs (KIP-339), which old tools do not know.
+//! - Resource types: 2 is a topic, 4 this broker or, without a name, all brokers.
+//! - The settings of a resource change together or not at all. `validate_only` changes nothing.
+//! - The response comes when every shard uses the new settings.
+
+use super::{Unanswered, alter_allowed, conclude, error_fields};
+use crate::control::draft::Draft;
+use crate::metadata::controller::{AlterResource, replace_resource};
+use crate::node::calls::control::ForwardedRequest;
+use crate::protocol::messages::alter_configs::{
+    AlterConfigsRequest, AlterConfigsResource, AlterConfigsResourceResponse, AlterConfigsResponse,
+};
+use crate::protocol::{Encoded, LossyStrings};
+
+pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
+    let lossy = LossyStrings::default();
+    let asked: AlterConfigsRequest<'_> = request.decode(&lossy)?;
+    let resources: Vec<AlterResource> = asked.resources.iter().map(replace_resource).collect();
+    let outcome = alter_allowed(draft, request, resources, true, asked.validate_only);
+    let answer = |(asked, result)| {
+        let asked: &AlterConfigsResource<'_> = asked;
+        let (error_code, error_message) = error_fields(result);
+        AlterConfigsResourceResponse {
+            error_code,
+            error_message,
+            resource_type: asked.resource_type,
+            resource_name: asked.resource_name,
+        }
+    };
+    let results = asked.resources.iter().zip(&outcome.result);
+    let response = AlterConfigsResponse {
+        responses: results.map(answer).collect(),
+        ..Default::default()
+    };
+    conclude(request, &response, draft, outcome.records)
+}

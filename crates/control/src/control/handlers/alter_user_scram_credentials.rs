@@ -1,0 +1,64 @@
+//! AlterUserScramCredentials (key 51), version 0 (KIP-554).
+//!
+//! - The client derives a key from the password, so the broker never sees it.
+//! - A request changes at most one credential of each user. The response comes when every shard knows the change.
+
+use std::collections::BTreeSet;
+
+use super::{Unanswered, conclude, error_fields, refusal};
+use crate::access::{Operation, ResourceType};
+use crate::control::draft::Draft;
+use crate::metadata::controller::{
+    AlterCredential, NewCredential, Outcome, alter_scram_credentials,
+};
+use crate::node::calls::control::ForwardedRequest;
+use crate::protocol::messages::alter_user_scram_credentials::{
+    AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse,
+    AlterUserScramCredentialsResult,
+};
+use crate::protocol::{Encoded, LossyStrings};
+
+pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
+    let lossy = LossyStrings::default();
+    let asked: AlterUserScramCredentialsRequest<'_> = request.decode(&lossy)?;
+    let removed = asked.deletions.iter().map(|it| AlterCredential {
+        user: it.name,
+        mechanism: it.mechanism,
+        new: None,
+    });
+    let changed = asked.upsertions.iter().map(|it| AlterCredential {
+        user: it.name,
+        mechanism: it.mechanism,
+        new: Some(NewCredential {
+            iterations: it.iterations,
+            salt: it.salt,
+            salted_password: it.salted_password,
+        }),
+    });
+    let changes: Vec<AlterCredential<'_>> = removed.chain(changed).collect();
+    let outcome = match request.access.cluster(Operation::Alter) {
+        Ok(()) => alter_scram_credentials(draft.image(), &changes),
+        Err(_) => {
+            let users: BTreeSet<&str> = changes.iter().map(|it| it.user).collect();
+            let refuse = |user| (user, Err(refusal(ResourceType::Cluster)));
+            Outcome::unchanged(users.into_iter().map(refuse).collect())
+        }
+    };
+    let results = outcome.result.into_iter();
+    let results: Vec<_> = results
+        .map(|(user, result)| (user, draft.told(result)))
+        .collect();
+    let answers = results.iter().map(|(user, result)| {
+        let (error_code, error_message) = error_fields(result);
+        AlterUserScramCredentialsResult {
+            user,
+            error_code,
+            error_message,
+        }
+    });
+    let response = AlterUserScramCredentialsResponse {
+        results: answers.collect(),
+        ..Default::default()
+    };
+    conclude(request, &response, draft, outcome.records)
+}

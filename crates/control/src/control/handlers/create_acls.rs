@@ -1,0 +1,49 @@
+//! CreateAcls (key 30), versions 1 to 3.
+//!
+//! - Each ACL is created on its own: an error of one does not affect the others. An ACL that exists is a success.
+//! - The response comes when every shard applies the new ACLs.
+
+use super::{Unanswered, conclude, error_fields};
+use crate::access::Acl;
+use crate::control::draft::Draft;
+use crate::metadata::controller::create_acls;
+use crate::node::calls::control::ForwardedRequest;
+use crate::node::ids::fresh_ids;
+use crate::protocol::messages::create_acls::{
+    AclCreation, AclCreationResult, CreateAclsRequest, CreateAclsResponse,
+};
+use crate::protocol::{Encoded, LossyStrings};
+
+pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
+    let lossy = LossyStrings::default();
+    let asked: CreateAclsRequest<'_> = request.decode(&lossy)?;
+    let acls: Vec<Acl> = asked.creations.iter().map(wanted).collect();
+    let outcome = create_acls(draft.image(), &acls, &fresh_ids(acls.len()));
+    let results = outcome.result.into_iter().map(|result| draft.told(result));
+    let results: Vec<_> = results.collect();
+    let answers = results.iter().map(|result| {
+        let (error_code, error_message) = error_fields(result);
+        AclCreationResult {
+            error_code,
+            // As in Kafka, a success has an empty message.
+            error_message: error_message.or(Some("")),
+        }
+    });
+    let response = CreateAclsResponse {
+        results: answers.collect(),
+        ..Default::default()
+    };
+    conclude(request, &response, draft, outcome.records)
+}
+
+fn wanted(asked: &AclCreation<'_>) -> Acl {
+    Acl {
+        resource_type: asked.resource_type,
+        resource_name: asked.resource_name.to_owned(),
+        pattern_type: asked.resource_pattern_type,
+        principal: asked.principal.to_owned(),
+        host: asked.host.to_owned(),
+        operation: asked.operation,
+        permission_type: asked.permission_type,
+    }
+}

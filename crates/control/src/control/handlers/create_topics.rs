@@ -1,0 +1,116 @@
+//! CreateTopics (key 19), versions 2 to 7.
+//!
+//! - Each topic is created on its own: an error of one topic does not affect the others.
+//! - `validate_only` returns the same response, but changes nothing.
+//! - -1 partitions or replicas mean the broker's defaults (KIP-464).
+//! - From version 5, the response has the partitions, replicas and settings (KIP-525). From version 7, it has the
+//!   topic's id (KIP-516).
+//! - The request's timeout is ignored: the response comes when every shard has the topic, which takes milliseconds.
+
+use super::{Unanswered, conclude, error_fields};
+use crate::access::{Access, CLUSTER, Operation, ResourceType};
+use crate::base::NodeId;
+use crate::control::draft::Draft;
+use crate::metadata::config::ConfigEntry;
+use crate::metadata::controller::{
+    ApiError, CreateTopic, CreatedTopic, Mutations, ReplicaAssignment, create_topics,
+};
+use crate::node::calls::control::ForwardedRequest;
+use crate::node::ids::fresh_ids;
+use crate::protocol::messages::create_topics::{
+    CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest,
+    CreateTopicsResponse,
+};
+use crate::protocol::{Encoded, LossyStrings};
+
+pub(super) fn handle(
+    draft: &mut Draft,
+    request: &ForwardedRequest,
+    mutations: &mut Mutations,
+) -> Result<Encoded, Unanswered> {
+    let lossy = LossyStrings::default();
+    let asked: CreateTopicsRequest<'_> = request.decode(&lossy)?;
+    let creates_all = request
+        .access
+        .shows(Operation::Create, ResourceType::Cluster, CLUSTER);
+    let creates = |topic: &CreateTopic| {
+        creates_all || request.access.topic(Operation::Create, &topic.name).is_ok()
+    };
+    let topics = asked.topics.iter().map(wanted);
+    let (topics, refused): (Vec<_>, Vec<_>) = topics.partition(creates);
+    let refuse = |topic: CreateTopic| {
+        let error = ApiError::new(ResourceType::Topic.refusal(), "Authorization failed.");
+        (topic.name, Err(error))
+    };
+    let ids = fresh_ids(topics.len());
+    let outcome = create_topics(draft.image(), &topics, asked.validate_only, &ids, mutations);
+    let results: Vec<_> = outcome
+        .result
+        .into_iter()
+        .map(|(name, result)| (name, draft.told(result)))
+        .chain(refused.into_iter().map(refuse))
+        .collect();
+    let response = CreateTopicsResponse {
+        topics: results
+            .iter()
+            .map(|(name, result)| answer(&request.access, name, result))
+            .collect(),
+        ..Default::default()
+    };
+    conclude(request, &response, draft, outcome.records)
+}
+
+fn wanted(topic: &CreatableTopic<'_>) -> CreateTopic {
+    let assignments = topic
+        .assignments
+        .iter()
+        .map(|assignment| ReplicaAssignment {
+            partition: assignment.partition_index,
+            brokers: assignment.broker_ids.iter().copied().map(NodeId).collect(),
+        });
+    let configs = topic.configs.iter();
+    CreateTopic {
+        name: topic.name.to_owned(),
+        num_partitions: topic.num_partitions,
+        replication_factor: topic.replication_factor,
+        assignments: assignments.collect(),
+        configs: configs
+            .map(|config| (config.name.to_owned(), config.value.map(str::to_owned)))
+            .collect(),
+    }
+}
+
+fn answer<'a>(
+    access: &Access,
+    name: &'a str,
+    result: &'a Result<CreatedTopic, ApiError>,
+) -> CreatableTopicResult<'a> {
+    let (error_code, error_message) = error_fields(result);
+    let mut answer = CreatableTopicResult {
+        name,
+        error_code,
+        error_message,
+        ..Default::default()
+    };
+    if let Ok(created) = result {
+        answer.topic_id = created.id;
+        if !access.shows(Operation::DescribeConfigs, ResourceType::Topic, name) {
+            answer.topic_config_error_code = ResourceType::Topic.refusal().code();
+            return answer;
+        }
+        answer.num_partitions = created.num_partitions;
+        answer.replication_factor = created.replication_factor;
+        answer.configs = Some(created.configs.iter().map(setting).collect());
+    }
+    answer
+}
+
+fn setting(entry: &ConfigEntry) -> CreatableTopicConfigs<'_> {
+    CreatableTopicConfigs {
+        name: &entry.name,
+        value: entry.value.as_deref(),
+        read_only: entry.is_read_only,
+        config_source: entry.source.code(),
+        is_sensitive: entry.is_sensitive,
+    }
+}

@@ -1,0 +1,193 @@
+//! Follows the metadata log, from whichever controller leads it.
+
+use std::io;
+use std::thread::sleep;
+use std::time::Duration;
+
+use super::connection::Connection;
+use super::link::Cluster;
+use super::{MemberError, News};
+use crate::base::LeaderEpoch;
+use crate::kraft::{Heard, ObserveError, Observer, SnapshotName};
+use crate::limits::{CONTROLLER_RETRY_MS, METADATA_SNAPSHOT_BYTES_MAX};
+use crate::metadata::topic_name::CLUSTER_METADATA;
+use crate::protocol::messages::fetch::FetchResponse;
+use crate::protocol::messages::fetch_snapshot::{
+    FetchSnapshotRequest, FetchSnapshotResponse, SnapshotPartition, SnapshotToFetch, SnapshotTopic,
+};
+
+/// The pause after records that are not committed yet. A quorum needs a few milliseconds for that.
+const UNCOMMITTED_PAUSE: Duration = Duration::from_millis(2);
+
+/// Records of a snapshot in one response.
+const SNAPSHOT_PIECE_BYTES: i32 = 1 << 20;
+
+/// The reasons to leave a controller.
+enum Ended {
+    /// It does not answer, or cannot continue. Another one may.
+    Lost(io::Error),
+    /// Another one leads, at this address if it is known.
+    Leader(Option<String>),
+    /// The broker cannot understand the log.
+    Fatal(ObserveError),
+    /// The broker stops.
+    Stopped,
+}
+
+impl From<io::Error> for Ended {
+    fn from(error: io::Error) -> Ended {
+        Ended::Lost(error)
+    }
+}
+
+pub(super) fn run(cluster: &Cluster) {
+    let mut observer = Observer::new(cluster.node, &cluster.id);
+    let mut turns = cluster.bootstrap.iter().cycle();
+    let mut is_lost = false;
+    loop {
+        let address = cluster.active().or_else(|| turns.next().cloned());
+        let Some(address) = address else { return };
+        let (ended, has_read) = follow(cluster, &mut observer, &address);
+        is_lost &= !has_read;
+        match ended {
+            Ended::Leader(Some(leader)) if leader != address => cluster.set_active(Some(leader)),
+            Ended::Leader(_) => {
+                cluster.set_active(None);
+                sleep(Duration::from_millis(CONTROLLER_RETRY_MS));
+            }
+            Ended::Lost(error) => {
+                if !std::mem::replace(&mut is_lost, true) {
+                    tracing::warn!(target: "ringlog::control::member::follow", controller = %address, %error, "lost the controller: looking for another one");
+                }
+                cluster.set_active(None);
+                sleep(Duration::from_millis(CONTROLLER_RETRY_MS));
+            }
+            Ended::Fatal(why) => {
+                cluster.tell(News::Failed(MemberError::Observe(why)));
+                return;
+            }
+            Ended::Stopped => return,
+        }
+    }
+}
+
+/// Follows one controller as long as it leads. Also returns whether it has sent records.
+fn follow(cluster: &Cluster, observer: &mut Observer, address: &str) -> (Ended, bool) {
+    let mut connection = match cluster.connect(address) {
+        Ok(connection) => connection,
+        Err(error) => return (Ended::Lost(error), false),
+    };
+    let mut has_read = false;
+    loop {
+        match step(cluster, observer, &mut connection) {
+            Ok(()) if !has_read => {
+                has_read = true;
+                *cluster.versions() = connection.versions().clone().into();
+                cluster.set_active(Some(address.to_owned()));
+            }
+            Ok(()) => {}
+            Err(ended) => return (ended, has_read),
+        }
+    }
+}
+
+fn step(
+    cluster: &Cluster,
+    observer: &mut Observer,
+    connection: &mut Connection,
+) -> Result<(), Ended> {
+    let answer = connection.call(&observer.request())?;
+    let response: FetchResponse<'_> = answer.read()?;
+    let heard = match observer.take(&response) {
+        Err(why @ (ObserveError::Refused(_) | ObserveError::Older)) => {
+            return Err(Ended::Lost(io::Error::other(why)));
+        }
+        heard => heard.map_err(Ended::Fatal)?,
+    };
+    let news = match heard {
+        Heard::Leader(address) => return Err(Ended::Leader(address)),
+        Heard::Records {
+            records,
+            end,
+            is_current,
+        } => {
+            if records.is_empty() && !is_current {
+                sleep(UNCOMMITTED_PAUSE);
+                return Ok(());
+            }
+            News::Records {
+                records,
+                end,
+                is_current,
+            }
+        }
+        Heard::Snapshot(name) => {
+            tracing::info!(
+                target: "ringlog::control::member::follow",
+                end = name.end.get(),
+                "reading a snapshot of the cluster's metadata"
+            );
+            let bytes = download(cluster, connection, name, observer.epoch())?;
+            let records = observer.take_snapshot(name, &bytes).map_err(Ended::Fatal)?;
+            News::Snapshot {
+                records,
+                end: name.end,
+            }
+        }
+    };
+    match cluster.tell(news) {
+        true => Ok(()),
+        false => Err(Ended::Stopped),
+    }
+}
+
+/// Reads a whole snapshot, in pieces.
+fn download(
+    cluster: &Cluster,
+    connection: &mut Connection,
+    name: SnapshotName,
+    epoch: LeaderEpoch,
+) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    loop {
+        let partition = SnapshotPartition {
+            partition: 0,
+            current_leader_epoch: epoch.get(),
+            snapshot_id: SnapshotToFetch {
+                end_offset: name.end.get(),
+                epoch: name.epoch.get(),
+            },
+            position: bytes.len() as i64,
+            ..SnapshotPartition::default()
+        };
+        let answer = connection.call(&FetchSnapshotRequest {
+            cluster_id: Some(&cluster.id),
+            replica_id: cluster.node.get(),
+            max_bytes: SNAPSHOT_PIECE_BYTES,
+            topics: vec![SnapshotTopic {
+                name: CLUSTER_METADATA,
+                partitions: vec![partition],
+            }],
+        })?;
+        let response: FetchSnapshotResponse<'_> = answer.read()?;
+        let mut pieces = response.topics.iter().flat_map(|topic| &topic.partitions);
+        let piece = pieces.next().filter(|it| it.error_code == 0);
+        let piece = piece.ok_or_else(|| io::Error::other("the controller refuses its snapshot"))?;
+        let size = usize::try_from(piece.size).unwrap_or(usize::MAX);
+        if size > METADATA_SNAPSHOT_BYTES_MAX {
+            return Err(io::Error::other(format!(
+                "a metadata snapshot of {size} bytes"
+            )));
+        }
+        let part = piece
+            .unaligned_records
+            .map_or(&[][..], |records| records.inline());
+        bytes.extend_from_slice(part);
+        if bytes.len() >= size {
+            return Ok(bytes);
+        }
+        if part.is_empty() {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    }
+}

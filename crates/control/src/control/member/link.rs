@@ -1,0 +1,219 @@
+//! Finds the active controller, and keeps a connection to it.
+
+use std::io;
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread::sleep;
+use std::time::Duration;
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::connection::{Answer, Connection};
+use super::{MemberError, News, client_name};
+use crate::base::{NodeId, Offset, TopicId};
+use crate::limits::{CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, PEER_RESPONSE_MS_MAX};
+use crate::metadata::ApiRanges;
+use crate::metadata::config::{BrokerConfig, PeerSecurity};
+use crate::net::client::blocking::Patience;
+use crate::protocol::Message;
+use crate::protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
+
+/// The endpoint type of controllers in DescribeCluster.
+const CONTROLLERS: i8 = 2;
+
+/// The facts that all threads share.
+pub struct Cluster {
+    pub node: NodeId,
+    pub id: String,
+    /// The addresses to ask first, as `host:port`.
+    pub bootstrap: Vec<String>,
+    pub heartbeat_interval: Duration,
+    security: PeerSecurity,
+    active: Mutex<Option<String>>,
+    cordoned: Mutex<Option<Vec<TopicId>>>,
+    versions: Mutex<ApiRanges>,
+    /// True if the registration must be sent again.
+    pub is_outdated: AtomicBool,
+    broker_epoch: AtomicI64,
+    /// The offset after the last record that the broker has applied.
+    applied: AtomicI64,
+    news: UnboundedSender<News>,
+}
+
+impl Cluster {
+    pub fn new(config: &BrokerConfig, id: &str, news: UnboundedSender<News>) -> Cluster {
+        Cluster {
+            node: config.node_id,
+            id: id.to_owned(),
+            bootstrap: config.bootstrap_controllers.clone(),
+            heartbeat_interval: config.heartbeat_interval(),
+            security: config.peers().controllers.clone(),
+            active: Mutex::default(),
+            cordoned: Mutex::default(),
+            versions: Mutex::default(),
+            is_outdated: AtomicBool::new(false),
+            broker_epoch: AtomicI64::new(-1),
+            applied: AtomicI64::new(0),
+            news,
+        }
+    }
+
+    /// Connects to a controller.
+    pub fn connect(&self, address: &str) -> io::Result<Connection> {
+        Connection::open(address, &client_name(self.node), &self.security)
+    }
+
+    /// The address of the active controller, if it is known.
+    pub fn active(&self) -> Option<String> {
+        let active = self.active.lock().unwrap_or_else(PoisonError::into_inner);
+        active.clone()
+    }
+
+    pub fn set_active(&self, address: Option<String>) {
+        let mut active = self.active.lock().unwrap_or_else(PoisonError::into_inner);
+        *active = address;
+    }
+
+    /// The versions of the active controller.
+    pub fn versions(&self) -> MutexGuard<'_, ApiRanges> {
+        self.versions.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The data directories that get no new partitions. `None` until that is known, and for controllers that are too old.
+    pub fn cordoned(&self) -> MutexGuard<'_, Option<Vec<TopicId>>> {
+        self.cordoned.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The epoch of this broker's registration, or -1.
+    pub fn broker_epoch(&self) -> i64 {
+        self.broker_epoch.load(Ordering::Acquire)
+    }
+
+    pub fn set_broker_epoch(&self, epoch: i64) {
+        self.broker_epoch.store(epoch, Ordering::Release);
+    }
+
+    pub fn applied(&self, end: Offset) {
+        self.applied.store(end.get(), Ordering::Release);
+    }
+
+    /// The offset of the last record that the broker has applied.
+    pub fn last_applied(&self) -> i64 {
+        self.applied.load(Ordering::Acquire) - 1
+    }
+
+    /// Passes an event on. False once the broker has ended.
+    pub fn tell(&self, news: News) -> bool {
+        self.news.send(news).is_ok()
+    }
+}
+
+/// A connection to the active controller, which moves with it.
+#[derive(Default)]
+pub(crate) struct Link {
+    open: Option<(String, Connection)>,
+}
+
+impl Link {
+    /// Sends a request to the active controller, which may be repeated. After an error, the next call connects again.
+    pub(crate) fn call<'m, Q: Message<'m>>(
+        &mut self,
+        cluster: &Cluster,
+        request: &Q,
+    ) -> io::Result<Answer> {
+        self.call_within(cluster, request, CONTROLLER_DECISION_MS_MAX)
+    }
+
+    /// Does the same for a client's request, which may take long.
+    pub(crate) fn call_for_client<'m, Q: Message<'m>>(
+        &mut self,
+        cluster: &Cluster,
+        request: &Q,
+    ) -> io::Result<Answer> {
+        self.call_within(cluster, request, PEER_RESPONSE_MS_MAX)
+    }
+
+    fn call_within<'m, Q: Message<'m>>(
+        &mut self,
+        cluster: &Cluster,
+        request: &Q,
+        silence_ms_max: u64,
+    ) -> io::Result<Answer> {
+        let none = || io::Error::other("the cluster has no active controller");
+        let active = cluster.active().ok_or_else(none)?;
+        self.open.take_if(|(address, _)| *address != active);
+        let (address, connection) = match &mut self.open {
+            Some(open) => open,
+            none => {
+                let connection = cluster.connect(&active)?;
+                none.insert((active, connection))
+            }
+        };
+        // Without a successor, the controller may still answer.
+        let is_wanted = || match cluster.active() {
+            Some(active) if active != *address => {
+                Err(io::Error::other("another controller may have taken over"))
+            }
+            _ => Ok(()),
+        };
+        let patience = Patience {
+            silence: Duration::from_millis(silence_ms_max),
+            is_wanted: &is_wanted,
+        };
+        let answered = connection.call_while(request, patience);
+        if answered.is_err() {
+            self.open = None;
+        }
+        answered
+    }
+
+    /// Waits before another attempt, because the controller has failed or is about to change.
+    pub(crate) fn pause(&mut self) {
+        self.open = None;
+        sleep(Duration::from_millis(CONTROLLER_RETRY_MS));
+    }
+}
+
+/// Asks the controllers for the id of their cluster, until one answers.
+pub fn find_cluster(config: &BrokerConfig) -> String {
+    let mut is_told = false;
+    loop {
+        match ask_for_cluster(config) {
+            Ok(id) => return id,
+            Err(why) if !is_told => {
+                is_told = true;
+                tracing::warn!(target: "ringlog::control::member::link", "{why}: retrying until a controller answers");
+            }
+            Err(_) => {}
+        }
+        sleep(Duration::from_millis(CONTROLLER_RETRY_MS));
+    }
+}
+
+/// Asks each controller once.
+pub fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberError> {
+    let mut last = None;
+    for address in &config.bootstrap_controllers {
+        match cluster_id(address, config) {
+            Ok(id) => return Ok(id),
+            Err(why) => last = Some((address, why)),
+        }
+    }
+    let (address, why) = last.expect("the settings name a controller");
+    let address = address.clone();
+    Err(MemberError::Unreachable { address, why })
+}
+
+fn cluster_id(address: &str, config: &BrokerConfig) -> io::Result<String> {
+    let security = &config.peers().controllers;
+    let mut connection = Connection::open(address, &client_name(config.node_id), security)?;
+    let answer = connection.call(&DescribeClusterRequest {
+        endpoint_type: CONTROLLERS,
+        ..DescribeClusterRequest::default()
+    })?;
+    let response: DescribeClusterResponse<'_> = answer.read()?;
+    match response.cluster_id {
+        "" => Err(io::Error::other("the controller does not know its cluster")),
+        id => Ok(id.to_owned()),
+    }
+}

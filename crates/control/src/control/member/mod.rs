@@ -1,0 +1,327 @@
+//! The broker's part in a cluster whose controllers are other nodes. It has a few threads of its own, so that heartbeats
+//! go on while the broker recovers its partitions.
+//!
+//! | to see | look at |
+//! | --- | --- |
+//! | how the metadata log arrives | [`follow`] |
+//! | registration, heartbeats, shutdown | [`presence`] |
+//! | requests that the controller decides | [`requests`], [`stand_in`] |
+//! | connections to controllers | [`link`], [`connection`] |
+
+mod connection;
+mod follow;
+pub mod link;
+pub mod presence;
+pub mod requests;
+mod stand_in;
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::thread;
+use std::time::Instant;
+
+use thiserror::Error;
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+
+use crate::base::{NodeId, Offset, ShardId, TopicId, TopicPartition};
+use crate::kraft::{ObserveError, Record};
+use crate::metadata::config::BrokerConfig;
+use crate::metadata::controller::{internal_topic, missing_topics};
+use crate::metadata::{ApiRanges, ApplyError, ClusterImage};
+use crate::node::calls::control::{
+    ControlCall, ControlReply, ControlRequest, CoordinatorTopic, MissingTopics,
+};
+use link::Cluster;
+pub use link::{ask_for_cluster, find_cluster};
+pub use presence::Registration;
+use presence::Wish;
+use requests::{Arrived, Job};
+
+/// Threads for requests of clients. A slow one delays only some of the others.
+const ADMIN_THREADS: usize = 2;
+
+/// The reasons why a broker cannot belong to its cluster.
+#[derive(Debug, Error)]
+pub enum MemberError {
+    #[error("cannot follow the cluster's metadata: {0}")]
+    Observe(#[from] ObserveError),
+    #[error("no controller of the cluster answers, the last one at {address}: {why}")]
+    Unreachable { address: String, why: io::Error },
+    #[error("the cluster refuses this broker: {0}")]
+    Refused(String),
+    #[error(
+        "another process has registered as broker {0}: give each broker its own node.id, and start this one again"
+    )]
+    Replaced(NodeId),
+    #[error("all data directories have failed: other brokers take over the partitions")]
+    Disks,
+    #[error("cannot start the threads for the cluster's controllers: {0}")]
+    Threads(#[from] io::Error),
+    #[error(transparent)]
+    Apply(#[from] ApplyError),
+}
+
+/// An event of the cluster.
+#[derive(Debug)]
+pub enum News {
+    /// Committed records.
+    Records {
+        records: Vec<Record>,
+        /// The offset after them.
+        end: Offset,
+        /// True if these are all committed records.
+        is_current: bool,
+    },
+    /// These records replace the whole state.
+    Snapshot { records: Vec<Record>, end: Offset },
+    /// The broker may lead partitions now.
+    Unfenced,
+    /// Other brokers lead all partitions, so the shutdown can go on.
+    MayStop,
+    /// The answer to a shard's request.
+    Reply {
+        to: ShardId,
+        token: u64,
+        reply: ControlReply,
+    },
+    /// The broker has to stop.
+    Failed(MemberError),
+}
+
+/// The connection of the control thread to the threads that belong to the cluster.
+pub struct Member {
+    cluster: Arc<Cluster>,
+    news: UnboundedReceiver<News>,
+    wishes: Option<Sender<Wish>>,
+    /// The id of this process at the controllers.
+    incarnation: Option<TopicId>,
+    partitions: Sender<Arrived>,
+    admin: Sender<Arrived>,
+}
+
+/// Work that the control thread passes to these threads.
+pub struct Work {
+    pub cluster: Arc<Cluster>,
+    /// Requests about partitions.
+    pub partitions: Receiver<Arrived>,
+    /// Requests of clients.
+    pub admin: Receiver<Arrived>,
+}
+
+impl Member {
+    /// Begins to follow the metadata of a cluster.
+    pub fn start(config: &BrokerConfig, cluster_id: &str) -> Result<Member, MemberError> {
+        let (member, work) = Member::new(config, cluster_id);
+        let following = work.cluster.clone();
+        spawn("cluster-log", move || follow::run(&following))?;
+        requests::serve(&work.cluster, work.partitions, 1)?;
+        requests::serve(&work.cluster, work.admin, ADMIN_THREADS)?;
+        Ok(member)
+    }
+
+    /// A member without its threads, and the work for them.
+    pub fn new(config: &BrokerConfig, cluster_id: &str) -> (Member, Work) {
+        let (sender, news) = unbounded_channel();
+        let cluster = Arc::new(Cluster::new(config, cluster_id, sender));
+        let ((partitions, of_partitions), (admin, of_admin)) = (channel(), channel());
+        let work = Work {
+            cluster: cluster.clone(),
+            partitions: of_partitions,
+            admin: of_admin,
+        };
+        let member = Member {
+            cluster,
+            news,
+            wishes: None,
+            incarnation: None,
+            partitions,
+            admin,
+        };
+        (member, work)
+    }
+
+    /// Waits for the cluster's state. `empty` is the image of this node without topics.
+    pub fn catch_up(&mut self, empty: &ClusterImage) -> Result<ClusterImage, MemberError> {
+        let (mut image, mut is_current) = (empty.clone(), false);
+        while !is_current {
+            (image, is_current) = next_image(&mut self.news, empty, image)?;
+        }
+        Ok(image)
+    }
+
+    /// Waits until the state has the registration of this broker, which no old leader of the quorum can confirm. Before that, a
+    /// new partition may look as if it had been deleted.
+    pub fn settle(
+        &mut self,
+        empty: &ClusterImage,
+        mut image: ClusterImage,
+    ) -> Result<ClusterImage, MemberError> {
+        let epoch = || self.cluster.broker_epoch();
+        while epoch() < 0 || image.version() <= epoch() {
+            (image, _) = next_image(&mut self.news, empty, image)?;
+        }
+        Ok(image)
+    }
+
+    /// Registers the broker and begins its heartbeats. It stays fenced until [`Member::ready`].
+    pub fn register(&mut self, registration: Registration) -> Result<(), MemberError> {
+        let heard = self.enlist(&registration);
+        let cluster = self.cluster.clone();
+        spawn("cluster-beat", move || {
+            presence::run(&cluster, &registration, &heard)
+        })?;
+        Ok(())
+    }
+
+    /// Notes the registration, and returns the wishes that belong to its heartbeats.
+    pub fn enlist(&mut self, registration: &Registration) -> Receiver<Wish> {
+        self.incarnation = Some(registration.incarnation);
+        let (wishes, heard) = channel();
+        self.wishes = Some(wishes);
+        heard
+    }
+
+    /// Fails if another process has registered with the same node id. It leads the partitions now.
+    pub fn check_place(&self, image: &ClusterImage) -> Result<(), MemberError> {
+        match image.incarnation() {
+            Some(registered) if Some(registered) != self.incarnation => {
+                Err(MemberError::Replaced(image.settings().node_id))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The next event.
+    pub async fn news(&mut self) -> Option<News> {
+        self.news.recv().await
+    }
+
+    /// The broker has the metadata up to this offset.
+    pub fn applied(&self, end: Offset) {
+        self.cluster.applied(end);
+    }
+
+    /// The broker can lead partitions. [`News::Unfenced`] follows.
+    pub fn ready(&self) {
+        self.wish(Wish::Unfence);
+    }
+
+    pub fn controller_versions(&self) -> ApiRanges {
+        self.cluster.versions().clone()
+    }
+
+    /// Sends the registration again, because the cluster now keeps more of it. The broker's epoch stays.
+    pub fn register_again(&self) {
+        self.cluster.is_outdated.store(true, Ordering::Relaxed);
+    }
+
+    /// Reports these directories as cordoned with the next heartbeats.
+    pub fn cordon(&self, log_dirs: Vec<TopicId>) {
+        *self.cluster.cordoned() = Some(log_dirs);
+    }
+
+    /// Has the controller move all leaders to other brokers. [`News::MayStop`] follows.
+    pub fn leave(&self) {
+        self.wish(Wish::Leave);
+    }
+
+    fn wish(&self, wish: Wish) {
+        if let Some(wishes) = &self.wishes {
+            let _ = wishes.send(wish);
+        }
+    }
+
+    /// Sends a shard's request to the controller. [`News::Reply`] follows.
+    pub fn request(&self, mut request: ControlRequest, image: &ClusterImage) {
+        if let ControlCall::Forward(forwarded) = &mut request.call
+            && let Err(error) = stand_in::name_principal(forwarded, image)
+        {
+            let (to, token) = (request.from, request.token);
+            let reply = ControlReply::Forward(Err(error));
+            self.cluster.tell(News::Reply { to, token, reply });
+            return;
+        }
+        let (jobs, job) = match request.call {
+            // Changes of the ISR must not wait for requests of clients.
+            ControlCall::AlterIsr(_) | ControlCall::Moved(_) => {
+                (&self.partitions, Job::Request(request))
+            }
+            ControlCall::EnsureTopic(CoordinatorTopic(name)) => {
+                let topic = internal_topic(name, image);
+                (&self.admin, Job::Create(request, vec![topic]))
+            }
+            ControlCall::AutoCreate(MissingTopics(ref names)) => {
+                let topics = missing_topics(image, names.iter().map(String::as_str));
+                (&self.admin, Job::Create(request, topics))
+            }
+            _ => (&self.admin, Job::Request(request)),
+        };
+        let _ = jobs.send((Instant::now(), job));
+    }
+
+    /// Reports to the controller which data directory has these replicas.
+    pub fn assign(&self, directory: TopicId, replicas: Vec<TopicPartition>) {
+        let job = Job::Assign(directory, replicas);
+        let _ = self.partitions.send((Instant::now(), job));
+    }
+}
+
+/// The state after the next event, and whether the leader has committed no more.
+fn next_image(
+    news: &mut UnboundedReceiver<News>,
+    empty: &ClusterImage,
+    image: ClusterImage,
+) -> Result<(ClusterImage, bool), MemberError> {
+    Ok(match news.blocking_recv() {
+        Some(News::Records {
+            records,
+            end,
+            is_current,
+        }) => (image.apply_until(&records, end)?, is_current),
+        Some(News::Snapshot { records, end }) => (empty.apply_until(&records, end)?, false),
+        Some(News::Failed(why)) => return Err(why),
+        Some(_) => (image, false),
+        None => {
+            return Err(io::Error::other("the thread that follows the metadata has ended").into());
+        }
+    })
+}
+
+fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
+    let thread = thread::Builder::new().name(name.to_owned());
+    thread.spawn(work).map(drop)
+}
+
+/// The client id of this broker at the controllers.
+fn client_name(node: NodeId) -> String {
+    format!("broker-{node}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::metadata::testing;
+    use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
+
+    #[test]
+    fn a_broker_ends_when_another_process_has_its_id() {
+        let mut member = Member::start(&BrokerConfig::default(), "cluster").unwrap();
+        let [mine, other] = [TopicId([1; 16]), TopicId([2; 16])];
+        member.incarnation = Some(mine);
+        let registered = |incarnation_id| {
+            let registration = RegisterBrokerRecord {
+                broker_id: 1,
+                incarnation_id,
+                ..RegisterBrokerRecord::default()
+            };
+            let records = [Record::RegisterBroker(registration)];
+            testing::empty_image(1).apply(&records).unwrap()
+        };
+        assert!(member.check_place(&testing::empty_image(1)).is_ok());
+        assert!(member.check_place(&registered(mine)).is_ok());
+        let error = member.check_place(&registered(other)).unwrap_err();
+        assert!(error.to_string().contains("broker 1"), "{error}");
+    }
+}

@@ -1,0 +1,228 @@
+//! Registers the broker with its cluster, and keeps it there with heartbeats.
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::time::Duration;
+
+use super::link::{Cluster, Link};
+use super::{MemberError, News};
+use crate::base::TopicId;
+use crate::kraft::supported_features;
+use crate::limits::HEARTBEAT_MS_IN_CHANGE;
+use crate::metadata::Broker;
+use crate::node::log_dirs::LogDirs;
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::broker_heartbeat::{
+    BrokerHeartbeatRequest, BrokerHeartbeatResponse,
+};
+use crate::protocol::messages::broker_registration::{
+    BrokerRegistrationRequest, BrokerRegistrationResponse, RegisteredListener, SupportedFeature,
+};
+
+/// The facts about this broker that the cluster needs.
+pub struct Registration {
+    pub broker: Broker,
+    /// The id of this process. Each start has a new one.
+    pub incarnation: TopicId,
+    /// The data directories.
+    pub log_dirs: Arc<LogDirs>,
+    /// The broker epoch before a clean shutdown. `None` if records may be missing: the controller then does not trust this
+    /// broker's replicas.
+    pub previous_epoch: Option<i64>,
+}
+
+/// The state that the broker requests with its heartbeats.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Wish {
+    /// To be fenced, while it starts.
+    Fence,
+    /// To lead partitions.
+    Unfence,
+    /// To shut down.
+    Leave,
+}
+
+/// The reason why heartbeats have ended.
+enum Ended {
+    /// The controller no longer knows the registration, or not all of it.
+    Forgotten,
+    /// The broker may stop, or has stopped.
+    Left,
+}
+
+pub(crate) fn run(cluster: &Cluster, registration: &Registration, wishes: &Receiver<Wish>) {
+    let mut link = Link::default();
+    let mut wish = Wish::Fence;
+    loop {
+        match register(cluster, &mut link, registration) {
+            Ok(epoch) => cluster.set_broker_epoch(epoch),
+            Err(why) => {
+                cluster.tell(News::Failed(why));
+                return;
+            }
+        }
+        if let Ended::Left = beat(
+            cluster,
+            &registration.log_dirs,
+            &mut link,
+            wishes,
+            &mut wish,
+        ) {
+            return;
+        }
+    }
+}
+
+/// Registers the broker, however long that takes. Returns its new epoch.
+fn register(
+    cluster: &Cluster,
+    link: &mut Link,
+    registration: &Registration,
+) -> Result<i64, MemberError> {
+    let mut last = None;
+    loop {
+        let code = match try_to_register(cluster, link, registration) {
+            Ok(response) => match ErrorCode::from_code(response.error_code) {
+                Some(ErrorCode::None) => return Ok(response.broker_epoch),
+                code => code.unwrap_or(ErrorCode::UnknownServerError),
+            },
+            Err(error) => {
+                tracing::debug!(target: "ringlog::control::member::presence", %error, "cannot register the broker yet");
+                link.pause();
+                continue;
+            }
+        };
+        let refused = |why: &str| Err(MemberError::Refused(format!("{why} ({})", code.name())));
+        match code {
+            ErrorCode::InconsistentClusterId => {
+                return refused("its data directory belongs to another cluster");
+            }
+            ErrorCode::UnsupportedVersion => {
+                return refused(
+                    "the cluster uses features that this release lacks: kafka-features.sh describe lists them",
+                );
+            }
+            ErrorCode::InvalidRegistration => {
+                return refused("INVALID_REGISTRATION: see the controller's log for the reason");
+            }
+            ErrorCode::DuplicateBrokerRegistration if last != Some(code) => tracing::info!(
+                target: "ringlog::control::member::presence",
+                node = cluster.node.get(),
+                "this broker's previous process is still registered: waiting until its session expires"
+            ),
+            _ => {}
+        }
+        last = Some(code);
+        link.pause();
+    }
+}
+
+fn try_to_register(
+    cluster: &Cluster,
+    link: &mut Link,
+    registration: &Registration,
+) -> io::Result<BrokerRegistrationResponse> {
+    let broker = &registration.broker;
+    let listeners = broker.endpoints.iter().map(|endpoint| RegisteredListener {
+        name: &endpoint.listener,
+        host: &endpoint.host,
+        port: endpoint.port,
+        security_protocol: endpoint.security_protocol,
+    });
+    let features = supported_features().map(|(name, levels)| SupportedFeature {
+        name,
+        min_supported_version: *levels.start(),
+        max_supported_version: *levels.end(),
+    });
+    let request = BrokerRegistrationRequest {
+        broker_id: cluster.node.get(),
+        cluster_id: &cluster.id,
+        incarnation_id: registration.incarnation,
+        listeners: listeners.collect(),
+        features: features.collect(),
+        rack: broker.rack.as_deref(),
+        is_migrating_zk_broker: false,
+        log_dirs: registration.log_dirs.iter().map(|it| it.id).collect(),
+        previous_broker_epoch: registration.previous_epoch.unwrap_or(-1),
+    };
+    link.call(cluster, &request)?.read()
+}
+
+/// Sends heartbeats until the controller forgets the broker, or lets it go.
+fn beat(
+    cluster: &Cluster,
+    log_dirs: &LogDirs,
+    link: &mut Link,
+    wishes: &Receiver<Wish>,
+    wish: &mut Wish,
+) -> Ended {
+    // After a failure, or while the broker is fenced, the next heartbeat comes soon: the session may be about to end.
+    let (mut is_settled, mut is_broken) = (false, false);
+    loop {
+        let pause = match is_settled && *wish != Wish::Leave {
+            true => cluster.heartbeat_interval,
+            false => Duration::from_millis(HEARTBEAT_MS_IN_CHANGE),
+        };
+        match wishes.recv_timeout(pause) {
+            Ok(new) => *wish = new,
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => return Ended::Left,
+        }
+        if cluster.is_outdated.swap(false, Ordering::Relaxed) {
+            return Ended::Forgotten;
+        }
+        let all_failed = log_dirs.iter().all(|log_dir| log_dir.has_failed());
+        if all_failed && !std::mem::replace(&mut is_broken, true) {
+            cluster.tell(News::Failed(MemberError::Disks));
+        }
+        let response = match heartbeat(cluster, log_dirs, link, *wish) {
+            Ok(response) => response,
+            Err(error) => {
+                tracing::debug!(target: "ringlog::control::member::presence", %error, "a heartbeat has failed");
+                is_settled = false;
+                link.pause();
+                continue;
+            }
+        };
+        match ErrorCode::from_code(response.error_code) {
+            Some(ErrorCode::None) => {}
+            Some(ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered) => {
+                return Ended::Forgotten;
+            }
+            _ => {
+                is_settled = false;
+                link.pause();
+                continue;
+            }
+        }
+        if response.should_shut_down {
+            cluster.tell(News::MayStop);
+            return Ended::Left;
+        }
+        let was_settled = std::mem::replace(&mut is_settled, !response.is_fenced);
+        if is_settled && !was_settled {
+            cluster.tell(News::Unfenced);
+        }
+    }
+}
+
+fn heartbeat(
+    cluster: &Cluster,
+    log_dirs: &LogDirs,
+    link: &mut Link,
+    wish: Wish,
+) -> io::Result<BrokerHeartbeatResponse> {
+    let request = BrokerHeartbeatRequest {
+        broker_id: cluster.node.get(),
+        broker_epoch: cluster.broker_epoch(),
+        current_metadata_offset: cluster.last_applied(),
+        want_fence: wish == Wish::Fence,
+        want_shut_down: wish == Wish::Leave,
+        // Other brokers take over the partitions there.
+        offline_log_dirs: log_dirs.failed(),
+        cordoned_log_dirs: cluster.cordoned().clone(),
+    };
+    link.call(cluster, &request)?.read()
+}

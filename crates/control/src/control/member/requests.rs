@@ -1,0 +1,532 @@
+//! Requests that the active controller decides.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::IpAddr;
+use std::sync::mpsc::Receiver;
+use std::sync::{Arc, Mutex, Once, PoisonError};
+use std::time::{Duration, Instant};
+
+use super::link::{Cluster, Link};
+use super::{News, spawn};
+use crate::access::Principal;
+use crate::base::{NodeId, PartitionIndex, ProducerId, TopicId, TopicPartition};
+use crate::limits::CONTROLLER_ANSWER_MS_MAX;
+use crate::metadata::controller::{CreateTopic, ProducerIdBlock};
+use crate::node::calls::control::{
+    ControlCall, ControlReply, ControlRequest, ForwardError, ForwardedRequest, ForwardedResponse,
+    IsrAltered, IsrChange,
+};
+use crate::protocol::messages::DefaultPrincipalData;
+use crate::protocol::messages::allocate_producer_ids::{
+    AllocateProducerIdsRequest, AllocateProducerIdsResponse,
+};
+use crate::protocol::messages::alter_partition::{
+    AlterPartitionRequest, AlterPartitionResponse, AlteredPartition, AlteredTopic, IsrMember,
+};
+use crate::protocol::messages::assign_replicas_to_dirs::{
+    AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, AssignedDirectory,
+    AssignedPartition, AssignedTopic,
+};
+use crate::protocol::messages::create_topics::{
+    CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
+};
+use crate::protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
+use crate::protocol::{Encoded, ErrorCode, Message, RequestHeader, Writer};
+
+/// Replicas in one request, as in Kafka.
+const ASSIGNED_TOGETHER_MAX: usize = 2_000;
+
+/// Work for the controller.
+pub enum Job {
+    Request(ControlRequest),
+    /// Create these topics, if they are missing. The request waits for that.
+    Create(ControlRequest, Vec<CreateTopic>),
+    /// These replicas are in this data directory.
+    Assign(TopicId, Vec<TopicPartition>),
+}
+
+/// A job, and the moment when it arrived.
+pub(crate) type Arrived = (Instant, Job);
+
+/// Starts threads that do the jobs. Each has a connection of its own.
+pub(crate) fn serve(
+    cluster: &Arc<Cluster>,
+    jobs: Receiver<Arrived>,
+    threads: usize,
+) -> io::Result<()> {
+    let jobs = Arc::new(Mutex::new(jobs));
+    for _ in 0..threads {
+        let (cluster, jobs) = (cluster.clone(), jobs.clone());
+        spawn("cluster-ask", move || work(&cluster, &jobs))?;
+    }
+    Ok(())
+}
+
+fn work(cluster: &Cluster, jobs: &Mutex<Receiver<Arrived>>) {
+    let mut asker = Asker {
+        cluster,
+        link: Link::default(),
+        arrived: Instant::now(),
+    };
+    loop {
+        let next = jobs.lock().unwrap_or_else(PoisonError::into_inner).recv();
+        let Ok((arrived, job)) = next else { return };
+        asker.arrived = arrived;
+        match job {
+            Job::Request(request) => {
+                let reply = asker.answer(&request.call);
+                reply_to(cluster, &request, reply);
+            }
+            Job::Create(request, topics) => {
+                let results = asker.create(topics.iter().map(CreateTopic::creatable).collect());
+                let reply = match request.call {
+                    ControlCall::EnsureTopic(_) => ControlReply::EnsureTopic(ensured(&results)),
+                    _ => ControlReply::AutoCreate(results),
+                };
+                reply_to(cluster, &request, reply);
+            }
+            Job::Assign(directory, replicas) => {
+                let _ = asker.assign(directory, &replicas);
+            }
+        }
+    }
+}
+
+fn reply_to(cluster: &Cluster, request: &ControlRequest, reply: ControlReply) {
+    let (to, token) = (request.from, request.token);
+    cluster.tell(News::Reply { to, token, reply });
+}
+
+struct Asker<'c> {
+    cluster: &'c Cluster,
+    link: Link,
+    /// The moment when the current job arrived.
+    arrived: Instant,
+}
+
+impl Asker<'_> {
+    fn answer(&mut self, call: &ControlCall) -> ControlReply {
+        match call {
+            ControlCall::Forward(request) => ControlReply::Forward(self.forward(request)),
+            ControlCall::AutoCreate(_) | ControlCall::EnsureTopic(_) => {
+                unreachable!("its settings come with the job, see Job::Create")
+            }
+            ControlCall::AllocateProducerIds(_) => {
+                ControlReply::AllocateProducerIds(self.producer_ids())
+            }
+            ControlCall::Moved(moved) => {
+                ControlReply::Moved(self.assign(moved.directory, &moved.partitions))
+            }
+            // The cluster's controller removes them by itself.
+            ControlCall::RemoveTokens(_) => ControlReply::RemoveTokens(false),
+            ControlCall::AlterIsr(changes) => ControlReply::AlterIsr(self.alter_isr(changes)),
+        }
+    }
+
+    /// Calls the active controller until it answers, but not for longer than clients wait. A client that has given up may
+    /// have sent its request again, so a request that has waited for too long is not sent. `read` also returns the error that
+    /// shows whether the controller is still the active one.
+    fn ask<'m, Q: Message<'m>, T>(
+        &mut self,
+        request: &Q,
+        read: impl Fn(&super::connection::Answer) -> io::Result<(i16, T)>,
+    ) -> Option<T> {
+        while self.arrived.elapsed() < Duration::from_millis(CONTROLLER_ANSWER_MS_MAX) {
+            let answer = self.link.call_for_client(self.cluster, request);
+            match answer.and_then(|answer| read(&answer)) {
+                Ok((code, answer)) if code != ErrorCode::NotController.code() => {
+                    return Some(answer);
+                }
+                Ok(_) => {}
+                Err(error) => {
+                    tracing::debug!(target: "ringlog::control::member::requests", %error, "the controller does not answer")
+                }
+            }
+            self.link.pause();
+        }
+        None
+    }
+
+    /// Passes a client's request on. The controller's response goes back to the client as it is.
+    fn forward(&mut self, request: &ForwardedRequest) -> Result<ForwardedResponse, ForwardError> {
+        let client_host_address = match request.host {
+            IpAddr::V4(address) => address.octets().to_vec(),
+            IpAddr::V6(address) => address.octets().to_vec(),
+        };
+        let header = RequestHeader {
+            api_key: request.api.code(),
+            api_version: request.version,
+            correlation_id: request.correlation_id,
+            client_id: request.client_id.as_deref(),
+        };
+        let whole = header.encode();
+        let mut whole = whole.map_err(|_| ForwardError::Failed(ErrorCode::InvalidRequest))?;
+        whole.extend_from_slice(&request.body);
+        let principal = encoded(&request.principal);
+        let envelope = EnvelopeRequest {
+            request_data: &whole,
+            request_principal: Some(&principal),
+            client_host_address: &client_host_address,
+        };
+        let frame = self.ask(&envelope, |answer| {
+            let response: EnvelopeResponse<'_> = answer.read()?;
+            let frame = response.response_data.map(framed);
+            Ok((response.error_code, frame.ok_or(known(response.error_code))))
+        });
+        let frame = frame.unwrap_or(Err(ErrorCode::RequestTimedOut));
+        Ok(ForwardedResponse {
+            frame: frame.map_err(ForwardError::Failed)?,
+            mutations: request.mutations,
+        })
+    }
+
+    fn create(&mut self, topics: Vec<CreatableTopic<'_>>) -> Vec<(String, ErrorCode)> {
+        let names: Vec<String> = topics.iter().map(|topic| topic.name.to_owned()).collect();
+        let request = CreateTopicsRequest {
+            topics,
+            ..CreateTopicsRequest::default()
+        };
+        let created = self.ask(&request, |answer| {
+            let response: CreateTopicsResponse<'_> = answer.read()?;
+            let results = response.topics.iter();
+            let results: Vec<_> = results
+                .map(|it| (it.name.to_owned(), known(it.error_code)))
+                .collect();
+            let code = results.first().map_or(0, |it| it.1.code());
+            Ok((code, results))
+        });
+        created.unwrap_or_else(|| {
+            let names = names.into_iter();
+            names
+                .map(|name| (name, ErrorCode::RequestTimedOut))
+                .collect()
+        })
+    }
+
+    fn producer_ids(&mut self) -> Result<ProducerIdBlock, ErrorCode> {
+        let request = AllocateProducerIdsRequest {
+            broker_id: self.cluster.node.get(),
+            broker_epoch: self.cluster.broker_epoch(),
+        };
+        let block = self.ask(&request, |answer| {
+            let response: AllocateProducerIdsResponse = answer.read()?;
+            Ok((response.error_code, response))
+        });
+        match block.filter(|block| block.error_code == 0) {
+            Some(block) => Ok(ProducerIdBlock {
+                first: ProducerId(block.producer_id_start),
+                len: block.producer_id_len.into(),
+            }),
+            None => Err(ErrorCode::CoordinatorLoadInProgress),
+        }
+    }
+
+    fn alter_isr(&mut self, changes: &[IsrChange]) -> IsrAltered {
+        let (node, epoch) = (self.cluster.node, self.cluster.broker_epoch());
+        let request = isr_request(node, epoch, changes);
+        let answered = self.link.call(self.cluster, &request);
+        let decided = answered.and_then(|answer| {
+            let response: AlterPartitionResponse = answer.read()?;
+            match known(response.error_code) {
+                ErrorCode::None => Ok(isr_altered(&response, changes)),
+                code => Err(io::Error::other(code.name())),
+            }
+        });
+        match decided {
+            Ok(reply) => reply,
+            Err(error) => {
+                tracing::debug!(target: "ringlog::control::member::requests", %error, "the controller has not changed the ISR");
+                self.link.pause();
+                IsrAltered {
+                    refused: Vec::new(),
+                    unsent: changes.to_vec(),
+                }
+            }
+        }
+    }
+
+    /// Reports to the controller which data directory has these replicas. Returns its refusal.
+    ///
+    /// This waits for as long as no controller answers. A replica with a wrong directory is never elected, or stays in the ISR
+    /// when its disk fails. Changes of the ISR wait meanwhile, but they need a controller, too.
+    fn assign(&mut self, directory: TopicId, replicas: &[TopicPartition]) -> Result<(), ErrorCode> {
+        for some in replicas.chunks(ASSIGNED_TOGETHER_MAX) {
+            let code = loop {
+                // The broker may have registered again since the last attempt.
+                let request = assignment(self.cluster, directory, some);
+                let answer = self.link.call_for_client(self.cluster, &request);
+                let response = answer.and_then(|it| it.read::<AssignReplicasToDirsResponse>());
+                match decision(response.map(|it| known(it.error_code))) {
+                    Some(code) => break code,
+                    None => self.link.pause(),
+                }
+            };
+            if code != ErrorCode::None {
+                tracing::warn!(
+                    target: "ringlog::control::member::requests",
+                    replicas = replicas.len(), %code,
+                    "cannot report the data directory of replicas to the controller: the next start reports it at \
+                     the latest"
+                );
+                return Err(code);
+            }
+        }
+        Ok(())
+    }
+}
+
+fn assignment(
+    cluster: &Cluster,
+    directory: TopicId,
+    replicas: &[TopicPartition],
+) -> AssignReplicasToDirsRequest {
+    let mut topics: BTreeMap<TopicId, Vec<AssignedPartition>> = BTreeMap::new();
+    for replica in replicas {
+        let partitions = topics.entry(replica.topic).or_default();
+        partitions.push(AssignedPartition {
+            partition_index: replica.partition.get(),
+        });
+    }
+    let topics = topics
+        .into_iter()
+        .map(|(topic_id, partitions)| AssignedTopic {
+            topic_id,
+            partitions,
+        });
+    AssignReplicasToDirsRequest {
+        broker_id: cluster.node.get(),
+        broker_epoch: cluster.broker_epoch(),
+        directories: vec![AssignedDirectory {
+            id: directory,
+            topics: topics.collect(),
+        }],
+    }
+}
+
+/// The controller's decision about an assignment. `None` if the request has to be sent again.
+fn decision(answer: io::Result<ErrorCode>) -> Option<ErrorCode> {
+    match answer {
+        Ok(
+            ErrorCode::NotController
+            | ErrorCode::RequestTimedOut
+            | ErrorCode::StaleBrokerEpoch
+            | ErrorCode::BrokerIdNotRegistered,
+        ) => None,
+        Ok(code) => Some(code),
+        Err(error) if error.kind() == io::ErrorKind::Unsupported => {
+            Some(ErrorCode::UnsupportedVersion)
+        }
+        Err(error) => {
+            tracing::debug!(target: "ringlog::control::member::requests", %error, "the controller does not answer");
+            None
+        }
+    }
+}
+
+/// The request of a leader to change the ISR of some partitions.
+pub fn isr_request(
+    node: NodeId,
+    broker_epoch: i64,
+    changes: &[IsrChange],
+) -> AlterPartitionRequest {
+    let me = IsrMember {
+        broker_id: node.get(),
+        broker_epoch,
+    };
+    let mut topics: BTreeMap<TopicId, Vec<AlteredPartition>> = BTreeMap::new();
+    for change in changes {
+        let others = change.proposal.others.iter();
+        let others = others.map(|(node, broker_epoch)| IsrMember {
+            broker_id: node.get(),
+            broker_epoch: *broker_epoch,
+        });
+        let isr: Vec<IsrMember> = std::iter::once(me.clone()).chain(others).collect();
+        let partitions = topics.entry(change.partition.topic).or_default();
+        partitions.push(AlteredPartition {
+            partition_index: change.partition.partition.get(),
+            leader_epoch: change.leader_epoch.get(),
+            // Controllers before Kafka 3.5 know no epochs.
+            new_isr: isr.iter().map(|it| it.broker_id).collect(),
+            new_isr_with_epochs: isr,
+            partition_epoch: change.proposal.partition_epoch,
+            ..AlteredPartition::default()
+        });
+    }
+    let topics = topics
+        .into_iter()
+        .map(|(topic_id, partitions)| AlteredTopic {
+            topic_id,
+            partitions,
+        });
+    AlterPartitionRequest {
+        broker_id: me.broker_id,
+        broker_epoch,
+        topics: topics.collect(),
+    }
+}
+
+/// The results of proposed changes of the ISR.
+///
+/// A proposal that was sent twice may have succeeded the first time. The answer is then INVALID_UPDATE_VERSION. Until the
+/// metadata says what the ISR is, the leader must wait for everyone whom the controller could elect. So the proposal only ends
+/// here if the controller has never made the change.
+pub fn isr_altered(response: &AlterPartitionResponse, changes: &[IsrChange]) -> IsrAltered {
+    let (mut refused, mut unsent) = (Vec::new(), Vec::new());
+    for topic in &response.topics {
+        for partition in &topic.partitions {
+            let id = TopicPartition {
+                topic: topic.topic_id,
+                partition: PartitionIndex(partition.partition_index),
+            };
+            match known(partition.error_code) {
+                ErrorCode::IneligibleReplica | ErrorCode::OperationNotAttempted => refused.push(id),
+                // The change comes with the metadata, or newer metadata do.
+                ErrorCode::None
+                | ErrorCode::InvalidUpdateVersion
+                | ErrorCode::FencedLeaderEpoch
+                | ErrorCode::NewLeaderElected
+                | ErrorCode::InvalidRequest
+                | ErrorCode::UnknownTopicOrPartition
+                | ErrorCode::UnknownTopicId => {}
+                _ => unsent.extend(changes.iter().filter(|it| it.partition == id).cloned()),
+            }
+        }
+    }
+    IsrAltered { refused, unsent }
+}
+
+/// The result for the topic of a coordinator.
+fn ensured(results: &[(String, ErrorCode)]) -> Result<(), ErrorCode> {
+    static WARNED: Once = Once::new();
+    match results.first() {
+        None | Some((_, ErrorCode::None)) => Ok(()),
+        Some((topic, error @ ErrorCode::InvalidReplicationFactor)) => {
+            WARNED.call_once(|| {
+                tracing::warn!(
+                    target: "ringlog::control::member::requests",
+                    topic,
+                    "groups and transactions wait until the cluster has enough brokers for their topic: start more, or lower \
+                     offsets.topic.replication.factor and transaction.state.log.replication.factor"
+                );
+            });
+            Err(*error)
+        }
+        Some((_, error)) => Err(*error),
+    }
+}
+
+/// A client's principal, as Kafka's controllers read it: version 0 of its class.
+fn encoded(principal: &Principal) -> Vec<u8> {
+    let principal = DefaultPrincipalData {
+        principal_type: &principal.kind,
+        name: &principal.name,
+        token_authenticated: false,
+    };
+    let mut w = Writer::new();
+    w.i16(0);
+    principal
+        .encode(&mut w, 0)
+        .expect("version 0 has all fields");
+    w.into_bytes()
+}
+
+/// A response with its length in front.
+fn framed(response: &[u8]) -> Encoded {
+    let len = u32::try_from(response.len()).unwrap_or(u32::MAX);
+    Encoded {
+        buf: [&len.to_be_bytes(), response].concat(),
+        ..Encoded::default()
+    }
+}
+
+fn known(code: i16) -> ErrorCode {
+    ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::LeaderEpoch;
+    use crate::metadata::config::BrokerConfig;
+    use crate::protocol::messages::alter_partition::{AlteredPartitionResult, AlteredTopicResult};
+    use ringlog_log::replication::Proposal;
+
+    #[test]
+    fn a_proposal_that_may_have_succeeded_is_not_withdrawn() {
+        let codes = [
+            ErrorCode::None,
+            ErrorCode::InvalidUpdateVersion,
+            ErrorCode::IneligibleReplica,
+            ErrorCode::NotController,
+        ];
+        let topic = TopicId([7; 16]);
+        let id = |index| TopicPartition {
+            topic,
+            partition: PartitionIndex(index),
+        };
+        let change = |index| IsrChange {
+            partition: id(index),
+            leader_epoch: LeaderEpoch(1),
+            proposal: Proposal {
+                partition_epoch: 1,
+                others: Vec::new(),
+            },
+        };
+        let changes: Vec<IsrChange> = (0..4).map(change).collect();
+        let results = (0..)
+            .zip(codes)
+            .map(|(index, code)| AlteredPartitionResult {
+                partition_index: index,
+                error_code: code.code(),
+                ..AlteredPartitionResult::default()
+            });
+        let response = AlterPartitionResponse {
+            topics: vec![AlteredTopicResult {
+                topic_id: topic,
+                partitions: results.collect(),
+            }],
+            ..AlterPartitionResponse::default()
+        };
+        let IsrAltered { refused, unsent } = isr_altered(&response, &changes);
+        let unsent: Vec<_> = unsent.iter().map(|it| it.partition).collect();
+        assert_eq!((refused, unsent), (vec![id(2)], vec![id(3)]));
+    }
+
+    #[test]
+    fn an_assignment_is_sent_until_the_controller_decides() {
+        let refused = ErrorCode::ClusterAuthorizationFailed;
+        let unsupported = Some(ErrorCode::UnsupportedVersion);
+        for (answer, expected) in [
+            (Ok(ErrorCode::None), Some(ErrorCode::None)),
+            (Ok(refused), Some(refused)),
+            (Err(io::ErrorKind::Unsupported), unsupported),
+            (Ok(ErrorCode::NotController), None),
+            (Ok(ErrorCode::StaleBrokerEpoch), None),
+            (Err(io::ErrorKind::TimedOut), None),
+        ] {
+            let decided = decision(answer.map_err(io::Error::from));
+            assert_eq!(decided, expected, "{answer:?}");
+        }
+    }
+
+    #[test]
+    fn a_request_that_has_waited_too_long_is_not_sent() {
+        let (news, _heard) = tokio::sync::mpsc::unbounded_channel();
+        let cluster = Cluster::new(&BrokerConfig::default(), "cluster", news);
+        let waited = Duration::from_millis(CONTROLLER_ANSWER_MS_MAX);
+        let mut asker = Asker {
+            cluster: &cluster,
+            link: Link::default(),
+            arrived: Instant::now().checked_sub(waited).unwrap(),
+        };
+        let controller = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        controller.set_nonblocking(true).unwrap();
+        cluster.set_active(Some(controller.local_addr().unwrap().to_string()));
+        assert!(asker.producer_ids().is_err());
+        assert_eq!(
+            controller.accept().unwrap_err().kind(),
+            io::ErrorKind::WouldBlock
+        );
+    }
+}

@@ -1,0 +1,16 @@
+//! The ordinary threads of a broker: [`control`] decides or follows the cluster's state, and [`admin`] serves health and
+//! metrics. No produce and no fetch runs this code.
+#![forbid(unsafe_code)]
+
+pub mod admin;
+pub mod control;
+
+use ringlog_auth::{access, certificates, sasl};
+use ringlog_base as base;
+use ringlog_io::{io, mesh};
+use ringlog_limits as limits;
+use ringlog_log::log;
+use ringlog_metadata::{audit, kraft, metadata, metrics, quota, telemetry};
+use ringlog_net as net;
+use ringlog_node as node;
+use ringlog_protocol as protocol;

@@ -1,0 +1,68 @@
+//! The bounds of the control plane and the admin port.
+
+use super::LOGIN_REQUEST_BYTES_MAX;
+
+/// The smallest length of the metadata log for a snapshot. A start reads this much at once.
+pub const METADATA_LOG_BYTES_MAX: u64 = 4 << 20;
+
+/// Space after the end of the metadata log that is reserved for a full disk. The deletion of a topic needs a few
+/// hundred bytes.
+pub const METADATA_RESERVE_BYTES: u64 = 64 << 10;
+
+/// Topics that one log line names. One request or one changed default may affect thousands.
+pub const TOPICS_NAMED_MAX: usize = 10;
+
+/// The longest duration of an admin connection. Any scrape is faster.
+pub const ADMIN_CONNECTION_MS_MAX: u64 = 60_000;
+
+/// How long a shutdown waits for the shards, which have `DRAIN_MS_MAX` for their own work.
+pub const STOP_MS_MAX: u64 = 25_000;
+
+/// How long another broker may take for a response: Kafka's default of `replica.socket.timeout.ms`.
+pub const PEER_RESPONSE_MS_MAX: u64 = 30_000;
+
+/// The pause before another attempt to reach the active controller.
+pub const CONTROLLER_RETRY_MS: u64 = 100;
+
+/// How long a controller may take to accept a connection, or to answer a fetch of the metadata log: Kafka's default of
+/// `controller.quorum.request.timeout.ms`. If it is frozen or cut off, the broker must find its successor before its own session
+/// of 9 s ends.
+pub const CONTROLLER_SILENCE_MS_MAX: u64 = 2_000;
+
+/// How long a controller may take for a heartbeat or a change of the ISR: half of a session, as in Kafka. The broker then sends
+/// it again on a new connection. After a cut, the old one may need much longer to recover.
+pub const CONTROLLER_DECISION_MS_MAX: u64 = 4_500;
+
+/// How long a client's request may wait for the active controller. Clients give up after 30 s.
+pub const CONTROLLER_ANSWER_MS_MAX: u64 = 25_000;
+
+/// A snapshot of the cluster's metadata, which is in memory while it arrives. 100,000 partitions have 20 MB.
+pub const METADATA_SNAPSHOT_BYTES_MAX: usize = 1 << 30;
+
+/// How long a shutdown waits until other brokers lead the partitions of this one.
+pub const LEAVE_MS_MAX: u64 = 20_000;
+
+/// The time between two checks whether the files of certificates have changed. Tools that renew certificates do so days
+/// before the old ones expire.
+pub const CERTIFICATE_CHECK_MS: u64 = 10_000;
+
+/// The most bytes of an admin request's head: an ordinary token, and as much again. Proxies allow less.
+pub const ADMIN_HEAD_BYTES_MAX: usize = 2 * LOGIN_REQUEST_BYTES_MAX;
+
+/// The longest time for which an admin connection waits for a renewed certificate. Health probes give up after a second.
+pub const ADMIN_RELOAD_MS_MAX: u64 = 200;
+
+/// The shortest time between two lines in the log about failed logins at the admin port.
+pub const ADMIN_REFUSAL_LOG_MS_MIN: u64 = 1000;
+
+/// How long a scrape waits for the shards, twice. Prometheus gives up after 10 s by default.
+pub const SURVEY_WAIT_MS_MAX: u64 = 3_000;
+
+/// Scrapes reuse a survey for this multiple of the time that it took. So a flood of them costs a shard at most 5%.
+pub const SURVEY_REST_FACTOR: u32 = 20;
+
+/// The longest time for which they do that, so that a shard that was slow once does not freeze the page.
+pub const SURVEY_REST_MS_MAX: u64 = 5_000;
+
+/// Log lines about topics and brokers. One request may create thousands of topics.
+pub const CHANGE_LOG_LINES_MAX: u32 = 200;

@@ -1,0 +1,21 @@
+//! The bounds of the crates `node`, `control` and `console`, each with its reason. They have a crate of their own because
+//! `ringlog::base::limits` offers them without the feature `broker`, too.
+#![forbid(unsafe_code)]
+
+mod console;
+mod control;
+
+pub use console::*;
+pub use control::*;
+pub use ringlog_coordinator::limits::*;
+
+/// The bytes of events that are written together. A core may have to compress them.
+pub const AUDIT_BATCH_BYTES_MAX: usize = 64 << 10;
+
+/// How often the writers of the audit log look for events, and how often they try again after a failure.
+pub const AUDIT_INTERVAL_MS: u64 = 100;
+pub const AUDIT_RETRY_MS: u64 = 1000;
+
+/// How long a batch for the audit topic waits for replicas, and how long a shutdown waits for the last events.
+pub const AUDIT_PRODUCE_MS_MAX: u16 = 10_000;
+pub const AUDIT_STOP_MS_MAX: u64 = 2000;

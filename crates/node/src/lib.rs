@@ -1,0 +1,27 @@
+//! What all threads of a node share. Shards and the control plane know each other only through it.
+//!
+//! | to see | look at |
+//! | --- | --- |
+//! | what crosses between threads | [`calls`], [`mailbox`] |
+//! | the data directories | [`log_dirs`], [`checkpoints`], [`turns`] |
+//! | the counters of the shards | [`metrics`] |
+//! | the audit log | [`audit`] |
+#![forbid(unsafe_code)]
+
+pub mod audit;
+pub mod calls;
+pub mod checkpoints;
+pub mod ids;
+pub mod log_dirs;
+pub mod mailbox;
+pub mod metrics;
+pub mod turns;
+
+use ringlog_auth::access;
+use ringlog_base as base;
+use ringlog_coordinator::{group, share_partition, share_state, transaction};
+use ringlog_io::io;
+use ringlog_limits as limits;
+use ringlog_log::{log, partition, replication};
+use ringlog_metadata::{metadata, quota};
+use ringlog_protocol as protocol;

@@ -1,0 +1,114 @@
+//! The files of `packaging/` that run the broker: as a service, with Docker Compose, and in Kubernetes.
+
+use std::fs;
+use std::io;
+use std::path::Path;
+
+/// A path in the target directory, and the content.
+type File<'a> = (&'static str, &'a str);
+
+macro_rules! files {
+    ($folder:literal: $($name:literal),+) => {
+        [$(($name, include_str!(concat!("../../../../packaging/", $folder, "/", $name)))),+]
+    };
+}
+
+const UNIT: &str = include_str!("../../../../packaging/systemd/ringlog.service");
+
+/// The place of the binary in [`UNIT`].
+const PACKAGED_BINARY: &str = "/usr/bin/ringlog";
+
+pub(super) const SECCOMP: &str = include_str!("../../../../packaging/container/seccomp.json");
+
+const COMPOSE: [File; 4] = files!("compose":
+    "compose.yaml", "prometheus.yml", "grafana/dashboards.yml", "grafana/datasources.yml"
+);
+
+const HELM: [File; 9] = files!("helm":
+    "Chart.yaml", "values.yaml", "templates/NOTES.txt", "templates/_helpers.tpl", "templates/configmap.yaml",
+    "templates/disruptionbudget.yaml", "templates/servicemonitor.yaml", "templates/services.yaml",
+    "templates/statefulset.yaml"
+);
+
+pub(super) fn unit(binary: &str) -> String {
+    UNIT.replace(PACKAGED_BINARY, binary)
+}
+
+pub(super) fn write_compose(directory: &Path, dashboard: &str, alerts: &str) -> io::Result<()> {
+    let others = [
+        ("seccomp.json", SECCOMP),
+        ("alerts.yml", alerts),
+        ("grafana/ringlog.json", dashboard),
+    ];
+    write(directory, &[&COMPOSE[..], &others].concat())
+}
+
+pub(super) fn write_helm(directory: &Path) -> io::Result<()> {
+    write(
+        directory,
+        &[&HELM[..], &[("seccomp.json", SECCOMP)]].concat(),
+    )
+}
+
+/// Writes nothing if one of the files exists, because the user may have edited it.
+fn write(directory: &Path, files: &[File]) -> io::Result<()> {
+    if let Some((name, _)) = files.iter().find(|it| directory.join(it.0).exists()) {
+        let why = format!("{name} exists already: name a new directory");
+        return Err(io::Error::new(io::ErrorKind::AlreadyExists, why));
+    }
+    for (name, text) in files {
+        let path = directory.join(name);
+        fs::create_dir_all(path.parent().unwrap_or(directory))?;
+        fs::write(path, text)?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_files_name_this_release() {
+        let version = env!("CARGO_PKG_VERSION");
+        assert!(COMPOSE[0].1.contains(&format!("/ringlog:{version}}}")));
+        assert!(
+            HELM[0]
+                .1
+                .contains(&format!("\nversion: {version}\nappVersion: {version}\n"))
+        );
+    }
+
+    #[test]
+    fn the_unit_starts_the_given_binary() {
+        let unit = unit("/opt/ringlog");
+        assert!(unit.contains("\nExecStart=/opt/ringlog serve ") && !unit.contains("/usr/bin"));
+    }
+
+    #[test]
+    fn compose_gets_each_file_that_it_names_and_keeps_edits() {
+        let home = tempfile::tempdir().unwrap();
+        write_compose(home.path(), "dashboard", "alerts").unwrap();
+        let named = COMPOSE[0].1.split("./").skip(1);
+        let named: Vec<&str> = named
+            .filter_map(|rest| rest.split([':', '\n']).next())
+            .collect();
+        assert_eq!(named.len(), 6);
+        for name in named {
+            assert!(home.path().join(name).is_file(), "{name}");
+        }
+        fs::remove_file(home.path().join("compose.yaml")).unwrap();
+        write_compose(home.path(), "other", "other").unwrap_err();
+        assert!(!home.path().join("compose.yaml").exists());
+        assert_eq!(fs::read(home.path().join("alerts.yml")).unwrap(), b"alerts");
+    }
+
+    #[test]
+    fn the_chart_has_all_templates() {
+        let home = tempfile::tempdir().unwrap();
+        write_helm(home.path()).unwrap();
+        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../packaging/helm");
+        let count = |chart: &Path| fs::read_dir(chart.join("templates")).unwrap().count();
+        assert_eq!(count(home.path()), count(&source));
+    }
+}

@@ -1,0 +1,107 @@
+//! `ringlog generate`: files for other programs, which fit this release.
+
+mod dashboard;
+mod deployment;
+
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::{Command, Subcommand};
+use clap_complete::Shell;
+use thiserror::Error;
+
+const ALERTS: &str = include_str!("alerts.yml");
+
+#[derive(Clone, Debug, Subcommand)]
+pub enum GenerateCommand {
+    /// Print a dashboard for Grafana, as JSON.
+    Dashboard,
+    /// Print alert rules for Prometheus, as YAML.
+    Alerts,
+    /// Print a unit for systemd.
+    Systemd {
+        /// The place of the binary on the host.
+        #[arg(long, value_name = "PATH", default_value = "/usr/local/bin/ringlog")]
+        binary: String,
+    },
+    /// Print a seccomp profile for containers, which allows io_uring.
+    Seccomp,
+    /// Write a project for Docker Compose: a broker, Prometheus and Grafana.
+    Compose {
+        /// The directory for the files.
+        #[arg(long, value_name = "DIR", default_value = "ringlog-compose")]
+        to: PathBuf,
+    },
+    /// Write a Helm chart.
+    Helm {
+        /// The directory for the files.
+        #[arg(long, value_name = "DIR", default_value = "ringlog-chart")]
+        to: PathBuf,
+    },
+    /// Print the completion script for a shell.
+    Completion { shell: Shell },
+    /// Print the manual page of ringlog, or write the pages of all commands.
+    Man {
+        /// The directory for the pages of all commands.
+        #[arg(long, value_name = "DIR")]
+        to: Option<PathBuf>,
+    },
+}
+
+/// The reasons why nothing is generated.
+#[derive(Debug, Error)]
+pub enum GenerateError {
+    #[error("cannot print the result: {0}")]
+    Print(#[from] io::Error),
+    #[error("cannot write the manual pages to {}: {why}", directory.display())]
+    Pages { directory: PathBuf, why: io::Error },
+    #[error("cannot write to {}: {why}", directory.display())]
+    Files { directory: PathBuf, why: io::Error },
+}
+
+/// Runs the command. `cli` describes all commands.
+pub fn generate(command: GenerateCommand, mut cli: Command) -> Result<ExitCode, GenerateError> {
+    let mut text = Vec::new();
+    match command {
+        GenerateCommand::Dashboard => writeln!(text, "{:#}", dashboard::dashboard())?,
+        GenerateCommand::Alerts => text.extend(ALERTS.as_bytes()),
+        GenerateCommand::Systemd { binary } => text.extend(deployment::unit(&binary).as_bytes()),
+        GenerateCommand::Seccomp => text.extend(deployment::SECCOMP.as_bytes()),
+        GenerateCommand::Compose { to: directory } => {
+            let dashboard = format!("{:#}\n", dashboard::dashboard());
+            let written = deployment::write_compose(&directory, &dashboard, ALERTS);
+            writeln!(
+                text,
+                "start it: cd {} && docker compose up",
+                directory.display()
+            )?;
+            written.map_err(|why| GenerateError::Files { directory, why })?;
+        }
+        GenerateCommand::Helm { to: directory } => {
+            let written = deployment::write_helm(&directory);
+            writeln!(
+                text,
+                "set the image and the rest in {}",
+                directory.join("values.yaml").display()
+            )?;
+            written.map_err(|why| GenerateError::Files { directory, why })?;
+        }
+        GenerateCommand::Completion { shell } => {
+            clap_complete::generate(shell, &mut cli, "ringlog", &mut text);
+        }
+        GenerateCommand::Man { to: None } => clap_mangen::Man::new(cli).render(&mut text)?,
+        GenerateCommand::Man {
+            to: Some(directory),
+        } => {
+            let created = std::fs::create_dir_all(&directory);
+            let written = created.and_then(|()| clap_mangen::generate_to(cli, &directory));
+            written.map_err(|why| GenerateError::Pages { directory, why })?;
+        }
+    }
+    match io::stdout().write_all(&text) {
+        // A reader such as head(1) may have enough.
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error.into()),
+        _ => Ok(ExitCode::SUCCESS),
+    }
+}
