@@ -16,6 +16,7 @@ use crate::io::loggers;
 use crate::io::memory;
 use crate::io::terminal::LogLines;
 use crate::io::topology::{self, CoreChoice};
+use crate::limits::LOG_QUEUED_LINES_MAX;
 
 /// Runs the broker until it shuts down.
 pub(super) fn serve(args: ServeArgs, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
@@ -82,6 +83,7 @@ fn start_logging(level: &str, format: LogFormat) -> Result<WorkerGuard, CliError
     };
     let (writer, guard) = NonBlockingBuilder::default()
         .lossy(true)
+        .buffered_lines_limit(LOG_QUEUED_LINES_MAX)
         .finish(LogLines { out, escape });
     let lines = fmt::layer().with_writer(writer).with_ansi(false);
     let lines = match format {

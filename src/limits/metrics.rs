@@ -17,3 +17,6 @@ pub const REFUSAL_LOG_LINES_MAX: u32 = 20;
 
 /// Partitions of each shard on the console's map.
 pub const BIGGEST_PARTITIONS_MAX: usize = 32;
+
+/// Log lines that wait for a slow reader of stderr; further ones are dropped. The queue takes 32 bytes for each from the start.
+pub(crate) const LOG_QUEUED_LINES_MAX: usize = 32_768;
