@@ -5,6 +5,8 @@
 //! reports completed appends and expired timers.
 
 pub mod latest;
+#[cfg(test)]
+pub(crate) mod tests;
 
 use std::fmt::Display;
 use std::sync::Arc;

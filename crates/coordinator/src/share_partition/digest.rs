@@ -43,19 +43,13 @@ impl Digest {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::share_state::StateBatch;
+    use crate::share_state::tests::acknowledged;
 
     fn state(state_epoch: i32, start: i64, finished: &[i64]) -> ShareState {
-        let batch = |offset: &i64| StateBatch {
-            first_offset: Offset(*offset),
-            last_offset: Offset(*offset),
-            delivery_state: 2,
-            delivery_count: 1,
-        };
         ShareState {
             state_epoch,
             start_offset: Offset(start),
-            batches: finished.iter().map(batch).collect(),
+            batches: finished.iter().copied().map(acknowledged).collect(),
             ..ShareState::NONE
         }
     }

@@ -38,13 +38,16 @@ fn fresh() -> SharePartition {
     SharePartition::new(&stored(0, Vec::new()), true, &RULES)
 }
 
-fn wish(mode: AcquireMode, records_max: i64, batch_size: i64) -> Wish {
+const fn wish(mode: AcquireMode, records_max: i64, batch_size: i64) -> Wish {
     Wish {
         mode,
         records_max,
         batch_size,
     }
 }
+
+/// More records than may be in flight, in whole batches.
+const ALL: Wish = wish(AcquireMode::BatchOptimized, 500, 500);
 
 /// Member `a` fetches from a log with these batches. Returns first offsets, last offsets and delivery counts.
 fn fetch(partition: &mut SharePartition, log: &[(i64, i64)], wish: Wish) -> Vec<(i64, i64, i16)> {
@@ -83,17 +86,15 @@ fn the_mode_decides_where_an_acquisition_ends() {
     ] {
         assert_eq!(fetch(&mut fresh(), &log, wish), expected, "{wish:?}");
     }
-    let all = wish(BatchOptimized, 500, 500);
-    assert_eq!(fetch(&mut fresh(), &log[3..], all), [(500, 509, 1)]);
+    assert_eq!(fetch(&mut fresh(), &log[3..], ALL), [(500, 509, 1)]);
 }
 
 #[test]
 fn the_states_of_a_huge_batch_fit_in_a_write() {
     let (mut partition, log) = (fresh(), [(0, 999_999)]);
-    let all = wish(AcquireMode::BatchOptimized, 500, 500);
     for expected in [(0, 20_099, 1), (20_100, 40_199, 1)] {
-        assert_eq!(fetch(&mut partition, &log, all), [expected]);
-        assert_eq!(fetch(&mut partition, &log, all), []);
+        assert_eq!(fetch(&mut partition, &log, ALL), [expected]);
+        assert_eq!(fetch(&mut partition, &log, ALL), []);
         let accepted = [ack(expected.0, expected.1, &[1])];
         let result = partition.acknowledge("a", &accepted, &RULES, MonoMs(0));
         assert!(result == Ok(true) && partition.next_write().is_some());
@@ -111,9 +112,8 @@ fn a_stored_state_before_offset_zero_is_cut() {
     };
     let mut partition = SharePartition::new(&stored(i64::MIN, vec![batch]), true, &RULES);
     partition.skip_to(Offset::ZERO);
-    let all = wish(AcquireMode::BatchOptimized, 500, 500);
     assert_eq!(
-        fetch(&mut partition, &[(0, 9)], all),
+        fetch(&mut partition, &[(0, 9)], ALL),
         [(0, 3, 2), (4, 9, 1)]
     );
 }
@@ -146,8 +146,7 @@ fn a_batch_that_keeps_failing_is_delivered_in_ever_smaller_parts() {
     let (mut partition, log) = (fresh(), [(0, 15)]);
     let mut deliveries = Vec::new();
     for _ in 0..7 {
-        let all = wish(AcquireMode::BatchOptimized, 500, 500);
-        deliveries.extend(fetch(&mut partition, &log, all));
+        deliveries.extend(fetch(&mut partition, &log, ALL));
         assert!(partition.leave("a", &RULES) && partition.next_write().is_some());
         partition.written(true);
     }

@@ -12,7 +12,7 @@ mod sizes;
 mod state;
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 #[cfg(test)]
 pub(crate) use batches::merge;

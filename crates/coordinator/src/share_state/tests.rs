@@ -1,95 +1,38 @@
-//! A coordinator with a log that a test can delay, cut or let fail.
+//! The share coordinator, with a log that a test can delay, cut or let fail.
 
-use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
 
 use proptest::prelude::*;
 
 use super::*;
-use crate::base::{
-    LeaderEpoch, MonoMs, Now, Offset, PartitionIndex, TimestampMs, TopicId, TopicPartition,
-};
-use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Effects, Machine, ReplyToken};
-use crate::kraft::Record;
-use crate::metadata::ClusterImage;
-use crate::metadata::testing::{empty_image, partition, remove_topic, topic};
+use crate::base::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicPartition};
+use crate::coordinator::tests::Checked;
+use crate::coordinator::{CoordinatorRecord, Machine};
+use crate::metadata::testing::{empty_image, remove_topic};
 use crate::metadata::topic_name::SHARE_GROUP_STATE;
 use crate::protocol::ErrorCode;
-use crate::protocol::messages::metadata_records::ConfigRecord;
 use crate::quota::budget::{Budget, Payer};
 
 const JOBS: TopicId = TopicId([7; 16]);
-const NOW: Now = Now {
-    wall: TimestampMs(1_000),
-    mono: MonoMs(0),
-};
 
-struct Desk {
-    coordinator: Coordinator,
-    image: Arc<ClusterImage>,
-    log: Vec<CoordinatorRecord>,
-    in_flight: BTreeMap<AppendId, Vec<CoordinatorRecord>>,
-    replies: Vec<Option<Result<Response, ErrorCode>>>,
-}
+type Desk = crate::coordinator::tests::Desk<Coordinator>;
+
+impl Checked for Coordinator {}
 
 impl Desk {
     fn loaded(log: &[CoordinatorRecord]) -> Desk {
-        let records = [topic(JOBS, "jobs"), partition(JOBS, 0, 0)];
-        let image = Arc::new(empty_image(1).apply(&records).unwrap());
-        let mut coordinator = Coordinator::new(image.clone());
-        for it in log {
-            let replayed = coordinator.replay(&it.key, it.value.as_deref(), &|_| None);
-            assert_eq!(replayed, Ok(()));
-        }
-        Desk {
-            coordinator,
-            image,
-            log: log.to_vec(),
-            in_flight: BTreeMap::new(),
-            replies: Vec::new(),
-        }
-    }
-
-    fn run(&mut self, event: impl FnOnce(&mut Coordinator, &mut Effects<Response>)) {
-        let mut out = Effects::new();
-        self.coordinator.on_image(&self.image);
-        event(&mut self.coordinator, &mut out);
-        for effect in out {
-            match effect {
-                Effect::Reply { token, response } => {
-                    assert_eq!(self.replies[token.0 as usize].replace(response), None);
-                }
-                Effect::Append { append_id, records } => {
-                    self.in_flight.insert(append_id, records);
-                }
-                Effect::AppendInTransaction { .. } => panic!("no transactions here"),
-            }
-        }
-    }
-
-    fn begin(&mut self, request: Request) -> usize {
-        let token = self.replies.len();
-        self.replies.push(None);
-        self.run(|c, out| c.on_request(NOW, request, ReplyToken(token as u64), out));
-        token
-    }
-
-    /// Completes the oldest append in flight.
-    fn end(&mut self, result: Result<(), ErrorCode>) {
-        if let Some((append_id, records)) = self.in_flight.pop_first() {
-            self.log
-                .extend(records.into_iter().filter(|_| result.is_ok()));
-            self.run(|c, out| c.on_appended(NOW, append_id, result, out));
-        }
+        let mut desk = Desk::of(Coordinator::new(Arc::new(empty_image(1))));
+        desk.create("jobs", JOBS, 1);
+        (desk.log, desk.is_prompt) = (log.to_vec(), false);
+        desk.replay();
+        desk
     }
 
     fn ask(&mut self, request: Request) -> Response {
         let token = self.begin(request);
-        while !self.in_flight.is_empty() {
-            self.end(Ok(()));
-        }
-        self.replies[token].clone().unwrap().unwrap()
+        self.land();
+        self.reply(token).clone().unwrap()
     }
 
     fn operate(&mut self, group: &str, operation: Operation) -> Result<ShareState, ErrorCode> {
@@ -117,6 +60,16 @@ fn initialize(state_epoch: i32, start: i64) -> Operation {
     }
 }
 
+/// The batch of one acknowledged record.
+pub(crate) fn acknowledged(offset: i64) -> StateBatch {
+    StateBatch {
+        first_offset: Offset(offset),
+        last_offset: Offset(offset),
+        delivery_state: 2,
+        delivery_count: 1,
+    }
+}
+
 /// A write that marks one record as acknowledged.
 fn write(state_epoch: i32, leader_epoch: i32, start: i64, offset: i64) -> Operation {
     Operation::Write(ShareState {
@@ -124,12 +77,7 @@ fn write(state_epoch: i32, leader_epoch: i32, start: i64, offset: i64) -> Operat
         leader_epoch: LeaderEpoch(leader_epoch),
         start_offset: Offset(start),
         delivery_complete_count: 1,
-        batches: vec![StateBatch {
-            first_offset: Offset(offset),
-            last_offset: Offset(offset),
-            delivery_state: 2,
-            delivery_count: 1,
-        }],
+        batches: vec![acknowledged(offset)],
     })
 }
 
@@ -165,26 +113,13 @@ fn old_leaders_and_old_states_are_fenced_also_after_a_restart() {
 
 #[test]
 fn a_state_may_be_as_large_as_the_batches_of_its_topic() {
-    let finished = |index: i64| StateBatch {
-        first_offset: Offset(2 * index + 1),
-        last_offset: Offset(2 * index + 1),
-        delivery_state: 2,
-        delivery_count: 1,
-    };
     for (bytes, most) in [(1_048_588, 40_000), (2 << 20, 60_000), (64 << 20, 220_000)] {
-        let (mut desk, id) = (Desk::loaded(&[]), TopicId([8; 16]));
-        let config = Record::Config(ConfigRecord {
-            resource_type: 2,
-            resource_name: SHARE_GROUP_STATE.into(),
-            name: "max.message.bytes".into(),
-            value: Some(bytes.to_string()),
-        });
-        let records = [topic(id, SHARE_GROUP_STATE), partition(id, 0, 0), config];
-        desk.image = Arc::new(desk.image.apply(&records).unwrap());
+        let mut desk = Desk::loaded(&[]);
+        desk.limit_batches(SHARE_GROUP_STATE, bytes);
         desk.operate("g", initialize(1, 0)).unwrap();
         let largest = ShareState {
             leader_epoch: LeaderEpoch(0),
-            batches: (0..most).map(finished).collect(),
+            batches: (0..most).map(|it| acknowledged(2 * it + 1)).collect(),
             ..ShareState::initial(1, Offset::ZERO)
         };
         assert!(desk.operate("g", Operation::Write(largest)).is_ok());
@@ -200,16 +135,13 @@ fn a_state_may_be_as_large_as_the_batches_of_its_topic() {
 fn a_reply_behind_a_failed_append_fails_too() {
     let mut desk = Desk::loaded(&[]);
     let requests = [initialize(1, 3), Operation::Summary, write(1, 0, 4, 6)];
-    for operation in requests {
-        desk.begin(Request::Operate(key("g"), operation));
+    let tokens = requests.map(|it| desk.begin(Request::Operate(key("g"), it)));
+    assert_eq!(tokens.map(|it| desk.has_reply(it)), [false; 3]);
+    desk.end_oldest(Err(ErrorCode::NotEnoughReplicas));
+    desk.end_oldest(Ok(()));
+    for token in tokens {
+        assert_eq!(*desk.reply(token), Err(ErrorCode::CoordinatorNotAvailable));
     }
-    assert_eq!(desk.replies, [None, None, None]);
-    desk.end(Err(ErrorCode::NotEnoughReplicas));
-    desk.end(Ok(()));
-    assert_eq!(
-        desk.replies,
-        vec![Some(Err(ErrorCode::CoordinatorNotAvailable)); 3]
-    );
 }
 
 #[test]
@@ -240,12 +172,12 @@ fn after_a_renewal_the_log_needs_no_older_records() {
 fn the_state_of_a_deleted_topic_is_removed() {
     let mut desk = Desk::loaded(&[]);
     desk.operate("g", initialize(1, 3)).unwrap();
-    desk.image = Arc::new(desk.image.apply(&[remove_topic(JOBS)]).unwrap());
-    desk.run(|c, _| c.on_topics_deleted(NOW));
+    desk.apply(&[remove_topic(JOBS)]);
+    desk.run(|c, now, _| c.on_topics_deleted(now));
     while desk.coordinator.next_deadline().is_some() {
-        desk.run(|c, out| c.on_timer(NOW, &|_| None, out));
+        desk.run_timers();
     }
-    desk.end(Ok(()));
+    desk.end_oldest(Ok(()));
     let summary = Desk::loaded(&desk.log).operate("g", Operation::Summary);
     assert_eq!(summary, Ok(ShareState::NONE));
 }
@@ -260,16 +192,14 @@ proptest! {
                 1 => Operation::Delete,
                 2..5 => write(1, 0, number / 2, number),
                 _ => {
-                    desk.end(if kind == 5 { Err(ErrorCode::NotEnoughReplicas) } else { Ok(()) });
+                    desk.end_oldest(if kind == 5 { Err(ErrorCode::NotEnoughReplicas) } else { Ok(()) });
                     continue;
                 }
             };
             desk.begin(Request::Operate(key("g"), operation));
         }
-        while !desk.in_flight.is_empty() {
-            desk.end(Ok(()));
-        }
-        prop_assert!(desk.replies.iter().all(Option::is_some));
+        desk.land();
+        prop_assert!(desk.has_all_replies());
         let read = desk.operate("g", Operation::Read(LeaderEpoch(0)));
         let again = Desk::loaded(&desk.log).operate("g", Operation::Read(LeaderEpoch(0)));
         prop_assert_eq!(again, read);
@@ -281,10 +211,7 @@ fn a_principal_with_many_groups_leaves_room_for_others() {
     let (mut desk, budget) = (Desk::loaded(&[]), Budget::new(100_000));
     desk.coordinator = desk.coordinator.within(budget.clone());
     let mut create = |user, number: usize| {
-        let operation = Operation::Initialize {
-            state_epoch: 1,
-            start_offset: Offset(0),
-        };
+        let operation = initialize(1, 0);
         let key = key(&format!("{number:x>5000}"));
         let response = desk.ask(Request::OperateFor(Payer::user(user), key, operation));
         response != Response::Operated(Err(ErrorCode::PolicyViolation.into()))
@@ -297,6 +224,6 @@ fn a_principal_with_many_groups_leaves_room_for_others() {
     let deleted = desk.operate(&format!("{:x>5000}", 0), Operation::Delete);
     assert!(deleted.is_ok());
     assert_eq!(budget.usage().used, used / 18 * 17);
-    desk.run(|c, out| c.on_unloaded(out));
+    desk.run(|c, _, out| c.on_unloaded(out));
     assert_eq!(budget.usage().used, 0);
 }

@@ -1,100 +1,49 @@
 //! The coordinator against tables of requests, as Kafka's `TransactionCoordinatorTest` has them.
 
-use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use super::*;
 use crate::base::{MonoMs, PartitionIndex, ProducerEpoch, ProducerId, TimestampMs};
-use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Machine, Paid};
+use crate::coordinator::tests::Checked;
+use crate::coordinator::{Machine, Paid};
 use crate::limits;
 use crate::quota::budget::{Budget, Payer};
 
-type Answer = Result<Response, ErrorCode>;
+type Desk = crate::coordinator::tests::Desk<Coordinator>;
 
-/// A coordinator whose records are written at once, with its log.
-struct Desk {
-    coordinator: Coordinator,
-    now: Now,
-    tokens: u64,
-    replies: BTreeMap<ReplyToken, Answer>,
-    log: Vec<CoordinatorRecord>,
-    /// The next appends fail with this error.
-    refusal: Option<ErrorCode>,
+impl Checked for Coordinator {
+    fn check(&self) {
+        self.invariants();
+    }
 }
 
 const P: (ProducerId, i16) = (ProducerId(7), 0);
 
+fn coordinator() -> Coordinator {
+    Coordinator::new(TransactionConfig::default(), EPOCH_PER_TRANSACTION)
+}
+
 impl Desk {
     fn new() -> Desk {
-        let mut desk = Desk {
-            coordinator: Coordinator::new(TransactionConfig::default(), EPOCH_PER_TRANSACTION),
-            now: Now {
-                wall: TimestampMs(1_000_000),
-                mono: MonoMs(0),
-            },
-            tokens: 0,
-            replies: BTreeMap::new(),
-            log: Vec::new(),
-            refusal: None,
-        };
-        desk.run(|c, now, out| c.on_loaded(now, out));
-        desk
-    }
-
-    fn run(&mut self, event: impl FnOnce(&mut Coordinator, Now, &mut Effects)) {
-        let mut out = Effects::new();
-        event(&mut self.coordinator, self.now, &mut out);
-        let mut appended = self.carry_out(out);
-        while let Some(id) = appended.pop_front() {
-            let (mut out, result) = (Effects::new(), self.refusal.map_or(Ok(()), Err));
-            self.coordinator.on_appended(self.now, id, result, &mut out);
-            appended.extend(self.carry_out(out));
-        }
-    }
-
-    /// Keeps the replies and the records. Returns the appends.
-    fn carry_out(&mut self, out: Effects) -> VecDeque<AppendId> {
-        let mut appended = VecDeque::new();
-        for effect in out {
-            match effect {
-                Effect::Reply { token, response } => {
-                    let before = self.replies.insert(token, response);
-                    assert_eq!(before, None, "a second reply");
-                }
-                Effect::Append { append_id, records } => {
-                    if self.refusal.is_none() {
-                        self.log.extend(records);
-                    }
-                    appended.push_back(append_id);
-                }
-                Effect::AppendInTransaction { .. } => panic!("not in a transaction"),
-            }
-        }
-        self.coordinator.invariants();
-        appended
+        Desk::of(coordinator()).load()
     }
 
     fn send(&mut self, request: impl TransactionRequest) -> ReplyToken {
-        self.tokens += 1;
-        let token = ReplyToken(self.tokens);
-        let request = request.into_request();
-        self.run(|c, now, out| c.on_request(now, request, token, out));
-        token
+        self.begin(request.into_request())
     }
 
     fn ask<R: TransactionRequest>(&mut self, request: R) -> Result<R::Response, ErrorCode> {
         let token = self.send(request);
-        let reply = self.replies.remove(&token).expect("an answer");
+        let reply = self.reply(token).clone();
         reply.map(|response| R::response(response).expect("the answer to this request"))
     }
 
     /// The id and epoch of the next producer. New ids are counted from 7.
     fn init(&mut self, known: Option<(ProducerId, i16)>) -> Result<(ProducerId, i16), ErrorCode> {
         let request = |fresh| InitProducerId {
-            transactional_id: "t".into(),
-            timeout_ms: 60_000,
             known: known.map(|(id, epoch)| (id, ProducerEpoch(epoch))),
             fresh,
+            ..first_use("t".into())
         };
         let mut assigned = self.ask(request(None))?;
         if assigned == Assigned::NeedsProducerId {
@@ -149,13 +98,17 @@ impl Desk {
 
     /// Another coordinator that has read the log.
     fn restart(&mut self) {
-        let mut next = Coordinator::new(TransactionConfig::default(), EPOCH_PER_TRANSACTION);
-        for record in &self.log {
-            let replayed = next.replay(&record.key, record.value.as_deref(), &|_| None);
-            assert_eq!(replayed, Ok(()));
-        }
-        self.coordinator = next;
-        self.run(|c, now, out| c.on_loaded(now, out));
+        *self = self.followed_by(coordinator());
+    }
+
+    /// The transactional id is in use, and has reached this epoch.
+    fn with_epoch(epoch: i16) -> Desk {
+        let mut desk = Desk::new();
+        desk.init(None).expect("a producer");
+        let mut used = desk.coordinator.ids["t"].now.clone();
+        used.epoch = ProducerEpoch(epoch);
+        desk.coordinator.set(&Arc::from("t"), used);
+        desk
     }
 
     fn pass(&mut self, ms: i64) {
@@ -164,7 +117,7 @@ impl Desk {
         while self.coordinator.next_deadline() <= Some(self.now.mono)
             && self.coordinator.next_deadline().is_some()
         {
-            self.run(|c, now, out| c.on_timer(now, &|_| None, out));
+            self.run_timers();
         }
     }
 }
@@ -246,24 +199,24 @@ fn the_next_transaction_waits_a_moment_for_the_markers() {
         client_version: EPOCH_PER_TRANSACTION,
         may_wait: true,
     };
-    let busy = Some(Err(ErrorCode::ConcurrentTransactions));
+    let busy = Err(ErrorCode::ConcurrentTransactions);
     let (replaced, late) = (desk.send(next(1)), desk.send(next(1)));
-    assert_eq!(desk.replies.remove(&replaced), busy);
+    assert_eq!(*desk.reply(replaced), busy);
     desk.pass(limits::TRANSACTION_WAIT_MS_MAX - 1);
-    assert!(desk.replies.is_empty());
+    assert!(!desk.has_reply(late));
     desk.pass(1);
-    assert_eq!(desk.replies.remove(&late), busy);
+    assert_eq!(*desk.reply(late), busy);
     let served = desk.send(next(1));
     assert_eq!(desk.write_markers().partitions, [named(0)]);
-    assert_eq!(desk.replies[&served], Ok(Response::AddPartitions(())));
+    assert_eq!(*desk.reply(served), Ok(Response::AddPartitions(())));
     assert_eq!(desk.end((P.0, 1), true, 2), Ok((P.0, 2)));
     let zombie = desk.send(next(1));
     assert_eq!(desk.write_markers().partitions, [named(1)]);
-    assert_eq!(desk.replies[&zombie], Err(ErrorCode::ProducerFenced));
+    assert_eq!(*desk.reply(zombie), Err(ErrorCode::ProducerFenced));
     assert_eq!(desk.end((P.0, 2), false, 2), Ok((P.0, 3)));
     let moved = desk.send(next(3));
     desk.run(|c, _, out| c.on_unloaded(out));
-    assert_eq!(desk.replies[&moved], Err(ErrorCode::NotCoordinator));
+    assert_eq!(*desk.reply(moved), Err(ErrorCode::NotCoordinator));
 }
 
 /// The table in Kafka's `TransactionCoordinator.endTransaction`.
@@ -312,13 +265,8 @@ fn a_transaction_that_lasts_too_long_is_aborted() {
 #[test]
 fn after_the_last_epoch_comes_another_producer_id() {
     for version in [0, 2] {
-        let mut desk = Desk::new();
-        desk.init(None).expect("a producer");
         let last = i16::MAX - 1;
-        let id = Arc::from("t");
-        let mut used = desk.coordinator.ids["t"].now.clone();
-        used.epoch = ProducerEpoch(last);
-        desk.coordinator.set(&id, used);
+        let mut desk = Desk::with_epoch(last);
         assert_eq!(desk.add((P.0, last), 0), Ok(()));
         let next = match version {
             0 => (P.0, last),
@@ -341,11 +289,7 @@ fn a_producer_goes_on_after_a_timeout() {
     let other = (ProducerId(P.0.0 + 1), 0);
     for (epoch, next) in [(3, (P.0, 4)), (i16::MAX - 1, other)] {
         for aborts in [false, true] {
-            let mut desk = Desk::new();
-            desk.init(None).expect("a producer");
-            let mut used = desk.coordinator.ids["t"].now.clone();
-            used.epoch = ProducerEpoch(epoch);
-            desk.coordinator.set(&Arc::from("t"), used);
+            let mut desk = Desk::with_epoch(epoch);
             assert_eq!(desk.add((P.0, epoch), 0), Ok(()));
             desk.pass(71_000);
             desk.write_markers();
@@ -470,7 +414,7 @@ fn late_transactions_wait_while_the_log_refuses_records() {
     desk.refusal = Some(ErrorCode::KafkaStorageError);
     desk.now.wall = TimestampMs(desk.now.wall.0 + 10_000);
     desk.now.mono = MonoMs(10_000);
-    desk.run(|c, now, out| c.on_timer(now, &|_| None, out));
+    desk.run_timers();
     assert_eq!(desk.coordinator.next_deadline(), Some(MonoMs(20_000)));
 }
 
@@ -478,10 +422,8 @@ fn late_transactions_wait_while_the_log_refuses_records() {
 fn a_transaction_in_two_phases_never_times_out() {
     let mut desk = Desk::new();
     let init = InitProducerId {
-        transactional_id: "t".into(),
         timeout_ms: NO_TIMEOUT,
-        known: None,
-        fresh: Some(P.0),
+        ..first_use("t".into())
     };
     assert_eq!(desk.ask(init).map(producer), Ok(P));
     assert_eq!(desk.add(P, 0), Ok(()));

@@ -1,7 +1,5 @@
 use super::*;
 
-const A: &[(&str, &[u8])] = &[("range", b"a")];
-
 fn delete(desk: &mut Desk, groups: &[&str]) -> ReplyToken {
     let groups = DeleteGroups(groups.iter().map(|group| (*group).into()).collect());
     desk.ask(groups)
@@ -60,7 +58,7 @@ fn a_group_is_described_in_full_when_stable() {
 fn groups_are_listed_by_state_and_type() {
     let mut desk = Desk::new();
     desk.stable(1, A);
-    desk.commit(commit("simple", "", -1, "t", 1));
+    desk.ask(commit("simple", "", -1, "t", 1));
     let check = |states: &[&str], types: &[&str], expected: &[&str]| {
         let listed = desk.coordinator.list(&ListGroups::new(states, types));
         let ids: Vec<_> = listed.iter().map(|group| &*group.group_id).collect();
@@ -89,10 +87,10 @@ fn groups_are_listed_by_state_and_type() {
 fn only_empty_groups_are_deleted() {
     let mut desk = Desk::new();
     desk.stable(1, A);
-    desk.commit(commit("simple", "", -1, "t", 1));
+    desk.ask(commit("simple", "", -1, "t", 1));
     desk.is_prompt = false;
     // A commit that is still being written is removed, too.
-    let commit_2 = desk.commit(commit("simple", "", -1, "u", 2));
+    let commit_2 = desk.ask(commit("simple", "", -1, "u", 2));
     let token = delete(&mut desk, &["g", "simple", "nothing", "simple"]);
     assert!(!desk.has_reply(token));
     desk.land();
@@ -109,27 +107,26 @@ fn only_empty_groups_are_deleted() {
             (desk.offset("simple", "t"), desk.offset("simple", "u")),
             (-1, -1)
         );
-        let listed = desk.coordinator.list(&ListGroups::new(&[], &[]));
-        assert_eq!(listed.len(), 1);
+        assert_eq!(desk.listed().len(), 1);
     }
 }
 
 #[test]
 fn a_deletion_that_cannot_be_written_is_taken_back() {
     let mut desk = Desk::new();
-    desk.commit(commit("simple", "", -1, "t", 1));
+    desk.ask(commit("simple", "", -1, "t", 1));
     desk.is_prompt = false;
     let token = delete(&mut desk, &["simple"]);
     desk.fail(ErrorCode::NotLeaderOrFollower);
     assert_eq!(deleted(&desk, token), [ErrorCode::NotCoordinator]);
     assert_eq!(desk.offset("simple", "t"), 1);
-    assert_eq!(desk.coordinator.list(&ListGroups::new(&[], &[])).len(), 1);
+    assert_eq!(desk.listed().len(), 1);
 }
 
 #[test]
 fn whoever_joins_a_group_that_is_being_deleted_joins_a_new_one() {
     let mut desk = Desk::new();
-    desk.commit(commit("g", "", -1, "t", 1));
+    desk.ask(commit("g", "", -1, "t", 1));
     desk.is_prompt = false;
     delete(&mut desk, &["g"]);
     let (_, token) = desk.enter(A);

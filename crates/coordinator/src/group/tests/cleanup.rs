@@ -11,14 +11,14 @@ fn id(n: u8) -> TopicId {
 fn commit_to(desk: &mut Desk, topic: &'static str, topic_id: TopicId) {
     let mut request = commit("simple", "", -1, topic, 5);
     request.topics[0].topic_id = topic_id;
-    desk.commit(request);
+    desk.ask(request);
 }
 
 /// The committed offset of the topic with this id.
 fn offset_of(desk: &mut Desk, topic: &str, topic_id: TopicId) -> i64 {
     let mut request = fetch("simple", topic);
     request.topics.as_mut().expect("one topic")[0].topic_id = topic_id;
-    let token = desk.fetch(request);
+    let token = desk.ask(request);
     desk.fetched(token)
 }
 
@@ -109,22 +109,13 @@ fn what_a_full_disk_refuses_is_tried_again() {
 #[test]
 fn a_group_stays_until_all_its_offsets_are_removed() {
     let mut desk = Desk::new();
-    let mut request = commit("simple", "", -1, "t", 5);
-    let first = request.topics[0].partitions[0].clone();
-    request.topics[0].partitions = (0..=limits::GROUP_TOMBSTONES_PER_APPEND)
-        .map(|index| CommitPartition {
-            partition: PartitionIndex(index as i32),
-            ..first.clone()
-        })
-        .collect();
-    desk.commit(request);
+    let last = limits::GROUP_TOMBSTONES_PER_APPEND as i32;
+    desk.ask(commit_all("simple", 0..=last));
     desk.is_prompt = false;
     desk.now.wall.0 += GroupConfig::default().offsets_retention_ms;
     desk.wait(CHECK_MS);
     assert_eq!(desk.in_flight.len(), 2);
-    let (refused, _) = desk.in_flight.pop_first().expect("there are two");
-    let full = Err(ErrorCode::KafkaStorageError);
-    desk.run(|c, now, out| c.on_appended(now, refused, full, out));
+    desk.end_oldest(Err(ErrorCode::KafkaStorageError));
     desk.land();
     let mut restarted = desk.restarted();
     for desk in [&mut desk, &mut restarted] {
@@ -180,69 +171,29 @@ fn a_commit_without_a_topic_id_belongs_to_the_topic_of_the_name() {
     assert_eq!(tombstones(&desk), 1);
 }
 
-/// A coordinator without the checks of [`Desk`] after each event, which would take too long here.
-struct Bulk {
-    coordinator: Coordinator,
-    now: Now,
-    tokens: u64,
-}
+const GROUPS: usize = 50_000;
 
-impl Bulk {
-    fn new() -> Bulk {
-        let now = Now {
-            wall: TimestampMs(0),
-            mono: MonoMs(0),
-        };
-        let mut bulk = Bulk {
-            coordinator: Coordinator::new(GroupConfig::default(), Memory::default()),
-            now,
-            tokens: 0,
-        };
-        bulk.run(|c, now, _, out| c.on_loaded(now, out));
-        bulk
+/// A coordinator with so many groups, each with one offset.
+fn with_many_groups() -> Desk {
+    let mut desk = Desk::new();
+    desk.is_checked = false;
+    for n in 0..GROUPS {
+        desk.ask(commit(&format!("group-{n}"), "", -1, "t", 5));
     }
-
-    /// Runs an event, and completes its appends. Returns the number of records.
-    fn run(
-        &mut self,
-        event: impl FnOnce(&mut Coordinator, Now, ReplyToken, &mut Effects),
-    ) -> usize {
-        self.tokens += 1;
-        let mut out = Effects::new();
-        event(
-            &mut self.coordinator,
-            self.now,
-            ReplyToken(self.tokens),
-            &mut out,
-        );
-        let mut records_written = 0;
-        for effect in out {
-            if let Effect::Append { append_id, records } = effect {
-                records_written += records.len();
-                let mut replies = Effects::new();
-                self.coordinator
-                    .on_appended(self.now, append_id, Ok(()), &mut replies);
-            }
-        }
-        records_written
-    }
+    desk
 }
 
 /// If every group searched all changes in flight, this would need billions of steps.
 #[test]
 fn groups_that_expire_together_do_so_in_short_steps() {
-    const GROUPS: usize = 50_000;
-    let mut bulk = Bulk::new();
-    for n in 0..GROUPS {
-        let request = commit(&format!("group-{n}"), "", -1, "t", 5);
-        bulk.run(|c, now, token, out| c.commit_offsets(now, request, token, out));
-    }
-    bulk.now.mono.0 += CHECK_MS;
-    bulk.now.wall.0 += GroupConfig::default().offsets_retention_ms;
+    let mut desk = with_many_groups();
+    desk.now.mono.0 += CHECK_MS;
+    desk.now.wall.0 += GroupConfig::default().offsets_retention_ms;
     let mut steps = Vec::new();
-    while bulk.coordinator.next_deadline() <= Some(bulk.now.mono) {
-        let topic_ids = |_: &str| Some(TopicId::ZERO);
-        steps.push(bulk.run(|c, now, _, out| c.on_timer(now, &topic_ids, out)));
+    while desk.coordinator.next_deadline() <= Some(desk.now.mono) {
+        let before = desk.log.len();
+        desk.run_timers();
+        steps.push(desk.log.len() - before);
     }
     assert_eq!(steps.iter().sum::<usize>(), 2 * GROUPS);
     let largest = steps.iter().max().copied();
@@ -255,25 +206,20 @@ fn groups_that_expire_together_do_so_in_short_steps() {
 /// The tombstones of all deletions are in flight at the same time.
 #[test]
 fn many_groups_are_deleted_at_once() {
-    const GROUPS: usize = 50_000;
-    let mut bulk = Bulk::new();
-    let ids: Vec<String> = (0..GROUPS).map(|n| format!("group-{n}")).collect();
-    for id in &ids {
-        let request = commit(id, "", -1, "t", 5);
-        bulk.run(|c, now, token, out| c.commit_offsets(now, request, token, out));
+    let mut desk = with_many_groups();
+    let before = desk.log.len();
+    desk.is_prompt = false;
+    for n in 0..GROUPS {
+        desk.ask(DeleteGroups(vec![format!("group-{n}")]));
     }
-    let written = bulk.run(|c, now, token, out| {
-        for id in ids {
-            c.delete_groups(now, DeleteGroups(vec![id]), token, out);
-        }
-    });
-    assert_eq!(written, 2 * GROUPS);
+    desk.land();
+    assert_eq!(desk.log.len() - before, 2 * GROUPS);
 }
 
 #[test]
 fn an_offset_that_is_named_often_is_deleted_once() {
     let mut desk = Desk::new();
-    desk.commit(commit("simple", "", -1, "t", 5));
+    desk.ask(commit("simple", "", -1, "t", 5));
     let request = OffsetDelete {
         group_id: "simple".into(),
         topics: vec![("t".into(), vec![PartitionIndex(0); 1_000])],
@@ -286,10 +232,8 @@ fn an_offset_that_is_named_often_is_deleted_once() {
 #[test]
 fn a_commit_of_too_many_bytes_is_refused_before_they_are_written() {
     let mut desk = Desk::new();
-    let mut request = commit(&"g".repeat(32_000), "", -1, "t", 5);
-    let partition = request.topics[0].partitions[0].clone();
-    request.topics[0].partitions = vec![partition; 100_000];
-    let token = desk.commit(request);
+    let request = commit_all(&"g".repeat(32_000), std::iter::repeat_n(0, 100_000));
+    let token = desk.ask(request);
     assert_eq!(desk.committed(token), ErrorCode::UnknownServerError);
     assert!(desk.log.is_empty());
 }

@@ -1,10 +1,12 @@
 //! Groups with the consumer protocol: members, epochs and partitions.
 
+use std::fmt::Debug;
+
 use super::*;
 use crate::group::consumer::group::ConsumerGroup;
 use crate::group::consumer::member::Assignment;
 use crate::kraft::Record;
-use crate::metadata::testing::{member_image, partition, topic};
+use crate::metadata::testing::{empty_image, member_image, partition, topic};
 use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
 
 /// The interval between two assignments of a group.
@@ -14,19 +16,11 @@ pub(super) const ORDERS: TopicId = TopicId([7; 16]);
 const PAYMENTS: TopicId = TopicId([8; 16]);
 
 impl Desk {
-    /// A coordinator in a cluster with these topics and their partitions.
-    pub(super) fn among(topics: &[(&str, TopicId, i32)]) -> Desk {
+    /// A coordinator in a cluster with the topic `orders`.
+    pub(super) fn with_orders(partitions: i32) -> Desk {
         let mut desk = Desk::new();
-        for (name, id, partitions) in topics {
-            desk.create(name, *id, *partitions);
-        }
+        desk.create("orders", ORDERS, partitions);
         desk
-    }
-
-    pub(super) fn create(&mut self, name: &str, id: TopicId, partitions: i32) {
-        let partitions = (0..partitions).map(|index| partition(id, index, 0));
-        let records: Vec<_> = std::iter::once(topic(id, name)).chain(partitions).collect();
-        self.image = Arc::new(self.image.apply(&records).unwrap());
     }
 
     pub(super) fn beat(&mut self, request: ConsumerHeartbeat) -> ConsumerHeartbeatResponse {
@@ -38,6 +32,18 @@ impl Desk {
             Some(Group::Consumer(group)) => group,
             other => panic!("no consumer group: {other:?}"),
         }
+    }
+
+    /// The members, the targets and the epoch of the group, which a restart must keep.
+    pub(super) fn durable_state(&self) -> impl PartialEq + Debug + use<> {
+        let group = self.consumer_group();
+        let members = group.members.values();
+        let members = members.map(|it| (it.details.clone(), it.current.clone()));
+        (
+            members.collect::<Vec<_>>(),
+            group.targets.clone(),
+            group.epoch,
+        )
     }
 
     /// Sends a heartbeat, and compares the response: the epoch, and the partitions if it has them.
@@ -103,9 +109,17 @@ fn with(member: &str, member_epoch: i32, partitions: &[i32]) -> ConsumerHeartbea
     }
 }
 
+/// The same heartbeat from the static member `i`.
+pub(super) fn fixed(request: ConsumerHeartbeat) -> ConsumerHeartbeat {
+    ConsumerHeartbeat {
+        instance_id: Some("i".into()),
+        ..request
+    }
+}
+
 #[test]
 fn a_partition_moves_after_its_owner_has_released_it() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 4)]);
+    let mut desk = Desk::with_orders(4);
     desk.check(joining("a", &["orders"]), 2, Some("0 1 2 3"));
     desk.check(with("a", 2, &[0, 1, 2, 3]), 2, None);
     // The second member waits for the next assignment, and then for the first member.
@@ -122,28 +136,16 @@ fn a_partition_moves_after_its_owner_has_released_it() {
     assert_eq!(desk.consumer_group().state().name(), "Stable");
     // The same state is in the log.
     let restarted = desk.restarted();
-    let of = |desk: &Desk| {
-        let group = desk.consumer_group();
-        let members = group.members.values();
-        let members = members.map(|it| (it.details.clone(), it.current.clone()));
-        (
-            members.collect::<Vec<_>>(),
-            group.targets.clone(),
-            group.epoch,
-            group.metadata_hash,
-        )
-    };
-    assert_eq!(of(&restarted), of(&desk));
-    assert_eq!(
-        restarted.consumer_group().assigned_at,
-        desk.consumer_group().assigned_at
-    );
+    assert_eq!(restarted.durable_state(), desk.durable_state());
+    let [loaded, group] = [&restarted, &desk].map(Desk::consumer_group);
+    assert_eq!(loaded.metadata_hash, group.metadata_hash);
+    assert_eq!(loaded.assigned_at, group.assigned_at);
 }
 
 #[test]
 fn members_that_miss_a_response_get_their_partitions_again() {
     const REPEAT_MS: u64 = 10_000;
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    let mut desk = Desk::with_orders(2);
     desk.check(joining("a", &["orders"]), 2, Some("0 1"));
     desk.wait(ASSIGNMENT_MS);
     desk.check(joining("b", &["orders"]), 3, Some(""));
@@ -192,7 +194,7 @@ fn a_member_keeps_the_partitions_in_its_rack() {
 
 #[test]
 fn members_with_other_epochs_are_fenced() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    let mut desk = Desk::with_orders(2);
     desk.refused(steady("a", 5), ErrorCode::GroupIdNotFound);
     desk.check(joining("a", &["orders"]), 2, Some("0 1"));
     desk.refused(steady("b", 2), ErrorCode::UnknownMemberId);
@@ -214,17 +216,17 @@ fn members_with_other_epochs_are_fenced() {
 
 #[test]
 fn new_partitions_are_found_although_a_stranger_asks_first() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 1)]);
+    let mut desk = Desk::with_orders(1);
     desk.check(joining("a", &["orders"]), 2, Some("0"));
     desk.wait(ASSIGNMENT_MS);
-    desk.image = Arc::new(desk.image.apply(&[partition(ORDERS, 1, 0)]).unwrap());
+    desk.apply(&[partition(ORDERS, 1, 0)]);
     desk.refused(steady("b", 2), ErrorCode::UnknownMemberId);
     desk.check(steady("a", 2), 3, Some("0 1"));
 }
 
 #[test]
 fn silent_members_lose_their_partitions() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    let mut desk = Desk::with_orders(2);
     desk.check(joining("a", &["orders"]), 2, Some("0 1"));
     desk.wait(30_000);
     desk.check(joining("b", &["orders"]), 3, Some(""));
@@ -250,21 +252,19 @@ fn silent_members_lose_their_partitions() {
 
 #[test]
 fn members_leave_and_the_group_can_be_deleted() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    let mut desk = Desk::with_orders(2);
     desk.check(joining("a", &["orders"]), 2, Some("0 1"));
     desk.refused(steady("b", -1), ErrorCode::UnknownMemberId);
     desk.check(steady("a", -1), -1, None);
     assert_eq!(desk.consumer_group().state().name(), "Empty");
-    let delete = DeleteGroups(vec!["g".into()]);
-    let token = desk.ask(delete);
-    let deleted = vec![("g".into(), ErrorCode::None)];
-    assert_eq!(*desk.reply(token), Ok(Response::DeleteGroups(deleted)));
+    let deleted = desk.answer(DeleteGroups(vec!["g".into()]));
+    assert_eq!(deleted, [("g".into(), ErrorCode::None)]);
     assert!(desk.restarted().coordinator.groups.is_empty());
 }
 
 #[test]
 fn members_get_partitions_although_the_clock_was_set_back() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    let mut desk = Desk::with_orders(2);
     desk.check(joining("a", &["orders"]), 2, Some("0 1"));
     desk.now.wall.0 -= 900_000;
     desk.check(joining("b", &["orders"]), 3, Some(""));
@@ -273,46 +273,38 @@ fn members_get_partitions_although_the_clock_was_set_back() {
 
 #[test]
 fn static_members_keep_their_partitions_while_they_are_away() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
-    let of = |request: ConsumerHeartbeat| ConsumerHeartbeat {
-        instance_id: Some("i".into()),
-        ..request
-    };
-    desk.check(of(joining("a", &["orders"])), 2, Some("0 1"));
+    let mut desk = Desk::with_orders(2);
+    desk.check(fixed(joining("a", &["orders"])), 2, Some("0 1"));
     desk.refused(
-        of(joining("b", &["orders"])),
+        fixed(joining("b", &["orders"])),
         ErrorCode::UnreleasedInstanceId,
     );
-    desk.refused(of(steady("b", 2)), ErrorCode::FencedInstanceId);
-    desk.check(of(steady("a", -2)), -2, None);
+    desk.refused(fixed(steady("b", 2)), ErrorCode::FencedInstanceId);
+    desk.check(fixed(steady("a", -2)), -2, None);
     desk.check(joining("c", &["orders"]), 2, Some(""));
     // Its successor gets the same partitions, without a new epoch.
     let group_epoch = desk.consumer_group().epoch;
-    desk.check(of(joining("b", &["orders"])), 2, Some("0 1"));
+    desk.check(fixed(joining("b", &["orders"])), 2, Some("0 1"));
     assert_eq!(desk.consumer_group().epoch, group_epoch);
-    desk.refused(of(steady("a", 2)), ErrorCode::FencedInstanceId);
+    desk.refused(fixed(steady("a", 2)), ErrorCode::FencedInstanceId);
     assert_eq!(desk.restarted().consumer_group().members.len(), 2);
 }
 
 #[test]
 fn a_static_member_that_leaves_in_a_rebalance_has_its_whole_session() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
-    let of = |request: ConsumerHeartbeat| ConsumerHeartbeat {
-        instance_id: Some("i".into()),
-        ..request
-    };
-    desk.check(of(joining("a", &["orders"])), 2, Some("0 1"));
+    let mut desk = Desk::with_orders(2);
+    desk.check(fixed(joining("a", &["orders"])), 2, Some("0 1"));
     desk.wait(ASSIGNMENT_MS);
     desk.check(joining("b", &["orders"]), 3, Some(""));
-    desk.check(of(steady("a", 2)), 2, Some("0"));
-    desk.check(of(steady("a", -2)), -2, None);
+    desk.check(fixed(steady("a", 2)), 2, Some("0"));
+    desk.check(fixed(steady("a", -2)), -2, None);
     desk.wait(REBALANCE_MS as u64 + 1);
     desk.check(steady("b", 3), 3, Some("1"));
 }
 
 #[test]
 fn patterns_find_topics_that_exist_and_those_that_come() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    let mut desk = Desk::with_orders(2);
     let pattern = |text: &str| ConsumerHeartbeat {
         topics: None,
         pattern: Some(text.into()),
@@ -355,7 +347,7 @@ pub(super) fn matching(member: &str, pattern: &str) -> ConsumerHeartbeat {
 
 #[test]
 fn others_get_the_partitions_of_a_member_whose_new_pattern_matches_nothing() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    let mut desk = Desk::with_orders(2);
     desk.check(matching("a", "ord.*"), 1, Some(""));
     desk.wait(1);
     desk.check(steady("a", 1), 2, Some("0 1"));
@@ -373,17 +365,13 @@ fn others_get_the_partitions_of_a_member_whose_new_pattern_matches_nothing() {
 
 #[test]
 fn a_static_member_that_alone_has_a_pattern_returns_to_its_partitions() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
-    let of = |request: ConsumerHeartbeat| ConsumerHeartbeat {
-        instance_id: Some("i".into()),
-        ..request
-    };
-    desk.check(of(matching("a", "ord.*")), 1, Some(""));
+    let mut desk = Desk::with_orders(2);
+    desk.check(fixed(matching("a", "ord.*")), 1, Some(""));
     desk.wait(1);
-    desk.check(of(steady("a", 1)), 2, Some("0 1"));
+    desk.check(fixed(steady("a", 1)), 2, Some("0 1"));
     for (old, new) in [("a", "b"), ("b", "b")] {
-        desk.check(of(steady(old, -2)), -2, None);
-        desk.check(of(matching(new, "ord.*")), 2, Some("0 1"));
+        desk.check(fixed(steady(old, -2)), -2, None);
+        desk.check(fixed(matching(new, "ord.*")), 2, Some("0 1"));
         desk.wait(15_000);
         desk = desk.restarted();
         let group = desk.consumer_group();
@@ -395,11 +383,7 @@ fn a_static_member_that_alone_has_a_pattern_returns_to_its_partitions() {
 fn patterns_find_a_topic_that_a_snapshot_brings() {
     let mut desk = Desk::new();
     desk.image = Arc::new(empty_image(1).at_version(100));
-    let all = ConsumerHeartbeat {
-        pattern: Some(".*".into()),
-        ..joining("a", &[])
-    };
-    desk.check(all, 1, Some(""));
+    desk.check(matching("a", ".*"), 1, Some(""));
     desk.wait(15_000);
     let snapshot = [topic(ORDERS, "orders"), partition(ORDERS, 0, 0)];
     desk.image = Arc::new(empty_image(1).apply_until(&snapshot, Offset(102)).unwrap());
@@ -410,12 +394,8 @@ fn patterns_find_a_topic_that_a_snapshot_brings() {
 
 #[test]
 fn topics_of_patterns_count_as_memory() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 1)]);
-    let all = ConsumerHeartbeat {
-        pattern: Some(".*".into()),
-        ..joining("a", &[])
-    };
-    desk.check(all, 1, Some(""));
+    let mut desk = Desk::with_orders(1);
+    desk.check(matching("a", ".*"), 1, Some(""));
     let memory = desk.consumer_group().memory.clone();
     let mut sizes = (0..crate::limits::GROUP_MEMBERS_BYTES_MAX).rev();
     let spare = sizes.find(|bytes| memory.has_spare(*bytes)).unwrap();
@@ -433,28 +413,16 @@ fn topics_of_patterns_count_as_memory() {
 
 #[test]
 fn members_commit_with_their_epoch() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    let mut desk = Desk::with_orders(2);
     desk.check(joining("a", &["orders"]), 2, Some("0 1"));
-    let commit = |member: &str, epoch: i32, partition: i32| OffsetCommit {
-        group_id: "g".into(),
-        api_version: 9,
-        generation_id: GenerationId(epoch),
-        member_id: member.into(),
-        group_instance_id: None,
-        retention_time_ms: -1,
-        topics: vec![CommitTopic {
-            name: "orders".into(),
-            topic_id: ORDERS,
-            partitions: vec![CommitPartition {
-                partition: PartitionIndex(partition),
-                offset: Offset(5),
-                leader_epoch: LeaderEpoch(-1),
-                metadata: None,
-            }],
-        }],
+    let commit = |member: &str, epoch: i32, partition: i32| {
+        let mut request = commit("g", member, epoch, "orders", 5);
+        request.topics[0].topic_id = ORDERS;
+        request.topics[0].partitions[0].partition = PartitionIndex(partition);
+        request
     };
     let check = |desk: &mut Desk, commit: OffsetCommit, expected| {
-        let token = desk.commit(commit);
+        let token = desk.ask(commit);
         assert_eq!(desk.committed(token), expected);
     };
     check(&mut desk, commit("a", 2, 0), ErrorCode::None);
@@ -476,21 +444,15 @@ fn members_commit_with_their_epoch() {
     check(&mut desk, commit("a", 2, 1), ErrorCode::StaleMemberEpoch);
     let mut fetch = fetch("g", "orders");
     (fetch.member_id, fetch.member_epoch) = (Some("a".into()), 2);
-    let token = desk.fetch(fetch);
+    let token = desk.ask(fetch);
     assert_eq!(*desk.reply(token), Err(ErrorCode::StaleMemberEpoch));
 }
 
 #[test]
 fn a_change_that_could_not_be_written_is_written_later() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
-    desk.is_prompt = false;
-    let request = joining("a", &["orders"]);
-    let token = desk.ask(request);
-    assert!(!desk.has_reply(token));
-    desk.fail(ErrorCode::NotEnoughReplicas);
-    assert_eq!(*desk.reply(token), Err(ErrorCode::CoordinatorNotAvailable));
+    let mut desk = Desk::with_orders(2);
+    desk.ask_in_vain(joining("a", &["orders"]));
     assert!(desk.log.is_empty());
-    desk.is_prompt = true;
     desk.check(joining("a", &["orders"]), 2, Some("0 1"));
     let restarted = desk.restarted();
     assert_eq!(restarted.consumer_group().members.len(), 1);
@@ -499,7 +461,7 @@ fn a_change_that_could_not_be_written_is_written_later() {
 
 #[test]
 fn replies_behind_a_failed_append_fail_too() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    let mut desk = Desk::with_orders(2);
     desk.is_prompt = false;
     let stranger = ConsumerHeartbeat {
         group_id: "other".into(),
@@ -513,8 +475,7 @@ fn replies_behind_a_failed_append_fail_too() {
         stranger,
     ];
     let tokens = requests.map(|it| desk.ask(it));
-    let (first, _) = desk.in_flight.pop_first().unwrap();
-    desk.run(|c, now, out| c.on_appended(now, first, Err(ErrorCode::NotEnoughReplicas), out));
+    desk.end_oldest(Err(ErrorCode::NotEnoughReplicas));
     desk.land();
     let errors = tokens.map(|token| desk.reply(token).clone().err());
     let failed = Some(ErrorCode::CoordinatorNotAvailable);
@@ -523,7 +484,7 @@ fn replies_behind_a_failed_append_fail_too() {
 
 #[test]
 fn a_member_that_no_batch_could_hold_is_refused() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 1)]);
+    let mut desk = Desk::with_orders(1);
     let names: Vec<String> = (0..5_000).map(|it| format!("{it:0>240}")).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     desk.refused(joining("a", &names), ErrorCode::GroupMaxSizeReached);
@@ -532,17 +493,15 @@ fn a_member_that_no_batch_could_hold_is_refused() {
 
 #[test]
 fn many_changes_need_several_appends() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 1)]);
+    let mut desk = Desk::with_orders(1);
     let names: Vec<String> = (0..1_000).map(|it| format!("{it:0>240}")).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     desk.is_prompt = false;
     for member in ["a", "b", "c", "d", "e"] {
-        let request = joining(member, &names);
-        desk.ask(request);
+        desk.ask(joining(member, &names));
         desk.fail(ErrorCode::NotEnoughReplicas);
     }
-    let request = joining("a", &names);
-    desk.ask(request);
+    desk.ask(joining("a", &names));
     let bytes = |records: &Vec<CoordinatorRecord>| -> usize {
         let values = records.iter().filter_map(|it| it.value.as_ref());
         values.map(Bytes::len).sum()

@@ -162,15 +162,6 @@ proptest! {
         }
         let shares: Vec<usize> = clients[..3].iter().map(|client| client.used.len()).collect();
         prop_assert_eq!(shares, [4, 4, 4]);
-        let restarted = desk.restarted();
-        let of = |desk: &Desk| match desk.coordinator.groups.get("g") {
-            Some(Group::Consumer(group)) => {
-                let members = group.members.values();
-                let members: Vec<_> = members.map(|it| (it.details.clone(), it.current.clone())).collect();
-                (members, group.targets.clone(), group.epoch)
-            }
-            other => panic!("no consumer group: {other:?}"),
-        };
-        prop_assert_eq!(of(&restarted), of(&desk));
+        prop_assert_eq!(desk.restarted().durable_state(), desk.durable_state());
     }
 }

@@ -1,13 +1,13 @@
 //! Joins whose records reach the log only in part, or not at all.
 
-use super::consumer::{ORDERS, joining};
+use super::consumer::{fixed, joining};
 use super::streams::entering;
 use super::*;
 
 /// The records of a large group need several appends, and a crash can come between any two.
 #[test]
 fn a_member_gets_its_partitions_whichever_records_of_its_join_are_lost() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 4)]);
+    let mut desk = Desk::with_orders(4);
     desk.check(joining("a", &["orders"]), 2, Some("0 1 2 3"));
     while desk.log.pop().is_some() {
         let mut restarted = desk.restarted();
@@ -19,16 +19,9 @@ fn a_member_gets_its_partitions_whichever_records_of_its_join_are_lost() {
 
 #[test]
 fn a_static_member_may_repeat_a_join_whose_append_has_failed() {
-    let request = ConsumerHeartbeat {
-        instance_id: Some("i".into()),
-        ..joining("a", &["orders"])
-    };
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
-    desk.is_prompt = false;
-    let token = desk.ask(request.clone());
-    desk.fail(ErrorCode::NotEnoughReplicas);
-    assert_eq!(desk.reply(token), &Err(ErrorCode::CoordinatorNotAvailable));
-    desk.is_prompt = true;
+    let request = fixed(joining("a", &["orders"]));
+    let mut desk = Desk::with_orders(2);
+    desk.ask_in_vain(request.clone());
     desk.check(request, 2, Some("0 1"));
 }
 
@@ -39,11 +32,7 @@ fn a_static_streams_member_may_repeat_a_join_whose_append_has_failed() {
         ..entering(member)
     };
     let mut desk = Desk::new();
-    desk.is_prompt = false;
-    let token = desk.ask(of("a"));
-    desk.fail(ErrorCode::NotEnoughReplicas);
-    assert_eq!(desk.reply(token), &Err(ErrorCode::CoordinatorNotAvailable));
-    desk.is_prompt = true;
+    desk.ask_in_vain(of("a"));
     assert_eq!(&*desk.streams_beat(of("a")).unwrap().member_id, "a");
     let refusal = desk.streams_beat(of("b")).unwrap_err();
     assert_eq!(refusal.error, ErrorCode::UnreleasedInstanceId);

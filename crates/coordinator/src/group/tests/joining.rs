@@ -1,7 +1,5 @@
 use super::*;
 
-const A: &[(&str, &[u8])] = &[("range", b"a")];
-
 #[test]
 fn a_join_is_refused_in_the_order_of_the_checks() {
     let check = |change: fn(&mut JoinGroup), expected: ErrorCode| {
@@ -86,9 +84,7 @@ fn a_promised_id_lapses_with_the_session() {
     let token = desk.join(join("", A));
     let id = desk.joined(token).member_id.to_string();
     desk.wait(SESSION_MS as u64 - 1);
-    let mut with_instance = join(&id, A);
-    with_instance.group_instance_id = Some("i".into());
-    let token = desk.join(with_instance);
+    let token = desk.join(join_static(&id, "i", A));
     assert_eq!(desk.joined(token).error, ErrorCode::UnknownServerError);
     desk.wait(1);
     let token = desk.join(join(&id, A));
@@ -168,21 +164,17 @@ fn most_members_choose_the_protocol_among_those_that_all_know() {
 #[test]
 fn a_member_of_this_generation_may_ask_again() {
     let mut desk = Desk::new();
-    let (first, token) = desk.enter(A);
-    let (second, _) = desk.enter(A);
-    desk.wait(JOINING_MS);
-    let leader = desk.joined(token).leader.to_string();
-    let follower = if leader == first { &second } else { &first };
+    let [leader, follower] = desk.joined_pair();
     // While the group waits for the assignment, a JoinGroup with the same metadata is answered at once.
     let token = desk.join(join(&leader, A));
     assert_eq!(desk.joined(token).members.len(), 2);
-    let token = desk.join(join(follower, A));
+    let token = desk.join(join(&follower, A));
     assert_eq!(desk.joined(token).members.len(), 0);
     assert_eq!(desk.state(), "CompletingRebalance");
     // Other metadata causes a rebalance.
-    let parked = desk.sync(sync(&leader, 1));
+    let parked = desk.ask(sync(&leader, 1));
     desk.is_prompt = true;
-    let token = desk.join(join(follower, &[("range", b"other")]));
+    let token = desk.join(join(&follower, &[("range", b"other")]));
     assert!(!desk.has_reply(token));
     assert_eq!(desk.state(), "PreparingRebalance");
     assert!(desk.has_reply(parked));

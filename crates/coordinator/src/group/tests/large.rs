@@ -1,13 +1,11 @@
 //! Groups with thousands of topics or tasks. Kafka serves all of them.
 
-use super::consumer::{ORDERS, joining, matching, steady};
-use super::streams::entering;
+use super::consumer::{fixed, joining, matching, steady};
+use super::streams::reading_lines;
 use super::*;
-use crate::kraft::Record;
 use crate::limits;
 use crate::metadata::testing::{partition, topic};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
-use crate::protocol::messages::metadata_records::ConfigRecord;
 
 /// Names of 40 characters.
 fn names(count: usize) -> Vec<String> {
@@ -20,21 +18,7 @@ impl Desk {
             let id = TopicId(id.to_be_bytes());
             [topic(id, name), partition(id, 0, 0)]
         });
-        self.image = Arc::new(self.image.apply(&records.collect::<Vec<_>>()).unwrap());
-    }
-
-    /// Creates `__consumer_offsets` if necessary, and sets its `max.message.bytes`.
-    fn limit_batches(&mut self, bytes: usize) {
-        if self.image.topic(CONSUMER_OFFSETS).is_none() {
-            self.create(CONSUMER_OFFSETS, TopicId([0xcc; 16]), 1);
-        }
-        let config = Record::Config(ConfigRecord {
-            resource_type: 2,
-            resource_name: CONSUMER_OFFSETS.into(),
-            name: "max.message.bytes".into(),
-            value: Some(bytes.to_string()),
-        });
-        self.image = Arc::new(self.image.apply(&[config]).unwrap());
+        self.apply(&records.collect::<Vec<_>>());
     }
 
     fn largest_record(&self) -> usize {
@@ -50,20 +34,13 @@ impl Desk {
         topics: &[String],
     ) -> (i32, Option<usize>) {
         let request = ShareHeartbeat {
-            group_id: "g".into(),
-            member_id: member.into(),
-            member_epoch,
             topics: (member_epoch == 0).then(|| topics.to_vec()),
-            ..ShareHeartbeat::default()
+            ..share::beat(member, member_epoch)
         };
         let (heard, work) = self.answer(request).unwrap();
         if !work.is_empty() {
-            let (group_id, succeeded) = ("g".into(), vec![true; work.len()]);
-            self.answer(ShareWorkDone {
-                group_id,
-                work,
-                succeeded,
-            });
+            let succeeded = vec![true; work.len()];
+            self.report(work, &succeeded);
         }
         (heard.member_epoch, heard.assignment.map(|it| it.len()))
     }
@@ -119,16 +96,12 @@ fn one_member_gets_twelve_thousand_topics() {
 fn a_large_static_member_gets_its_partitions_whichever_appends_of_its_return_are_lost() {
     let mut topics = names(13_000);
     topics.push("orders".into());
-    let of_instance = |request| ConsumerHeartbeat {
-        instance_id: Some("i".into()),
-        ..request
-    };
-    let mut desk = Desk::among(&[("orders", TopicId([7; 16]), 4)]);
-    desk.check(of_instance(naming("a", &topics)), 2, Some("0 1 2 3"));
-    desk.beat(of_instance(steady("a", -2))).unwrap();
+    let mut desk = Desk::with_orders(4);
+    desk.check(fixed(naming("a", &topics)), 2, Some("0 1 2 3"));
+    desk.beat(fixed(steady("a", -2))).unwrap();
     desk.wait(1_000);
     desk.is_prompt = false;
-    let request = of_instance(naming("b", &topics));
+    let request = fixed(naming("b", &topics));
     desk.ask(request.clone());
     assert!(desk.in_flight.len() > 1);
     while let Some((_, records)) = desk.in_flight.pop_first() {
@@ -151,13 +124,13 @@ fn share_partitions_count_where_their_group_is() {
 #[test]
 fn a_subscription_may_be_as_large_as_a_batch() {
     let mut desk = Desk::new();
-    desk.limit_batches(10_000);
+    desk.limit_batches(CONSUMER_OFFSETS, 10_000);
     desk.refused(naming("a", &names(300)), ErrorCode::GroupMaxSizeReached);
     assert_eq!(
         desk.coordinator.memory.record_usage(&desk.image).refusals,
         1
     );
-    desk.limit_batches(2_000_000);
+    desk.limit_batches(CONSUMER_OFFSETS, 2_000_000);
     desk.beat(naming("a", &names(30_000))).unwrap();
 }
 
@@ -166,7 +139,7 @@ fn a_subscription_may_be_as_large_as_a_batch() {
 fn a_pattern_may_match_more_names_than_fit_into_a_batch() {
     let mut desk = Desk::new();
     desk.create_all(&names(260));
-    desk.limit_batches(10_000);
+    desk.limit_batches(CONSUMER_OFFSETS, 10_000);
     desk.beat(matching("a", "[0-9]+")).unwrap();
     for _ in 0..2 {
         desk.wait(1_000);
@@ -180,15 +153,14 @@ fn a_pattern_may_match_more_names_than_fit_into_a_batch() {
 
 #[test]
 fn the_targets_of_many_members_are_written_in_batches_that_the_log_takes() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 300)]);
-    desk.limit_batches(10_000);
+    let mut desk = Desk::with_orders(300);
+    desk.limit_batches(CONSUMER_OFFSETS, 10_000);
     for member in names(200) {
         desk.beat(joining(&member, &["orders"])).unwrap();
     }
     desk.wait(1_000);
     desk.is_prompt = false;
-    let last = joining("last", &["orders"]);
-    desk.ask(last);
+    desk.ask(joining("last", &["orders"]));
     let size = |it: &CoordinatorRecord| it.key.len() + it.value.as_ref().map_or(0, Bytes::len);
     let appends = desk.in_flight.values();
     let sizes: Vec<usize> = appends.map(|it| it.iter().map(size).sum()).collect();
@@ -201,13 +173,13 @@ fn a_share_group_gets_its_other_topics_when_batches_may_be_larger() {
     let names = names(200);
     let mut desk = Desk::new();
     desk.create_all(&names);
-    desk.limit_batches(10_000);
+    desk.limit_batches(CONSUMER_OFFSETS, 10_000);
     desk.share("a", 0, &names);
     desk.wait(1_000);
     assert_eq!(desk.share("a", 2, &[]), (3, Some(142)));
     assert!(desk.largest_record() < 10_000);
     assert!(desk.coordinator.memory.record_usage(&desk.image).refusals > 0);
-    desk.limit_batches(20_000);
+    desk.limit_batches(CONSUMER_OFFSETS, 20_000);
     desk.share("a", 3, &[]);
     desk.wait(1_000);
     assert_eq!(desk.share("a", 3, &[]), (4, Some(200)));
@@ -217,26 +189,15 @@ fn a_share_group_gets_its_other_topics_when_batches_may_be_larger() {
 fn an_application_may_have_as_many_tasks_as_fit_into_a_record() {
     let mut desk = Desk::new();
     desk.create("lines", TopicId([7; 16]), 1_000);
-    let reader = Subtopology {
-        sources: vec!["lines".into()],
-        ..Subtopology::default()
-    };
-    let subtopologies = (0..25).map(|id| (Arc::from(id.to_string()), reader.clone()));
-    let request = StreamsHeartbeat {
-        topology: Some(Topology {
-            epoch: 0,
-            subtopologies: subtopologies.collect(),
-        }),
-        ..entering("a")
-    };
-    desk.limit_batches(200_000);
+    let request = reading_lines(25);
+    desk.limit_batches(CONSUMER_OFFSETS, 200_000);
     let status = desk.streams_beat(request.clone()).unwrap().status;
     assert!(
         status.iter().any(|it| it.detail.contains("25000 tasks")),
         "{status:?}"
     );
     assert!(desk.coordinator.memory.record_usage(&desk.image).refusals > 0);
-    desk.limit_batches(220_000);
+    desk.limit_batches(CONSUMER_OFFSETS, 220_000);
     desk.wait(DELAY_MS + 1_000);
     desk.streams_beat(request.clone()).unwrap();
     desk.wait(1_000);
@@ -252,17 +213,8 @@ fn commits_may_be_larger_if_they_are_compressed() {
     let group = "g".repeat(30_000);
     for (codec, expected) in [("0", ErrorCode::UnknownServerError), ("4", ErrorCode::None)] {
         let mut desk = Desk::configured(&[("offsets.topic.compression.codec", codec)]);
-        desk.limit_batches(1 << 20);
-        let mut request = commit(&group, "", -1, "t", 5);
-        let first = request.topics[0].partitions[0].clone();
-        let others = (1..300)
-            .map(PartitionIndex)
-            .map(|partition| CommitPartition {
-                partition,
-                ..first.clone()
-            });
-        request.topics[0].partitions.extend(others);
-        assert_eq!(desk.answer(request)[0], expected);
+        desk.limit_batches(CONSUMER_OFFSETS, 1 << 20);
+        assert_eq!(desk.answer(commit_all(&group, 0..300))[0], expected);
         let deleted = desk.answer(DeleteGroups(vec![group.clone()]))[0].1;
         assert_eq!(deleted.is_none(), expected.is_none());
     }

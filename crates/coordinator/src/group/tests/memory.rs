@@ -11,10 +11,8 @@ impl Desk {
     pub(super) fn within(bytes: usize) -> (Desk, [Budget; 2]) {
         let budgets = [Budget::new(bytes), Budget::new(bytes)];
         let memory = Memory::default().within(&budgets[0], &budgets[1]);
-        let mut desk = Desk::new();
-        desk.coordinator = Coordinator::new(GroupConfig::default(), memory);
-        desk.run(|c, now, out| c.on_loaded(now, out));
-        (desk, budgets)
+        let coordinator = Coordinator::new(GroupConfig::default(), memory);
+        (Desk::of(coordinator).load(), budgets)
     }
 }
 
@@ -111,7 +109,7 @@ fn a_shard_full_of_offsets_takes_those_that_replace_others() {
     let ask = |desk: &mut Desk, group: &str, metadata: &str| {
         let mut request = commit(group, "", -1, "t", 5);
         request.topics[0].partitions[0].metadata = Some(metadata.into());
-        let token = desk.commit(request);
+        let token = desk.ask(request);
         desk.committed(token)
     };
     assert_eq!(ask(&mut desk, "known", "some"), ErrorCode::None);
@@ -151,10 +149,7 @@ fn one_principal_leaves_memory_for_the_offsets_of_others() {
     let mut errors = (0..1_000).map(|it| desk.answer(by("greedy", first(&it.to_string())))[0]);
     let refused = ErrorCode::InvalidCommitOffsetSize;
     assert_eq!(errors.find(|it| !it.is_none()), Some(refused));
-    let in_transaction = |group: &str| TxnOffsetCommit {
-        producer: (ProducerId(1), ProducerEpoch(0)),
-        commit: first(group),
-    };
+    let in_transaction = |group: &str| commit_in_transaction(ProducerId(1), group, 5);
     assert_eq!(desk.answer(by("greedy", in_transaction("new"))), [refused]);
     assert_eq!(desk.answer(by("greedy", first("0"))), [ErrorCode::None]);
     assert_eq!(
@@ -195,8 +190,7 @@ fn assignments_need_memory_too() {
         (100_000, ErrorCode::CoordinatorNotAvailable),
         (1_000, ErrorCode::None),
     ] {
-        let mut request = sync(&leader, 1);
-        request.assignments = vec![(leader.clone(), vec![0; bytes].into())];
+        let request = sync_alone(&leader, 1, vec![0; bytes]);
         assert_eq!(desk.answer(request).error, expected);
     }
 }
@@ -207,8 +201,7 @@ fn a_new_assignment_takes_the_memory_of_the_old_one() {
     let (leader, _) = desk.enter(&[("range", b"")]);
     desk.wait(JOINING_MS);
     for generation in 1..=2 {
-        let mut request = sync(&leader, generation);
-        request.assignments = vec![(leader.clone(), vec![0; 60_000].into())];
+        let request = sync_alone(&leader, generation, vec![0; 60_000]);
         assert_eq!(desk.answer(request).error, ErrorCode::None);
         desk.join(join(&leader, &[("range", b"")]));
     }
@@ -221,8 +214,7 @@ fn a_running_group_rebalances_although_new_members_are_refused() {
     desk.wait(JOINING_MS);
     let mut errors = (0..10_000).map(|it| enter_alone(&mut desk, &it.to_string(), &Bytes::new()));
     assert!(errors.any(|it| it == Some(ErrorCode::CoordinatorNotAvailable)));
-    let mut request = sync(&leader, 1);
-    request.assignments = vec![(leader.clone(), vec![0; 10_000].into())];
+    let request = sync_alone(&leader, 1, vec![0; 10_000]);
     assert_eq!(desk.answer(request).error, ErrorCode::None);
     let token = desk.join(join(&leader, &[("range", &[0; 10_000])]));
     assert_eq!(desk.joined(token).error, ErrorCode::None);

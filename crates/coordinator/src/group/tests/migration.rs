@@ -1,7 +1,8 @@
 //! Groups that change between the classic and the consumer protocol.
 
-use super::consumer::{ORDERS, joining, matching, steady};
+use super::consumer::{ORDERS, fixed, joining, matching, steady};
 use super::*;
+use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::testing::{broker, partition};
 
@@ -19,14 +20,14 @@ impl Desk {
     fn rejoin(&mut self, member: &str) -> (i32, Vec<u8>) {
         let token = self.join(join(member, &[("range", &subscription("orders", &[]))]));
         let generation = self.joined(token).generation_id.get();
-        let token = self.sync(sync(member, generation));
-        (generation, self.synced(token).assignment.to_vec())
+        let synced = self.answer(sync(member, generation));
+        (generation, synced.assignment.to_vec())
     }
 }
 
 #[test]
 fn an_empty_group_changes_its_protocol() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 1)]);
+    let mut desk = Desk::with_orders(1);
     let ids = desk.stable(1, &[("range", b"")]);
     desk.refused(joining("a", &["orders"]), ErrorCode::GroupIdNotFound);
     desk.leave(&[(&ids[0], None)]);
@@ -64,14 +65,12 @@ pub(super) fn assignment(topic: &str, partitions: &[i32]) -> Vec<u8> {
 
 #[test]
 fn a_group_with_members_changes_its_protocol_and_back() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 4)]);
+    let mut desk = Desk::with_orders(4);
     let nothing = subscription("orders", &[]);
     let (old, token) = desk.enter(&[("range", &nothing)]);
     desk.wait(JOINING_MS);
     assert_eq!(desk.joined(token).generation_id, GenerationId(1));
-    let mut first = sync(&old, 1);
-    first.assignments = vec![(old.clone(), assignment("orders", &[0, 1, 2, 3]).into())];
-    let token = desk.sync(first);
+    let token = desk.ask(sync_alone(&old, 1, assignment("orders", &[0, 1, 2, 3])));
     assert_eq!(desk.synced(token).error, ErrorCode::None);
 
     // The first member with the new protocol gets partitions when the old one has joined again.
@@ -80,13 +79,13 @@ fn a_group_with_members_changes_its_protocol_and_back() {
     let all = subscription("orders", &[0, 1, 2, 3]);
     let token = desk.join(join(&old, &[("range", &all)]));
     assert_eq!(desk.joined(token).generation_id, GenerationId(1));
-    let token = desk.sync(sync(&old, 1));
+    let token = desk.ask(sync(&old, 1));
     assert_eq!(desk.synced(token).assignment, assignment("orders", &[0, 1]));
     assert_eq!(desk.heartbeat(&old, 1), ErrorCode::RebalanceInProgress);
     let half = subscription("orders", &[0, 1]);
     let token = desk.join(join(&old, &[("range", &half)]));
     assert_eq!(desk.joined(token).generation_id, GenerationId(2));
-    let token = desk.sync(sync(&old, 2));
+    let token = desk.ask(sync(&old, 2));
     assert_eq!(desk.synced(token).assignment, assignment("orders", &[0, 1]));
     assert_eq!(desk.heartbeat(&old, 2), ErrorCode::None);
     desk.check(steady("new", 2), 2, Some("2 3"));
@@ -110,27 +109,21 @@ fn a_group_with_members_changes_its_protocol_and_back() {
 #[test]
 fn a_static_member_that_returns_with_the_classic_protocol_changes_the_group() {
     for (is_assigned, state) in [(true, "Stable"), (false, "PreparingRebalance")] {
-        let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
-        let of = |request: ConsumerHeartbeat| ConsumerHeartbeat {
-            instance_id: Some("i".into()),
-            ..request
-        };
-        desk.check(of(joining("a", &["orders"])), 2, Some("0 1"));
-        desk.check(of(steady("a", -2)), -2, None);
+        let mut desk = Desk::with_orders(2);
+        desk.check(fixed(joining("a", &["orders"])), 2, Some("0 1"));
+        desk.check(fixed(steady("a", -2)), -2, None);
         if !is_assigned {
             desk.check(joining("b", &["orders"]), 2, Some(""));
             desk.check(steady("b", -1), -1, None);
         }
-        let token = desk.join(JoinGroup {
-            group_instance_id: Some("i".into()),
-            ..join("", &[("range", &subscription("orders", &[]))])
-        });
+        let nothing = subscription("orders", &[]);
+        let token = desk.join(join_static("", "i", &[("range", &nothing)]));
         let id = desk.joined(token).member_id.to_string();
         assert_eq!(desk.joined(token).generation_id, GenerationId(2));
         assert_eq!(desk.state(), state);
         assert_eq!(desk.restarted().state(), "Stable");
         if is_assigned {
-            let token = desk.sync(sync(&id, 2));
+            let token = desk.ask(sync(&id, 2));
             assert_eq!(desk.synced(token).assignment, assignment("orders", &[0, 1]));
             assert_eq!(desk.heartbeat(&id, 2), ErrorCode::None);
             assert!(!desk.coordinator.groups["g"].is_subscribed_to("payments"));
@@ -140,24 +133,19 @@ fn a_static_member_that_returns_with_the_classic_protocol_changes_the_group() {
 
 #[test]
 fn a_group_stays_a_consumer_group_if_its_change_cannot_be_written() {
-    let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+    let mut desk = Desk::with_orders(2);
     desk.check(joining("new", &["orders"]), 2, Some("0 1"));
     let nothing = subscription("orders", &[]);
     let token = desk.join(join("old", &[("range", &nothing)]));
     assert_eq!(desk.joined(token).generation_id, GenerationId(2));
-    desk.is_prompt = false;
-    let leaving = steady("new", -1);
-    let token = desk.ask(leaving);
-    desk.fail(ErrorCode::NotEnoughReplicas);
-    assert_eq!(*desk.reply(token), Err(ErrorCode::CoordinatorNotAvailable));
-    desk.is_prompt = true;
+    desk.ask_in_vain(steady("new", -1));
     desk.wait(1_000);
     assert_eq!(desk.heartbeat("old", 2), ErrorCode::RebalanceInProgress);
     let token = desk.join(join("old", &[("range", &nothing)]));
     assert_eq!(desk.joined(token).generation_id, GenerationId(4));
     let mut desk = desk.restarted();
     assert_eq!(desk.consumer_group().members.len(), 1);
-    let token = desk.sync(sync("old", 4));
+    let token = desk.ask(sync("old", 4));
     assert_eq!(desk.synced(token).assignment, assignment("orders", &[0, 1]));
 }
 
@@ -173,7 +161,7 @@ fn classic_members_get_all_partitions_of_a_group_that_may_not_change_back() {
     assert_eq!(desk.rejoin("old"), (4, assignment("orders", &[0, 1])));
     assert_eq!(desk.heartbeat("old", 4), ErrorCode::None);
 
-    desk.image = Arc::new(desk.image.apply(&[partition(ORDERS, 2, 0)]).unwrap());
+    desk.apply(&[partition(ORDERS, 2, 0)]);
     desk.wait(1_000);
     assert_eq!(desk.heartbeat("old", 4), ErrorCode::RebalanceInProgress);
     let mut desk = desk.restarted();
@@ -187,7 +175,7 @@ fn a_new_consumer_joins_a_classic_group_in_its_initial_delay() {
         (joining("new", &["orders"]), "1", &[0][..]),
         (matching("new", "none"), "", &[0, 1]),
     ] {
-        let mut desk = Desk::among(&[("orders", ORDERS, 2)]);
+        let mut desk = Desk::with_orders(2);
         let (old, token) = desk.enter(&[("range", &subscription("orders", &[]))]);
         desk.check(request, 2, Some(theirs));
         assert_eq!(desk.joined(token).error, ErrorCode::RebalanceInProgress);
@@ -199,22 +187,13 @@ fn a_new_consumer_joins_a_classic_group_in_its_initial_delay() {
 #[test]
 fn a_static_member_that_returns_with_the_new_protocol_gets_partitions_that_nobody_has() {
     for (partitions, epoch, expected) in [(2, 1, "0 1"), (3, 2, "0 1 2")] {
-        let mut desk = Desk::among(&[("orders", ORDERS, partitions)]);
-        let token = desk.join(JoinGroup {
-            group_instance_id: Some("i".into()),
-            ..join("", &[("range", &subscription("orders", &[]))])
-        });
+        let mut desk = Desk::with_orders(partitions);
+        let nothing = subscription("orders", &[]);
+        let token = desk.join(join_static("", "i", &[("range", &nothing)]));
         desk.wait(JOINING_MS);
         let old = desk.joined(token).member_id.to_string();
-        desk.sync(SyncGroup {
-            assignments: vec![(old.clone(), assignment("orders", &[0, 1]).into())],
-            ..sync(&old, 1)
-        });
+        desk.ask(sync_alone(&old, 1, assignment("orders", &[0, 1])));
         assert_eq!(desk.state(), "Stable");
-        let request = ConsumerHeartbeat {
-            instance_id: Some("i".into()),
-            ..joining("new", &["orders"])
-        };
-        desk.check(request, epoch, Some(expected));
+        desk.check(fixed(joining("new", &["orders"])), epoch, Some(expected));
     }
 }

@@ -1,4 +1,4 @@
-//! A coordinator with a log that a test can delay or let fail, and short functions for requests.
+//! The group coordinator at a desk, and short functions for requests.
 
 mod administration;
 mod cleanup;
@@ -26,12 +26,10 @@ use super::classic::group::ClassicGroup;
 use super::groups::Group;
 use super::*;
 use crate::base::{
-    GenerationId, LeaderEpoch, MonoMs, Now, Offset, PartitionIndex, ProducerEpoch, ProducerId,
-    TimestampMs, TopicId,
+    GenerationId, LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, TopicId,
 };
-use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Machine, ReplyToken};
-use crate::metadata::ClusterImage;
-use crate::metadata::testing::empty_image;
+use crate::coordinator::tests::Checked;
+use crate::coordinator::{CoordinatorRecord, Machine, ReplyToken};
 use crate::protocol::ErrorCode;
 
 const SESSION_MS: i32 = 10_000;
@@ -40,30 +38,17 @@ const DELAY_MS: u64 = 3_000;
 /// The duration of a new group's join phase: the initial delay, and one extension for later members.
 const JOINING_MS: u64 = 2 * DELAY_MS;
 
-/// A coordinator with its clock, its log, and the replies.
-struct Desk {
-    coordinator: Coordinator,
-    now: Now,
-    /// The durable records.
-    log: Vec<CoordinatorRecord>,
-    /// True if appends are durable at once. Otherwise they wait for [`Desk::land`] or [`Desk::fail`].
-    is_prompt: bool,
-    in_flight: BTreeMap<AppendId, Vec<CoordinatorRecord>>,
-    asked: BTreeSet<ReplyToken>,
-    replies: BTreeMap<ReplyToken, Result<Response, ErrorCode>>,
-    uuids: u128,
-    topics: Topics,
-    /// The topics that consumer groups see.
-    image: Arc<ClusterImage>,
-}
+/// The protocols of an ordinary member.
+const A: &[(&str, &[u8])] = &[("range", b"a")];
 
-/// The topics with their own ids, or `None` for deleted topics. All other topics have the id [`TopicId::ZERO`].
-#[derive(Clone, Default)]
-struct Topics(BTreeMap<&'static str, Option<TopicId>>);
+type Desk = crate::coordinator::tests::Desk<Coordinator>;
 
-impl Topics {
-    fn id_of(&self, name: &str) -> Option<TopicId> {
-        self.0.get(name).copied().unwrap_or(Some(TopicId::ZERO))
+impl Checked for Coordinator {
+    const APPENDS_IN_TRANSACTIONS: bool = true;
+
+    fn check(&self) {
+        self.invariants();
+        self.liveness_invariants();
     }
 }
 
@@ -73,23 +58,7 @@ impl Desk {
     }
 
     fn with(config: GroupConfig) -> Desk {
-        let mut desk = Desk {
-            coordinator: Coordinator::new(config, Memory::default()),
-            now: Now {
-                wall: TimestampMs(1_000_000),
-                mono: MonoMs(0),
-            },
-            log: Vec::new(),
-            is_prompt: true,
-            in_flight: BTreeMap::new(),
-            asked: BTreeSet::new(),
-            replies: BTreeMap::new(),
-            uuids: 0,
-            topics: Topics::default(),
-            image: Arc::new(empty_image(1)),
-        };
-        desk.run(|c, now, out| c.on_loaded(now, out));
-        desk
+        Desk::of(Coordinator::new(config, Memory::default())).load()
     }
 
     /// A new coordinator that has loaded the durable records of this one.
@@ -98,63 +67,7 @@ impl Desk {
     }
 
     fn restarted_with(&self, config: GroupConfig) -> Desk {
-        let mut desk = Desk::with(config.clone());
-        desk.now = self.now;
-        desk.log = self.log.clone();
-        desk.topics = self.topics.clone();
-        desk.image = Arc::clone(&self.image);
-        desk.coordinator = Coordinator::new(config, Memory::default());
-        for record in &self.log {
-            let topic_ids = |name: &str| self.topics.id_of(name);
-            let replayed =
-                desk.coordinator
-                    .replay(&record.key, record.value.as_deref(), &topic_ids);
-            assert_eq!(replayed, Ok(()));
-        }
-        desk.run(|c, now, out| c.on_loaded(now, out));
-        desk
-    }
-
-    fn run(&mut self, event: impl FnOnce(&mut Coordinator, Now, &mut Effects)) {
-        let mut out = Effects::new();
-        self.coordinator.on_image(&self.image);
-        event(&mut self.coordinator, self.now, &mut out);
-        for effect in out {
-            match effect {
-                Effect::Reply { token, response } => {
-                    assert!(self.asked.contains(&token), "a reply to nobody");
-                    let before = self.replies.insert(token, response);
-                    assert_eq!(before, None, "a second reply");
-                }
-                Effect::Append { append_id, records }
-                | Effect::AppendInTransaction {
-                    append_id, records, ..
-                } => {
-                    assert!(!records.is_empty());
-                    self.in_flight.insert(append_id, records);
-                }
-            }
-        }
-        self.coordinator.invariants();
-        self.coordinator.liveness_invariants();
-        if self.is_prompt {
-            self.land();
-        }
-    }
-
-    /// Completes all appends in flight.
-    fn land(&mut self) {
-        while let Some((append_id, records)) = self.in_flight.pop_first() {
-            self.log.extend(records);
-            self.run(|c, now, out| c.on_appended(now, append_id, Ok(()), out));
-        }
-    }
-
-    /// Lets all appends in flight fail.
-    fn fail(&mut self, error: ErrorCode) {
-        while let Some((append_id, _)) = self.in_flight.pop_first() {
-            self.run(|c, now, out| c.on_appended(now, append_id, Err(error), out));
-        }
+        self.followed_by(Coordinator::new(config, Memory::default()))
     }
 
     fn wait(&mut self, ms: u64) {
@@ -163,67 +76,51 @@ impl Desk {
             let step = due.0.saturating_sub(self.now.mono.0);
             self.now.mono.0 += step;
             self.now.wall.0 += step as i64;
-            let topics = self.topics.clone();
-            self.run(|c, now, out| c.on_timer(now, &|name| topics.id_of(name), out));
+            self.run_timers();
         }
         self.now.wall.0 += (end - self.now.mono.0) as i64;
         self.now.mono.0 = end;
     }
 
     fn ask(&mut self, request: impl GroupRequest) -> ReplyToken {
-        let token = ReplyToken(self.asked.len() as u64);
-        self.asked.insert(token);
-        let request = request.into_request();
-        self.run(|c, now, out| c.on_request(now, request, token, out));
-        token
+        self.begin(request.into_request())
+    }
+
+    /// Sends a request that waits for an append, and lets that fail.
+    fn ask_in_vain(&mut self, request: impl GroupRequest) {
+        self.is_prompt = false;
+        let token = self.ask(request);
+        assert!(!self.has_reply(token));
+        self.fail(ErrorCode::NotEnoughReplicas);
+        assert_eq!(*self.reply(token), Err(ErrorCode::CoordinatorNotAvailable));
+        self.is_prompt = true;
     }
 
     /// The response to a request that does not wait.
     fn answer<R: GroupRequest>(&mut self, request: R) -> R::Response {
         let token = self.ask(request);
-        R::response(self.reply(token).clone().unwrap()).unwrap()
+        self.response::<R>(token)
     }
 
-    fn reply(&self, token: ReplyToken) -> &Result<Response, ErrorCode> {
-        self.replies.get(&token).expect("no reply yet")
-    }
-
-    fn has_reply(&self, token: ReplyToken) -> bool {
-        self.replies.contains_key(&token)
+    fn response<R: GroupRequest>(&self, token: ReplyToken) -> R::Response {
+        R::response(self.reply(token).clone().unwrap()).expect("the response to this request")
     }
 
     fn join(&mut self, mut request: JoinGroup) -> ReplyToken {
-        self.uuids += 1;
-        request.uuid = self.uuids.to_be_bytes();
+        request.uuid = u128::from(self.asked + 1).to_be_bytes();
         self.ask(request)
     }
 
-    fn joined(&self, token: ReplyToken) -> &JoinGroupResponse {
-        match self.reply(token) {
-            Ok(Response::JoinGroup(response)) => response,
-            other => panic!("not of JoinGroup: {other:?}"),
-        }
+    fn joined(&self, token: ReplyToken) -> JoinGroupResponse {
+        self.response::<JoinGroup>(token)
     }
 
-    fn sync(&mut self, request: SyncGroup) -> ReplyToken {
-        self.ask(request)
-    }
-
-    fn synced(&self, token: ReplyToken) -> &SyncGroupResponse {
-        match self.reply(token) {
-            Ok(Response::SyncGroup(response)) => response,
-            other => panic!("not of SyncGroup: {other:?}"),
-        }
+    fn synced(&self, token: ReplyToken) -> SyncGroupResponse {
+        self.response::<SyncGroup>(token)
     }
 
     fn heartbeat(&mut self, member: &str, generation: i32) -> ErrorCode {
-        let request = Heartbeat {
-            group_id: "g".into(),
-            generation_id: GenerationId(generation),
-            member_id: member.into(),
-            group_instance_id: None,
-        };
-        self.answer(request)
+        self.answer(heartbeat(member, generation))
     }
 
     fn leave(&mut self, who: &[(&str, Option<&str>)]) -> ReplyToken {
@@ -240,17 +137,8 @@ impl Desk {
     }
 
     fn left(&self, token: ReplyToken) -> (ErrorCode, Vec<ErrorCode>) {
-        match self.reply(token) {
-            Err(error) => (*error, Vec::new()),
-            Ok(Response::LeaveGroup(left)) => {
-                (left.error, left.members.iter().map(|m| m.error).collect())
-            }
-            other => panic!("not of LeaveGroup: {other:?}"),
-        }
-    }
-
-    fn commit(&mut self, request: OffsetCommit) -> ReplyToken {
-        self.ask(request)
+        let left = self.response::<LeaveGroup>(token);
+        (left.error, left.members.iter().map(|m| m.error).collect())
     }
 
     /// The error of the first partition.
@@ -264,19 +152,18 @@ impl Desk {
 
     /// The committed offset of partition 0 of a topic.
     fn offset(&mut self, group: &str, topic: &str) -> i64 {
-        let token = self.fetch(fetch(group, topic));
+        let token = self.ask(fetch(group, topic));
         self.fetched(token)
     }
 
-    fn fetch(&mut self, request: OffsetFetch) -> ReplyToken {
-        self.ask(request)
+    fn fetched(&self, token: ReplyToken) -> i64 {
+        let topics = self.response::<OffsetFetch>(token);
+        topics[0].partitions[0].offset.get()
     }
 
-    fn fetched(&self, token: ReplyToken) -> i64 {
-        match self.reply(token) {
-            Ok(Response::OffsetFetch(topics)) => topics[0].partitions[0].offset.get(),
-            other => panic!("not of OffsetFetch: {other:?}"),
-        }
+    /// All groups, as ListGroups has them.
+    fn listed(&self) -> Vec<ListedGroup> {
+        self.coordinator.list(&ListGroups::new(&[], &[]))
     }
 
     /// The group "g".
@@ -301,6 +188,17 @@ impl Desk {
         (id, token)
     }
 
+    /// Two members after the join phase. The first one is the leader.
+    fn joined_pair(&mut self) -> [String; 2] {
+        let (first, token) = self.enter(A);
+        let (second, _) = self.enter(A);
+        self.wait(JOINING_MS);
+        match *self.joined(token).leader == *first {
+            true => [first, second],
+            false => [second, first],
+        }
+    }
+
     /// Creates a stable group `g` of members with these protocols. Each member's assignment is its index. The first id
     /// is the leader's.
     fn stable(&mut self, members: usize, protocols: &[(&str, &[u8])]) -> Vec<String> {
@@ -314,9 +212,9 @@ impl Desk {
         let assignments = assignments.map(|(i, id)| (id.clone(), Bytes::from(vec![i as u8])));
         let mut request = sync(&leader, generation.get());
         request.assignments = assignments.collect();
-        self.sync(request);
+        self.ask(request);
         for id in &ids[1..] {
-            self.sync(sync(id, generation.get()));
+            self.ask(sync(id, generation.get()));
         }
         assert_eq!(self.state(), "Stable");
         ids
@@ -344,6 +242,21 @@ fn join(member: &str, protocols: &[(&str, &[u8])]) -> JoinGroup {
     }
 }
 
+fn join_static(member: &str, instance: &str, protocols: &[(&str, &[u8])]) -> JoinGroup {
+    let mut request = join(member, protocols);
+    request.group_instance_id = Some(instance.into());
+    request
+}
+
+fn heartbeat(member: &str, generation: i32) -> Heartbeat {
+    Heartbeat {
+        group_id: "g".into(),
+        generation_id: GenerationId(generation),
+        member_id: member.into(),
+        group_instance_id: None,
+    }
+}
+
 fn sync(member: &str, generation: i32) -> SyncGroup {
     SyncGroup {
         group_id: "g".into(),
@@ -354,6 +267,14 @@ fn sync(member: &str, generation: i32) -> SyncGroup {
         protocol_type: None,
         protocol_name: None,
         assignments: Vec::new(),
+    }
+}
+
+/// The request of a leader that is alone, with its own assignment.
+fn sync_alone(leader: &str, generation: i32, assignment: Vec<u8>) -> SyncGroup {
+    SyncGroup {
+        assignments: vec![(leader.into(), assignment.into())],
+        ..sync(leader, generation)
     }
 }
 
@@ -378,6 +299,26 @@ fn commit(group: &str, member: &str, generation: i32, topic: &str, offset: i64) 
     }
 }
 
+/// The commit of a simple consumer for these partitions of `t`.
+fn commit_all(group: &str, indexes: impl Iterator<Item = i32>) -> OffsetCommit {
+    let mut request = commit(group, "", -1, "t", 5);
+    let first = request.topics[0].partitions[0].clone();
+    let partitions = indexes.map(|index| CommitPartition {
+        partition: PartitionIndex(index),
+        ..first.clone()
+    });
+    request.topics[0].partitions = partitions.collect();
+    request
+}
+
+/// An offset of `t` in a producer's transaction.
+fn commit_in_transaction(producer: ProducerId, group: &str, offset: i64) -> TxnOffsetCommit {
+    TxnOffsetCommit {
+        producer: (producer, ProducerEpoch(0)),
+        commit: commit(group, "", -1, "t", offset),
+    }
+}
+
 fn fetch(group: &str, topic: &str) -> OffsetFetch {
     OffsetFetch {
         group_id: group.into(),
@@ -392,12 +333,11 @@ fn fetch(group: &str, topic: &str) -> OffsetFetch {
     }
 }
 
-/// The metadata of a consumer with one topic.
-fn consumes(topic: &str) -> Vec<u8> {
-    let mut metadata = vec![0, 0, 0, 0, 0, 1, 0, topic.len() as u8];
-    metadata.extend_from_slice(topic.as_bytes());
-    metadata.extend_from_slice(&[0xff; 4]);
-    metadata
+fn fetch_stable(group: &str) -> OffsetFetch {
+    OffsetFetch {
+        require_stable: true,
+        ..fetch(group, "t")
+    }
 }
 
 #[test]

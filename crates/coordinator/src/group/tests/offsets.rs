@@ -2,8 +2,22 @@ use super::*;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
+/// The metadata of a consumer with one topic.
 fn consumer(topic: &str) -> Vec<u8> {
-    consumes(topic)
+    let mut metadata = vec![0, 0, 0, 0, 0, 1, 0, topic.len() as u8];
+    metadata.extend_from_slice(topic.as_bytes());
+    metadata.extend_from_slice(&[0xff; 4]);
+    metadata
+}
+
+/// A stable group that consumes `used`, and has offsets of it and of `unused`. Returns the id of its member.
+fn with_unused_offset() -> (Desk, String) {
+    let mut desk = Desk::new();
+    let id = desk.stable(1, &[("range", &consumer("used"))]).remove(0);
+    for topic in ["used", "unused"] {
+        desk.ask(commit("g", &id, 1, topic, 5));
+    }
+    (desk, id)
 }
 
 #[test]
@@ -15,7 +29,7 @@ fn a_commit_is_refused_in_the_order_of_the_checks() {
         let mut request = commit("g", &ids[0], 1, "t", 5);
         change(&mut request);
         let group = request.group_id.clone();
-        let token = desk.commit(request);
+        let token = desk.ask(request);
         assert_eq!(desk.committed(token), expected);
         let offset = desk.offset(&group, "t");
         assert_eq!(offset, if expected.is_none() { 5 } else { -1 });
@@ -65,19 +79,17 @@ fn a_commit_is_refused_in_the_order_of_the_checks() {
 fn a_commit_shows_when_it_is_durable() {
     let mut desk = Desk::new();
     desk.is_prompt = false;
-    let token = desk.commit(commit("simple", "", -1, "t", 5));
+    let token = desk.ask(commit("simple", "", -1, "t", 5));
     assert!(!desk.has_reply(token));
     assert_eq!(desk.offset("simple", "t"), -1);
-    let mut stable = fetch("simple", "t");
-    stable.require_stable = true;
-    let stable = desk.fetch(stable);
+    let stable = desk.ask(fetch_stable("simple"));
     assert!(!desk.has_reply(stable));
     desk.land();
     assert_eq!(desk.committed(token), ErrorCode::None);
     assert_eq!(desk.fetched(stable), 5);
     assert_eq!(desk.offset("simple", "t"), 5);
 
-    let failed = desk.commit(commit("simple", "", -1, "t", 6));
+    let failed = desk.ask(commit("simple", "", -1, "t", 6));
     desk.fail(ErrorCode::MessageTooLarge);
     assert_eq!(desk.committed(failed), ErrorCode::UnknownServerError);
     assert_eq!(desk.offset("simple", "t"), 5);
@@ -87,7 +99,7 @@ fn a_commit_shows_when_it_is_durable() {
 fn appends_take_effect_in_the_order_of_the_log() {
     let mut desk = Desk::new();
     desk.is_prompt = false;
-    let tokens = [5, 6].map(|offset| desk.commit(commit("simple", "", -1, "t", offset)));
+    let tokens = [5, 6].map(|offset| desk.ask(commit("simple", "", -1, "t", offset)));
     let (second, records) = desk.in_flight.pop_last().unwrap();
     desk.run(|c, now, out| c.on_appended(now, second, Ok(()), out));
     assert!(!desk.has_reply(tokens[1]));
@@ -104,7 +116,7 @@ fn offsets_come_back_with_all_that_was_committed() {
     request.topics[0].topic_id = TopicId([7; 16]);
     request.topics[0].partitions[0].leader_epoch = LeaderEpoch(3);
     request.topics[0].partitions[0].metadata = Some("kept".into());
-    desk.commit(request);
+    desk.ask(request);
     let mut desk = desk.restarted();
     let expected = |offset: i64, epoch: i32, metadata: &str| FetchedOffset {
         partition: PartitionIndex(0),
@@ -119,11 +131,7 @@ fn offsets_come_back_with_all_that_was_committed() {
             Some(byte) => request.topics.as_mut().unwrap()[0].topic_id = TopicId([byte; 16]),
             None => request.topics = None,
         }
-        let token = desk.fetch(request);
-        let Ok(Response::OffsetFetch(fetched)) = desk.reply(token) else {
-            panic!("not of OffsetFetch");
-        };
-        assert_eq!(fetched[0].partitions, [expected]);
+        assert_eq!(desk.answer(request)[0].partitions, [expected]);
     };
     check(&mut desk, None, expected(5, 3, "kept"));
     check(&mut desk, Some(0), expected(-1, -1, ""));
@@ -136,9 +144,7 @@ fn an_unknown_group_has_no_offsets_and_no_error() {
     let mut desk = Desk::new();
     let mut all = fetch("nothing", "t");
     all.topics = None;
-    let token = desk.fetch(all);
-    let none = Response::OffsetFetch(Vec::new());
-    assert_eq!(*desk.reply(token), Ok(none));
+    assert_eq!(desk.answer(all), []);
     assert_eq!(desk.offset("nothing", "t"), -1);
 }
 
@@ -147,27 +153,14 @@ fn delete(desk: &mut Desk, group: &str, topic: &str) -> (ErrorCode, Option<Error
         group_id: group.into(),
         topics: vec![(topic.into(), vec![PartitionIndex(0)])],
     };
-    let token = desk.ask(request);
-    match desk.reply(token) {
-        Ok(Response::OffsetDelete(deleted)) => {
-            let first = deleted
-                .topics
-                .first()
-                .map(|(_, partitions)| partitions[0].1);
-            (deleted.error, first)
-        }
-        other => panic!("not of OffsetDelete: {other:?}"),
-    }
+    let deleted = desk.answer(request);
+    let first = deleted.topics.first();
+    (deleted.error, first.map(|(_, partitions)| partitions[0].1))
 }
 
 #[test]
 fn offsets_of_topics_in_use_are_not_deleted() {
-    let mut desk = Desk::new();
-    let metadata = consumer("used");
-    let ids = desk.stable(1, &[("range", &metadata)]);
-    for topic in ["used", "unused"] {
-        desk.commit(commit("g", &ids[0], 1, topic, 5));
-    }
+    let (mut desk, id) = with_unused_offset();
     let none = ErrorCode::None;
     assert_eq!(
         delete(&mut desk, "", "t"),
@@ -186,7 +179,7 @@ fn offsets_of_topics_in_use_are_not_deleted() {
         (desk.offset("g", "used"), desk.offset("g", "unused")),
         (5, -1)
     );
-    desk.leave(&[(&ids[0], None)]);
+    desk.leave(&[(&id, None)]);
     assert_eq!(delete(&mut desk, "g", "used"), (none, Some(none)));
     assert_eq!(desk.offset("g", "used"), -1);
 }
@@ -214,9 +207,9 @@ fn consumers_that_cannot_be_understood_may_use_any_topic() {
 #[test]
 fn simple_offsets_expire_after_their_commit() {
     let mut desk = Desk::new();
-    desk.commit(commit("simple", "", -1, "old", 5));
+    desk.ask(commit("simple", "", -1, "old", 5));
     desk.wait(DAY_MS);
-    desk.commit(commit("simple", "", -1, "new", 5));
+    desk.ask(commit("simple", "", -1, "new", 5));
     desk.wait(6 * DAY_MS + 600_000);
     assert_eq!(
         (desk.offset("simple", "old"), desk.offset("simple", "new")),
@@ -224,35 +217,24 @@ fn simple_offsets_expire_after_their_commit() {
     );
     desk.wait(DAY_MS);
     assert_eq!(desk.offset("simple", "new"), -1);
-    assert!(desk.coordinator.list(&ListGroups::new(&[], &[])).is_empty());
-    let restarted = desk.restarted();
-    assert!(
-        restarted
-            .coordinator
-            .list(&ListGroups::new(&[], &[]))
-            .is_empty()
-    );
+    assert!(desk.listed().is_empty());
+    assert!(desk.restarted().listed().is_empty());
 }
 
 #[test]
 fn the_offsets_of_a_group_expire_after_its_last_member_has_left() {
-    let mut desk = Desk::new();
-    let metadata = consumer("used");
-    let ids = desk.stable(1, &[("range", &metadata)]);
-    for topic in ["used", "unused"] {
-        desk.commit(commit("g", &ids[0], 1, topic, 5));
-    }
+    let (mut desk, id) = with_unused_offset();
     let half_sessions = 8 * DAY_MS / (SESSION_MS as u64 / 2);
     for _ in 0..half_sessions {
         desk.wait(SESSION_MS as u64 / 2);
-        desk.heartbeat(&ids[0], 1);
+        desk.heartbeat(&id, 1);
     }
     // A stable group keeps the offsets of the topics that it consumes.
     assert_eq!(
         (desk.offset("g", "used"), desk.offset("g", "unused")),
         (5, -1)
     );
-    desk.leave(&[(&ids[0], None)]);
+    desk.leave(&[(&id, None)]);
     desk.wait(7 * DAY_MS - 600_000);
     assert_eq!(desk.offset("g", "used"), 5);
     desk.wait(1_200_000);
@@ -266,7 +248,7 @@ fn a_commit_may_bring_its_own_retention() {
     let mut request = commit("simple", "", -1, "t", 5);
     request.retention_time_ms = 3_600_000;
     request.topics[0].partitions[0].leader_epoch = LeaderEpoch(3);
-    desk.commit(request);
+    desk.ask(request);
     let mut desk = desk.restarted();
     assert_eq!(desk.offset("simple", "t"), 5);
     desk.wait(3_600_000 + 600_000);
@@ -276,48 +258,37 @@ fn a_commit_may_bring_its_own_retention() {
 #[test]
 fn a_commit_in_flight_keeps_its_group() {
     let mut desk = Desk::new();
-    desk.commit(commit("simple", "", -1, "t", 5));
+    desk.ask(commit("simple", "", -1, "t", 5));
     desk.is_prompt = false;
     desk.now.wall.0 += 8 * DAY_MS as i64;
-    desk.commit(commit("simple", "", -1, "t", 6));
+    desk.ask(commit("simple", "", -1, "t", 6));
     desk.wait(600_000);
     desk.land();
     assert_eq!(desk.offset("simple", "t"), 6);
-    assert_eq!(desk.coordinator.list(&ListGroups::new(&[], &[])).len(), 1);
+    assert_eq!(desk.listed().len(), 1);
 }
 
 /// The offsets of a transaction count from its marker on. Until then, readers of stable offsets have to wait.
 #[test]
 fn offsets_of_a_transaction_wait_for_its_end() {
-    let producer = (ProducerId(7), ProducerEpoch(0));
+    let producer = ProducerId(7);
     for committed in [true, false] {
         let mut desk = Desk::new();
-        desk.commit(commit("g", "", -1, "t", 5));
-        let request = |offset| TxnOffsetCommit {
-            producer,
-            commit: commit("g", "", -1, "t", offset),
-        };
+        desk.ask(commit("g", "", -1, "t", 5));
         for offset in [8, 9] {
-            let token = desk.ask(request(offset));
-            let answer = Ok(Response::TxnOffsetCommit(vec![ErrorCode::None]));
-            assert_eq!(*desk.reply(token), answer);
+            let request = commit_in_transaction(producer, "g", offset);
+            assert_eq!(desk.answer(request), [ErrorCode::None]);
         }
         assert_eq!(desk.offset("g", "t"), 5);
-        let mut stable = fetch("g", "t");
-        stable.require_stable = true;
-        let token = desk.fetch(stable.clone());
-        let Ok(Response::OffsetFetch(fetched)) = desk.reply(token) else {
-            panic!("not of OffsetFetch");
-        };
-        let error = fetched[0].partitions[0].error;
+        let error = desk.answer(fetch_stable("g"))[0].partitions[0].error;
         assert_eq!(error, ErrorCode::UnstableOffsetCommit);
         let ended = EndOffsets {
-            producer: producer.0,
+            producer,
             committed,
         };
         desk.ask(ended);
         assert_eq!(desk.offset("g", "t"), if committed { 9 } else { 5 });
-        let token = desk.fetch(stable);
+        let token = desk.ask(fetch_stable("g"));
         assert_eq!(desk.fetched(token), if committed { 9 } else { 5 });
     }
 }
@@ -327,7 +298,7 @@ fn offsets_of_a_transaction_wait_for_its_end() {
 fn a_record_replaces_the_commit_of_an_open_transaction_during_the_load() {
     let (mut desk, producer) = (Desk::new(), ProducerId(7));
     for offset in [5, 9] {
-        desk.commit(commit("g", "", -1, "t", offset));
+        desk.ask(commit("g", "", -1, "t", offset));
     }
     let [in_transaction, later] = &desk.log[..] else {
         panic!("two records")
@@ -351,11 +322,7 @@ fn a_record_replaces_the_commit_of_an_open_transaction_during_the_load() {
 fn the_last_offset_of_overlapping_transactions_wins() {
     let (mut desk, producers) = (Desk::new(), [ProducerId(7), ProducerId(8)]);
     for (producer, offset) in producers.into_iter().zip([12, 20]) {
-        let request = TxnOffsetCommit {
-            producer: (producer, ProducerEpoch(0)),
-            commit: commit("g", "", -1, "t", offset),
-        };
-        desk.ask(request);
+        desk.ask(commit_in_transaction(producer, "g", offset));
     }
     for producer in producers.into_iter().rev() {
         desk.coordinator.replay_end(producer, true);
@@ -366,14 +333,10 @@ fn the_last_offset_of_overlapping_transactions_wins() {
 #[test]
 fn neither_a_failed_commit_nor_expiry_removes_a_pending_offset() {
     let (mut desk, producer) = (Desk::new(), ProducerId(7));
-    desk.commit(commit("g", "", -1, "t", 5));
-    let request = |offset| TxnOffsetCommit {
-        producer: (producer, ProducerEpoch(0)),
-        commit: commit("g", "", -1, "t", offset),
-    };
-    desk.ask(request(10));
+    desk.ask(commit("g", "", -1, "t", 5));
+    desk.ask(commit_in_transaction(producer, "g", 10));
     desk.is_prompt = false;
-    desk.ask(request(11));
+    desk.ask(commit_in_transaction(producer, "g", 11));
     desk.fail(ErrorCode::MessageTooLarge);
     desk.is_prompt = true;
     desk.wait(8 * 24 * 3_600_000);

@@ -139,12 +139,10 @@ fn apply(desk: &mut Desk, known: &[String], event: Event) {
                 None => commit("g", "", -1, "t", offset),
             };
             request.topics[0].topic_id = desk.topics.id_of("t").expect("it is always there");
-            desk.commit(request);
+            desk.ask(request);
         }
         Event::Fetch => {
-            let mut request = fetch("g", "t");
-            request.require_stable = true;
-            desk.fetch(request);
+            desk.ask(fetch_stable("g"));
         }
         Event::DeleteGroup => {
             desk.ask(DeleteGroups(vec!["g".into()]));
@@ -203,7 +201,7 @@ fn sync_as(desk: &mut Desk, id: &str) {
             .map(|id| (id.to_string(), id.to_string().into()))
             .collect();
     }
-    desk.sync(request);
+    desk.ask(request);
 }
 
 fn protocols(other_metadata: bool) -> [(&'static str, &'static [u8]); 1] {
@@ -215,7 +213,6 @@ fn restart(desk: &mut Desk) {
     let mut next = desk.restarted_with(config());
     assert_eq!(next.coordinator.offsets, desk.coordinator.offsets);
     next.is_prompt = desk.is_prompt;
-    next.uuids = desk.uuids;
     *desk = next;
 }
 
@@ -240,9 +237,7 @@ fn settle(desk: &mut Desk) {
     for _ in 0..20 {
         desk.wait(300_000);
     }
-    for token in &desk.asked {
-        assert!(desk.has_reply(*token), "a request is forgotten");
-    }
+    assert!(desk.has_all_replies(), "a request is forgotten");
 }
 
 /// The state that must be the same after a restart, if nothing is in flight and no member is left.

@@ -1,22 +1,9 @@
 use super::*;
 use crate::limits;
 
-const A: &[(&str, &[u8])] = &[("range", b"a")];
-
 fn assignments(ids: &[String]) -> Vec<(String, Bytes)> {
     let bytes = |id: &String| (id.clone(), Bytes::from(format!("for {id}")));
     ids.iter().map(bytes).collect()
-}
-
-/// Two members after the join phase. The first one is the leader.
-fn joined_pair(desk: &mut Desk) -> [String; 2] {
-    let (first, token) = desk.enter(A);
-    let (second, _) = desk.enter(A);
-    desk.wait(JOINING_MS);
-    match *desk.joined(token).leader == *first {
-        true => [first, second],
-        false => [second, first],
-    }
 }
 
 #[test]
@@ -26,8 +13,7 @@ fn a_sync_is_refused_in_the_order_of_the_checks() {
         let ids = desk.stable(2, A);
         let mut request = sync(&ids[0], 1);
         change(&mut request);
-        let token = desk.sync(request);
-        assert_eq!(desk.synced(token).error, expected);
+        assert_eq!(desk.answer(request).error, expected);
     };
     check(
         |r| (r.api_version, r.group_id) = (5, String::new()),
@@ -67,13 +53,13 @@ fn a_sync_is_refused_in_the_order_of_the_checks() {
 #[test]
 fn followers_wait_until_the_leaders_assignment_is_durable() {
     let mut desk = Desk::new();
-    let [leader, follower] = joined_pair(&mut desk);
-    let theirs = desk.sync(sync(&follower, 1));
+    let [leader, follower] = desk.joined_pair();
+    let theirs = desk.ask(sync(&follower, 1));
     assert!(!desk.has_reply(theirs));
     desk.is_prompt = false;
     let mut request = sync(&leader, 1);
     request.assignments = assignments(std::slice::from_ref(&follower));
-    let ours = desk.sync(request);
+    let ours = desk.ask(request);
     assert!(!desk.has_reply(ours));
     assert_eq!(desk.state(), "CompletingRebalance");
     desk.land();
@@ -81,16 +67,16 @@ fn followers_wait_until_the_leaders_assignment_is_durable() {
     assert_eq!(desk.synced(ours).assignment, "");
     assert_eq!(desk.synced(theirs).assignment, format!("for {follower}"));
     assert_eq!(desk.synced(theirs).protocol_name.as_deref(), Some("range"));
-    let again = desk.sync(sync(&follower, 1));
+    let again = desk.ask(sync(&follower, 1));
     assert_eq!(desk.synced(again).assignment, format!("for {follower}"));
 }
 
 #[test]
 fn an_assignment_that_cannot_be_written_sends_all_to_join_again() {
     let mut desk = Desk::new();
-    let [leader, follower] = joined_pair(&mut desk);
+    let [leader, follower] = desk.joined_pair();
     desk.is_prompt = false;
-    let tokens = [desk.sync(sync(&follower, 1)), desk.sync(sync(&leader, 1))];
+    let tokens = [desk.ask(sync(&follower, 1)), desk.ask(sync(&leader, 1))];
     desk.fail(ErrorCode::NotLeaderOrFollower);
     for token in tokens {
         assert_eq!(desk.synced(token).error, ErrorCode::NotCoordinator);
@@ -101,13 +87,13 @@ fn an_assignment_that_cannot_be_written_sends_all_to_join_again() {
 #[test]
 fn an_assignment_of_a_generation_gone_by_is_dropped() {
     let mut desk = Desk::new();
-    let [leader, follower] = joined_pair(&mut desk);
+    let [leader, follower] = desk.joined_pair();
     desk.is_prompt = false;
     let mut request = sync(&leader, 1);
     request.assignments = assignments(std::slice::from_ref(&leader));
-    let token = desk.sync(request.clone());
+    let token = desk.ask(request.clone());
     // The leader sends its request again on another connection. One record is enough.
-    let again = desk.sync(request);
+    let again = desk.ask(request);
     assert_eq!(desk.synced(token).error, ErrorCode::RebalanceInProgress);
     assert_eq!(desk.in_flight.len(), 1);
     desk.join(join(&follower, &[("range", b"new")]));
@@ -129,16 +115,14 @@ fn an_assignment_of_a_group_that_was_removed_is_dropped() {
     };
     let id = enter(&mut desk);
     desk.is_prompt = false;
-    desk.sync(sync(&id, 1));
-    let stale = desk.in_flight.clone();
+    desk.ask(sync(&id, 1));
+    let stale = desk.in_flight.len();
     desk.leave(&[(&id, None)]);
     desk.ask(DeleteGroups(vec!["g".into()]));
     let id = enter(&mut desk);
     // The new group is in generation 1, too, but has not stored an assignment.
-    for (append_id, records) in stale {
-        desk.in_flight.remove(&append_id);
-        desk.log.extend(records);
-        desk.run(|c, now, out| c.on_appended(now, append_id, Ok(()), out));
+    for _ in 0..stale {
+        desk.end_oldest(Ok(()));
     }
     assert_eq!(desk.state(), "CompletingRebalance");
     assert_eq!(desk.heartbeat(&id, 1), ErrorCode::None);
@@ -159,8 +143,8 @@ fn a_lapsed_promise_does_not_disturb_a_stable_group() {
 #[test]
 fn members_that_do_not_sync_in_time_go() {
     let mut desk = Desk::new();
-    let [leader, follower] = joined_pair(&mut desk);
-    desk.sync(sync(&leader, 1));
+    let [leader, follower] = desk.joined_pair();
+    desk.ask(sync(&leader, 1));
     assert_eq!(desk.state(), "Stable");
     for _ in 0..REBALANCE_MS / 5_000 {
         desk.wait(5_000);
@@ -183,12 +167,9 @@ fn a_heartbeat_is_refused_in_the_order_of_the_checks() {
     let check = |desk: &mut Desk, group: &str, expected| {
         let request = Heartbeat {
             group_id: group.into(),
-            generation_id: GenerationId(1),
-            member_id: ids[0].clone(),
-            group_instance_id: None,
+            ..heartbeat(&ids[0], 1)
         };
-        let token = desk.ask(request);
-        assert_eq!(*desk.reply(token), Ok(Response::Heartbeat(expected)));
+        assert_eq!(desk.answer(request), expected);
     };
     check(&mut desk, "", ErrorCode::InvalidGroupId);
     check(&mut desk, "nothing", ErrorCode::UnknownMemberId);
@@ -218,7 +199,7 @@ fn commits_and_heartbeats_keep_the_session() {
     let ids = desk.stable(1, A);
     for _ in 0..10 {
         desk.wait(SESSION_MS as u64 / 2);
-        let token = desk.commit(commit("g", &ids[0], 1, "t", 5));
+        let token = desk.ask(commit("g", &ids[0], 1, "t", 5));
         assert_eq!(desk.committed(token), ErrorCode::None);
     }
     assert_eq!(desk.heartbeat(&ids[0], 1), ErrorCode::None);
@@ -316,8 +297,8 @@ fn leaving_is_refused_without_a_group() {
 #[test]
 fn leaving_while_the_assignment_is_awaited_answers_the_sync() {
     let mut desk = Desk::new();
-    let [_, follower] = joined_pair(&mut desk);
-    let parked = desk.sync(sync(&follower, 1));
+    let [_, follower] = desk.joined_pair();
+    let parked = desk.ask(sync(&follower, 1));
     desk.leave(&[(&follower, None)]);
     assert_eq!(desk.synced(parked).error, ErrorCode::UnknownMemberId);
 }
@@ -342,7 +323,7 @@ fn three_members_rebalance_cooperatively() {
     for id in &ids {
         assert_eq!(desk.heartbeat(id, 1), ErrorCode::RebalanceInProgress);
         // The members continue to consume and commit meanwhile.
-        let token = desk.commit(commit("g", id, 1, "t", 7));
+        let token = desk.ask(commit("g", id, 1, "t", 7));
         assert_eq!(desk.committed(token), ErrorCode::None);
     }
     let joined_1 = desk.join(join(&ids[0], &cooperative(b"p0")));
@@ -357,7 +338,7 @@ fn three_members_rebalance_cooperatively() {
     for token in [joined_2, joined_3] {
         assert!(desk.joined(token).members.is_empty());
     }
-    let token = desk.commit(commit("g", &ids[1], 2, "t", 8));
+    let token = desk.ask(commit("g", &ids[1], 2, "t", 8));
     assert_eq!(desk.committed(token), ErrorCode::RebalanceInProgress);
     let mut request = sync(&ids[0], 2);
     request.assignments = vec![
@@ -365,9 +346,9 @@ fn three_members_rebalance_cooperatively() {
         (ids[1].clone(), "p1".into()),
         (ids[2].clone(), Bytes::new()),
     ];
-    let synced_2 = desk.sync(sync(&ids[1], 2));
-    desk.sync(request);
-    let synced_3 = desk.sync(sync(&ids[2], 2));
+    let synced_2 = desk.ask(sync(&ids[1], 2));
+    desk.ask(request);
+    let synced_3 = desk.ask(sync(&ids[2], 2));
     assert_eq!(desk.synced(synced_2).assignment, "p1");
     assert_eq!(desk.synced(synced_3).assignment, "");
     // The second member has given up a partition. Its metadata has changed, so it joins again.
@@ -378,8 +359,8 @@ fn three_members_rebalance_cooperatively() {
     assert_eq!(desk.joined(joined_2).generation_id, GenerationId(3));
     let mut request = sync(&ids[0], 3);
     request.assignments = assignments(&ids);
-    desk.sync(request);
-    let synced_3 = desk.sync(sync(&ids[2], 3));
+    desk.ask(request);
+    let synced_3 = desk.ask(sync(&ids[2], 3));
     assert_eq!(desk.synced(synced_3).assignment, format!("for {}", ids[2]));
 }
 
@@ -389,7 +370,7 @@ fn a_loaded_group_goes_on_where_it_was() {
     let ids = desk.stable(2, A);
     let mut desk = desk.restarted();
     assert_eq!(desk.heartbeat(&ids[0], 1), ErrorCode::None);
-    let token = desk.sync(sync(&ids[1], 1));
+    let token = desk.ask(sync(&ids[1], 1));
     assert_eq!(desk.synced(token).assignment, Bytes::from_static(&[1]));
     desk.wait(SESSION_MS as u64);
     assert_eq!(desk.heartbeat(&ids[0], 1), ErrorCode::UnknownMemberId);
@@ -398,13 +379,11 @@ fn a_loaded_group_goes_on_where_it_was() {
 #[test]
 fn when_the_partition_moves_away_all_are_told() {
     let mut desk = Desk::new();
-    let [_, follower] = joined_pair(&mut desk);
-    let synced = desk.sync(sync(&follower, 1));
+    let [_, follower] = desk.joined_pair();
+    let synced = desk.ask(sync(&follower, 1));
     desk.is_prompt = false;
-    let committed = desk.commit(commit("simple", "", -1, "t", 1));
-    let mut stable = fetch("simple", "t");
-    stable.require_stable = true;
-    let fetched = desk.fetch(stable);
+    let committed = desk.ask(commit("simple", "", -1, "t", 1));
+    let fetched = desk.ask(fetch_stable("simple"));
     desk.run(|c, _, out| c.on_unloaded(out));
     assert_eq!(desk.synced(synced).error, ErrorCode::NotCoordinator);
     assert_eq!(desk.committed(committed), ErrorCode::NotCoordinator);

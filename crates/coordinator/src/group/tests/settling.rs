@@ -112,7 +112,7 @@ fn of_orders(indexes: impl Iterator<Item = i32>) -> Vec<(Arc<str>, i32)> {
 impl Client {
     fn step(&mut self, desk: &mut Desk, who: usize, kind: Kind, is_lost: bool) {
         if !self.is_running && kind != Kind::Classic {
-            self.id = format!("member-{}", desk.asked.len());
+            self.id = format!("member-{}", desk.asked);
         }
         self.is_running = true;
         match kind {
@@ -212,7 +212,7 @@ impl Client {
                 (self.used, self.divided) = (Vec::new(), None);
                 desk.join(join(&self.id, &[("range", &subscription("orders", &[]))]))
             }
-            (None, Next::Sync(assignments)) => desk.sync(SyncGroup {
+            (None, Next::Sync(assignments)) => desk.ask(SyncGroup {
                 assignments: assignments.clone(),
                 ..sync(&self.id, self.epoch)
             }),
@@ -276,7 +276,7 @@ fn settle(desk: &mut Desk, kinds: [Kind; CLIENTS], events: &[Event]) -> Vec<Clie
             Event::Subscribe { .. } => {}
             Event::AddPartition => {
                 let added = partition(ORDERS, partitions(desk) as i32, 0);
-                desk.image = Arc::new(desk.image.apply(&[added]).unwrap());
+                desk.apply(&[added]);
             }
             Event::Calm => run_rounds(desk, &mut clients, kinds, 8),
             Event::Wait { ms } => desk.wait(ms),

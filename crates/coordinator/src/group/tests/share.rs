@@ -17,7 +17,7 @@ impl Desk {
         (heard.member_epoch, indexes, work)
     }
 
-    fn report(&mut self, work: ShareWork, succeeded: &[bool]) {
+    pub(super) fn report(&mut self, work: ShareWork, succeeded: &[bool]) {
         self.answer(ShareWorkDone {
             group_id: "g".into(),
             work,
@@ -46,7 +46,7 @@ impl Desk {
     }
 }
 
-fn beat(member: &str, member_epoch: i32) -> ShareHeartbeat {
+pub(super) fn beat(member: &str, member_epoch: i32) -> ShareHeartbeat {
     ShareHeartbeat {
         group_id: "g".into(),
         member_id: member.into(),
@@ -85,7 +85,7 @@ fn members_go_on_after_a_restart_and_expire_when_silent() {
 #[test]
 fn an_added_partition_is_read_from_its_beginning() {
     let mut desk = Desk::with_worker();
-    desk.image = Arc::new(desk.image.apply(&[partition(JOBS, 2, 0)]).unwrap());
+    desk.apply(&[partition(JOBS, 2, 0)]);
     let (epoch, partitions, work) = desk.shares("a", 3);
     assert_eq!((epoch, partitions, starts(&work)), (4, None, vec![0]));
     desk.report(work, &[true]);
@@ -133,7 +133,7 @@ fn a_group_is_deleted_after_its_share_partitions() {
 #[test]
 fn a_group_forgets_deleted_topics_but_never_expires() {
     let mut desk = Desk::with_worker();
-    desk.image = Arc::new(desk.image.apply(&[remove_topic(JOBS)]).unwrap());
+    desk.apply(&[remove_topic(JOBS)]);
     desk.wait(3_600_000);
     let mut desk = desk.restarted();
     assert!(desk.answer(ListShares("g".into())).is_empty());
@@ -160,7 +160,7 @@ fn no_other_group_has_the_id_of_a_share_group() {
 
     let mut desk = Desk::new();
     desk.is_prompt = false;
-    desk.commit(commit("g", "", -1, "t", 5));
+    desk.ask(commit("g", "", -1, "t", 5));
     assert_eq!(
         desk.answer(beat("a", 0)).unwrap_err().error,
         ErrorCode::GroupIdNotFound

@@ -1,13 +1,5 @@
 use super::*;
 
-const A: &[(&str, &[u8])] = &[("range", b"a")];
-
-fn join_static(member: &str, instance: &str, protocols: &[(&str, &[u8])]) -> JoinGroup {
-    let mut request = join(member, protocols);
-    request.group_instance_id = Some(instance.into());
-    request
-}
-
 /// Creates a stable group of the static members `i0`, `i1` and so on. Returns their ids and the leader's index.
 fn stable(desk: &mut Desk, members: usize) -> (Vec<String>, usize) {
     let instances = 0..members;
@@ -25,9 +17,9 @@ fn stable(desk: &mut Desk, members: usize) -> (Vec<String>, usize) {
         .iter()
         .map(|id| (id.clone(), id.clone().into()))
         .collect();
-    desk.sync(request);
+    desk.ask(request);
     for id in &ids {
-        desk.sync(sync(id, 1));
+        desk.ask(sync(id, 1));
     }
     assert_eq!(desk.state(), "Stable");
     (ids, leader)
@@ -49,28 +41,26 @@ fn a_follower_comes_back_without_a_rebalance() {
     let token = desk.join(join_static("", &format!("i{who}"), A));
     assert!(!desk.has_reply(token), "the new id must be durable first");
     desk.land();
-    let joined = desk.joined(token).clone();
+    let joined = desk.joined(token);
     assert_eq!(joined.error, ErrorCode::None);
     assert_eq!(joined.generation_id, GenerationId(1));
     assert!(!joined.skip_assignment);
     assert_eq!(*joined.leader, *ids[leader]);
     assert_eq!(desk.state(), "Stable");
     assert_ne!(*joined.member_id, *ids[who]);
-    let token = desk.sync(sync(&joined.member_id, 1));
+    let token = desk.ask(sync(&joined.member_id, 1));
     assert_eq!(desk.synced(token).assignment, ids[who].as_bytes());
 
     // The old member id is fenced, with and without the instance id.
     assert_eq!(desk.heartbeat(&ids[who], 1), ErrorCode::UnknownMemberId);
     let mut request = sync(&ids[who], 1);
     request.group_instance_id = Some(format!("i{who}"));
-    let token = desk.sync(request);
-    assert_eq!(desk.synced(token).error, ErrorCode::FencedInstanceId);
+    assert_eq!(desk.answer(request).error, ErrorCode::FencedInstanceId);
     let token = desk.join(join_static(&ids[who], &format!("i{who}"), A));
     assert_eq!(desk.joined(token).error, ErrorCode::FencedInstanceId);
     let mut request = commit("g", &ids[who], 1, "t", 0);
     request.group_instance_id = Some(format!("i{who}"));
-    let token = desk.commit(request);
-    assert_eq!(desk.committed(token), ErrorCode::FencedInstanceId);
+    assert_eq!(desk.answer(request), [ErrorCode::FencedInstanceId]);
     let token = desk.leave(&[(&ids[who], Some(&format!("i{who}")))]);
     assert_eq!(desk.left(token).1, [ErrorCode::FencedInstanceId]);
     // The log has the new id.
@@ -85,22 +75,14 @@ fn a_member_that_has_lost_its_id_is_not_fenced() {
     let mut desk = Desk::new();
     let (ids, _) = stable(&mut desk, 1);
     let mut beat = |member: &str| {
-        let request = Heartbeat {
-            group_id: "g".into(),
-            generation_id: GenerationId(1),
-            member_id: member.into(),
+        desk.answer(Heartbeat {
             group_instance_id: Some("i0".into()),
-        };
-        let token = desk.ask(request);
-        desk.reply(token).clone()
+            ..heartbeat(member, 1)
+        })
     };
-    assert_eq!(
-        beat(""),
-        Ok(Response::Heartbeat(ErrorCode::UnknownMemberId))
-    );
-    let other = Ok(Response::Heartbeat(ErrorCode::FencedInstanceId));
-    assert_eq!(beat("i0-another"), other);
-    assert_eq!(beat(&ids[0]), Ok(Response::Heartbeat(ErrorCode::None)));
+    assert_eq!(beat(""), ErrorCode::UnknownMemberId);
+    assert_eq!(beat("i0-another"), ErrorCode::FencedInstanceId);
+    assert_eq!(beat(&ids[0]), ErrorCode::None);
 }
 
 #[test]
@@ -111,7 +93,7 @@ fn a_leader_comes_back_and_skips_the_assignment() {
         let mut request = join_static("", &format!("i{leader}"), A);
         request.api_version = api_version;
         let token = desk.join(request);
-        let joined = desk.joined(token).clone();
+        let joined = desk.joined(token);
         assert_eq!(joined.skip_assignment, may_skip);
         assert_eq!(joined.members.len(), if may_skip { 2 } else { 0 });
         let told = if may_skip {
@@ -120,7 +102,7 @@ fn a_leader_comes_back_and_skips_the_assignment() {
             &*ids[leader]
         };
         assert_eq!(&*joined.leader, told);
-        let token = desk.sync(sync(&joined.member_id, 1));
+        let token = desk.ask(sync(&joined.member_id, 1));
         assert_eq!(desk.synced(token).assignment, ids[leader].as_bytes());
         // It is still the leader. If it joins again, it forces a rebalance.
         let token = desk.join(join_static(&joined.member_id, &format!("i{leader}"), A));
@@ -151,7 +133,7 @@ fn another_protocol_calls_for_a_rebalance() {
     desk.wait(DELAY_MS);
     let id = desk.joined(token).member_id.to_string();
     assert_eq!(desk.joined(token).protocol_name.as_deref(), Some("a"));
-    desk.sync(sync(&id, 1));
+    desk.ask(sync(&id, 1));
     let token = desk.join(join_static("", "i0", &[("b", b"")]));
     assert_eq!(desk.joined(token).generation_id, GenerationId(2));
     assert_eq!(desk.joined(token).protocol_name.as_deref(), Some("b"));
@@ -169,7 +151,7 @@ fn coming_back_during_a_rebalance_fences_the_former_self() {
     assert_eq!(desk.joined(token).generation_id, GenerationId(2));
     // Between the join phase and the assignment, a replacement starts another rebalance.
     let new_id = desk.joined(token).member_id.to_string();
-    let parked = desk.sync(sync(&ids[other], 2));
+    let parked = desk.ask(sync(&ids[other], 2));
     desk.join(join_static("", &format!("i{leader}"), A));
     assert_eq!(desk.synced(parked).error, ErrorCode::RebalanceInProgress);
     assert_eq!(desk.heartbeat(&new_id, 2), ErrorCode::UnknownMemberId);
@@ -186,8 +168,8 @@ fn an_absent_static_member_stays_until_its_session_ends() {
     desk.wait(JOINING_MS);
     let generation = desk.joined(token).generation_id.get();
     let leader = desk.joined(token).leader.to_string();
-    desk.sync(sync(&leader, generation));
-    desk.sync(sync(&dynamic, generation));
+    desk.ask(sync(&leader, generation));
+    desk.ask(sync(&dynamic, generation));
     let token = desk.join(join(&dynamic, &[("range", b"new")]));
     desk.wait(REBALANCE_MS as u64);
     // The rebalance timeout has ended. The dynamic member is the leader, and the static one still counts.

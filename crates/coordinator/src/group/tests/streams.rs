@@ -2,9 +2,7 @@
 
 use super::*;
 use crate::group::streams::group::StreamsGroup;
-use crate::kraft::Record;
 use crate::limits;
-use crate::protocol::messages::metadata_records::ConfigRecord;
 
 const LINES: TopicId = TopicId([7; 16]);
 const WORDS: TopicId = TopicId([8; 16]);
@@ -105,6 +103,22 @@ pub(super) fn entering(member: &str) -> StreamsHeartbeat {
         client_id: "client".into(),
         client_host: "/127.0.0.1".into(),
         ..StreamsHeartbeat::default()
+    }
+}
+
+/// The first heartbeat of `a`, with this number of subtopologies that all read `lines`.
+pub(super) fn reading_lines(subtopologies: usize) -> StreamsHeartbeat {
+    let reader = Subtopology {
+        sources: vec!["lines".into()],
+        ..Subtopology::default()
+    };
+    let subtopologies = (0..subtopologies).map(|id| (id.to_string().into(), reader.clone()));
+    StreamsHeartbeat {
+        topology: Some(Topology {
+            epoch: 0,
+            subtopologies: subtopologies.collect(),
+        }),
+        ..entering("a")
     }
 }
 
@@ -212,10 +226,7 @@ fn tasks_are_sent_again_after_a_failed_append() {
     let mut desk = Desk::with_word_count();
     desk.streams_beat(entering("a")).unwrap();
     desk.wait(DELAY_MS);
-    desk.is_prompt = false;
-    desk.ask(running("a", 1, &[]));
-    desk.fail(ErrorCode::NotEnoughReplicas);
-    desk.is_prompt = true;
+    desk.ask_in_vain(running("a", 1, &[]));
     desk.hears(running("a", 1, &[]), (2, &[], Some("0_0 0_1 1_0 1_1")));
     desk.hears(running("a", 2, &ALL), (2, &[], None));
 }
@@ -263,13 +274,7 @@ fn missing_internal_topics_come_first() {
 #[test]
 fn the_tasks_of_a_lost_member_go_to_the_one_with_copies() {
     let mut desk = Desk::with_word_count();
-    let replicas = Record::Config(ConfigRecord {
-        resource_type: 32,
-        resource_name: "g".into(),
-        name: "streams.num.standby.replicas".into(),
-        value: Some("1".into()),
-    });
-    desk.image = Arc::new(desk.image.apply(&[replicas]).unwrap());
+    desk.configure((32, "g"), "streams.num.standby.replicas", 1);
     for member in ["a", "b"] {
         desk.streams_beat(entering(member)).unwrap();
     }
@@ -297,7 +302,7 @@ fn only_members_commit_offsets() {
         ("a", 1, ErrorCode::StaleMemberEpoch),
         ("b", 2, ErrorCode::UnknownMemberId),
     ] {
-        let token = desk.commit(commit("g", member, epoch, "lines", 5));
+        let token = desk.ask(commit("g", member, epoch, "lines", 5));
         assert_eq!(desk.committed(token), expected, "{member} {epoch}");
     }
     // Members of other protocols cannot join while the group has members.
@@ -379,20 +384,10 @@ fn topologies_count_as_memory() {
 fn many_tasks_wait_until_the_memory_has_room() {
     let (mut desk, [members, _]) = Desk::within(500_000);
     desk.create("lines", LINES, 100);
-    let reader = Subtopology {
-        sources: vec!["lines".into()],
-        ..Subtopology::default()
-    };
-    let subtopologies = (0..10).map(|id| (id.to_string().into(), reader.clone()));
-    let topology = Topology {
-        epoch: 0,
-        subtopologies: subtopologies.collect(),
-    };
     for group_id in ["first", "second"] {
         let request = StreamsHeartbeat {
             group_id: group_id.into(),
-            topology: Some(topology.clone()),
-            ..entering("a")
+            ..reading_lines(10)
         };
         desk.streams_beat(request).unwrap();
     }
@@ -418,7 +413,7 @@ fn the_first_assignment_has_partitions_that_were_added_during_its_delay() {
     desk.streams_beat(entering("a")).unwrap();
     desk.streams_beat(entering("b")).unwrap();
     let added = [LINES, WORDS, COUNTS].map(|id| crate::metadata::testing::partition(id, 2, 0));
-    desk.image = Arc::new(desk.image.apply(&added).unwrap());
+    desk.apply(&added);
     let left = desk.streams_beat(running("b", -1, &[])).unwrap();
     assert_eq!(left.member_epoch, -1);
     desk.wait(DELAY_MS);

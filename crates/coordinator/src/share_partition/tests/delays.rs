@@ -3,12 +3,12 @@
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-use super::{ack, span, stored, wish};
+use super::{ALL, ack, span, stored};
 use crate::base::{MonoMs, Offset, TimestampMs};
 use crate::limits::SHARE_UNFINISHED_MAX;
 use crate::protocol::records::{BatchBuilder, Codec, Header};
 use crate::share_partition::delay::{Delays, NOT_BEFORE};
-use crate::share_partition::{AcquireMode, Acquired, LogBatch, Rules, SharePartition};
+use crate::share_partition::{Acquired, LogBatch, Rules, SharePartition};
 use crate::share_state::{ShareState, merge};
 
 const RULES: Rules = Rules {
@@ -60,9 +60,8 @@ impl Queue {
             && from.get() < self.due.len() as i64
         {
             let log = self.read(from, now);
-            let all = wish(AcquireMode::BatchOptimized, 500, 500);
             let acquired =
-                (self.partition).acquire(&"a".into(), all, (from, &log), &RULES, MonoMs(0));
+                (self.partition).acquire(&"a".into(), ALL, (from, &log), &RULES, MonoMs(0));
             assert_ne!(
                 self.partition.next_offset(&RULES),
                 Some(from),
