@@ -67,6 +67,12 @@ impl StreamsGroup {
         self.progress()
     }
 
+    /// The topology with the topics that exist, if its tasks can be assigned.
+    pub(super) fn ready(&self) -> Option<&Configured> {
+        let configured = self.own.configured.as_deref();
+        configured.filter(|it| it.problem.is_none())
+    }
+
     pub(crate) fn set_topology(&mut self, topology: Option<Topology>) {
         let new = topology.as_ref();
         self.own.topology_bytes.set(new.map_or(0, Topology::bytes));

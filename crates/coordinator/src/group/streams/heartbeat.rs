@@ -194,12 +194,7 @@ impl StreamsGroup {
 
     /// Checks that the reported tasks exist.
     fn check_tasks(&self, request: &StreamsHeartbeat) -> Result<(), Refusal> {
-        let configured = self
-            .own
-            .configured
-            .as_ref()
-            .filter(|it| it.problem.is_none());
-        let Some(configured) = configured else {
+        let Some(configured) = self.ready() else {
             return Ok(());
         };
         for (id, partition) in request.owned.iter().flatten().flatten() {

@@ -150,33 +150,32 @@ fn target_tasks(tasks: &[wire::TargetTaskIds<'_>]) -> BTreeSet<Task> {
 }
 
 fn target_value(target: &Target) -> Result<Bytes, EncodeError> {
-    let tasks = |tasks: &BTreeSet<Task>| -> Vec<(Arc<str>, Vec<i32>)> {
-        by_subtopology(tasks.iter()).into_iter().collect()
-    };
-    let (active, standby) = (tasks(&target.active), tasks(&target.standby));
-    fn wire_tasks(tasks: &[(Arc<str>, Vec<i32>)]) -> Vec<wire::TargetTaskIds<'_>> {
-        let tasks = tasks.iter().map(|(id, partitions)| wire::TargetTaskIds {
-            subtopology_id: id,
-            partitions: partitions.clone(),
-        });
-        tasks.collect()
+    fn tasks(tasks: &BTreeSet<Task>) -> Vec<wire::TargetTaskIds<'_>> {
+        let ids = |(subtopology_id, partitions)| wire::TargetTaskIds {
+            subtopology_id,
+            partitions,
+        };
+        by_subtopology(tasks.iter()).map(ids).collect()
     }
     write(&wire::StreamsGroupTargetAssignmentMemberValue {
-        active_tasks: wire_tasks(&active),
-        standby_tasks: wire_tasks(&standby),
+        active_tasks: tasks(&target.active),
+        standby_tasks: tasks(&target.standby),
         warmup_tasks: Vec::new(),
     })
 }
 
-/// The partitions of each subtopology.
-pub(crate) fn by_subtopology<'a>(
+/// The partitions of each subtopology. The tasks are sorted.
+fn by_subtopology<'a>(
     tasks: impl Iterator<Item = &'a Task>,
-) -> BTreeMap<Arc<str>, Vec<i32>> {
-    let mut all: BTreeMap<Arc<str>, Vec<i32>> = BTreeMap::new();
+) -> impl Iterator<Item = (&'a str, Vec<i32>)> {
+    let mut all: Vec<(&str, Vec<i32>)> = Vec::new();
     for (subtopology, index) in tasks {
-        all.entry(Arc::clone(subtopology)).or_default().push(*index);
+        match all.last_mut() {
+            Some((last, partitions)) if *last == &**subtopology => partitions.push(*index),
+            _ => all.push((subtopology, vec![*index])),
+        }
     }
-    all
+    all.into_iter()
 }
 
 fn current(it: &wire::StreamsGroupCurrentMemberAssignmentValue<'_>) -> Current {
@@ -211,38 +210,22 @@ fn current(it: &wire::StreamsGroupCurrentMemberAssignmentValue<'_>) -> Current {
 
 fn current_value(member: &Member) -> Result<Bytes, EncodeError> {
     fn active(owned: &Owned) -> Vec<wire::TaskIds<'_>> {
-        let mut all: Vec<wire::TaskIds<'_>> = Vec::new();
-        for ((subtopology, index), epoch) in &owned.active {
-            if all
-                .last()
-                .is_none_or(|last| last.subtopology_id != &**subtopology)
-            {
-                all.push(wire::TaskIds {
-                    subtopology_id: subtopology,
-                    partitions: Vec::new(),
-                    assignment_epochs: Some(Vec::new()),
-                });
-            }
-            if let Some(last) = all.last_mut() {
-                last.partitions.push(*index);
-                last.assignment_epochs.get_or_insert_default().push(*epoch);
-            }
-        }
-        all
+        let mut epochs = owned.active.values().copied();
+        let ids =
+            by_subtopology(owned.active.keys()).map(|(subtopology_id, partitions)| wire::TaskIds {
+                subtopology_id,
+                assignment_epochs: Some(epochs.by_ref().take(partitions.len()).collect()),
+                partitions,
+            });
+        ids.collect()
     }
     fn standby(owned: &Owned) -> Vec<wire::TaskIds<'_>> {
-        let mut all: Vec<wire::TaskIds<'_>> = Vec::new();
-        for (subtopology, index) in &owned.standby {
-            match all.last_mut() {
-                Some(last) if last.subtopology_id == &**subtopology => last.partitions.push(*index),
-                _ => all.push(wire::TaskIds {
-                    subtopology_id: subtopology,
-                    partitions: vec![*index],
-                    assignment_epochs: None,
-                }),
-            }
-        }
-        all
+        let ids = |(subtopology_id, partitions)| wire::TaskIds {
+            subtopology_id,
+            partitions,
+            assignment_epochs: None,
+        };
+        by_subtopology(owned.standby.iter()).map(ids).collect()
     }
     let it = &member.current;
     write(&wire::StreamsGroupCurrentMemberAssignmentValue {

@@ -61,15 +61,10 @@ impl StreamsGroup {
         let topics = topology
             .map(|topology| topology.topics())
             .unwrap_or_default();
-        let is_ready = self
-            .own
-            .configured
-            .as_ref()
-            .is_some_and(|it| it.problem.is_none());
         let hash = hash_topics(cx.image, topics.into_iter());
         let new = Edition {
             validated_topology: match topology {
-                Some(topology) if is_ready => topology.epoch,
+                Some(topology) if self.ready().is_some() => topology.epoch,
                 _ => NO_TOPOLOGY,
             },
             configs: self.assignment_configs(cx.image),
@@ -100,11 +95,7 @@ impl StreamsGroup {
         if self.is_too_early(settings.assignment_interval_ms, cx.now.wall) {
             return delayed("assignment interval");
         }
-        let configured = self
-            .own
-            .configured
-            .as_ref()
-            .filter(|it| it.problem.is_none());
+        let configured = self.ready();
         let subtopologies = self.own.topology.iter().flat_map(|it| &it.subtopologies);
         let tasks: Vec<Tasks<'_>> = subtopologies
             .filter_map(|(id, subtopology)| {
