@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use super::coordinator::Coordinator;
 use super::groups::{DescribedGroup, Group};
+use super::modern::{Kind, ModernGroup, no_group};
 use super::{Effects, Response};
 use crate::base::Now;
 use crate::coordinator::{Effect, ReplyToken};
+use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
 
 /// The first version in which an unknown group is an error.
@@ -31,6 +33,22 @@ impl Coordinator {
         let described = ids.map(|id| self.describe_group(id, request.api_version));
         let response = Response::DescribeGroups(described.collect());
         out.push(Effect::reply(token, response));
+    }
+
+    /// Describes modern groups of one type, for the API of that type. A group that is not described has a message instead.
+    pub(super) fn describe_modern<K: Kind, D>(
+        &mut self,
+        group_ids: Vec<String>,
+        describe: fn(&ModernGroup<K>, &ClusterImage) -> D,
+    ) -> Vec<(String, Result<D, String>)> {
+        let described = group_ids.into_iter().map(|id| {
+            let described = match self.groups.get_mut(id.as_str()).map(K::of) {
+                Some(Some(group)) => Ok(describe(group, &self.image)),
+                other => Err(no_group(K::NAME, &id, other.is_some()).message),
+            };
+            (id, described)
+        });
+        described.collect()
     }
 
     pub(super) fn describe_group(&self, group_id: &str, api_version: i16) -> DescribedGroup {

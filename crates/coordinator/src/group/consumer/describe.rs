@@ -2,19 +2,17 @@
 
 use std::sync::Arc;
 
-use super::group::{Consumer, ConsumerGroup};
+use super::group::ConsumerGroup;
 use super::member::{Assignment, Member};
 use super::requests::{DescribeConsumerGroups, DescribedConsumer, DescribedConsumerGroup};
 use crate::base::Now;
 use crate::coordinator::{Effect, ReplyToken};
 use crate::group::coordinator::Coordinator;
-use crate::group::groups::Group;
-use crate::group::modern::{Kind, no_group};
 use crate::group::{Effects, Response};
 use crate::metadata::ClusterImage;
 
 impl Coordinator {
-    /// Handles ConsumerGroupDescribe. A group that is not described has a message instead.
+    /// Handles ConsumerGroupDescribe.
     pub(crate) fn describe_consumer_groups(
         &mut self,
         _now: Now,
@@ -22,14 +20,8 @@ impl Coordinator {
         token: ReplyToken,
         out: &mut Effects,
     ) {
-        let described = group_ids.into_iter().map(|id| {
-            let described = match self.groups.get(id.as_str()) {
-                Some(Group::Consumer(group)) => Ok(group.describe(&self.image)),
-                other => Err(no_group(Consumer::NAME, &id, other.is_some()).message),
-            };
-            (id, described)
-        });
-        let response = Response::DescribeConsumerGroups(described.collect());
+        let described = self.describe_modern(group_ids, ConsumerGroup::describe);
+        let response = Response::DescribeConsumerGroups(described);
         out.push(Effect::reply(token, response));
     }
 }

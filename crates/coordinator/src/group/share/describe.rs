@@ -3,14 +3,13 @@
 use std::sync::Arc;
 
 use super::assignor::SIMPLE;
-use super::group::{Share, ShareGroup};
+use super::group::ShareGroup;
 use crate::base::Now;
 use crate::coordinator::{Effect, ReplyToken};
 use crate::group::consumer::member::Assignment;
 use crate::group::consumer::requests::DescribedConsumerGroup;
 use crate::group::coordinator::Coordinator;
-use crate::group::groups::Group;
-use crate::group::modern::{Kind, State, no_group};
+use crate::group::modern::State;
 use crate::group::{Effects, Response};
 
 /// The groups to describe that belong to one coordinator.
@@ -24,14 +23,8 @@ impl Coordinator {
         token: ReplyToken,
         out: &mut Effects,
     ) {
-        let described = group_ids.into_iter().map(|id| {
-            let described = match self.groups.get(id.as_str()) {
-                Some(Group::Share(group)) => Ok(group.describe()),
-                other => Err(no_group(Share::NAME, &id, other.is_some()).message),
-            };
-            (id, described)
-        });
-        let response = Response::DescribeShareGroups(described.collect());
+        let described = self.describe_modern(group_ids, |it: &ShareGroup, _| it.describe());
+        let response = Response::DescribeShareGroups(described);
         out.push(Effect::reply(token, response));
     }
 }

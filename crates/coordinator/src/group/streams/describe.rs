@@ -68,7 +68,7 @@ impl Coordinator {
         out.push(Effect::reply(token, Response::StoreDescription(stored)));
     }
 
-    /// Handles StreamsGroupDescribe. A group that is not described has a message instead.
+    /// Handles StreamsGroupDescribe.
     pub(crate) fn describe_streams_groups(
         &mut self,
         _now: Now,
@@ -76,14 +76,8 @@ impl Coordinator {
         token: ReplyToken,
         out: &mut Effects,
     ) {
-        let described = group_ids.into_iter().map(|id| {
-            let described = match self.groups.get(id.as_str()) {
-                Some(Group::Streams(group)) => Ok(group.describe(&self.image)),
-                other => Err(no_group(Streams::NAME, &id, other.is_some()).message),
-            };
-            (id, described)
-        });
-        let response = Response::DescribeStreamsGroups(described.collect());
+        let described = self.describe_modern(group_ids, StreamsGroup::describe);
+        let response = Response::DescribeStreamsGroups(described);
         out.push(Effect::reply(token, response));
     }
 }
