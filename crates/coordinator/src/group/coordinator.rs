@@ -245,8 +245,7 @@ impl Coordinator {
             && let Err(error) =
                 group.check_fetch(request.member_id.as_deref(), request.member_epoch)
         {
-            let response = Err(error);
-            out.push(Effect::Reply { token, response });
+            out.push(Effect::refuse(token, error));
             return;
         }
         let request = match request.require_stable {

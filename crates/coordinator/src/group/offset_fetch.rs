@@ -110,7 +110,10 @@ impl Offsets {
     }
 }
 
-fn fetched(partition: PartitionIndex, committed: Option<&CommittedOffset>) -> FetchedOffset {
+pub(super) fn fetched(
+    partition: PartitionIndex,
+    committed: Option<&CommittedOffset>,
+) -> FetchedOffset {
     match committed {
         Some(committed) => FetchedOffset {
             partition,

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use super::appends::{Named, OffsetChange};
 use super::commit::OffsetCommit;
 use super::memory::Memory;
-use super::offset_fetch::{FetchedOffset, FetchedTopic};
+use super::offset_fetch::{FetchedOffset, FetchedTopic, fetched};
 use super::records::CommittedOffset;
-use crate::base::{LeaderEpoch, Offset, ProducerId};
+use crate::base::ProducerId;
 use crate::coordinator::AppendId;
 use crate::protocol::ErrorCode;
 use crate::quota::budget::{Budget, Charge, Payer};
@@ -144,11 +144,8 @@ impl Pending {
             for offset in &mut topic.partitions {
                 if self.has(group, &(Arc::clone(&topic.name), offset.partition)) {
                     *offset = FetchedOffset {
-                        partition: offset.partition,
-                        offset: Offset(-1),
-                        leader_epoch: LeaderEpoch(-1),
-                        metadata: Arc::default(),
                         error: ErrorCode::UnstableOffsetCommit,
+                        ..fetched(offset.partition, None)
                     };
                 }
             }

@@ -53,23 +53,16 @@ impl Coordinator {
                     topic,
                     partition,
                 },
-                None,
+                value,
             ) => {
                 let named = (Arc::from(topic), partition);
-                self.pending.supersede(&Arc::from(group), &named, ALL);
-                self.offsets.remove(group, topic, partition);
-            }
-            (
-                RecordKey::OffsetCommit {
-                    group,
-                    topic,
-                    partition,
-                },
-                Some(value),
-            ) => {
+                let Some(value) = value else {
+                    self.pending.supersede(&Arc::from(group), &named, ALL);
+                    self.offsets.remove(group, topic, partition);
+                    return Ok(());
+                };
                 let offset = decode_offset(topic, value, topic_ids)?;
                 let group = self.loaded_group(group, &offset);
-                let named = (Arc::from(topic), partition);
                 self.pending.supersede(&group, &named, ALL);
                 self.offsets
                     .insert(group, named.0, partition, offset, &Payer::UNKNOWN);

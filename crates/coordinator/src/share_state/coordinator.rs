@@ -182,8 +182,7 @@ impl Machine for Coordinator {
     fn on_unloaded(&mut self, out: &mut Effects) {
         let in_flight = std::mem::take(&mut self.in_flight).into_values();
         for (token, _) in in_flight.flat_map(|it| it.replies) {
-            let response = Err(ErrorCode::NotCoordinator);
-            out.push(Effect::Reply { token, response });
+            out.push(Effect::refuse(token, ErrorCode::NotCoordinator));
         }
         *self = Coordinator::new(Arc::clone(&self.image)).within(self.budget.clone());
     }
