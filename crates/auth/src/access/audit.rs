@@ -34,31 +34,17 @@ pub trait Witness: Send + Sync {
 
 /// Logs that a client may do something.
 pub(crate) fn allowed(line: &Line<'_>) {
-    let Line {
-        principal,
-        operation,
-        host,
-        resource,
-        api,
-        ..
-    } = line;
     tracing::debug!(
-        target: LOGGER, %principal, ?operation, %host, ?resource, name = short(line.name), request = ?api, "allowed"
+        target: LOGGER, principal = %line.principal, operation = ?line.operation, host = %line.host,
+        resource = ?line.resource, name = short(line.name), request = ?line.api, "allowed"
     );
 }
 
 /// Logs that a client may not do what it asked for.
 pub(crate) fn refused(line: &Line<'_>) {
-    let Line {
-        principal,
-        operation,
-        host,
-        resource,
-        api,
-        ..
-    } = line;
     tracing::info!(
-        target: LOGGER, %principal, ?operation, %host, ?resource, name = short(line.name), request = ?api, "denied"
+        target: LOGGER, principal = %line.principal, operation = ?line.operation, host = %line.host,
+        resource = ?line.resource, name = short(line.name), request = ?line.api, "denied"
     );
 }
 

@@ -20,11 +20,10 @@ impl Range {
         let invalid = || format!("Could not parse [{text}]");
         let (address, bits) = text.split_once('/').ok_or_else(invalid)?;
         let address: IpAddr = address.parse().map_err(|_| invalid())?;
-        let is_number = !bits.is_empty() && bits.len() <= 3 && bits.bytes().all(is_digit);
-        let prefix_bits: u32 = match is_number {
-            true => bits.parse().map_err(|_| invalid())?,
-            false => return Err(invalid()),
-        };
+        if bits.len() > 3 || !bits.bytes().all(|it| it.is_ascii_digit()) {
+            return Err(invalid());
+        }
+        let prefix_bits: u32 = bits.parse().map_err(|_| invalid())?;
         let (is_v6, address, len) = numeric(address);
         if prefix_bits > len {
             return Err(format!("Value [{prefix_bits}] not in range [0,{len}]"));
@@ -43,10 +42,6 @@ impl Range {
         let (is_v6, address, _) = numeric(address);
         is_v6 == self.is_v6 && address & self.mask == self.network
     }
-}
-
-fn is_digit(byte: u8) -> bool {
-    byte.is_ascii_digit()
 }
 
 /// True for IPv6, the address as a number, and its length in bits.

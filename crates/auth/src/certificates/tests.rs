@@ -80,10 +80,7 @@ fn the_iterations_of_a_file_have_one_bound() {
 
 #[test]
 fn a_digest_with_endless_iterations_is_not_computed() {
-    let value = |tag: u8, parts: &[&[u8]]| {
-        let contents = parts.concat();
-        [&[tag, contents.len() as u8], &contents[..]].concat()
-    };
+    let value = |tag: u8, parts: &[&[u8]]| der::encoded(tag, &parts.concat());
     let sha1 = value(0x30, &[&value(6, &[&[0x2b, 0x0e, 3, 2, 0x1a]])]);
     let digest = value(0x30, &[&sha1, &value(4, &[&[0; 20]])]);
     let iterations = value(2, &[&i32::MAX.to_be_bytes()]);
