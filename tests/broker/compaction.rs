@@ -1,8 +1,7 @@
 //! Topics with `cleanup.policy=compact` keep the last value of each key, whatever clients and disks do meanwhile.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File};
-use std::os::unix::fs::FileExt;
+use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
@@ -14,12 +13,12 @@ use serde_json::Value;
 
 use crate::common::broker::Kind;
 use crate::common::codes::{BROKER_RESOURCE, CORRUPT_MESSAGE, TOPIC_RESOURCE};
-use crate::common::files::{log_bytes, segments};
+use crate::common::files::{self, log_bytes, overwrite, segments};
 use crate::common::groups::{await_coordinator, await_offset, commit};
 use crate::common::history::now_ms;
 use crate::common::mount::{self, broker_on};
 use crate::common::wire::{Connection, EARLIEST, LATEST};
-use crate::common::{Broker, Options, client, deps, is_ringlog, kafka, wait_for, wait_until};
+use crate::common::{Broker, Options, client, deps, kafka, wait_for, wait_until};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -36,13 +35,8 @@ fn eager() -> Options {
         .set("log.segment.delete.delay.ms", 0)
 }
 
-/// The end of the compacted part of partition 0.
 fn compacted(broker: &Broker, topic: &str) -> Option<i64> {
-    let path = broker.data_dir().join("cleaner-offset-checkpoint");
-    let text = fs::read_to_string(path).ok()?;
-    let mut lines = text.lines();
-    let line = lines.find_map(|line| line.strip_prefix(&format!("{topic} 0 ")))?;
-    Some(line.parse().expect("an offset"))
+    files::compacted(&broker.data_dir(), topic)
 }
 
 fn logs(broker: &Broker, topic: &str) -> Vec<PathBuf> {
@@ -180,11 +174,7 @@ fn a_damaged_segment_stops_only_the_compaction_of_its_own_log() {
         connection.create_topic(topic, 1, &[("segment.bytes", "1048576")]);
         fill(&mut connection, topic, now_ms());
     }
-    let second = File::options()
-        .write(true)
-        .open(&logs(&broker, "damaged")[1]);
-    let second = second.expect("a file of the broker's");
-    second.write_all_at(b"damage", 70_000).expect("writable");
+    overwrite(&logs(&broker, "damaged")[1], 70_000, b"damage");
     for topic in ["damaged", "sound"] {
         connection.configure(TOPIC_RESOURCE, topic, "cleanup.policy", Some("compact"));
     }
@@ -231,12 +221,11 @@ fn a_failed_read_has_its_place_checked_until_it_is_intact_again() {
     fill(&mut connection, "t", now_ms());
     broker.stop_and_restart();
     let mut connection = broker.connect();
-    let active = File::options().write(true).open(&logs(&broker, "t")[0]);
-    let active = active.expect("a file of the broker's");
+    let active = logs(&broker, "t").remove(0);
     let request = crate::common::wire::fetch_request("t", 0, 0, 1);
     // The format of the first batch.
     for (magic, expected) in [(90, CORRUPT_MESSAGE), (2, 0)] {
-        active.write_all_at(&[magic], 16).expect("writable");
+        overwrite(&active, 16, &[magic]);
         wait_until("the check", LIMIT, || {
             let response = connection.call(11, &request);
             response.responses[0].partitions[0].error_code == expected
@@ -285,9 +274,6 @@ fn append(connection: &mut Connection, topic: &str, keys: impl Iterator<Item = u
 #[test]
 fn a_log_without_space_for_its_compaction_lets_others_go_first() {
     const RATIO: &str = "log.cleaner.min.cleanable.ratio";
-    if !is_ringlog() {
-        return;
-    }
     let test = "a_log_without_space_for_its_compaction_lets_others_go_first";
     let options = eager().set("log.cleanup.policy", "compact").one_shard();
     let Some((broker, _mount)) = broker_on(test, mount::Kind::Tmpfs(96), options) else {

@@ -109,9 +109,6 @@ fn records_that_expire_make_room_on_a_full_disk() {
         .set("log.segment.delete.delay.ms", 0)
         .set("log.initial.task.delay.ms", 100)
         .set("log.retention.check.interval.ms", 1000);
-    if !is_ringlog() {
-        return;
-    }
     let Some((mut broker, _mount)) = broker_on(test, mount::Kind::Ext4(DISK_MIB), options) else {
         return;
     };
@@ -388,9 +385,6 @@ fn records_that_no_disk_takes_are_bounded() {
 #[test]
 fn a_broker_whose_disk_hangs_is_alive() {
     let test = "a_broker_whose_disk_hangs_is_alive";
-    if !is_ringlog() {
-        return;
-    }
     let kind = mount::Kind::Ext4(DISK_MIB);
     let Some((broker, mount)) = broker_on(test, kind, Options::default()) else {
         return;
@@ -414,9 +408,6 @@ fn a_broker_whose_disk_hangs_is_alive() {
 fn memory_serves_as_a_disk() {
     let test = "memory_serves_as_a_disk";
     for kind in [mount::Kind::Tmpfs(256), mount::Kind::Ramfs] {
-        if !is_ringlog() {
-            return;
-        }
         let Some((mut broker, _mount)) = broker_on(test, kind, Options::default()) else {
             return;
         };
@@ -452,10 +443,7 @@ fn memory_serves_as_a_disk() {
 fn small_disk(test: &str) -> Option<(Broker, mount::Mount)> {
     // Delete files at once, because the test waits for the space.
     let options = Options::default().set("log.segment.delete.delay.ms", 0);
-    match is_ringlog() {
-        true => broker_on(test, mount::Kind::Ext4(DISK_MIB), options),
-        false => None,
-    }
+    broker_on(test, mount::Kind::Ext4(DISK_MIB), options)
 }
 
 /// Appends to every partition in turn until all refuse. Returns the number of batches in each.

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::thread;
@@ -13,7 +12,7 @@ use ringlog::protocol::records::Batches;
 
 use crate::common::broker::Kind;
 use crate::common::codes::{CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR, UNKNOWN_TOPIC_OR_PARTITION};
-use crate::common::files::segments;
+use crate::common::files::{overwrite, segments};
 use crate::common::history::{Producer, judge};
 use crate::common::wire::{Connection, EARLIEST, Heard, LATEST, batch, produce_to_all};
 use crate::common::{Broker, Options, announce, client, is_ringlog, topics, wait_for, wait_until};
@@ -200,10 +199,8 @@ fn damaged_records_are_not_sent_and_all_others_are() {
     assert_eq!(broker.metric("ringlog_damaged_partitions"), 0);
 
     let path = broker.data_dir().join("old-0/00000000000000000000.log");
-    let file = fs::File::options().write(true).open(path);
-    let file = file.expect("the first segment");
-    let position = large.len() + large.len() / 2;
-    file.write_all_at(&[8], position as u64).expect("writable");
+    let position = (large.len() + large.len() / 2) as u64;
+    overwrite(&path, position, &[8]);
     let is_found = |broker: &Broker| broker.metric("ringlog_damaged_partitions") == 1;
     let marked = broker.data_dir().join("old-0/damaged");
     wait_until("damage", ANSWER_LIMIT, || {
@@ -229,7 +226,7 @@ fn damaged_records_are_not_sent_and_all_others_are() {
 
     // Somebody has restored the segment.
     broker.kill();
-    file.write_all_at(&[7], position as u64).expect("writable");
+    overwrite(&path, position, &[7]);
     broker.restart();
     wait_until("the end of the damage", ANSWER_LIMIT, || !marked.exists());
     let mut connection = broker.connect();

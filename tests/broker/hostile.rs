@@ -10,17 +10,18 @@ use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use kafka_protocol::messages::{
     ApiKey, ApiVersionsRequest, DeleteGroupsRequest, DeleteTopicsRequest, DescribeConfigsRequest,
-    DescribeGroupsRequest, FetchRequest, FindCoordinatorRequest, GroupId, ListGroupsRequest,
-    MetadataRequest, OffsetCommitRequest, OffsetFetchRequest, TopicName,
+    DescribeGroupsRequest, FetchRequest, GroupId, ListGroupsRequest, MetadataRequest,
+    OffsetCommitRequest, OffsetFetchRequest, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
 use ringlog_base::testing::Random;
 
 use crate::common::broker::Kind;
 use crate::common::codes::{CORRUPT_MESSAGE, TOPIC_RESOURCE};
-use crate::common::groups::commit_request;
+use crate::common::groups::{commit_request, find_request};
 use crate::common::wire::{
-    Connection, Heard, all_configs_of, batch, decode_records, fetch_request, produce_request,
+    Connection, Heard, all_configs_of, batch, decode_records, fetch_request, introduction,
+    produce_request,
 };
 use crate::common::{Broker, Options, PATIENCE, announce, is_ringlog, proc, wait_for, wait_until};
 
@@ -265,8 +266,7 @@ fn commits_sent_at_once_share_their_syncs_and_keep_their_order() {
     let broker = Broker::start(Options::default());
     let mut connection = broker.connect();
     connection.create_topic("read", 1, &[]);
-    let group = FindCoordinatorRequest::default().with_key("reader".into());
-    assert_eq!(connection.call(3, &group).error_code, 0);
+    assert_eq!(connection.call(3, &find_request("reader", 0)).error_code, 0);
     wait_until("the coordinators to load", PATIENCE, || {
         let listed = connection.call(4, &ListGroupsRequest::default());
         listed.error_code == 0
@@ -381,8 +381,7 @@ fn a_request_that_names_much_is_answered_in_time() {
         .collect();
     let twice = || many.iter().chain(&many).cloned();
 
-    let group = FindCoordinatorRequest::default().with_key("any".into());
-    assert_eq!(connection.call(3, &group).error_code, 0);
+    assert_eq!(connection.call(3, &find_request("any", 0)).error_code, 0);
     let groups: Vec<GroupId> = twice().map(GroupId).collect();
     let described = connection.call(
         5,
@@ -528,11 +527,8 @@ fn assert_serves(broker: &mut Broker, topic: &str) {
     }
 }
 
-/// ApiVersions requires the client's name and version from version 3.
 fn named_client() -> ApiVersionsRequest {
-    ApiVersionsRequest::default()
-        .with_client_software_name(crate::common::wire::text("ringlog-tests"))
-        .with_client_software_version(crate::common::wire::text("1"))
+    introduction("ringlog-tests", "1")
 }
 
 fn open_files_limit() -> usize {

@@ -8,13 +8,15 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use kafka_protocol::messages::{ApiVersionsRequest, ProduceRequest};
+use kafka_protocol::messages::ProduceRequest;
 
 use crate::common::broker::{Kind, Log, field, ringlog_binary, ringlog_command, spawn_logged};
+use crate::common::client::Program;
 use crate::common::codes::{BROKER_RESOURCE, MESSAGE_TOO_LARGE};
 use crate::common::refusal::{assert_nothing_created, refused, start};
 use crate::common::wire::{
-    Connection, Heard, LATEST, batch, decode_answer, metadata_request, produce_request, text,
+    Connection, Heard, LATEST, batch, decode_answer, introduction, metadata_request,
+    produce_request,
 };
 use crate::common::{Broker, Options, PATIENCE, announce, is_ringlog, proc, wait_for};
 
@@ -25,20 +27,12 @@ fn port_zero_picks_free_ports_and_the_ready_line_tells_them() {
     }
     let home = tempfile::tempdir().expect("a temporary directory");
     let any = SocketAddr::from(([127, 0, 0, 1], 0));
-    let log = Log::default();
     let started = Instant::now();
-    let mut child = spawn_logged(
-        &mut ringlog_command(home.path(), any, &Options::default()),
-        &log,
-    );
-    let ready = || log.line_since_start("ringlog ready ");
-    let line = wait_for("the ready line", PATIENCE, ready);
+    let (_broker, line) = serve(ringlog_command(home.path(), any, &Options::default()));
     let elapsed = started.elapsed();
     let address = |name: &str| field::<SocketAddr>(&line, name).expect("an address");
     let connected = ["kafka=", "admin="].map(|name| TcpStream::connect(address(name)).is_ok());
     let shards: Option<usize> = field(&line, "shards=");
-    child.kill().expect("a process of ours");
-    child.wait().expect("a child of ours");
     assert_eq!((connected, shards), ([true, true], Some(2)), "{line}");
     announce(&format!("ready {elapsed:.0?} after an empty start"));
 }
@@ -94,7 +88,6 @@ fn no_subcommand_means_serve() {
         return;
     }
     let home = tempfile::tempdir().expect("a temporary directory");
-    let log = Log::default();
     let mut command = Command::new(ringlog_binary());
     command.current_dir(home.path());
     command.args([
@@ -105,13 +98,8 @@ fn no_subcommand_means_serve() {
         "--cores",
         "1",
     ]);
-    let mut child = spawn_logged(&mut command, &log);
-    wait_for("the ready line", PATIENCE, || {
-        log.line_since_start("ringlog ready ")
-    });
+    let _broker = serve(command);
     let in_default_place = home.path().join("ringlog-data").is_dir();
-    child.kill().expect("a process of ours");
-    child.wait().expect("a child of ours");
     assert!(in_default_place, "the data is in ./ringlog-data");
 }
 
@@ -130,10 +118,7 @@ fn clients_get_the_address_of_the_listener_that_they_use() {
     command.arg("serve").arg("--config").arg(file);
     command.arg("--data-dir").arg(home.path().join("data"));
     command.args(["--admin", "127.0.0.1:0", "--cores", "2"]);
-    let log = Log::default();
-    let mut child = spawn_logged(&mut command, &log);
-    let ready = || log.line_since_start("ringlog ready ");
-    let line = wait_for("the ready line", PATIENCE, ready);
+    let (_broker, line) = serve(command);
     let addresses: String = field(&line, "kafka=").expect("the addresses");
     let used_and_told = addresses.split(',').map(|address| {
         let address: SocketAddr = address.parse().expect("an address");
@@ -141,8 +126,6 @@ fn clients_get_the_address_of_the_listener_that_they_use() {
         (i32::from(address.port()), brokers[0].port)
     });
     let ports: Vec<(i32, i32)> = used_and_told.collect();
-    child.kill().expect("a process of ours");
-    child.wait().expect("a child of ours");
     assert_eq!(ports.len(), 2, "{line}");
     assert!(ports.iter().all(|(used, told)| used == told), "{ports:?}");
 }
@@ -412,13 +395,10 @@ fn the_log_names_the_mistakes_of_clients() {
     }
     let broker = Broker::start(Options::default());
     let mut connection = broker.connect();
-    let introduction = ApiVersionsRequest::default()
-        .with_client_software_name(text("some-library"))
-        .with_client_software_version(text("1.2"));
     connection.create_topic("latest", 3, &[("min.insync.replicas", "2")]);
 
     let mut consumer = broker.connect();
-    consumer.call(3, &introduction);
+    consumer.call(3, &introduction("some-library", "1.2"));
     // LeaderAndIsr, which Kafka 4 has removed, has the key 4.
     consumer.send_raw(&[0, 0, 0, 10, 0, 4, 0, 0, 0, 0, 0, 9, 0, 0]);
     assert_eq!(consumer.hear(PATIENCE), Heard::Closed);
@@ -516,6 +496,14 @@ fn partitions_without_the_metadata_log_are_left_alone() {
     broker.restart();
     let (error, records) = broker.connect().fetch("orphan", 0, 0);
     assert_eq!((error, records.len()), (0, 1));
+}
+
+/// Starts Ringlog with a command of the test's own, and waits for its ready line.
+fn serve(mut command: Command) -> (Program, String) {
+    let log = Log::default();
+    let broker = Program(spawn_logged(&mut command, &log));
+    let ready = || log.line_since_start("ringlog ready ");
+    (broker, wait_for("the ready line", PATIENCE, ready))
 }
 
 /// Stops the broker, and returns its log. Another thread writes the log, so its lines may come after the ready line.

@@ -12,6 +12,7 @@ use crate::common::broker::{Kind, ringlog_binary};
 use crate::common::codes::{
     BROKER_RESOURCE, KAFKA_STORAGE_ERROR, OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC_OR_PARTITION,
 };
+use crate::common::files::copy_dir;
 use crate::common::topics::{self, ask_to_move, delete_records};
 use crate::common::wire::{Connection, EARLIEST, LATEST, batch};
 use crate::common::{Broker, Options, deps, refusal, wait_for, wait_until};
@@ -432,12 +433,7 @@ fn a_move_survives_the_end_of_the_process() {
 
     // Killed after the copy got its name.
     broker.kill();
-    fs::create_dir(from.join("t-0")).expect("a writable directory");
-    for entry in fs::read_dir(to.join("t-0")).expect("a directory") {
-        let path = entry.expect("an entry").path();
-        let name = path.file_name().expect("a name");
-        fs::copy(&path, from.join("t-0").join(name)).expect("writable");
-    }
+    copy_dir(&to.join("t-0"), &from.join("t-0"));
     fs::write(to.join("t-0").join("moved.tmp"), "").expect("writable");
     broker.restart();
     is_served(&broker);

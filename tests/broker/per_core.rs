@@ -8,12 +8,12 @@ use std::time::Duration;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::{
     ApiVersionsRequest, DescribeClusterRequest, DescribeConfigsRequest, DescribeLogDirsRequest,
-    DescribeTopicPartitionsRequest, FindCoordinatorRequest, GroupId, JoinGroupRequest,
-    ListGroupsRequest,
+    DescribeTopicPartitionsRequest, FindCoordinatorRequest, ListGroupsRequest,
 };
 use kafka_protocol::protocol::StrBytes;
 
-use crate::common::wire::{Connection, batch, text};
+use crate::common::groups::classic_join;
+use crate::common::wire::{Connection, batch};
 use crate::common::{Broker, Options, client, deps, is_ringlog, topics, wait_until};
 
 /// The ids of the two cores of node 1.
@@ -124,7 +124,8 @@ fn groups_are_found_on_the_core_that_has_them() {
         assert_eq!(found.error_code, 0);
         let mut coordinator = Connection::open(address_of(&mut shared, found.node_id.0));
         assert!(i32::from(broker.address().port()) < found.port);
-        join(&mut coordinator, name);
+        let joined = coordinator.call(2, &classic_join(name, 30_000));
+        assert_eq!(joined.error_code, 0);
         listed.push((found.node_id.0, name.to_owned()));
     }
     assert_eq!(hops(&broker), 0);
@@ -196,13 +197,8 @@ fn kcat_makes_no_hop() {
     let kcat = |arguments: &[&str], input: &str| {
         let mut command = Command::new("kcat");
         command.args(["-b", &broker.bootstrap(), "-t", "straight"]);
-        client::tool(
-            {
-                command.args(arguments);
-                command
-            },
-            input,
-        )
+        command.args(arguments);
+        client::tool(command, input)
     };
     let records: String = (0..1000).map(|n| format!("{n}:value {n}\n")).collect();
     kcat(&["-P", "-K:"], &records);
@@ -242,18 +238,4 @@ fn address_of(connection: &mut Connection, core: i32) -> SocketAddr {
         .expect("every core is told");
     let address = format!("{}:{}", node.host, node.port);
     address.parse().expect("the tests listen on an address")
-}
-
-/// Creates a group with one member.
-fn join(coordinator: &mut Connection, group: &str) {
-    let protocol =
-        kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol::default()
-            .with_name(text("range"));
-    let request = JoinGroupRequest::default()
-        .with_group_id(GroupId(StrBytes::from(group.to_owned())))
-        .with_session_timeout_ms(30_000)
-        .with_rebalance_timeout_ms(30_000)
-        .with_protocol_type(text("consumer"))
-        .with_protocols(vec![protocol]);
-    assert_eq!(coordinator.call(2, &request).error_code, 0);
 }

@@ -4,8 +4,7 @@
 //! `RINGLOG_POWER_CUTS=15` cuts the power as often on each file system; the default is a short form.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::os::unix::fs::FileExt;
+use std::fs;
 use std::thread;
 use std::time::Duration;
 
@@ -14,6 +13,7 @@ use kafka_protocol::messages::{FetchRequest, ProduceRequest};
 use ringlog::base::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, TimestampMs};
 use ringlog::protocol::records::{BatchBuilder, Batches};
 
+use crate::common::files::overwrite;
 use crate::common::history::{Producer, judge, now_ms, read_all};
 use crate::common::mount::{self, Mount, broker_on};
 use crate::common::wire::{
@@ -25,9 +25,6 @@ const ROUNDS: u64 = 6;
 
 #[test]
 fn a_power_cut_loses_nothing_acknowledged() {
-    if !is_ringlog() {
-        return;
-    }
     let test = "a_power_cut_loses_nothing_acknowledged";
     let disk = mount::Kind::Ext4(512);
     let Some((mut broker, mount)) = start(test, disk) else {
@@ -91,9 +88,6 @@ fn a_power_cut_takes_back_nothing_that_was_read_on_xfs() {
 /// acknowledged with acks=all, must exist afterwards. An offset must not have two different records in one leader
 /// epoch.
 fn reads_survive_power_cuts(test: &str, disk: mount::Kind) {
-    if !is_ringlog() {
-        return;
-    }
     let Some((mut broker, mount)) = start(test, disk) else {
         return;
     };
@@ -252,9 +246,6 @@ fn read_until_cut(mut connection: Connection, partition: i32) -> Vec<Record> {
 /// cache, if the file system does not support direct writes.
 #[test]
 fn a_retry_after_a_kill_is_durable_once_answered() {
-    if !is_ringlog() {
-        return;
-    }
     let test = "a_retry_after_a_kill_is_durable_once_answered";
     let disk = mount::Kind::Ext4(512);
     let Some((mut broker, mount)) = start(test, disk) else {
@@ -276,9 +267,7 @@ fn a_retry_after_a_kill_is_durable_once_answered() {
         batch.push(TimestampMs(now_ms()), None, Some(&[7; 50_000]), &[]);
         Bytes::from(batch.build().expect("a batch"))
     };
-    let file = File::options().write(true).open(&segment);
-    let written = file.and_then(|file| file.write_all_at(&second(1), first.bytes().len() as u64));
-    written.expect("a file of ours");
+    overwrite(&segment, first.bytes().len() as u64, &second(1));
 
     broker.restart();
     let mut connection = broker.connect();
@@ -294,6 +283,9 @@ fn a_retry_after_a_kill_is_durable_once_answered() {
 
 /// `None` if `test` must be skipped. A Python program cuts the power.
 fn start(test: &str, disk: mount::Kind) -> Option<(Broker, Mount)> {
+    if !is_ringlog() {
+        return None;
+    }
     if !deps::on_path("python3") {
         deps::skip(test, "Python");
         return None;

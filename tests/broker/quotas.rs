@@ -7,6 +7,7 @@ mod sizes;
 use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::MetadataRequest;
+use kafka_protocol::protocol::Request;
 
 use crate::common::codes::{BROKER_RESOURCE, THROTTLING_QUOTA_EXCEEDED};
 use crate::common::metrics;
@@ -204,11 +205,15 @@ fn an_address_with_too_many_new_connections_is_refused_for_a_while() {
 /// A new connection, unless the broker closes it.
 fn served(broker: &Broker) -> Option<Connection> {
     let mut connection = open(broker, "many");
-    connection.send(8, &MetadataRequest::default());
-    match connection.hear(LIMIT) {
-        Heard::Frame(_) => Some(connection),
-        Heard::Closed => None,
-        Heard::Silence => panic!("a connection was neither served nor closed"),
+    is_answered(&mut connection, 8, &MetadataRequest::default()).then_some(connection)
+}
+
+/// False if the broker closes the connection instead.
+fn is_answered<R: Request>(client: &mut Connection, version: i16, request: &R) -> bool {
+    client.send(version, request);
+    match client.hear(LIMIT) {
+        Heard::Silence => panic!("neither an answer nor a refusal"),
+        heard => heard != Heard::Closed,
     }
 }
 

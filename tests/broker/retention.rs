@@ -1,6 +1,7 @@
 //! Old segments are deleted by size and by age. Offsets do not change, and searches by time still find their records.
 
 use std::fs;
+use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -24,10 +25,7 @@ fn by_size_the_oldest_segments_go() {
     let mut connection = broker.connect();
     let config = [("segment.bytes", "1048576"), ("retention.bytes", "2097152")];
     connection.create_topic("small", 1, &config);
-    for at in 0..100 {
-        let answer = connection.produce("small", 0, batch(&[now_ms()], 64 << 10));
-        assert_eq!(answer, (0, at));
-    }
+    fill(&mut connection, "small", 0..100, 0);
     // The log may exceed the limit by less than one segment.
     let start = wait_for("the oldest segments to go", LIMIT, || {
         let start = connection.list_offset("small", 0, EARLIEST);
@@ -66,10 +64,7 @@ fn deleted_records_stay_deleted() {
             config.push(("ringlog.durability", durability));
         }
         connection.create_topic("cut", 1, &config);
-        for at in 0..60 {
-            let answer = connection.produce("cut", 0, batch(&[now_ms()], 64 << 10));
-            assert_eq!(answer, (0, at));
-        }
+        fill(&mut connection, "cut", 0..60, 0);
         assert_eq!(
             delete_records(&mut connection, "cut", 61),
             (OFFSET_OUT_OF_RANGE, -1)
@@ -142,10 +137,7 @@ fn new_limits_take_effect_at_once() {
         ("old", "retention.ms", "1"),
     ] {
         connection.create_topic(topic, 1, &[("segment.bytes", "1048576")]);
-        for at in 0..40 {
-            let answer = connection.produce(topic, 0, batch(&[now_ms()], 64 << 10));
-            assert_eq!(answer, (0, at));
-        }
+        fill(&mut connection, topic, 0..40, 0);
         connection.configure(TOPIC_RESOURCE, topic, name, Some(limit));
         wait_until("the oldest segments to go", LIMIT, || {
             connection.list_offset(topic, 0, EARLIEST) > 0
@@ -160,11 +152,8 @@ fn by_age_only_the_old_go() {
     let mut connection = broker.connect();
     let config = [("segment.bytes", "1048576"), ("retention.ms", "600000")];
     connection.create_topic("mixed", 1, &config);
-    for at in 0..60 {
-        let age_ms = if at < 30 { HOUR_MS } else { 0 };
-        let answer = connection.produce("mixed", 0, batch(&[now_ms() - age_ms], 64 << 10));
-        assert_eq!(answer, (0, at));
-    }
+    fill(&mut connection, "mixed", 0..30, HOUR_MS);
+    fill(&mut connection, "mixed", 30..60, 0);
     // A check may have come between two old batches, and begun a new segment there. A segment has at most 15 batches, so
     // one that begins after offset 15 has a young one.
     let start = wait_for("the old segments to go", LIMIT, || {
@@ -351,6 +340,14 @@ fn eager() -> Options {
 
 fn terminate(broker: &mut Broker) {
     broker.terminate("TERM");
+}
+
+/// Appends a record of 64 KiB with this age at each of these offsets.
+fn fill(connection: &mut Connection, topic: &str, offsets: Range<i64>, age_ms: i64) {
+    for at in offsets {
+        let answer = connection.produce(topic, 0, batch(&[now_ms() - age_ms], 64 << 10));
+        assert_eq!(answer, (0, at));
+    }
 }
 
 /// A batch of about this size, with a record for each of these times.

@@ -6,14 +6,13 @@ use std::io::Write;
 use std::process::Command;
 use std::time::Duration;
 
-use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
+use kafka_protocol::messages::LeaveGroupRequest;
 use kafka_protocol::messages::leave_group_request::MemberIdentity;
-use kafka_protocol::messages::{GroupId, JoinGroupRequest, LeaveGroupRequest};
 use serde_json::{Value, json};
 
 use crate::common::broker::Kind;
 use crate::common::client::Program;
-use crate::common::groups::consumer_join;
+use crate::common::groups::{classic_join, consumer_join};
 use crate::common::wire::{Connection, batch, text};
 use crate::common::{Broker, Options, client, deps, kafka, metrics, topics, wait_for, wait_until};
 
@@ -187,12 +186,9 @@ fn tool(broker: &Broker, class: &str, arguments: &[&str]) -> String {
 }
 
 fn tool_command(broker: &Broker, class: &str, arguments: &[&str]) -> Command {
-    let mut command = kafka::java();
-    command
-        .args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"])
-        .arg(format!("org.apache.kafka.tools.{class}"))
-        .args(["--bootstrap-server", &broker.bootstrap()])
-        .args(arguments);
+    let quick = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
+    let mut command = kafka::tool(broker, &quick, class);
+    command.args(arguments);
     command
 }
 
@@ -264,14 +260,8 @@ fn wait_for_line(broker: &Broker, fields: Value) {
 
 /// A classic member joins and leaves, and a member with the consumer protocol joins and stays silent.
 fn come_and_go(connection: &mut Connection) {
-    let join = JoinGroupRequest::default()
-        .with_group_id(GroupId(text("old")))
-        .with_session_timeout_ms(300_000)
-        .with_rebalance_timeout_ms(300_000)
-        .with_protocol_type(text("any"))
-        .with_protocols(vec![
-            JoinGroupRequestProtocol::default().with_name(text("p")),
-        ]);
+    let mut join = classic_join("old", 300_000).with_protocol_type(text("any"));
+    join.protocols[0].name = text("p");
     let joined = wait_for("a coordinator", LIMIT, || {
         Some(connection.call(3, &join)).filter(|it| it.error_code == 0)
     });

@@ -38,12 +38,10 @@ fn franz_go() {
 }
 
 fn python(module: &str, program: &str) {
-    let Some(mut command) = deps::python(module) else {
+    let Some(command) = deps::python_client(module, program) else {
         let needs = format!("Python with {module}");
         return deps::skip(&format!("admin_clients::{module}"), &needs);
     };
-    let programs = deps::root().join("tests/clients/python");
-    command.arg(programs.join(program));
     run(command);
 }
 

@@ -145,13 +145,12 @@ fn built(program: &str, needs: &str, options: Options) {
 }
 
 fn python(module: &str, program: &str, options: Options) {
-    let Some(mut command) = deps::python(module) else {
+    let Some(command) = deps::python_client(module, program) else {
         return deps::skip(
             &format!("client_matrix::{module}"),
             &format!("Python with {module}"),
         );
     };
-    command.arg(client_dir("python").join(program));
     walk(command, options);
 }
 

@@ -9,7 +9,6 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, FindCoordinatorRequest, GroupId,
     HeartbeatRequest, JoinGroupRequest, SyncGroupRequest, TopicName,
@@ -21,7 +20,8 @@ use crate::common::broker::{Kind, send_signal};
 use crate::common::codes::NOT_COORDINATOR;
 use crate::common::files::segments;
 use crate::common::groups::{
-    await_coordinator, await_offset, commit, consumer_join, offset, offsets_request, streams_join,
+    await_coordinator, await_offset, classic_join, commit, consumer_join, offset, offsets_request,
+    streams_join,
 };
 use crate::common::wire::{Connection, decode_own, text};
 use crate::common::{
@@ -129,13 +129,7 @@ fn members_whose_heartbeats_have_arrived_do_not_expire() {
 
 /// Creates a group with one member, and returns its heartbeat request.
 fn enter(connection: &mut Connection, group: &str, session: Duration) -> HeartbeatRequest {
-    let protocol = JoinGroupRequestProtocol::default().with_name("range".into());
-    let join = JoinGroupRequest::default()
-        .with_group_id(group_id(group))
-        .with_session_timeout_ms(session.as_millis() as i32)
-        .with_rebalance_timeout_ms(600_000)
-        .with_protocol_type("consumer".into())
-        .with_protocols(vec![protocol]);
+    let join = classic_join(group, 600_000).with_session_timeout_ms(session.as_millis() as i32);
     let joined = connection.call(3, &join);
     assert_eq!(joined.error_code, 0);
     let member_id: StrBytes = joined.member_id;
@@ -260,10 +254,9 @@ fn a_streams_application_learns_why_its_topic_is_missing() {
 
 /// Runs a group whose members come and go, with these protocols in turns.
 fn run_group(test: &str, protocols: &str) {
-    let Some(mut command) = deps::python("confluent_kafka") else {
+    let Some(mut command) = deps::python_client("confluent_kafka", "consumer_group.py") else {
         return deps::skip(test, "Python with confluent-kafka");
     };
-    command.arg(deps::root().join("tests/clients/python/consumer_group.py"));
     command.arg(protocols);
     let franz_go = deps::dir().join("bin/franz-go");
     if franz_go.exists() {

@@ -10,12 +10,12 @@ use std::fs;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest};
+use kafka_protocol::messages::{MetadataRequest, SaslAuthenticateResponse};
 
 use crate::common::broker::ringlog_binary;
 use crate::common::sasl::{choose, plain};
 use crate::common::tls::certificate;
-use crate::common::wire::{Connection, Heard, decode_answer};
+use crate::common::wire::{Connection, Heard, decode_answer, introduction};
 use crate::common::{Broker, Options, client, deps, is_ringlog, kafka};
 
 /// The time limit of a client program.
@@ -25,15 +25,12 @@ const ILLEGAL_SASL_STATE: i16 = 34;
 const UNSUPPORTED_SASL_MECHANISM: i16 = 33;
 const SASL_AUTHENTICATION_FAILED: i16 = 58;
 
-/// A listener with logins. It is named PLAINTEXT, because that is the only one of a tested broker.
+/// A listener with logins.
 fn with_logins() -> Options {
     let module = "org.apache.kafka.common.security";
     let users = "username=\"admin\" password=\"admin-secret\" user_admin=\"admin-secret\"";
     let mut options = Options::quick_groups()
-        .set(
-            "listener.security.protocol.map",
-            "CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT",
-        )
+        .with_protocol("SASL_PLAINTEXT")
         .set(
             "sasl.enabled.mechanisms",
             "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
@@ -54,33 +51,22 @@ fn with_logins() -> Options {
 
 #[test]
 fn python_clients_log_in() {
-    for module in ["confluent_kafka", "kafka"] {
-        if deps::python(module).is_none() {
-            return deps::skip("logins::python_clients_log_in", module);
-        }
-    }
-    let mut command = deps::python("kafka").expect("it was there");
-    command.arg(deps::root().join("tests/clients/python/logins.py"));
+    let Some(command) = deps::python_client("confluent_kafka, kafka", "logins.py") else {
+        return deps::skip("logins::python_clients_log_in", "Python's clients");
+    };
     client::run(&mut Broker::start(with_logins()), command, LIMIT);
 }
 
 #[test]
 fn python_clients_log_in_with_tls() {
-    for module in ["confluent_kafka", "kafka"] {
-        if deps::python(module).is_none() {
-            return deps::skip("logins::python_clients_log_in_with_tls", module);
-        }
-    }
+    let Some(mut command) = deps::python_client("confluent_kafka, kafka", "logins.py") else {
+        return deps::skip("logins::python_clients_log_in_with_tls", "Python's clients");
+    };
     let options = with_logins()
-        .set(
-            "listener.security.protocol.map",
-            "CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_SSL",
-        )
+        .with_protocol("SASL_SSL")
         .set("ssl.keystore.type", "PEM")
         .set("ssl.keystore.location", certificate("broker.pem"));
-    let mut command = deps::python("kafka").expect("it was there");
     command
-        .arg(deps::root().join("tests/clients/python/logins.py"))
         .env("PROTOCOL", "SASL_SSL")
         .env("AUTHORITY", certificate("authority.pem"));
     client::run(&mut Broker::start(options), command, LIMIT);
@@ -88,11 +74,10 @@ fn python_clients_log_in_with_tls() {
 
 #[test]
 fn users_do_what_their_acls_allow() {
-    let Some(mut command) = deps::python("confluent_kafka") else {
+    let Some(command) = deps::python_client("confluent_kafka", "access.py") else {
         return deps::skip("logins::users_do_what_their_acls_allow", "confluent_kafka");
     };
     let options = with_logins().with_acls().set("super.users", "User:admin");
-    command.arg(deps::root().join("tests/clients/python/access.py"));
     client::run(&mut Broker::start(options), command, LIMIT);
 }
 
@@ -113,12 +98,8 @@ fn command_config(folder: &std::path::Path, mechanism: &str, user: &str, passwor
 
 /// Runs one of Kafka's tools with the settings of a client, and returns what it prints.
 fn tool(broker: &Broker, class: &str, config: &str, arguments: &[&str]) -> String {
-    let mut command: Command = kafka::java();
-    command
-        .arg(format!("org.apache.kafka.tools.{class}"))
-        .args(["--bootstrap-server", &broker.bootstrap()])
-        .args(["--command-config", config])
-        .args(arguments);
+    let mut command = kafka::tool(broker, &[], class);
+    command.args(["--command-config", config]).args(arguments);
     let output = command.output().expect("java starts");
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
@@ -217,6 +198,12 @@ fn a_user_is_added_while_the_broker_is_stopped() {
     assert!(list(&broker, "first").contains("invalid credentials"));
 }
 
+/// Logs in with PLAIN, and returns the answer to the password.
+fn log_in_as_admin(connection: &mut Connection, password: &str) -> SaslAuthenticateResponse {
+    assert_eq!(connection.call(1, &choose("PLAIN")).error_code, 0);
+    connection.call(2, &plain("admin", password))
+}
+
 /// Checks that the broker closes a new connection for what `talk` sends, and not because its time for a login is over.
 /// That time ends earlier for an older connection, which must still be open.
 #[track_caller]
@@ -231,8 +218,7 @@ fn assert_closes(broker: &Broker, talk: impl FnOnce(&mut Connection)) {
 fn nothing_is_served_before_a_login() {
     let broker = Broker::start(with_logins());
     assert_closes(&broker, |stranger| {
-        let hello = ApiVersionsRequest::default().with_client_software_name("a".into());
-        stranger.call(3, &hello.with_client_software_version("1".into()));
+        stranger.call(3, &introduction("a", "1"));
         stranger.send(9, &MetadataRequest::default());
     });
     assert_closes(&broker, |large| large.send_raw(&600_000_i32.to_be_bytes()));
@@ -242,14 +228,12 @@ fn nothing_is_served_before_a_login() {
         assert_eq!(answer.mechanisms.len(), 3);
     });
     assert_closes(&broker, |wrong| {
-        assert_eq!(wrong.call(1, &choose("PLAIN")).error_code, 0);
-        let answer = wrong.call(2, &plain("admin", "guess"));
+        let answer = log_in_as_admin(wrong, "guess");
         assert_eq!(answer.error_code, SASL_AUTHENTICATION_FAILED);
     });
 
     let mut right = broker.connect();
-    assert_eq!(right.call(1, &choose("PLAIN")).error_code, 0);
-    assert_eq!(right.call(2, &plain("admin", "admin-secret")).error_code, 0);
+    assert_eq!(log_in_as_admin(&mut right, "admin-secret").error_code, 0);
     assert_eq!(right.call(9, &MetadataRequest::default()).brokers.len(), 1);
     // Its login does not expire, so there is nothing to renew.
     assert_eq!(
@@ -284,8 +268,7 @@ fn old_clients_send_bare_messages() {
 fn a_second_login_is_as_small_as_the_first() {
     let broker = Broker::start(with_logins().set("connections.max.reauth.ms", 3_600_000));
     let mut connection = broker.connect();
-    assert_eq!(connection.call(1, &choose("PLAIN")).error_code, 0);
-    let first = connection.call(2, &plain("admin", "admin-secret"));
+    let first = log_in_as_admin(&mut connection, "admin-secret");
     assert_eq!(first.error_code, 0);
     // A client may log in once a second.
     std::thread::sleep(Duration::from_millis(1100));
@@ -306,20 +289,16 @@ fn a_login_expires_unless_it_is_renewed() {
 fn check_expiry(lifetime: Duration) -> bool {
     let options = with_logins().set("connections.max.reauth.ms", lifetime.as_millis());
     let broker = Broker::start(options);
-    let log_in = |connection: &mut Connection, user: &str, password: &str| {
-        assert_eq!(connection.call(1, &choose("PLAIN")).error_code, 0);
-        connection.call(2, &plain(user, password))
-    };
     let [mut renewed, mut forgotten] = [0, 1].map(|_| broker.connect());
     for connection in [&mut renewed, &mut forgotten] {
-        let answer = log_in(connection, "admin", "admin-secret");
+        let answer = log_in_as_admin(connection, "admin-secret");
         assert_eq!(answer.session_lifetime_ms, lifetime.as_millis() as i64);
     }
     // A late renewal leaves most of its lifetime for the next request.
     let rest = Duration::from_millis(500);
     std::thread::sleep(lifetime - rest);
     let renewal = Instant::now();
-    assert_eq!(log_in(&mut renewed, "admin", "admin-secret").error_code, 0);
+    assert_eq!(log_in_as_admin(&mut renewed, "admin-secret").error_code, 0);
     std::thread::sleep(rest + Duration::from_millis(100));
     renewed.send(9, &MetadataRequest::default());
     match renewed.hear(LIMIT) {

@@ -19,13 +19,14 @@ const LIMIT: Duration = Duration::from_secs(900);
 
 #[test]
 fn files_come_out_as_they_went_in() {
-    let (producer, consumer) = (bin("rdkafka-client"), bin("franz-go"));
-    if !(producer.exists() && consumer.exists()) {
+    let (Some(mut producer), Some(mut consumer)) =
+        (deps::built("rdkafka-client"), deps::built("franz-go"))
+    else {
         return deps::skip(
             "real_input",
             "the rdkafka crate's client and the franz-go program",
         );
-    }
+    };
     let corpus = Corpus::of_the_cargo_registry();
     let home = tempfile::tempdir().expect("a temporary directory");
     let list = home.path().join("files");
@@ -34,9 +35,8 @@ fn files_come_out_as_they_went_in() {
     broker.connect().create_topic("files", PARTITIONS, &[]);
 
     let started = Instant::now();
-    let mut command = Command::new(producer);
-    command.arg("produce-files").arg(&list).arg("files");
-    let kills = produce_under_kills(&mut broker, command, corpus.records);
+    producer.arg("produce-files").arg(&list).arg("files");
+    let kills = produce_under_kills(&mut broker, producer, corpus.records);
     let produced = started.elapsed();
     assert!(
         kills >= KILLS,
@@ -44,9 +44,8 @@ fn files_come_out_as_they_went_in() {
     );
 
     let read = home.path().join("read");
-    let mut command = Command::new(consumer);
-    command.args(["read-files", "files"]).arg(&read);
-    client::run(&mut broker, command, LIMIT);
+    consumer.args(["read-files", "files"]).arg(&read);
+    client::run(&mut broker, consumer, LIMIT);
     corpus.compare(&fs::read_to_string(read).expect("the consumer's findings"));
     let rate = corpus.bytes as f64 / 1e6 / produced.as_secs_f64();
     announce(&format!(
@@ -82,10 +81,6 @@ fn produce_under_kills(broker: &mut Broker, mut command: Command, records: u64) 
         said.join("\n")
     );
     kills
-}
-
-fn bin(name: &str) -> PathBuf {
-    deps::dir().join("bin").join(name)
 }
 
 /// The expected records of one key.

@@ -13,19 +13,15 @@ use crate::common::{Broker, Options, client, deps, is_ringlog, kafka, wait_until
 /// The time limit of a client program.
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// The listener is named PLAINTEXT, because that is the only one of a tested broker.
 fn with_tls(protocol: &str) -> Options {
-    let map = format!("CONTROLLER:PLAINTEXT,PLAINTEXT:{protocol}");
-    Options::quick_groups().set("listener.security.protocol.map", map)
+    Options::quick_groups().with_protocol(protocol)
 }
 
 #[test]
 fn python_clients_connect_with_certificates() {
-    for module in ["confluent_kafka", "kafka"] {
-        if deps::python(module).is_none() {
-            return deps::skip("tls::python_clients", module);
-        }
-    }
+    let Some(mut command) = deps::python_client("confluent_kafka, kafka", "tls.py") else {
+        return deps::skip("tls::python_clients", "Python's clients");
+    };
     let options = with_tls("SSL")
         .set("ssl.keystore.type", "PEM")
         .set("ssl.keystore.location", certificate("broker.pem"))
@@ -35,10 +31,7 @@ fn python_clients_connect_with_certificates() {
         // So a response of some 100 KB does not fit.
         .set("socket.send.buffer.bytes", 16 * 1024)
         .set("ssl.principal.mapping.rules", "RULE:^CN=(alice),.*$/$1/");
-    let mut command = deps::python("kafka").expect("it was there");
-    command
-        .arg(deps::root().join("tests/clients/python/tls.py"))
-        .env("CERTIFICATES", certificates());
+    command.env("CERTIFICATES", certificates());
     client::run(&mut Broker::start(options), command, LIMIT);
 }
 
@@ -59,14 +52,9 @@ fn java_clients_connect() {
             .set("ssl.keystore.location", certificate(keystore))
             .set("ssl.keystore.password", "secret");
         let broker = Broker::start(options);
-        let mut command = kafka::java();
+        let mut command = kafka::tool(&broker, &[], "TopicCommand");
         command
-            .arg("org.apache.kafka.tools.TopicCommand")
-            .args([
-                "--bootstrap-server",
-                &broker.bootstrap(),
-                "--command-config",
-            ])
+            .arg("--command-config")
             .arg(&config)
             .args(["--create", "--topic", "sealed"]);
         let said = client::tool(command, "");

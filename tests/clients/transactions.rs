@@ -42,11 +42,8 @@ fn transfer(command: Command) {
 /// librdkafka adds the partitions to its transactions by itself.
 #[test]
 fn records_move_once_with_confluent_kafka() {
-    match deps::python("confluent_kafka") {
-        Some(mut command) => {
-            command.arg(deps::root().join("tests/clients/python/transfer.py"));
-            transfer(command);
-        }
+    match deps::python_client("confluent_kafka", "transfer.py") {
+        Some(command) => transfer(command),
         None => deps::skip(
             "transactions::records_move_once_with_confluent_kafka",
             "Python with confluent-kafka",

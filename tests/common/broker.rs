@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use super::metrics::Page;
@@ -81,6 +81,12 @@ impl Options {
     pub fn with_acls(self) -> Options {
         let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
         self.set("authorizer.class.name", authorizer)
+    }
+
+    /// Gives the listener this protocol. It is named PLAINTEXT, because that is the only one of a tested broker.
+    pub fn with_protocol(self, protocol: &str) -> Options {
+        let map = format!("CONTROLLER:PLAINTEXT,PLAINTEXT:{protocol}");
+        self.set("listener.security.protocol.map", map)
     }
 
     /// Adds a line to the configuration file.
@@ -427,42 +433,38 @@ struct Lines {
 impl Log {
     /// All lines, as one text.
     pub fn text(&self) -> String {
-        self.0
-            .lock()
-            .expect("no panic under the lock")
-            .lines
-            .join("\n")
+        self.lock().lines.join("\n")
     }
 
     /// The lines of the process started last, as one text.
     pub fn text_since_start(&self) -> String {
-        let log = self.0.lock().expect("no panic under the lock");
+        let log = self.lock();
         log.lines[log.start..].join("\n")
     }
 
     /// The first line with `marker` in it, of the process started last.
     pub fn line_since_start(&self, marker: &str) -> Option<String> {
-        let log = self.0.lock().expect("no panic under the lock");
+        let log = self.lock();
         log.lines[log.start..]
             .iter()
             .find(|line| line.contains(marker))
             .cloned()
     }
 
+    fn lock(&self) -> MutexGuard<'_, Lines> {
+        self.0.lock().expect("no panic under the lock")
+    }
+
     fn begin(&self) {
-        let mut log = self.0.lock().expect("no panic under the lock");
+        let mut log = self.lock();
         log.start = log.lines.len();
     }
 
     fn collect(&self, pipe: impl Read + Send + 'static) {
-        let lines = Arc::clone(&self.0);
+        let log = self.clone();
         std::thread::spawn(move || {
             for line in BufReader::new(pipe).lines().map_while(Result::ok) {
-                lines
-                    .lock()
-                    .expect("no panic under the lock")
-                    .lines
-                    .push(line);
+                log.lock().lines.push(line);
             }
         });
     }

@@ -4,9 +4,9 @@
 //! success. If it prints `@restart`, the test kills the broker and starts it again. The program then reads the line
 //! `restarted` once clients can connect.
 
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command, Output, Stdio};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
 use super::Broker;
@@ -109,20 +109,12 @@ pub fn feed(command: &mut Command, input: &str) -> Output {
 /// Both outputs of a process, line by line; the channel closes when the process has closed both.
 pub fn merged_output(child: &mut Child) -> Receiver<String> {
     let (sender, lines) = channel();
-    let to_err = sender.clone();
-    let stdout = BufReader::new(child.stdout.take().expect("a pipe"));
-    let stderr = BufReader::new(child.stderr.take().expect("a pipe"));
-    std::thread::spawn(move || {
-        stdout
-            .lines()
-            .map_while(Result::ok)
-            .try_for_each(|l| sender.send(l))
-    });
-    std::thread::spawn(move || {
-        stderr
-            .lines()
-            .map_while(Result::ok)
-            .try_for_each(|l| to_err.send(l))
-    });
+    forward(child.stdout.take().expect("a pipe"), sender.clone());
+    forward(child.stderr.take().expect("a pipe"), sender);
     lines
+}
+
+fn forward(pipe: impl Read + Send + 'static, to: Sender<String>) {
+    let mut lines = BufReader::new(pipe).lines().map_while(Result::ok);
+    std::thread::spawn(move || lines.try_for_each(|line| to.send(line)));
 }

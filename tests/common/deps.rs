@@ -48,6 +48,13 @@ pub fn python(module: &str) -> Option<Command> {
     works.then(|| Command::new(interpreter))
 }
 
+/// Python with a program of `tests/clients/python`, if these modules are installed. Commas separate them.
+pub fn python_client(modules: &str, program: &str) -> Option<Command> {
+    let mut command = python(modules)?;
+    command.arg(root().join("tests/clients/python").join(program));
+    Some(command)
+}
+
 /// A program that `scripts/test.sh` has compiled, if it is there.
 pub fn built(program: &str) -> Option<Command> {
     let path = dir().join("bin").join(program);

@@ -1,13 +1,14 @@
 //! The first requests of a group's member, and the offsets of groups.
 
+use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use kafka_protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::{
     AlterShareGroupOffsetsRequest, ConsumerGroupHeartbeatRequest, FindCoordinatorRequest, GroupId,
-    OffsetCommitRequest, OffsetFetchRequest, ShareGroupHeartbeatRequest, TopicName,
-    alter_share_group_offsets_request as alter,
+    JoinGroupRequest, OffsetCommitRequest, OffsetFetchRequest, ShareGroupHeartbeatRequest,
+    TopicName, alter_share_group_offsets_request as alter,
 };
 use ringlog::protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest, Subtopology, Topology,
@@ -16,13 +17,30 @@ use ringlog::protocol::messages::streams_group_heartbeat::{
 use super::wire::{Connection, text};
 use super::{PATIENCE, wait_for, wait_until};
 
-/// Waits until a group (type 0) or a transactional id (type 1) has a coordinator. Their topic is created by the first request for one.
+/// A request for the coordinator of a group (type 0) or of a transactional id (type 1).
+pub fn find_request(key: &str, key_type: i8) -> FindCoordinatorRequest {
+    FindCoordinatorRequest::default()
+        .with_key(text(key))
+        .with_key_type(key_type)
+}
+
+/// Repeats a [`find_request`] until there is a coordinator. Their topic is created by the first request for one.
 pub fn await_coordinator(connection: &mut Connection, key: &str, key_type: i8) {
-    let request = FindCoordinatorRequest::default().with_key(text(key));
-    let request = request.with_key_type(key_type);
+    let request = find_request(key, key_type);
     wait_until("a coordinator", PATIENCE, || {
         connection.call(3, &request).error_code == 0
     });
+}
+
+/// The request with which a consumer joins a classic group. Its session and a rebalance have the same timeout.
+pub fn classic_join(group: &str, timeout_ms: i32) -> JoinGroupRequest {
+    let protocol = JoinGroupRequestProtocol::default().with_name(text("range"));
+    JoinGroupRequest::default()
+        .with_group_id(GroupId(text(group)))
+        .with_session_timeout_ms(timeout_ms)
+        .with_rebalance_timeout_ms(timeout_ms)
+        .with_protocol_type(text("consumer"))
+        .with_protocols(vec![protocol])
 }
 
 /// The heartbeat with which a member joins a group with the consumer protocol.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Mutex;
 
-use super::broker::{Options, free_address};
+use super::broker::{Broker, Options, free_address};
 use super::files::copy_dir;
 use super::{client, deps};
 
@@ -81,6 +81,16 @@ pub fn java() -> Command {
     let class_path = deps::kafka_class_path().expect("Apache Kafka in .test-deps");
     let mut command = Command::new("java");
     command.args(["-XX:TieredStopAtLevel=4", "-cp", &class_path]);
+    command
+}
+
+/// One of Kafka's tools with this broker as its bootstrap server.
+pub fn tool(broker: &Broker, java_options: &[&str], class: &str) -> Command {
+    let mut command = java();
+    command
+        .args(java_options)
+        .arg(format!("org.apache.kafka.tools.{class}"))
+        .args(["--bootstrap-server", &broker.bootstrap()]);
     command
 }
 

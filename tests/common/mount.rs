@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use super::{Broker, Options, announce, wait_for};
+use super::{Broker, Options, announce, is_ringlog, wait_for};
 
 /// Shuts down the file system of a path with `EXT4_IOC_SHUTDOWN`, which is the same as XFS's `XFS_IOC_GOINGDOWN`. The
 /// flag drops all parts of the journal that are not written yet.
@@ -133,8 +133,11 @@ impl Drop for Mount {
     }
 }
 
-/// Starts Ringlog with its data on its own file system. `None` if `test` must be skipped.
+/// Starts Ringlog with its data on its own file system. `None` if `test` must be skipped, or Kafka is under test.
 pub fn broker_on(test: &str, kind: Kind, options: Options) -> Option<(Broker, Mount)> {
+    if !is_ringlog() {
+        return None;
+    }
     let mut broker = Broker::start(options);
     broker.terminate("TERM");
     let mount = Mount::new(test, kind, &broker.data_dir())?;

@@ -3,7 +3,6 @@
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use base64::Engine;
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
@@ -13,6 +12,7 @@ use ringlog::metadata::config::{ClientCertificates, Keystore, Place, Tls};
 use serde_json::{Value, json};
 
 use crate::common::deps;
+use crate::common::history::now_ms;
 
 #[derive(Clone)]
 pub struct Provider {
@@ -71,8 +71,7 @@ impl Provider {
     /// A token that is valid, except for these claims.
     pub fn token(&self, user: &str, changes: Value) -> String {
         let state = self.state();
-        let now = SystemTime::now().duration_since(UNIX_EPOCH);
-        let now = now.expect("a clock").as_secs();
+        let now = now_ms() as u64 / 1000;
         let end = now + state.lifetime_seconds;
         let mut claims = json!({"iss": "id", "aud": "kafka", "sub": user, "iat": now, "exp": end});
         for (name, value) in changes.as_object().expect("claims") {

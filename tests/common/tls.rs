@@ -21,6 +21,11 @@ pub fn certificate(file: &str) -> String {
     certificates().join(file).display().to_string()
 }
 
+/// The path of a keystore or a truststore in its folder `trust`.
+pub fn store(name: &str) -> String {
+    certificate(&format!("trust/{name}"))
+}
+
 /// Connects with a truststore, and perhaps a keystore, from that folder. The first use of the stream does the handshake.
 pub fn connect(address: SocketAddr, truststore: &str, keystore: Option<&str>) -> TlsStream {
     let (truststore, keystore) = (certificate(truststore), keystore.map(certificate));

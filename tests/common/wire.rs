@@ -16,8 +16,8 @@ use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListO
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{
-    FetchRequest, IncrementalAlterConfigsRequest, ListOffsetsRequest, MetadataRequest,
-    MetadataResponse, ProduceRequest, RequestHeader, TopicName,
+    ApiVersionsRequest, FetchRequest, IncrementalAlterConfigsRequest, ListOffsetsRequest,
+    MetadataRequest, MetadataResponse, ProduceRequest, RequestHeader, TopicName,
 };
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request, StrBytes};
 use kafka_protocol::records::{
@@ -311,6 +311,13 @@ pub fn list_offsets_request(topic: &str, index: i32, timestamp: i64) -> ListOffs
     ListOffsetsRequest::default()
         .with_replica_id((-1).into())
         .with_topics(vec![topic])
+}
+
+/// ApiVersions with the name and the version of a client's software, which it requires from version 3.
+pub fn introduction(name: &str, version: &str) -> ApiVersionsRequest {
+    ApiVersionsRequest::default()
+        .with_client_software_name(text(name))
+        .with_client_software_version(text(version))
 }
 
 /// A request for the metadata of one topic, which allows its creation.

@@ -224,21 +224,20 @@ fn share_tools() {
 
 /// Runs one of Kafka's tools with this broker as its bootstrap server, and returns what it prints.
 fn tool(broker: &Broker, class: &str, arguments: &[&str], input: &str) -> String {
-    let mut command = java();
-    command
-        .arg(format!("org.apache.kafka.tools.{class}"))
-        .args(["--bootstrap-server", &broker.bootstrap()])
-        .args(arguments);
+    let mut command = kafka::tool(broker, &JAVA_OPTIONS, class);
+    command.args(arguments);
     client::tool(command, input)
 }
 
 /// Tools run for seconds, so use the fast compiler and a simple garbage collector.
+const JAVA_OPTIONS: [&str; 3] = [
+    "-XX:TieredStopAtLevel=1",
+    "-XX:+UseSerialGC",
+    "-Dlog4j2.level=OFF",
+];
+
 fn java() -> Command {
     let mut command = kafka::java();
-    command.args([
-        "-XX:TieredStopAtLevel=1",
-        "-XX:+UseSerialGC",
-        "-Dlog4j2.level=OFF",
-    ]);
+    command.args(JAVA_OPTIONS);
     command
 }

@@ -10,12 +10,15 @@ use std::process::Command;
 use std::time::Duration;
 
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
-use kafka_protocol::messages::{DescribeConfigsRequest, FindCoordinatorRequest, GroupId};
+use kafka_protocol::messages::{DescribeConfigsRequest, GroupId};
 
 use crate::cluster::run_trial;
 use crate::common::broker::{Kind, ringlog_binary};
 use crate::common::codes::TOPIC_RESOURCE;
-use crate::common::groups::{await_commit, await_coordinator, commit_request, offsets_request};
+use crate::common::files::all_below;
+use crate::common::groups::{
+    await_commit, await_coordinator, commit_request, find_request, offsets_request,
+};
 use crate::common::transactions::init_request;
 use crate::common::wire::{Connection, LATEST, batch, metadata_request, text};
 use crate::common::{Broker, Options, deps, kafka, quotas, refusal, topics, wait_for, wait_until};
@@ -276,15 +279,7 @@ fn differs(said: &str, difference: &str) -> bool {
 
 /// The names and sizes of all files of a directory.
 fn files(directory: &Path) -> BTreeMap<PathBuf, u64> {
-    let mut found = BTreeMap::new();
-    for entry in fs::read_dir(directory).expect("a directory") {
-        let path = entry.expect("an entry").path();
-        match path.is_dir() {
-            true => found.extend(files(&path)),
-            false => drop(found.insert(path.clone(), fs::metadata(path).expect("a file").len())),
-        }
-    }
-    found
+    all_below(directory, |path| Ok(fs::metadata(path)?.len()))
 }
 
 #[test]
@@ -359,8 +354,7 @@ fn kafka_and_its_tools_read_a_directory_that_ringlog_created() {
     let mut ringlog = broker.connect();
     ringlog.create_topic("first", 1, &[]);
     commit(&mut ringlog, "first", 7..8);
-    let coordinator = FindCoordinatorRequest::default().with_key_type(1);
-    let coordinator = coordinator.with_key(text("writer"));
+    let coordinator = find_request("writer", 1);
     let producer = init_request(Some("writer")).with_transaction_timeout_ms(54_321);
     wait_until("a producer id", ANSWER_LIMIT, || {
         ringlog.call(2, &coordinator);

@@ -5,7 +5,7 @@ use std::io::{Read, Write};
 
 use crate::check::{ringlog, run};
 use crate::common::broker::Kind;
-use crate::common::tls::certificate;
+use crate::common::tls::store;
 use crate::common::{Broker, Options, refusal, tls};
 
 #[test]
@@ -37,10 +37,6 @@ fn the_variables_of_bitnamis_image_apply() {
     let broker = Broker::start_kind(Kind::Ringlog, options);
     let metadata = broker.connect().metadata("t");
     assert_eq!(metadata.topics[0].error_code, 29);
-}
-
-fn store(name: &str) -> String {
-    certificate(&format!("trust/{name}"))
 }
 
 /// True if the owner of a keystore gets an answer to ApiVersions.

@@ -2,15 +2,15 @@
 
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::{
-    ApiVersionsRequest, ConsumerGroupDescribeRequest, FindCoordinatorRequest, GroupId,
-    ListTransactionsRequest, ShareFetchRequest,
+    ApiVersionsRequest, ConsumerGroupDescribeRequest, GroupId, ListTransactionsRequest,
+    ShareFetchRequest,
 };
 use kafka_protocol::records::Compression;
 
 use super::LIMIT;
 use crate::common::broker::Kind;
 use crate::common::codes::{BROKER_RESOURCE, SHARE_SESSION_LIMIT_REACHED};
-use crate::common::groups::{consumer_join, share_reset_request};
+use crate::common::groups::{consumer_join, find_request, share_reset_request};
 use crate::common::metrics::get;
 use crate::common::sasl::log_in;
 use crate::common::transactions::init_request;
@@ -28,9 +28,8 @@ pub fn with_logins(setting: &str, value: usize) -> Broker {
 
 pub fn logins() -> Options {
     let users = r#"a.PlainLoginModule required user_admin="secret" user_ann="secret";"#;
-    let protocols = "CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT";
     Options::quick_groups()
-        .set("listener.security.protocol.map", protocols)
+        .with_protocol("SASL_PLAINTEXT")
         .set("sasl.enabled.mechanisms", "PLAIN")
         .set("listener.name.plaintext.plain.sasl.jaas.config", users)
         .set("transaction.state.log.num.partitions", 1)
@@ -41,9 +40,7 @@ pub fn logins() -> Options {
 
 /// Waits until the coordinator has loaded.
 fn init(connection: &mut Connection, id: &str) -> i16 {
-    let find = FindCoordinatorRequest::default()
-        .with_key(text("any"))
-        .with_key_type(1);
+    let find = find_request("any", 1);
     let request = init_request(Some(id));
     wait_for("the coordinator", LIMIT, || {
         connection.call(3, &find);
@@ -109,7 +106,7 @@ fn the_size_of_responses_is_a_setting() {
     assert_eq!(init(&mut ann, &long), 0);
     let joining = consumer_join("g", &long, "t");
     wait_until("a member", LIMIT, || {
-        ann.call(3, &FindCoordinatorRequest::default().with_key(text("g")));
+        ann.call(3, &find_request("g", 0));
         ann.call(1, &joining).error_code == 0
     });
     let describe = ConsumerGroupDescribeRequest::default().with_group_ids(vec![GroupId(text("g"))]);
@@ -162,7 +159,7 @@ fn one_tenant_cannot_use_up_the_share_partitions() {
     let start = |connection: &mut Connection, number: usize| {
         let request = share_reset_request(&format!("{number:x>5000}"), "t", 0);
         wait_for("the coordinators", LIMIT, || {
-            connection.call(3, &FindCoordinatorRequest::default().with_key(text("any")));
+            connection.call(3, &find_request("any", 0));
             let answer = connection.call(0, &request);
             let error = answer.responses.first()?.partitions[0].error_code;
             Some(error).filter(|it| !(14..=16).contains(it))

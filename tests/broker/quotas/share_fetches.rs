@@ -3,11 +3,11 @@
 use kafka_protocol::messages::share_fetch_request::{
     AcknowledgementBatch, FetchPartition, FetchTopic,
 };
-use kafka_protocol::messages::{FindCoordinatorRequest, GroupId, ShareFetchRequest};
+use kafka_protocol::messages::{GroupId, ShareFetchRequest};
 
 use super::{LIMIT, open, produce, set_quota, with_topic};
 use crate::common::codes::SHARE_SESSION_LIMIT_REACHED;
-use crate::common::groups::share_join;
+use crate::common::groups::{find_request, share_join};
 use crate::common::wire::{Connection, text};
 use crate::common::{Options, wait_for, wait_until};
 
@@ -29,7 +29,7 @@ fn a_member_over_its_quota_acknowledges_but_locks_nothing() {
     free.configure(32, "g", "share.auto.offset.reset", Some("earliest"));
     let join = share_join("g", "a", "t");
     let assigned = wait_for("the assignment", LIMIT, || {
-        free.call(0, &FindCoordinatorRequest::default().with_key(text("g")));
+        free.call(0, &find_request("g", 0));
         free.call(1, &join).assignment?.topic_partitions.pop()
     });
     for _ in 0..2 {

@@ -9,7 +9,6 @@ use kafka_protocol::messages::{
     CreateAclsRequest, CreateDelegationTokenRequest, DeleteAclsRequest, DescribeConfigsRequest,
     DescribeShareGroupOffsetsRequest, GroupId, ListGroupsRequest, TopicName,
 };
-use kafka_protocol::protocol::Request;
 use kafka_protocol::records::Compression;
 use ringlog::base::TimestampMs;
 use ringlog::protocol::ErrorCode;
@@ -19,16 +18,14 @@ use ringlog::protocol::messages::{
 use ringlog::protocol::records::{BatchBuilder, Codec};
 use tempfile::NamedTempFile;
 
-use super::LIMIT;
 use super::limits::{POLICY_VIOLATION, await_metric, logins, with_logins};
+use super::{LIMIT, is_answered};
 use crate::common::broker::Kind;
 use crate::common::codes::{BROKER_RESOURCE, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, TOPIC_RESOURCE};
 use crate::common::groups::{await_coordinator, offsets_request, streams_join};
 use crate::common::history::now_ms;
 use crate::common::sasl::log_in;
-use crate::common::wire::{
-    Connection, Heard, acl, all_configs_of, compressed_batch, decode_own, text,
-};
+use crate::common::wire::{Connection, acl, all_configs_of, compressed_batch, decode_own, text};
 use crate::common::{Broker, Options, topics, wait_for, wait_until};
 
 const REQUEST: &str = "ringlog.request.decoded.max.bytes";
@@ -50,12 +47,12 @@ fn the_size_of_requests_is_a_setting() {
     let broker = with_logins(REQUEST, 8 << 20);
     let offsets = |count| {
         let request = offsets_request("g", "t", vec![0; count]);
-        is_answered(log_in(&broker, "ann"), 7, &request)
+        is_answered(&mut log_in(&broker, "ann"), 7, &request)
     };
     // One byte for each on the wire, and 16 in memory.
     let filter = |count| {
         let request = ListGroupsRequest::default().with_states_filter(vec![text(""); count]);
-        is_answered(log_in(&broker, "ann"), 4, &request)
+        is_answered(&mut log_in(&broker, "ann"), 4, &request)
     };
     assert!(offsets(375_000));
     await_metric(&broker, r#"ringlog_limit_used{limit="request"} 6291456"#);
@@ -73,14 +70,6 @@ fn the_size_of_requests_is_a_setting() {
     });
 }
 
-fn is_answered<R: Request>(mut client: Connection, version: i16, request: &R) -> bool {
-    client.send(version, request);
-    match client.hear(LIMIT) {
-        Heard::Silence => panic!("neither an answer nor a refusal"),
-        heard => heard != Heard::Closed,
-    }
-}
-
 #[test]
 fn a_large_change_is_decided_and_audited() {
     let file = NamedTempFile::new().expect("a temporary file");
@@ -90,7 +79,7 @@ fn a_large_change_is_decided_and_audited() {
     let unknown = (0..700_000).map(|it| TopicName(text(&it.to_string())));
     request.topic_names.splice(..0, unknown);
     let _broker = assert_raised(options, |broker| {
-        is_answered(log_in(broker, "admin"), 4, &request)
+        is_answered(&mut log_in(broker, "admin"), 4, &request)
     });
     wait_for("the event", LIMIT, || {
         let events = fs::read_to_string(file.path()).ok()?;

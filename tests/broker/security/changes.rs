@@ -2,15 +2,14 @@
 
 use std::fs;
 
-use kafka_protocol::messages::FindCoordinatorRequest;
 use ringlog::protocol::encode_request;
 use ringlog::protocol::messages::streams_group_heartbeat::{Subtopology, TopicInfo};
 use serde_json::Value;
 use tempfile::NamedTempFile;
 
-use crate::common::groups::streams_join;
+use crate::common::groups::{find_request, streams_join};
 use crate::common::transactions::{marker, write_marker};
-use crate::common::wire::{Connection, Heard, batch, metadata_request, text};
+use crate::common::wire::{Connection, Heard, batch, metadata_request};
 use crate::common::{Broker, Options, quotas, wait_for};
 use crate::security::{LIMIT, run, start};
 
@@ -112,7 +111,7 @@ impl Audited {
 fn topics_of_streams_and_of_a_first_use_are_audited_and_limited() {
     let mut it = Audited::start();
     it.limit_mutations();
-    let find = FindCoordinatorRequest::default().with_key(text("first"));
+    let find = find_request("first", 0);
     assert_eq!(it.client.call(3, &find).error_code, 0);
     assert_eq!(
         it.event("FindCoordinator", "__consumer_offsets")["result"],

@@ -16,14 +16,11 @@ use crate::common::{Broker, Options};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// A listener with logins and ACLs. It is named PLAINTEXT, because that is the only one of a tested broker.
+/// A listener with logins and ACLs.
 fn protected(protocol: &str) -> Options {
     let users = "a.PlainLoginModule required user_admin=\"secret\" user_ann=\"secret\";";
     Options::quick_groups()
-        .set(
-            "listener.security.protocol.map",
-            format!("CONTROLLER:PLAINTEXT,PLAINTEXT:{protocol}"),
-        )
+        .with_protocol(protocol)
         .set("ssl.keystore.location", certificate("broker.pem"))
         .set("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512")
         .set("listener.name.plaintext.plain.sasl.jaas.config", users)

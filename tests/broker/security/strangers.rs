@@ -5,13 +5,11 @@ use std::net::TcpStream;
 use std::os::unix::process::ExitStatusExt;
 
 use kafka_protocol::messages::IncrementalAlterConfigsRequest;
-use kafka_protocol::messages::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig,
-};
 
+use crate::common::codes::BROKER_RESOURCE;
 use crate::common::sasl::{authenticate, log_in};
 use crate::common::tls::{TlsStream, certificate};
-use crate::common::wire::{Heard, decode_answer, read_frame, text};
+use crate::common::wire::{Heard, config_change, decode_answer, read_frame};
 use crate::common::{Broker, Options, tls, wait_for};
 use crate::security::{LIMIT, protected, start};
 
@@ -74,18 +72,12 @@ fn connect(broker: &Broker) -> TlsStream {
 
 /// Sets the keystore of the listener. Returns the error message.
 fn set_keystore(broker: &Broker, file: &str, password: &str) -> String {
-    let set = |(name, value): (&str, &str)| {
-        AlterableConfig::default()
-            .with_name(text(&format!(
-                "listener.name.plaintext.ssl.keystore.{name}"
-            )))
-            .with_value(Some(text(value)))
+    let set = |name: &str, value: &str| {
+        let name = format!("listener.name.plaintext.ssl.keystore.{name}");
+        config_change(BROKER_RESOURCE, "1", &name, Some(value))
     };
-    let settings = [("location", &*certificate(file)), ("password", password)].map(set);
-    let resource = AlterConfigsResource::default()
-        .with_resource_type(4)
-        .with_resource_name(text("1"))
-        .with_configs(settings.to_vec());
+    let mut resource = set("location", &certificate(file));
+    resource.configs.extend(set("password", password).configs);
     let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
     let frame = broker.connect().frame(1, &request);
     let mut stream = connect(broker);
@@ -99,10 +91,7 @@ fn set_keystore(broker: &Broker, file: &str, password: &str) -> String {
 #[test]
 fn a_listener_gets_another_keystore_while_it_runs() {
     let options = Options::default()
-        .set(
-            "listener.security.protocol.map",
-            "CONTROLLER:PLAINTEXT,PLAINTEXT:SSL",
-        )
+        .with_protocol("SSL")
         .set("ssl.keystore.location", certificate("broker.pem"));
     let mut broker = start(options);
     // Only the second keystore has the authority in its chain.

@@ -1,11 +1,11 @@
 //! The console's answers about clients, shards, the host and benchmarks.
 
-use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest};
+use kafka_protocol::messages::MetadataRequest;
 use serde_json::{Value, json};
 
 use crate::common::node::Visitor;
 use crate::common::wait_until;
-use crate::common::wire::{Heard, batch, text};
+use crate::common::wire::{Heard, batch, introduction};
 use crate::telemetry::{LIMIT, broker_with_lag, ringlog};
 
 const BENCH_TOPIC: &str = "__ringlog_bench_";
@@ -15,8 +15,7 @@ fn clients_are_listed_with_their_refusals_also_when_they_are_gone() {
     let (broker, _) = broker_with_lag();
     let visitor = Visitor(&broker, None);
     let mut shop = broker.connect().with_client_id("till");
-    let hello = ApiVersionsRequest::default().with_client_software_name(text("abacus"));
-    shop.call(3, &hello.with_client_software_version(text("1.2")));
+    shop.call(3, &introduction("abacus", "1.2"));
     for _ in 0..2 {
         assert_eq!(shop.produce("orders", 0, batch(&[&[0; 2000]])).0, 10);
     }

@@ -30,13 +30,9 @@ fn subscription() -> Bytes {
 fn rebalance(broker: &Broker) -> i16 {
     let mut connections: Vec<_> = (0..MEMBERS).map(|_| broker.connect()).collect();
     find_coordinator(&mut connections[0]);
-    let protocol = JoinGroupRequestProtocol::default().with_name("range".into());
-    let join = JoinGroupRequest::default()
-        .with_group_id(group_id("sink"))
-        .with_session_timeout_ms(600_000)
-        .with_rebalance_timeout_ms(600_000)
-        .with_protocol_type("consumer".into())
-        .with_protocols(vec![protocol.clone().with_metadata(subscription())]);
+    let small = classic_join("sink", 600_000);
+    let mut join = small.clone();
+    join.protocols[0].metadata = subscription();
     let promise = |connection: &mut Connection| {
         wait_for("a member id", LIMIT, || {
             let answer = connection.call(5, &join);
@@ -45,8 +41,7 @@ fn rebalance(broker: &Broker) -> i16 {
     };
     let ids: Vec<StrBytes> = connections.iter_mut().map(promise).collect();
     // Only a later rebalance waits for all members that have got an id. The first one ends with its delay.
-    let alone = join.clone().with_member_id(ids[0].clone());
-    let alone = connections[0].call(5, &alone.with_protocols(vec![protocol]));
+    let alone = connections[0].call(5, &small.with_member_id(ids[0].clone()));
     assert_eq!((alone.error_code, alone.generation_id), (0, 1));
     for (connection, id) in connections.iter_mut().zip(&ids) {
         connection.send(5, &join.clone().with_member_id(id.clone()));

@@ -13,7 +13,7 @@ use crate::logins::oauth::with_groups;
 
 /// `audited` has events that the audit log must have for the admin port.
 fn run(options: Options, protocol: &str, tokens: &[(&str, String)], audited: &[&str]) {
-    let Some(mut command) = deps::python("confluent_kafka") else {
+    let Some(mut command) = deps::python_client("confluent_kafka", "admin_port.py") else {
         return deps::skip("logins::admin_port", "confluent_kafka");
     };
     let home = tempfile::tempdir().expect("a temporary directory");
@@ -22,7 +22,6 @@ fn run(options: Options, protocol: &str, tokens: &[(&str, String)], audited: &[&
     let mut broker = Broker::start(options);
     let admin = broker.admin();
     command
-        .arg(deps::root().join("tests/clients/python/admin_port.py"))
         .arg(protocol)
         .env("ADMIN", admin.to_string())
         .env("CERTIFICATES", certificates())

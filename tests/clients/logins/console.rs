@@ -11,7 +11,7 @@ use crate::logins::{LIMIT, with_logins};
 
 /// Runs a function of `tests/clients/python/console_api.py`.
 fn run(options: Options, scenario: &str, token: &str) {
-    let Some(mut command) = deps::python("confluent_kafka") else {
+    let Some(mut command) = deps::python_client("confluent_kafka", "console_api.py") else {
         return deps::skip("logins::console", "confluent_kafka");
     };
     let home = tempfile::tempdir().expect("a temporary directory");
@@ -20,7 +20,6 @@ fn run(options: Options, scenario: &str, token: &str) {
     let mut broker = Broker::start_kind(Kind::Ringlog, options);
     let admin = broker.admin();
     command
-        .arg(deps::root().join("tests/clients/python/console_api.py"))
         .arg(scenario)
         .env("ADMIN", admin.to_string())
         .env("AUDIT", audit)
@@ -32,9 +31,8 @@ fn run(options: Options, scenario: &str, token: &str) {
 
 /// The listener and the admin port use this protocol.
 pub fn with_tls(options: Options, protocol: &str) -> Options {
-    let map = format!("CONTROLLER:PLAINTEXT,PLAINTEXT:{protocol}");
     options
-        .set("listener.security.protocol.map", map)
+        .with_protocol(protocol)
         .set("ssl.keystore.location", certificate("broker.pem"))
         .set("ringlog.admin.listener.name", "PLAINTEXT")
 }

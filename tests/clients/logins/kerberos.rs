@@ -53,10 +53,8 @@ fn the_java_client_logs_in_with_kerberos() {
         kdc.jaas("app/one")
     );
     fs::write(&config, settings).expect("a writable directory");
-    let output = kafka::java()
+    let output = kafka::tool(&broker, &[], "DelegationTokenCommand")
         .envs(kdc.environment())
-        .arg("org.apache.kafka.tools.DelegationTokenCommand")
-        .args(["--bootstrap-server", &broker.bootstrap()])
         .args([
             "--create",
             "--max-life-time-period",

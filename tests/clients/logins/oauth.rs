@@ -87,11 +87,9 @@ fn run_client(mut command: Command) {
 
 #[test]
 fn python_clients_show_tokens() {
-    let found = deps::python("confluent_kafka, kafka");
-    let Some(mut command) = found else {
+    let Some(command) = deps::python_client("confluent_kafka, kafka", "oauth.py") else {
         return deps::skip("logins::python_clients_show_tokens", "Python's clients");
     };
-    command.arg(deps::root().join("tests/clients/python/oauth.py"));
     run_client(command);
 }
 
@@ -128,13 +126,9 @@ fn kafkas_tools_get_tokens() {
              sasl.jaas.config={MODULE} clientId={client} clientSecret=hush extension_zone=a;\n"
         );
         fs::write(&config, settings).expect("a writable directory");
-        let mut command = kafka::java();
+        let allowed = format!("-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={url}");
+        let mut command = kafka::tool(&broker, &[&allowed], "TopicCommand");
         command
-            .arg(format!(
-                "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={url}"
-            ))
-            .arg("org.apache.kafka.tools.TopicCommand")
-            .args(["--bootstrap-server", &broker.bootstrap()])
             .args(["--create", "--topic", "a", "--command-config"])
             .arg(&config);
         let output = command.output().expect("java starts");

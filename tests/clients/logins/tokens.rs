@@ -15,10 +15,12 @@ use ringlog::sasl::scram::Hash;
 
 use crate::common::broker::Kind;
 use crate::common::codes::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
-use crate::common::sasl::{choose, plain};
+use crate::common::sasl::choose;
 use crate::common::wire::Connection;
 use crate::common::{Broker, Options, deps, wait_until};
-use crate::logins::{LIMIT, SASL_AUTHENTICATION_FAILED, command_config, tool, with_logins};
+use crate::logins::{
+    LIMIT, SASL_AUTHENTICATION_FAILED, command_config, log_in_as_admin, tool, with_logins,
+};
 
 const DELEGATION_TOKEN_AUTH_DISABLED: i16 = 61;
 
@@ -28,11 +30,8 @@ fn with_tokens() -> Options {
 
 fn as_admin(broker: &Broker) -> Connection {
     let mut connection = broker.connect();
-    assert_eq!(connection.call(1, &choose("PLAIN")).error_code, 0);
     assert_eq!(
-        connection
-            .call(2, &plain("admin", "admin-secret"))
-            .error_code,
+        log_in_as_admin(&mut connection, "admin-secret").error_code,
         0
     );
     connection

@@ -10,7 +10,7 @@ use ringlog::metadata::config::{Keystore, PeerTls, Place};
 
 use crate::common::broker::{Kind, ringlog_binary};
 use crate::common::refusal::refused;
-use crate::common::tls::certificate;
+use crate::common::tls::store;
 use crate::common::{Broker, Options};
 use crate::tls::{LIMIT, with_tls};
 
@@ -23,10 +23,6 @@ const CASES: [(&str, &str, bool); 4] = [
     ("leaf.pem", "by-leaf.pem", false),
     ("chain.p12", "by-root.pem", false),
 ];
-
-fn store(name: &str) -> String {
-    certificate(&format!("trust/{name}"))
-}
 
 /// The listener and the admin port show the same certificate.
 fn showing(keystore: &str) -> Options {

@@ -1,16 +1,14 @@
 //! Disks that fail, fill up, or lose records.
 
-use std::os::unix::fs::FileExt;
-
-use crate::cluster::{Cluster, LIMIT};
+use crate::cluster::{Cluster, LIMIT, skips_without_kcat};
+use crate::common::files::overwrite;
 use crate::common::mount::{self, Mount};
-use crate::common::{deps, wait_until};
+use crate::common::wait_until;
 
 #[test]
 fn others_take_over_from_a_broker_whose_disk_fails() {
-    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
-        let test = "others_take_over_from_a_broker_whose_disk_fails";
-        return deps::skip(test, "Java with Kafka's jars, and kcat");
+    if skips_without_kcat("others_take_over_from_a_broker_whose_disk_fails") {
+        return;
     }
     let cluster = Cluster::start();
     cluster.create_topic();
@@ -33,8 +31,8 @@ fn others_take_over_from_a_broker_whose_disk_fails() {
 #[test]
 fn others_take_over_from_a_broker_whose_disk_is_full() {
     let test = "others_take_over_from_a_broker_whose_disk_is_full";
-    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
-        return deps::skip(test, "Java with Kafka's jars, and kcat");
+    if skips_without_kcat(test) {
+        return;
     }
     let cluster = Cluster::stopped("");
     let mut disks = Vec::new();
@@ -63,9 +61,8 @@ fn others_take_over_from_a_broker_whose_disk_is_full() {
 /// The disks of the leader and of a follower change a byte of an old segment.
 #[test]
 fn damaged_records_are_copied_from_another_broker() {
-    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
-        let test = "damaged_records_are_copied_from_another_broker";
-        return deps::skip(test, "Java with Kafka's jars, and kcat");
+    if skips_without_kcat("damaged_records_are_copied_from_another_broker") {
+        return;
     }
     let often = "ringlog.scrub.interval.ms=1\nringlog.scrub.max.bytes.per.second=100000000\n";
     let cluster = Cluster::with_settings(&format!("{often}min.insync.replicas=3\n"));
@@ -78,10 +75,7 @@ fn damaged_records_are_copied_from_another_broker() {
         let path = path.join("t-0/00000000000000000000.log");
         let read = || std::fs::read(&path).ok()?.get(500_000).copied();
         let intact = read().expect("a segment");
-        let file = std::fs::File::options().write(true).open(&path);
-        let file = file.expect("the first segment");
-        let changed = file.write_all_at(&[!intact], 500_000);
-        changed.expect("writable");
+        overwrite(&path, 500_000, &[!intact]);
         wait_until("the intact record", LIMIT, || read() == Some(intact));
         cluster.wait_for_isr(3);
     }
@@ -91,9 +85,8 @@ fn damaged_records_are_copied_from_another_broker() {
 /// Both replicas stop cleanly, so the controller trusts them. The one that has lost records comes back first.
 #[test]
 fn a_replica_that_has_lost_records_never_leads() {
-    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
-        let test = "a_replica_that_has_lost_records_never_leads";
-        return deps::skip(test, "Java with Kafka's jars, and kcat");
+    if skips_without_kcat("a_replica_that_has_lost_records_never_leads") {
+        return;
     }
     let cluster = Cluster::with_settings("min.insync.replicas=2\n");
     cluster.create_topic();

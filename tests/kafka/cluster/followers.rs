@@ -152,11 +152,10 @@ fn a_follower_waits_for_its_min_bytes_in_silence(cluster: &Cluster) {
 /// Only one partition of the directory notices the failure. The others have no new records.
 fn replicas_in_a_failed_directory_stay_out_of_the_isr(cluster: &Cluster) {
     let (first, home) = (cluster.data_dir(3), cluster.home.path().join("broker-3"));
-    let (second, file) = (home.join("second"), home.join("server.properties"));
+    let second = home.join("second");
     cluster.script(&["stop", "3"]);
-    let settings = std::fs::read_to_string(&file).expect("the script wrote it");
-    let log_dirs = format!("log.dirs={},{}\n", first.display(), second.display());
-    std::fs::write(file, settings + &log_dirs).expect("writable");
+    let log_dirs = format!("log.dirs={},{}", first.display(), second.display());
+    cluster.add_setting(3, &log_dirs);
     cluster.script(&["start", "3"]);
     create(cluster, "disks", 6, 3, &[]);
     (0..6).for_each(|index| append(cluster, "disks", index, -1, value(10)));

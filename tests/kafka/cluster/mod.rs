@@ -19,11 +19,12 @@ use kafka_protocol::messages::alter_partition_reassignments_request::{
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
 use kafka_protocol::messages::{
     AlterPartitionReassignmentsRequest, BrokerId, CreateTopicsRequest, DeleteRecordsRequest,
-    FindCoordinatorRequest, MetadataRequest, SaslAuthenticateRequest, TopicName,
+    MetadataRequest, SaslAuthenticateRequest, TopicName,
 };
 
 use crate::common::broker::{free_address, ringlog_binary};
 use crate::common::codes::{BROKER_RESOURCE, TOPIC_RESOURCE};
+use crate::common::groups::find_request;
 use crate::common::sasl::authenticate;
 use crate::common::wire::{Connection, fetch_request, metadata_request, text};
 use crate::common::{client, deps, kafka, topics, wait_for, wait_until};
@@ -99,6 +100,13 @@ impl Cluster {
         self.home.path().join(format!("broker-{broker}/data"))
     }
 
+    /// Adds a line to the settings of a broker that is stopped.
+    fn add_setting(&self, broker: i32, line: &str) {
+        let file = self.data_dir(broker).with_file_name("server.properties");
+        let settings = std::fs::read_to_string(&file).expect("the script wrote it");
+        std::fs::write(file, format!("{settings}{line}\n")).expect("writable");
+    }
+
     fn script(&self, arguments: &[&str]) {
         let log = std::fs::File::create(self.home.path().join("script.log")).expect("writable");
         let status = Command::new("scripts/cluster.sh")
@@ -148,10 +156,7 @@ impl Cluster {
 
     /// The broker that coordinates the transactions of this id.
     fn transaction_coordinator(&self, id: &str) -> i32 {
-        let request = FindCoordinatorRequest::default()
-            .with_key(text(id))
-            .with_key_type(1);
-        self.connect(1).call(3, &request).node_id.0
+        self.connect(1).call(3, &find_request(id, 1)).node_id.0
     }
 
     fn kcat(&self, arguments: &[&str]) -> Command {
@@ -254,6 +259,15 @@ impl Drop for Cluster {
     }
 }
 
+/// True if Apache Kafka or kcat is not installed. `test` is then reported as skipped.
+fn skips_without_kcat(test: &str) -> bool {
+    let is_missing = deps::kafka_class_path().is_none() || !deps::on_path("kcat");
+    if is_missing {
+        deps::skip(test, "Java with Kafka's jars, and kcat");
+    }
+    is_missing
+}
+
 /// A request to create topics, with time for all brokers to follow.
 fn creation(topics: Vec<CreatableTopic>) -> CreateTopicsRequest {
     topics::creation(topics).with_timeout_ms(30_000)
@@ -292,9 +306,8 @@ fn free_ports() -> u16 {
 
 #[test]
 fn other_brokers_take_over_and_nothing_is_lost() {
-    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
-        let test = "other_brokers_take_over_and_nothing_is_lost";
-        return deps::skip(test, "Java with Kafka's jars, and kcat");
+    if skips_without_kcat("other_brokers_take_over_and_nothing_is_lost") {
+        return;
     }
     let cluster = Cluster::start();
     cluster.create_topic();
@@ -355,9 +368,8 @@ fn brokers_log_in_at_each_other_and_at_the_controller() {
 /// All nodes ask for certificates. `acks=all` proves that the followers reach their leader.
 #[test]
 fn nodes_encrypt_their_connections() {
-    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
-        let test = "nodes_encrypt_their_connections";
-        return deps::skip(test, "Java with Kafka's jars, and kcat");
+    if skips_without_kcat("nodes_encrypt_their_connections") {
+        return;
     }
     let folder = deps::root().join("tests/certificates");
     let folder = folder.display();
@@ -385,9 +397,8 @@ fn nodes_encrypt_their_connections() {
 /// DeleteRecords can move the start of a log into a batch.
 #[test]
 fn a_new_replica_joins_although_the_log_begins_inside_of_a_batch() {
-    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
-        let test = "a_new_replica_joins_although_the_log_begins_inside_of_a_batch";
-        return deps::skip(test, "Java with Kafka's jars, and kcat");
+    if skips_without_kcat("a_new_replica_joins_although_the_log_begins_inside_of_a_batch") {
+        return;
     }
     let cluster = Cluster::start();
     cluster.create_topic();
@@ -408,9 +419,8 @@ fn a_new_replica_joins_although_the_log_begins_inside_of_a_batch() {
 
 #[test]
 fn a_new_replica_copies_no_faster_than_its_quota() {
-    if deps::kafka_class_path().is_none() || !deps::on_path("kcat") {
-        let test = "a_new_replica_copies_no_faster_than_its_quota";
-        return deps::skip(test, "Java with Kafka's jars, and kcat");
+    if skips_without_kcat("a_new_replica_copies_no_faster_than_its_quota") {
+        return;
     }
     let cluster = Cluster::start();
     cluster.create_topic();

@@ -2,7 +2,6 @@
 //! on the brokers 1 and 2, and broker 3 is only asked for metadata.
 
 use std::collections::BTreeMap;
-use std::os::unix::fs::FileExt;
 
 use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
 use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
@@ -11,6 +10,7 @@ use ringlog::protocol::records::{BatchBuilder, Batches};
 use super::*;
 use crate::cluster::followers::{SETTINGS, create};
 use crate::common::codes::{BROKER_RESOURCE, CORRUPT_MESSAGE};
+use crate::common::files::{compacted, overwrite};
 use crate::common::history::now_ms;
 use crate::common::topics::{ask_to_move, delete_records};
 use crate::common::transactions::{marker, write_marker};
@@ -231,11 +231,8 @@ fn a_move_does_not_bring_repaired_damage_back(topic: &Topic<'_>) {
         .configure(BROKER_RESOURCE, "", RATE, Some("1000"));
     let first = topic.cluster.data_dir(2);
     let second = first.with_file_name("second");
-    let file = first.with_file_name("server.properties");
-    let settings = std::fs::read_to_string(&file).expect("the script wrote it");
-    let (from, to) = (first.display(), second.display());
-    let settings = format!("{settings}log.dirs={from},{to}\n");
-    std::fs::write(file, settings).expect("writable");
+    let log_dirs = format!("log.dirs={},{}", first.display(), second.display());
+    topic.cluster.add_setting(2, &log_dirs);
     topic.start(2);
     topic.wait_until_well();
     let error = ask_to_move(&mut topic.cluster.connect(2), topic.name, 0, &second);
@@ -335,9 +332,7 @@ fn a_quota_does_not_interrupt_a_whole_copy(topic: &Topic<'_>) {
         topic.write(key, Some(LARGE));
     }
     topic.fill_until_compacted(1, 6);
-    let file = topic.cluster.home.path().join("broker-2/server.properties");
-    let settings = std::fs::read_to_string(&file).expect("the script wrote it");
-    std::fs::write(file, settings + "replica.lag.time.max.ms=1000\n").expect("writable");
+    topic.cluster.add_setting(2, "replica.lag.time.max.ms=1000");
     let rate = "follower.replication.throttled.rate";
     topic.leader().configure(4, "", rate, Some("150000"));
     let name = "follower.replication.throttled.replicas";
@@ -417,10 +412,7 @@ impl Topic<'_> {
     }
 
     fn damage(&self, broker: i32, base: i64, position: u64) {
-        let path = self.segment(broker, base);
-        let file = std::fs::File::options().write(true).open(path);
-        let written = file.and_then(|file| file.write_all_at(&[0x5a], position));
-        written.expect("a segment");
+        overwrite(&self.segment(broker, base), position, &[0x5a]);
     }
 
     /// Writes a value of this size, or a tombstone.
@@ -463,15 +455,8 @@ impl Topic<'_> {
     }
 
     fn wait_until_compacted(&self, broker: i32, end: i64) {
-        let file = self
-            .cluster
-            .data_dir(broker)
-            .join("cleaner-offset-checkpoint");
-        let entry = format!("{} 0 ", self.name);
-        wait_for("a compaction", LIMIT, || {
-            let text = std::fs::read_to_string(&file).ok()?;
-            let compacted = text.lines().find_map(|line| line.strip_prefix(&entry))?;
-            (compacted.parse::<i64>().ok()? >= end).then_some(())
+        wait_until("a compaction", LIMIT, || {
+            compacted(&self.cluster.data_dir(broker), self.name) >= Some(end)
         });
     }
 

@@ -376,11 +376,7 @@ pub const ALL: &[Case] = &[
     ),
     case(
         "an empty metadata log",
-        |data| {
-            for path in matching(data, METADATA, "") {
-                fs::remove_file(path).expect("a file");
-            }
-        },
+        |data| remove(data, METADATA, ""),
         Refused("but no metadata log"),
     ),
     // Other nodes.

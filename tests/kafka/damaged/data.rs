@@ -6,7 +6,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use crate::common::broker::Kind;
-use crate::common::files::copy_dir;
+use crate::common::files::{all_below, copy_dir};
 use crate::common::groups::{await_commit, await_coordinator, commit_request};
 use crate::common::history::Producer;
 use crate::common::wire::{Connection, batch};
@@ -116,15 +116,7 @@ pub fn check_unchanged(before: &BTreeMap<PathBuf, Vec<u8>>, data: &Path, what: &
 
 /// All files below a directory, with their contents.
 pub fn files(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
-    let mut found = BTreeMap::new();
-    for entry in fs::read_dir(directory).expect("a directory") {
-        let path = entry.expect("an entry").path();
-        match path.is_dir() {
-            true => found.extend(files(&path)),
-            false => drop(found.insert(path.clone(), fs::read(&path).expect("a file"))),
-        }
-    }
-    found
+    all_below(directory, |path| fs::read(path))
 }
 
 /// The files whose path below the directory has this beginning and this end. The oldest segment is first.

@@ -3,10 +3,11 @@
 use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::process::{Child, Command};
+use std::process::Command;
 use std::time::Duration;
 
 use crate::common::broker::{Log, field, ringlog_binary, send_signal, spawn_logged};
+use crate::common::client::Program;
 use crate::common::wait_for;
 use crate::common::wire::Connection;
 use crate::damaged::picture::Picture;
@@ -22,7 +23,7 @@ pub enum Start {
 
 /// A broker that serves.
 pub struct Serving {
-    child: Child,
+    child: Program,
     log: Log,
     address: SocketAddr,
 }
@@ -42,16 +43,11 @@ impl Serving {
 
     /// Stops the broker cleanly.
     pub fn stop(mut self) {
-        send_signal(self.child.id(), "TERM");
-        let status = wait_for("the end", LIMIT, || self.child.try_wait().expect("a child"));
+        send_signal(self.child.0.id(), "TERM");
+        let status = wait_for("the end", LIMIT, || {
+            self.child.0.try_wait().expect("a child")
+        });
         assert!(status.success(), "{}", self.log());
-    }
-}
-
-impl Drop for Serving {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 
@@ -67,7 +63,7 @@ pub fn serve(home: &Path, settings: &[(&str, &str)]) -> Start {
         let ready = log.line_since_start("ringlog ready ").expect("it is ready");
         let address = field(&ready, "kafka=").expect("an address");
         return Start::Serving(Serving {
-            child,
+            child: Program(child),
             log,
             address,
         });

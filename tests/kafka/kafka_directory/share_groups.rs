@@ -117,7 +117,7 @@ fn a_share_group_goes_on_in_ringlog_and_back_in_kafka() {
     let kafka = &mut broker.connect();
     kafka.create_topic("jobs", 2, &[]);
     kafka.create_topic("mails", 1, &[]);
-    kafka.call(2, &FindCoordinatorRequest::default().with_key(text(GROUP)));
+    kafka.call(2, &find_request(GROUP, 0));
     let (mut first, mut second) = (Member::new("first", "jobs"), Member::new("second", "mails"));
     let epoch = first.await_partitions(kafka, 2);
     for (partition, offset) in [(0, 3), (0, 5), (1, 7)] {

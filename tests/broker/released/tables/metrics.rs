@@ -3,12 +3,10 @@
 //! Every broker describes every family, in a cluster or not. Only samples show the labels, so the test causes one of each.
 
 use bytes::Bytes;
-use kafka_protocol::messages::{
-    ApiVersionsRequest, GetTelemetrySubscriptionsRequest, PushTelemetryRequest,
-};
+use kafka_protocol::messages::{GetTelemetrySubscriptionsRequest, PushTelemetryRequest};
 
 use super::{check, code, code_list, prose, table};
-use crate::common::wire::{Connection, batch, produce_request, text};
+use crate::common::wire::{Connection, batch, introduction, produce_request};
 use crate::common::{metrics, quotas, wait_for, wait_until};
 use crate::released::names::broker_with_topics;
 use crate::released::{LIMIT, ringlog};
@@ -64,8 +62,7 @@ fn push_metrics(client: &mut Connection) {
     const CLIENT_METRICS: i8 = 16;
     // OpenTelemetry's MetricsData with one empty resource.
     const PAYLOAD: &[u8] = &[0x0a, 0];
-    let hello = ApiVersionsRequest::default().with_client_software_name(text("abacus"));
-    client.call(3, &hello.with_client_software_version(text("1.2")));
+    client.call(3, &introduction("abacus", "1.2"));
     client.configure(CLIENT_METRICS, "all", "metrics", Some("*"));
     let wanted = wait_for("the subscription", LIMIT, || {
         let wanted = client.call(0, &GetTelemetrySubscriptionsRequest::default());
