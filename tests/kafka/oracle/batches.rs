@@ -1,10 +1,11 @@
 //! Valid and invalid record batches.
 
 use std::sync::OnceLock;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
 use ringlog::protocol::records::{BatchBuilder, Codec};
+
+use crate::common::history::now_ms;
 
 /// The positions of the fields in a batch's header.
 pub mod at {
@@ -27,10 +28,7 @@ pub mod at {
 /// own time.
 pub fn base_time() -> i64 {
     static BASE: OnceLock<i64> = OnceLock::new();
-    *BASE.get_or_init(|| {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH);
-        now.expect("after 1970").as_millis() as i64 - 3_600_000
-    })
+    *BASE.get_or_init(|| now_ms() - 3_600_000)
 }
 
 /// A batch with these values. The records are a second apart.

@@ -19,15 +19,12 @@ use pair::{NEVER_MS, Pair};
 use crate::common::broker::Kind;
 use crate::common::{Broker, Options, announce, deps};
 
-/// The authorizer of both brokers, when they have one.
-const AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 /// With this plugin, Kafka keeps the descriptions of topologies. Ringlog ignores the setting.
 const DESCRIPTIONS: &str = "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin";
 
 #[test]
 fn ringlog_answers_as_apache_kafka_does() {
-    if deps::kafka_class_path().is_none() {
-        deps::skip("oracle", "Java and Apache Kafka's jars");
+    if deps::skips_without_kafka("oracle") {
         return;
     }
     let subject = Kind::under_test();
@@ -46,11 +43,11 @@ fn ringlog_answers_as_apache_kafka_does() {
         .clone()
         .set("unstable.api.versions.enable", true)
         .set("transaction.two.phase.commit.enable", true)
-        .set("authorizer.class.name", AUTHORIZER)
+        .with_acls()
         .set("allow.everyone.if.no.acl.found", true);
     let open = compare(subject, options, scenarios::ALL, &only);
     let controlled = compare(subject, with_acls, scenarios::CONTROLLED, &only);
-    let with_logins = scenarios::with_logins().set("authorizer.class.name", AUTHORIZER);
+    let with_logins = scenarios::with_logins().with_acls();
     let logged_in = compare(subject, with_logins, scenarios::WITH_LOGINS, &only);
     let all = [open, controlled, logged_in].concat();
     report::judge(&all, subject, only.is_empty());

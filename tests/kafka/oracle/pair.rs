@@ -72,6 +72,14 @@ impl Side {
         }
     }
 
+    /// The name and the id of a topic for a request. Each version has only one of them.
+    pub fn name_or_id<'a>(&self, topic: &'a str, by_id: bool) -> (&'a str, TopicId) {
+        match by_id {
+            true => ("", self.topic_id(topic)),
+            false => (topic, TopicId::ZERO),
+        }
+    }
+
     fn link(&mut self, name: &'static str) -> &mut Link {
         let address = self.broker.address();
         self.links

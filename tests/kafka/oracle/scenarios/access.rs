@@ -156,14 +156,8 @@ fn acls(pair: &mut Pair) {
         let mut creation = good.clone();
         change(&mut creation);
         let creations = vec![creation, good.clone()];
-        pair.ask(what, |_| {
-            request(
-                3,
-                &CreateAclsRequest {
-                    creations: creations.clone(),
-                },
-            )
-        });
+        let asked = CreateAclsRequest { creations };
+        pair.ask(what, |_| request(3, &asked));
     }
     change(
         pair,
@@ -217,13 +211,7 @@ fn acls(pair: &mut Pair) {
         let mut filter = any.clone();
         change(&mut filter);
         let filters = vec![filter.clone(), filter];
-        pair.ask(&format!("delete {what}"), |_| {
-            request(
-                3,
-                &DeleteAclsRequest {
-                    filters: filters.clone(),
-                },
-            )
-        });
+        let asked = DeleteAclsRequest { filters };
+        pair.ask(&format!("delete {what}"), |_| request(3, &asked));
     }
 }

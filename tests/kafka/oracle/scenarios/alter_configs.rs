@@ -17,19 +17,19 @@ const GROUP: i8 = 32;
 
 const OF_LISTENER: &str = "listener.name.plaintext.max.connections";
 
-const SET: i8 = 0;
+pub const SET: i8 = 0;
 const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 
 /// A setting, an operation and a value.
-type Change = (&'static str, i8, Option<&'static str>);
+type Change<'a> = (&'a str, i8, Option<&'a str>);
 
 /// A setting and its value.
 type Setting = (&'static str, Option<&'static str>);
 
 /// Changes of groups and client metrics subscriptions, one after the other.
-const OF_OTHERS: &[(i8, &str, Change)] = &[
+const OF_OTHERS: &[(i8, &str, Change<'_>)] = &[
     (
         GROUP,
         "ac",
@@ -81,7 +81,7 @@ const OF_OTHERS: &[(i8, &str, Change)] = &[
 ];
 
 /// Changes of topics, one after the other.
-const OF_TOPICS: &[(&str, &str, &[Change])] = &[
+const OF_TOPICS: &[(&str, &str, &[Change<'_>])] = &[
     ("set", "ac", &[("retention.ms", SET, Some("5000"))]),
     (
         "add to a list",
@@ -160,7 +160,7 @@ const OF_TOPICS: &[(&str, &str, &[Change])] = &[
 ];
 
 /// Changes of brokers, one after the other. The last ones revert everything.
-const OF_BROKERS: &[(&str, &str, &[Change])] = &[
+const OF_BROKERS: &[(&str, &str, &[Change<'_>])] = &[
     (
         "all brokers",
         "",
@@ -235,7 +235,7 @@ const OF_BROKERS: &[(&str, &str, &[Change])] = &[
 
 /// Creates a client metrics subscription on both sides.
 pub(super) fn subscribe(pair: &mut Pair, name: &str, metrics: &'static str) {
-    let set: &[Change] = &[("metrics", SET, Some(metrics))];
+    let set: &[Change<'_>] = &[("metrics", SET, Some(metrics))];
     pair.ask("subscribe", |_| {
         incremental(1, &[(CLIENT_METRICS, name, set)], false)
     });
@@ -265,7 +265,7 @@ pub fn run(pair: &mut Pair) {
             let all = [(GROUP, "ac", None), (CLIENT_METRICS, "ac", None)];
             configs::ask(4, &all, true, false)
         });
-        let set: &[Change] = &[("retention.ms", SET, Some("9000"))];
+        let set: &[Change<'_>] = &[("retention.ms", SET, Some("9000"))];
         pair.ask("an unknown kind", |_| {
             incremental(version, &[(99, "x", set)], false)
         });
@@ -282,7 +282,7 @@ pub fn run(pair: &mut Pair) {
             ("another broker's logger", "9", "root", SET, Some("INFO")),
             ("a logger of no broker", "x", "root", SET, Some("INFO")),
         ] {
-            let change: &[Change] = &[(name, operation, level)];
+            let change: &[Change<'_>] = &[(name, operation, level)];
             pair.ask(what, |_| {
                 incremental(version, &[(8, broker, change)], false)
             });
@@ -323,7 +323,7 @@ pub fn run(pair: &mut Pair) {
             ("an unknown kind", 99, "x", &[("x", Some("1"))]),
         ];
         for (what, kind, name, settings) in cases {
-            pair.ask(what, |_| replacing(version, *kind, name, settings));
+            pair.ask(what, |_| replacing(version, *kind, &[name], settings));
             describe(pair, what);
         }
     }
@@ -378,20 +378,32 @@ fn settle(pair: &mut Pair) {
     }
 }
 
-fn incremental(version: i16, resources: &[(i8, &str, &[Change])], validate_only: bool) -> Request {
+/// Sets these settings of a group.
+pub fn set_of_group(group: &str, settings: &[(&str, &str)]) -> Request {
+    let changes = Vec::from_iter(settings.iter().map(|it| (it.0, SET, Some(it.1))));
+    incremental(1, &[(GROUP, group, &changes)], false)
+}
+
+pub fn incremental(
+    version: i16,
+    resources: &[(i8, &str, &[Change<'_>])],
+    validate_only: bool,
+) -> Request {
     use incremental_alter_configs::{AlterConfigsResource, AlterableConfig};
-    let config = |(name, operation, value): &Change| AlterableConfig {
-        name,
-        config_operation: *operation,
-        value: *value,
-    };
-    let resources = resources
-        .iter()
-        .map(|(kind, name, changes)| AlterConfigsResource {
+    let resources = resources.iter().map(|(kind, name, changes)| {
+        let configs = changes
+            .iter()
+            .map(|(name, operation, value)| AlterableConfig {
+                name,
+                config_operation: *operation,
+                value: *value,
+            });
+        AlterConfigsResource {
             resource_type: *kind,
             resource_name: name,
-            configs: changes.iter().map(config).collect(),
-        });
+            configs: configs.collect(),
+        }
+    });
     let message = IncrementalAlterConfigsRequest {
         resources: resources.collect(),
         validate_only,
@@ -399,19 +411,19 @@ fn incremental(version: i16, resources: &[(i8, &str, &[Change])], validate_only:
     request(version, &message)
 }
 
-fn replacing(version: i16, kind: i8, name: &str, settings: &[Setting]) -> Request {
+pub fn replacing(version: i16, kind: i8, names: &[&str], settings: &[Setting]) -> Request {
     use alter_configs::{AlterConfigsResource, AlterableConfig};
     let configs = settings.iter().map(|(name, value)| AlterableConfig {
         name,
         value: *value,
     });
-    let resource = AlterConfigsResource {
+    let resources = names.iter().map(|name| AlterConfigsResource {
         resource_type: kind,
         resource_name: name,
-        configs: configs.collect(),
-    };
+        configs: configs.clone().collect(),
+    });
     let message = AlterConfigsRequest {
-        resources: vec![resource],
+        resources: resources.collect(),
         validate_only: false,
     };
     request(version, &message)

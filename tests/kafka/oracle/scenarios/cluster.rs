@@ -62,7 +62,7 @@ fn describe_topic_partitions(pair: &mut Pair) {
     }
 }
 
-fn ask_page(version: i16, page: &(&[&str], i32, Option<(&str, i32)>)) -> Request {
+pub fn ask_page(version: i16, page: &(&[&str], i32, Option<(&str, i32)>)) -> Request {
     let (topics, limit, cursor) = page;
     request(
         version,

@@ -24,6 +24,8 @@ use ringlog::protocol::messages::{
 use crate::oracle::client::{Request, request};
 use crate::oracle::pair::Pair;
 
+const ANY: i8 = 1;
+
 pub fn run(pair: &mut Pair) {
     pair.create_topic("ca", 2, &[]);
     elections(pair);
@@ -175,7 +177,7 @@ fn features(pair: &mut Pair) {
 }
 
 /// Only version 0 changes a feature. The later ones validate the change.
-fn update(version: i16, feature: &str, level: i16, upgrade_type: i8) -> Request {
+pub fn update(version: i16, feature: &str, level: i16, upgrade_type: i8) -> Request {
     let update = FeatureUpdateKey {
         feature,
         max_version_level: level,
@@ -237,15 +239,8 @@ fn users(pair: &mut Pair) {
 
 /// Neither broker has an authorizer.
 fn access(pair: &mut Pair) {
-    const ANY: i8 = 1;
     for version in pair.versions(ApiKey::DescribeAcls) {
-        let asked = DescribeAclsRequest {
-            resource_type_filter: ANY,
-            operation: ANY,
-            permission_type: ANY,
-            ..Default::default()
-        };
-        pair.ask("all access", |_| request(version, &asked));
+        pair.ask("all access", |_| describe_acls(version));
         let creation = AclCreation {
             resource_type: 2,
             resource_name: "ca",
@@ -259,17 +254,28 @@ fn access(pair: &mut Pair) {
             creations: vec![creation; 2],
         };
         pair.ask("allow", |_| request(version, &asked));
-        let filter = DeleteAclsFilter {
-            resource_type_filter: ANY,
-            operation: ANY,
-            permission_type: ANY,
-            ..Default::default()
-        };
-        let asked = DeleteAclsRequest {
-            filters: vec![filter],
-        };
-        pair.ask("allow nothing", |_| request(version, &asked));
+        pair.ask("allow nothing", |_| delete_acls(version));
     }
+}
+
+pub fn describe_acls(version: i16) -> Request {
+    let asked = DescribeAclsRequest {
+        resource_type_filter: ANY,
+        operation: ANY,
+        permission_type: ANY,
+        ..Default::default()
+    };
+    request(version, &asked)
+}
+
+pub fn delete_acls(version: i16) -> Request {
+    let filters = vec![DeleteAclsFilter {
+        resource_type_filter: ANY,
+        operation: ANY,
+        permission_type: ANY,
+        ..Default::default()
+    }];
+    request(version, &DeleteAclsRequest { filters })
 }
 
 fn transactions(pair: &mut Pair) {

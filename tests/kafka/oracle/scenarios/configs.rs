@@ -92,7 +92,7 @@ pub fn run(pair: &mut Pair) {
 
 pub fn ask(
     version: i16,
-    resources: &[(i8, &str, Option<&'static [&'static str]>)],
+    resources: &[(i8, &str, Option<&[&str]>)],
     include_synonyms: bool,
     include_documentation: bool,
 ) -> Request {

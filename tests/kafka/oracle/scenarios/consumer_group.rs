@@ -2,20 +2,18 @@
 
 use ringlog::protocol::ApiKey;
 use ringlog::protocol::messages::consumer_group_heartbeat::TopicPartitions;
-use ringlog::protocol::messages::offset_commit::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
 use ringlog::protocol::messages::offset_fetch::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopics,
 };
 use ringlog::protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
-    DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest, OffsetCommitRequest,
     OffsetFetchRequest,
 };
 
 use super::find_coordinator::settle_coordinators;
+use super::group_admin::{delete_request, describe_request, list_request};
 use super::group_membership::Join;
+use super::group_offsets::commit;
 use super::settle::configure_group;
 use crate::oracle::client::{Request, request};
 use crate::oracle::pair::{NEVER_MS, Pair, Side};
@@ -152,127 +150,50 @@ fn refusals(pair: &mut Pair, version: i16) {
 
 fn members(pair: &mut Pair, version: i16) {
     let group = &*format!("cg-members-{version}");
+    let join = |member| Beat::joining(group, member, &["cg"]);
+    let steady = |member, epoch| Beat::steady(group, member, epoch);
     configure_group(pair, group, INTERVAL, &NEVER_MS.to_string());
-    ask(
-        pair,
-        version,
-        "the first member",
-        &Beat::joining(group, "m1", &["cg"]),
-    );
-    ask(
-        pair,
-        version,
-        "the same again",
-        &Beat::joining(group, "m1", &["cg"]),
-    );
-    ask(pair, version, "a heartbeat", &Beat::steady(group, "m1", 2));
-    ask(
-        pair,
-        version,
-        "the second member",
-        &Beat::joining(group, "m2", &["cg"]),
-    );
+    ask(pair, version, "the first member", &join("m1"));
+    ask(pair, version, "the same again", &join("m1"));
+    ask(pair, version, "a heartbeat", &steady("m1", 2));
+    ask(pair, version, "the second member", &join("m2"));
     describe(pair, "before the assignment", &[group]);
     configure_group(pair, group, INTERVAL, "0");
-    ask(
-        pair,
-        version,
-        "the new assignment",
-        &Beat::steady(group, "m2", 2),
-    );
-    ask(
-        pair,
-        version,
-        "the first member hears",
-        &Beat::steady(group, "m1", 2),
-    );
+    ask(pair, version, "the new assignment", &steady("m2", 2));
+    ask(pair, version, "the first member hears", &steady("m1", 2));
     describe(pair, "while partitions move", &[group]);
-    ask(
-        pair,
-        version,
-        "the second one waits",
-        &Beat::steady(group, "m2", 3),
-    );
-    let released = Beat::steady(group, "m1", 2).having(&[0, 1]);
+    ask(pair, version, "the second one waits", &steady("m2", 3));
+    let released = steady("m1", 2).having(&[0, 1]);
     ask(pair, version, "the first one releases", &released);
     ask(pair, version, "its response was lost", &released);
-    ask(
-        pair,
-        version,
-        "the second one gets them",
-        &Beat::steady(group, "m2", 3),
-    );
+    ask(pair, version, "the second one gets them", &steady("m2", 3));
     describe(pair, "a stable group", &[group]);
-    ask(
-        pair,
-        version,
-        "an epoch of the future",
-        &Beat::steady(group, "m1", 9),
-    );
-    ask(
-        pair,
-        version,
-        "an epoch of the past",
-        &Beat::steady(group, "m1", 1),
-    );
-    ask(
-        pair,
-        version,
-        "an unknown member",
-        &Beat::steady(group, "m3", 3),
-    );
+    ask(pair, version, "an epoch of the future", &steady("m1", 9));
+    ask(pair, version, "an epoch of the past", &steady("m1", 1));
+    ask(pair, version, "an unknown member", &steady("m3", 3));
     offsets(pair, group);
-    ask(
-        pair,
-        version,
-        "an unknown member leaves",
-        &Beat::steady(group, "m3", -1),
-    );
-    ask(
-        pair,
-        version,
-        "a member leaves",
-        &Beat::steady(group, "m1", -1),
-    );
-    ask(
-        pair,
-        version,
-        "the last member leaves",
-        &Beat::steady(group, "m2", -1),
-    );
+    ask(pair, version, "an unknown member leaves", &steady("m3", -1));
+    ask(pair, version, "a member leaves", &steady("m1", -1));
+    ask(pair, version, "the last member leaves", &steady("m2", -1));
     describe(pair, "an empty group", &[group]);
 }
 
 fn static_members(pair: &mut Pair, version: i16) {
     let group = &*format!("cg-static-{version}");
     let join = |member| Beat::joining(group, member, &["cg"]).of_instance("i");
+    let steady = |member, epoch, instance| Beat::steady(group, member, epoch).of_instance(instance);
     ask(pair, version, "a static member", &join("m1"));
     ask(pair, version, "another one in its place", &join("m2"));
-    ask(
-        pair,
-        version,
-        "a fenced one",
-        &Beat::steady(group, "m2", 2).of_instance("i"),
-    );
-    ask(
-        pair,
-        version,
-        "an unknown instance",
-        &Beat::steady(group, "m1", 2).of_instance("j"),
-    );
+    ask(pair, version, "a fenced one", &steady("m2", 2, "i"));
+    ask(pair, version, "an unknown instance", &steady("m1", 2, "j"));
     ask(
         pair,
         version,
         "it leaves for a moment",
-        &Beat::steady(group, "m1", -2).of_instance("i"),
+        &steady("m1", -2, "i"),
     );
     ask(pair, version, "its successor", &join("m2"));
-    ask(
-        pair,
-        version,
-        "it leaves for good",
-        &Beat::steady(group, "m2", -1).of_instance("i"),
-    );
+    ask(pair, version, "it leaves for good", &steady("m2", -1, "i"));
 }
 
 fn patterns(pair: &mut Pair) {
@@ -321,23 +242,10 @@ fn offsets(pair: &mut Pair, group: &str) {
         ("somebody else commits", 9, "", -1, 0),
     ];
     for (what, version, member_id, epoch, partition_index) in cases {
-        let partition = OffsetCommitRequestPartition {
-            partition_index,
-            committed_offset: 5,
-            ..Default::default()
-        };
-        let commit = OffsetCommitRequest {
-            group_id: group,
-            generation_id_or_member_epoch: epoch,
-            member_id,
-            topics: vec![OffsetCommitRequestTopic {
-                name: "cg",
-                partitions: vec![partition],
-                ..Default::default()
-            }],
-            ..Default::default()
-        };
-        pair.ask(what, |_| request(version, &commit));
+        let commits = [("cg", partition_index, 5, -1, Some(""))];
+        pair.ask(what, |side| {
+            commit(side, version, (group, epoch, member_id), &commits)
+        });
     }
     let cases = [
         ("a member fetches", Some("m1"), 3),
@@ -368,25 +276,19 @@ fn offsets(pair: &mut Pair, group: &str) {
 fn administration(pair: &mut Pair) {
     let groups = ["cg-members-1", "cg-pattern", "cg-unknown", ""];
     for version in [5, 6] {
-        let asked = DescribeGroupsRequest {
-            groups: groups[..3].to_vec(),
-            ..Default::default()
-        };
-        pair.ask("described as classic groups", |_| request(version, &asked));
+        pair.ask("described as classic groups", |_| {
+            describe_request(version, &groups[..3])
+        });
     }
     describe(pair, "several groups", &groups);
-    for states_filter in [vec![], vec!["stable"], vec!["Empty"]] {
-        let types_filter = vec!["consumer"];
-        let asked = ListGroupsRequest {
-            states_filter,
-            types_filter,
-        };
-        pair.ask("consumer groups", |_| request(5, &asked));
+    for states in [&[][..], &["stable"], &["Empty"]] {
+        pair.ask("consumer groups", |_| {
+            list_request(5, states, &["consumer"])
+        });
     }
-    let delete = DeleteGroupsRequest {
-        groups_names: vec!["cg-members-1", "cg-pattern"],
-    };
-    pair.ask("an empty group and another one", |_| request(2, &delete));
+    pair.ask("an empty group and another one", |_| {
+        delete_request(2, &["cg-members-1", "cg-pattern"])
+    });
     describe(pair, "a deleted group", &["cg-members-1"]);
     pair.ask("a classic member joins an empty group", |_| {
         Join::new("cg-members-0").request(3)

@@ -1,6 +1,5 @@
 //! Fetch without sessions: offsets, limits, waiting and epochs.
 
-use ringlog::base::TopicId;
 use ringlog::protocol::ApiKey;
 use ringlog::protocol::messages::FetchRequest;
 use ringlog::protocol::messages::fetch::{FetchPartition, FetchTopic, ForgottenTopic};
@@ -57,35 +56,22 @@ impl<'a> Fetch<'a> {
 
 /// Encodes a fetch request, with topic ids if the version uses them.
 pub fn fetch_request(side: &Side, version: i16, fetch: Fetch<'_>) -> Request {
-    let by_id = version >= 13;
-    let id = |name| {
-        if by_id {
-            side.topic_id(name)
-        } else {
-            TopicId::ZERO
+    let topics = fetch.parts.chunk_by(|a, b| a.0 == b.0).map(|parts| {
+        let (topic, topic_id) = side.name_or_id(parts[0].0, version >= 13);
+        let partitions = parts.iter().map(|it| partition(version, it, fetch.epochs));
+        FetchTopic {
+            topic,
+            topic_id,
+            partitions: partitions.collect(),
         }
-    };
-    let name_or_none = |name| if by_id { "" } else { name };
-    let mut topics: Vec<(&str, Vec<FetchPartition>)> = Vec::new();
-    for part in &fetch.parts {
-        if topics.last().is_none_or(|(name, _)| *name != part.0) {
-            topics.push((part.0, Vec::new()));
-        }
-        topics
-            .last_mut()
-            .expect("just pushed")
-            .1
-            .push(partition(version, part, fetch.epochs));
-    }
-    let topics = topics.into_iter().map(|(name, partitions)| FetchTopic {
-        topic: name_or_none(name),
-        topic_id: id(name),
-        partitions,
     });
-    let forgotten = fetch.forgotten.iter().map(|(name, index)| ForgottenTopic {
-        topic: name_or_none(name),
-        topic_id: id(name),
-        partitions: vec![*index],
+    let forgotten = fetch.forgotten.iter().map(|(name, index)| {
+        let (topic, topic_id) = side.name_or_id(name, version >= 13);
+        ForgottenTopic {
+            topic,
+            topic_id,
+            partitions: vec![*index],
+        }
     });
     let mut asked = FetchRequest {
         max_wait_ms: fetch.wait.0,
@@ -117,11 +103,15 @@ fn partition(version: i16, part: &Part<'_>, epochs: (i32, i32)) -> FetchPartitio
     }
 }
 
+fn ask(pair: &mut Pair, version: i16, what: &str, fetch: Fetch<'_>) {
+    pair.ask(what, |side| fetch_request(side, version, fetch.clone()));
+}
+
 pub fn run(pair: &mut Pair) {
     fill(pair);
     for version in pair.versions(ApiKey::Fetch) {
         for (what, fetch) in positions().into_iter().chain(bounds()).chain(waits()) {
-            pair.ask(what, |side| fetch_request(side, version, fetch.clone()));
+            ask(pair, version, what, fetch);
         }
         addresses(pair, version);
         epochs(pair, version);
@@ -279,20 +269,13 @@ fn addresses(pair: &mut Pair, version: i16) {
         ("two topics", &[("f-other", 0, 0, 1000), ("f", 1, 0, 1000)]),
     ];
     for (what, parts) in cases {
-        pair.ask(what, |side| {
-            fetch_request(side, version, Fetch::parts(parts))
-        });
+        ask(pair, version, what, Fetch::parts(parts));
     }
-    pair.ask("a replica that is none", |side| {
-        fetch_request(
-            side,
-            version,
-            Fetch {
-                replica: 7,
-                ..Fetch::from("f", 1, 0)
-            },
-        )
-    });
+    let of_replica = Fetch {
+        replica: 7,
+        ..Fetch::from("f", 1, 0)
+    };
+    ask(pair, version, "a replica that is none", of_replica);
 }
 
 fn epochs(pair: &mut Pair, version: i16) {
@@ -304,28 +287,15 @@ fn epochs(pair: &mut Pair, version: i16) {
         ("a last record's epoch to come", (0, 5)),
         ("a negative last record's epoch", (0, -2)),
     ];
+    let from = |offset, epochs| Fetch {
+        epochs,
+        ..Fetch::from("f", 0, offset)
+    };
     for (what, epochs) in cases {
-        pair.ask(what, |side| {
-            fetch_request(
-                side,
-                version,
-                Fetch {
-                    epochs,
-                    ..Fetch::from("f", 0, 2)
-                },
-            )
-        });
+        ask(pair, version, what, from(2, epochs));
     }
-    pair.ask("behind the last record's epoch", |side| {
-        fetch_request(
-            side,
-            version,
-            Fetch {
-                epochs: (0, 0),
-                ..Fetch::from("f", 0, 99)
-            },
-        )
-    });
+    let behind = from(99, (0, 0));
+    ask(pair, version, "behind the last record's epoch", behind);
 }
 
 /// An append must end the wait of a fetch.

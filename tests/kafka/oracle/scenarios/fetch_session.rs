@@ -1,6 +1,5 @@
 //! Incremental fetch sessions (KIP-227).
 
-use ringlog::base::TopicId;
 use ringlog::protocol::ApiKey;
 use ringlog::protocol::messages::FetchResponse;
 
@@ -8,6 +7,7 @@ use super::fetch::{Fetch, Part, fetch_request};
 use super::produce::produce;
 use super::topics::delete_request;
 use crate::oracle::batches::plain;
+use crate::oracle::client::Request;
 use crate::oracle::pair::{Pair, Side};
 
 pub fn run(pair: &mut Pair) {
@@ -62,68 +62,42 @@ fn session(pair: &mut Pair, version: i16) {
         }
         let parts: Vec<Part<'_>> = parts.iter().map(|it| (topic, it.0, it.1, it.2)).collect();
         let forgotten: Vec<_> = forgotten.iter().map(|index| (topic, *index)).collect();
-        continued(
-            pair,
-            version,
-            what,
-            *epoch,
-            Fetch {
-                forgotten,
-                ..Fetch::parts(&parts)
-            },
-        );
+        let fetch = Fetch {
+            forgotten,
+            ..Fetch::parts(&parts)
+        };
+        continued(pair, version, what, *epoch, fetch);
     }
-    let unknown = Fetch::parts(&[("fs-unknown", 0, 0, 1000)]);
-    continued(pair, version, "an unknown topic joins", 15, unknown);
-    continued(
-        pair,
-        version,
-        "an unknown topic stays",
-        16,
-        Fetch::parts(&[]),
-    );
-    continued(
-        pair,
-        version,
-        "a full request within the session",
-        0,
-        Fetch::parts(&all),
-    );
-    continued(
-        pair,
-        version,
-        "the old session is gone",
-        17,
-        Fetch::parts(&[]),
-    );
+    for (what, epoch, parts) in [
+        (
+            "an unknown topic joins",
+            15,
+            &[("fs-unknown", 0, 0, 1000)][..],
+        ),
+        ("an unknown topic stays", 16, &[]),
+        ("a full request within the session", 0, &all),
+        ("the old session is gone", 17, &[]),
+    ] {
+        continued(pair, version, what, epoch, Fetch::parts(parts));
+    }
 }
 
 fn continued(pair: &mut Pair, version: i16, what: &str, epoch: i32, fetch: Fetch<'_>) {
     pair.ask(what, |side| {
         let session = (side.number("session"), epoch);
-        fetch_request(
-            side,
-            version,
-            Fetch {
-                session,
-                ..fetch.clone()
-            },
-        )
+        in_session(side, version, session, fetch.clone())
     });
+}
+
+fn in_session(side: &Side, version: i16, session: (i32, i32), fetch: Fetch<'_>) -> Request {
+    fetch_request(side, version, Fetch { session, ..fetch })
 }
 
 fn wrong(pair: &mut Pair, version: i16) {
     let topic = format!("fs-{version}");
     let all = [(topic.as_str(), 0, 0, 1000)];
     let with = |side: &Side, session, parts: &[Part<'_>]| {
-        fetch_request(
-            side,
-            version,
-            Fetch {
-                session,
-                ..Fetch::parts(parts)
-            },
-        )
+        in_session(side, version, session, Fetch::parts(parts))
     };
     pair.ask("an unknown session", |side| with(side, (12345, 1), &[]));
     pair.ask("no session, a later epoch", |side| with(side, (0, 5), &all));
@@ -153,15 +127,9 @@ fn outlived(pair: &mut Pair, version: i16) {
     pair.create_topic(topic, 1, &[]);
     open(pair, version, "session", &[(topic, 0, 0, 1000)]);
     let continued = |pair: &mut Pair, what: &str, epoch: i32| {
-        pair.ask(what, |side| {
-            let session = (side.number("session"), epoch);
-            let nothing = Fetch::parts(&[]);
-            fetch_request(side, version, Fetch { session, ..nothing })
-        });
+        continued(pair, version, what, epoch, Fetch::parts(&[]));
     };
-    pair.ask("delete the topic", |_| {
-        delete_request(6, &[(topic, TopicId::ZERO)])
-    });
+    pair.ask("delete the topic", |_| delete_request(6, &[topic]));
     pair.await_gone(topic);
     continued(pair, "its topic is deleted", 1);
     continued(pair, "its topic stays deleted", 2);
@@ -171,14 +139,7 @@ fn outlived(pair: &mut Pair, version: i16) {
 
 fn open(pair: &mut Pair, version: i16, note: &str, parts: &[Part<'_>]) {
     let answers = pair.ask("a new session", |side| {
-        fetch_request(
-            side,
-            version,
-            Fetch {
-                session: (0, 0),
-                ..Fetch::parts(parts)
-            },
-        )
+        in_session(side, version, (0, 0), Fetch::parts(parts))
     });
     pair.remember(note, &answers, |answer| {
         let answer: FetchResponse<'_> = answer.decode();

@@ -57,11 +57,7 @@ fn list(pair: &mut Pair) {
     for version in pair.versions(ApiKey::ListGroups) {
         for (what, states, types) in cases {
             if (version >= 4 || states.is_empty()) && (version >= 5 || types.is_empty()) {
-                let asked = ListGroupsRequest {
-                    states_filter: states.to_vec(),
-                    types_filter: types.to_vec(),
-                };
-                pair.ask(what, |_| request(version, &asked));
+                pair.ask(what, |_| list_request(version, states, types));
             }
         }
     }
@@ -113,21 +109,27 @@ fn delete(pair: &mut Pair) {
         for (what, groups) in cases {
             pair.ask(what, |_| delete_request(version, groups));
         }
-        pair.ask("what they are now", |_| {
-            let asked = DescribeGroupsRequest {
-                groups: vec![a, b],
-                ..Default::default()
-            };
-            request(6, &asked)
-        });
+        pair.ask("what they are now", |_| describe_request(6, &[a, b]));
     }
 }
 
-fn delete_request(version: i16, groups: &[&str]) -> Request {
-    request(
-        version,
-        &DeleteGroupsRequest {
-            groups_names: groups.to_vec(),
-        },
-    )
+pub fn list_request(version: i16, states: &[&str], types: &[&str]) -> Request {
+    let asked = ListGroupsRequest {
+        states_filter: states.to_vec(),
+        types_filter: types.to_vec(),
+    };
+    request(version, &asked)
+}
+
+pub fn describe_request(version: i16, groups: &[&str]) -> Request {
+    let asked = DescribeGroupsRequest {
+        groups: groups.to_vec(),
+        ..Default::default()
+    };
+    request(version, &asked)
+}
+
+pub fn delete_request(version: i16, groups: &[&str]) -> Request {
+    let groups_names = groups.to_vec();
+    request(version, &DeleteGroupsRequest { groups_names })
 }

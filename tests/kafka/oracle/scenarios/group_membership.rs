@@ -43,6 +43,11 @@ impl<'a> Join<'a> {
         }
     }
 
+    /// The same from the member with this id.
+    pub fn by(self, member: &'a str) -> Join<'a> {
+        Join { member, ..self }
+    }
+
     /// The request.
     pub fn request(self, version: i16) -> Request {
         let protocols = self
@@ -80,11 +85,7 @@ pub fn send_new_member(pair: &mut Pair, link: &'static str, version: i16, group:
     }
     pair.send_on(link, "a new member joins", |side| {
         let member = if version >= 4 { side.text(note) } else { "" };
-        Join {
-            member,
-            ..Join::new(group)
-        }
-        .request(version)
+        Join::new(group).by(member).request(version)
     });
 }
 
@@ -102,24 +103,34 @@ pub fn sync(
     member: &str,
     shares: &[(&str, &[u8])],
 ) -> Request {
+    request(
+        version,
+        &sync_message(version, group, generation, member, shares),
+    )
+}
+
+pub fn sync_message<'a>(
+    version: i16,
+    group: &'a str,
+    generation: i32,
+    member: &'a str,
+    shares: &[(&'a str, &'a [u8])],
+) -> SyncGroupRequest<'a> {
     let assignments = shares
         .iter()
         .map(|(member_id, assignment)| SyncGroupRequestAssignment {
             member_id,
             assignment,
         });
-    request(
-        version,
-        &SyncGroupRequest {
-            group_id: group,
-            generation_id: generation,
-            member_id: member,
-            protocol_type: (version >= 5).then_some("consumer"),
-            protocol_name: (version >= 5).then_some("range"),
-            assignments: assignments.collect(),
-            ..SyncGroupRequest::default()
-        },
-    )
+    SyncGroupRequest {
+        group_id: group,
+        generation_id: generation,
+        member_id: member,
+        protocol_type: (version >= 5).then_some("consumer"),
+        protocol_name: (version >= 5).then_some("range"),
+        assignments: assignments.collect(),
+        ..SyncGroupRequest::default()
+    }
 }
 
 /// A heartbeat.
@@ -170,13 +181,7 @@ fn refused(pair: &mut Pair, version: i16) {
     let many: Vec<String> = (0..40).map(|n| format!("p{n}")).collect();
     let many: Vec<(&str, &[u8])> = many.iter().map(|name| (name.as_str(), &b""[..])).collect();
     let cases = [
-        (
-            "an unknown member",
-            Join {
-                member: "nobody",
-                ..good
-            },
-        ),
+        ("an unknown member", good.by("nobody")),
         ("no group", Join { group: "", ..good }),
         (
             "a session too short",
@@ -216,9 +221,8 @@ fn refused(pair: &mut Pair, version: i16) {
         (
             "an unknown member, no protocols",
             Join {
-                member: "nobody",
                 protocols: &[],
-                ..good
+                ..good.by("nobody")
             },
         ),
     ];
@@ -260,14 +264,8 @@ fn before_the_sync(pair: &mut Pair, v: Steps, group: &str) {
             ("another protocol", Some("consumer"), Some("roundrobin")),
         ] {
             pair.ask(what, |side| {
-                let asked = SyncGroupRequest {
-                    group_id: group,
-                    generation_id: 1,
-                    member_id: side.text("first"),
-                    protocol_type: kind,
-                    protocol_name: name,
-                    ..SyncGroupRequest::default()
-                };
+                let mut asked = sync_message(v.sync, group, 1, side.text("first"), &[]);
+                (asked.protocol_type, asked.protocol_name) = (kind, name);
                 request(v.sync, &asked)
             });
         }
@@ -326,13 +324,7 @@ fn stable(pair: &mut Pair, v: Steps, group: &str) {
                 ..join
             },
         ),
-        (
-            "nobody joins",
-            Join {
-                member: "nobody",
-                ..join
-            },
-        ),
+        ("nobody joins", join.by("nobody")),
     ];
     for (what, join) in cases {
         pair.ask(what, |_| join.request(v.join));
@@ -349,11 +341,7 @@ fn second_member(pair: &mut Pair, v: Steps, group: &str) {
         sync(v.sync, group, 1, side.text("first"), &[])
     });
     pair.send_on("main", "the leader joins again", |side| {
-        Join {
-            member: side.text("first"),
-            ..Join::new(group)
-        }
-        .request(v.join)
+        Join::new(group).by(side.text("first")).request(v.join)
     });
     // Before version 4, only this answer and the leader's have the second member's id.
     pair.hear_and_remember("second", "second", member_id);
@@ -374,11 +362,7 @@ fn second_member(pair: &mut Pair, v: Steps, group: &str) {
     pair.hear_on("second");
     pair.hear_on("main");
     pair.ask("a follower joins as it was", |side| {
-        Join {
-            member: side.text("second"),
-            ..Join::new(group)
-        }
-        .request(v.join)
+        Join::new(group).by(side.text("second")).request(v.join)
     });
 }
 
@@ -402,11 +386,7 @@ fn departures(pair: &mut Pair, v: Steps, group: &str) {
         heartbeat(v.heartbeat, group, 2, side.text("first"), None)
     });
     pair.ask("the first joins again", |side| {
-        Join {
-            member: side.text("first"),
-            ..Join::new(group)
-        }
-        .request(v.join)
+        Join::new(group).by(side.text("first")).request(v.join)
     });
     pair.ask("the first syncs again", |side| {
         let first = side.text("first");

@@ -300,47 +300,41 @@ fn while_subscribed(pair: &mut Pair, version: i16, newest: i16) {
     });
 }
 
-fn commit(side: &Side, version: i16, who: Who<'_>, commits: &[Commit<'_>]) -> Request {
-    let by_id = version >= 10;
-    let mut topics: Vec<OffsetCommitRequestTopic<'_>> = Vec::new();
-    let mut last = None;
-    for (name, index, offset, epoch, metadata) in commits {
-        if last != Some(name) {
-            topics.push(OffsetCommitRequestTopic {
-                name: if by_id { "" } else { name },
-                topic_id: if by_id {
-                    side.topic_id(name)
-                } else {
-                    TopicId::ZERO
-                },
-                partitions: Vec::new(),
-            });
-            last = Some(name);
-        }
-        topics
-            .last_mut()
-            .expect("just pushed")
-            .partitions
-            .push(OffsetCommitRequestPartition {
-                partition_index: *index,
-                committed_offset: *offset,
-                committed_leader_epoch: if version >= 6 { *epoch } else { -1 },
-                committed_metadata: *metadata,
-            });
-    }
-    request(
-        version,
-        &OffsetCommitRequest {
-            group_id: who.0,
-            generation_id_or_member_epoch: who.1,
-            member_id: who.2,
-            topics,
-            ..OffsetCommitRequest::default()
-        },
-    )
+pub fn commit(side: &Side, version: i16, who: Who<'_>, commits: &[Commit<'_>]) -> Request {
+    request(version, &commit_message(side, version, who, commits))
 }
 
-fn fetch(side: &Side, version: i16, group: &str, topics: Option<&[(&str, &[i32])]>) -> Request {
+pub fn commit_message<'a>(
+    side: &Side,
+    version: i16,
+    who: Who<'a>,
+    commits: &[Commit<'a>],
+) -> OffsetCommitRequest<'a> {
+    let partition =
+        |&(_, index, offset, epoch, metadata): &Commit<'a>| OffsetCommitRequestPartition {
+            partition_index: index,
+            committed_offset: offset,
+            committed_leader_epoch: if version >= 6 { epoch } else { -1 },
+            committed_metadata: metadata,
+        };
+    let topics = commits.chunk_by(|a, b| a.0 == b.0).map(|commits| {
+        let (name, topic_id) = side.name_or_id(commits[0].0, version >= 10);
+        OffsetCommitRequestTopic {
+            name,
+            topic_id,
+            partitions: commits.iter().map(partition).collect(),
+        }
+    });
+    OffsetCommitRequest {
+        group_id: who.0,
+        generation_id_or_member_epoch: who.1,
+        member_id: who.2,
+        topics: topics.collect(),
+        ..OffsetCommitRequest::default()
+    }
+}
+
+pub fn fetch(side: &Side, version: i16, group: &str, topics: Option<&[(&str, &[i32])]>) -> Request {
     request(version, &fetch_message(side, version, group, topics))
 }
 
@@ -361,14 +355,13 @@ fn fetch_message<'a>(
             ..OffsetFetchRequest::default()
         };
     }
-    let topic = |(name, indexes): &(&'a str, &[i32])| OffsetFetchRequestTopics {
-        name: if version >= 10 { "" } else { name },
-        topic_id: if version >= 10 {
-            side.topic_id(name)
-        } else {
-            TopicId::ZERO
-        },
-        partition_indexes: indexes.to_vec(),
+    let topic = |(name, indexes): &(&'a str, &[i32])| {
+        let (name, topic_id) = side.name_or_id(name, version >= 10);
+        OffsetFetchRequestTopics {
+            name,
+            topic_id,
+            partition_indexes: indexes.to_vec(),
+        }
     };
     OffsetFetchRequest {
         groups: vec![OffsetFetchRequestGroup {
@@ -380,7 +373,7 @@ fn fetch_message<'a>(
     }
 }
 
-fn delete(version: i16, group_id: &str, topics: &[(&str, &[i32])]) -> Request {
+pub fn delete(version: i16, group_id: &str, topics: &[(&str, &[i32])]) -> Request {
     let topics = topics
         .iter()
         .map(|(name, indexes)| OffsetDeleteRequestTopic {

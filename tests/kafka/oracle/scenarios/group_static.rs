@@ -1,13 +1,11 @@
 //! Static members (KIP-345): replaced, fenced, removed.
 
 use ringlog::protocol::ApiKey;
-use ringlog::protocol::messages::offset_commit::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use ringlog::protocol::messages::{DescribeGroupsRequest, OffsetCommitRequest, SyncGroupRequest};
 
 use super::find_coordinator::settle_coordinators;
-use super::group_membership::{Join, heartbeat, leave, member_id};
+use super::group_admin::describe_request;
+use super::group_membership::{Join, heartbeat, leave, member_id, sync_message};
+use super::group_offsets::commit_message;
 use crate::oracle::client::{Request, request};
 use crate::oracle::pair::Pair;
 
@@ -30,11 +28,7 @@ fn replaced(pair: &mut Pair, version: i16, group: &str) {
         ..Join::new(group)
     };
     pair.ask("an unknown member with an instance", |_| {
-        Join {
-            member: "nobody",
-            ..join
-        }
-        .request(version)
+        join.by("nobody").request(version)
     });
     pair.send_on("main", "a static member", |_| join.request(version));
     pair.hear_and_remember("main", "old", member_id);
@@ -62,7 +56,7 @@ fn replaced(pair: &mut Pair, version: i16, group: &str) {
         let third = side.text("third");
         static_sync(group, 2, third, "one", &[(third, b"all")])
     });
-    pair.ask("the group", |_| describe(group));
+    pair.ask("the group", |_| describe_request(5, &[group]));
 }
 
 fn fenced(pair: &mut Pair, group: &str) {
@@ -86,47 +80,24 @@ fn fenced(pair: &mut Pair, group: &str) {
     pair.ask("the old one syncs", |side| {
         static_sync(group, 2, side.text("old"), "one", &[])
     });
-    pair.ask("the old one joins", |side| {
-        Join {
-            member: side.text("old"),
-            instance: Some("one"),
+    for (what, note, instance) in [
+        ("the old one joins", "old", "one"),
+        ("the new one joins as another instance", "third", "two"),
+    ] {
+        let join = Join {
+            instance: Some(instance),
             ..Join::new(group)
-        }
-        .request(9)
-    });
-    pair.ask("the new one joins as another instance", |side| {
-        Join {
-            member: side.text("third"),
-            instance: Some("two"),
-            ..Join::new(group)
-        }
-        .request(9)
-    });
+        };
+        pair.ask(what, |side| join.by(side.text(note)).request(9));
+    }
     for version in pair.versions(ApiKey::OffsetCommit) {
         if version >= 7 {
             for (note, instance) in [("old", "one"), ("third", "one"), ("third", "two")] {
                 pair.ask("a commit", |side| {
-                    let id = if version >= 10 {
-                        side.topic_id("gs")
-                    } else {
-                        Default::default()
-                    };
-                    let topic = OffsetCommitRequestTopic {
-                        name: if version >= 10 { "" } else { "gs" },
-                        topic_id: id,
-                        partitions: vec![OffsetCommitRequestPartition {
-                            committed_metadata: Some(""),
-                            ..Default::default()
-                        }],
-                    };
-                    let asked = OffsetCommitRequest {
-                        group_id: group,
-                        generation_id_or_member_epoch: 2,
-                        member_id: side.text(note),
-                        group_instance_id: Some(instance),
-                        topics: vec![topic],
-                        ..OffsetCommitRequest::default()
-                    };
+                    let who = (group, 2, side.text(note));
+                    let mut asked =
+                        commit_message(side, version, who, &[("gs", 0, 0, -1, Some(""))]);
+                    asked.group_instance_id = Some(instance);
                     request(version, &asked)
                 });
             }
@@ -143,11 +114,11 @@ fn removed(pair: &mut Pair, version: i16, group: &str) {
     pair.ask("the old one leaves", |side| {
         leave(version, group, &[(side.text("old"), Some("one"))])
     });
-    pair.ask("the group as it was", |_| describe(group));
+    pair.ask("the group as it was", |_| describe_request(5, &[group]));
     pair.ask("the instance is removed", |_| {
         leave(version, group, &[("", Some("one"))])
     });
-    pair.ask("the group without it", |_| describe(group));
+    pair.ask("the group without it", |_| describe_request(5, &[group]));
     pair.ask("a heartbeat of the removed one", |side| {
         heartbeat(4, group, 2, side.text("third"), Some("one"))
     });
@@ -160,30 +131,7 @@ fn static_sync(
     instance: &str,
     shares: &[(&str, &[u8])],
 ) -> Request {
-    let assignments = shares.iter().map(|(member_id, assignment)| {
-        ringlog::protocol::messages::sync_group::SyncGroupRequestAssignment {
-            member_id,
-            assignment,
-        }
-    });
-    request(
-        5,
-        &SyncGroupRequest {
-            group_id: group,
-            generation_id: generation,
-            member_id: member,
-            group_instance_id: Some(instance),
-            protocol_type: Some("consumer"),
-            protocol_name: Some("range"),
-            assignments: assignments.collect(),
-        },
-    )
-}
-
-fn describe(group: &str) -> Request {
-    let asked = DescribeGroupsRequest {
-        groups: vec![group],
-        ..DescribeGroupsRequest::default()
-    };
+    let mut asked = sync_message(5, group, generation, member, shares);
+    asked.group_instance_id = Some(instance);
     request(5, &asked)
 }

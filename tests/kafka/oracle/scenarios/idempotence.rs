@@ -47,14 +47,7 @@ const WRAP: &[Step] = &[
 
 pub fn run(pair: &mut Pair) {
     // Kafka may first answer that it has no ids yet.
-    pair.until(
-        "have producer ids",
-        |_| init(4, None, 60_000, (-1, -1)),
-        |answer| {
-            let answer: InitProducerIdResponse = answer.decode();
-            answer.error_code == 0
-        },
-    );
+    await_producer_id(pair, "have producer ids", None, 60_000);
     init_producer_id(pair);
     for version in pair.versions(ApiKey::Produce) {
         steps(pair, version, "ip", STEPS);
@@ -81,7 +74,7 @@ pub fn run(pair: &mut Pair) {
 fn steps(pair: &mut Pair, version: i16, prefix: &str, steps: &[Step]) {
     let topic = format!("{prefix}-{version}");
     pair.create_topic(&topic, 1, &[]);
-    new_producer(pair, "producer");
+    new_producer(pair, "a new producer", None, 60_000);
     let values = ["a", "b", "c"];
     for (what, epoch, sequence, count) in steps {
         pair.ask(what, |side| {
@@ -102,7 +95,7 @@ fn steps(pair: &mut Pair, version: i16, prefix: &str, steps: &[Step]) {
 /// Two batches in one request, with and without producer ids.
 fn without_an_id(pair: &mut Pair) {
     pair.create_topic("id-two", 1, &[]);
-    new_producer(pair, "producer");
+    new_producer(pair, "a new producer", None, 60_000);
     for version in pair.versions(ApiKey::Produce) {
         pair.ask("two idempotent batches at once", |side| {
             let id = side.number("producer");
@@ -117,9 +110,19 @@ fn without_an_id(pair: &mut Pair) {
     }
 }
 
-fn new_producer(pair: &mut Pair, note: &str) {
-    let answers = pair.ask("a new producer", |_| init(4, None, 60_000, (-1, -1)));
-    pair.remember(note, &answers, |answer| {
+/// Asks for a producer id until each side gives one.
+pub fn await_producer_id(pair: &mut Pair, what: &str, id: Option<&str>, timeout: i32) {
+    pair.until(
+        what,
+        |_| init(4, id, timeout, (-1, -1)),
+        |answer| answer.decode::<InitProducerIdResponse>().error_code == 0,
+    );
+}
+
+/// Asks for a producer id, and remembers it as `producer`.
+pub fn new_producer(pair: &mut Pair, what: &str, id: Option<&str>, timeout: i32) {
+    let answers = pair.ask(what, |_| init(4, id, timeout, (-1, -1)));
+    pair.remember("producer", &answers, |answer| {
         let answer: InitProducerIdResponse = answer.decode();
         answer.producer_id.to_string()
     });

@@ -59,7 +59,7 @@ pub fn run(pair: &mut Pair) {
     producers(pair);
 }
 
-fn delete(version: i16, topics: &[Deleted], after: i64) -> Request {
+pub fn delete(version: i16, topics: &[Deleted], after: i64) -> Request {
     let partition = |(index, offset): &(i32, i64)| DeleteRecordsPartition {
         partition_index: *index,
         offset: if *offset > 0 { offset + after } else { *offset },
@@ -99,19 +99,22 @@ fn log_dirs(pair: &mut Pair) {
 
 fn moves(pair: &mut Pair) {
     for version in pair.versions(ApiKey::AlterReplicaLogDirs) {
-        for (topic, partition) in [("dr", 0), ("dr-x", 0)] {
-            let asked = AlterReplicaLogDirsRequest {
-                dirs: vec![AlterReplicaLogDir {
-                    path: "/no/such/directory",
-                    topics: vec![AlterReplicaLogDirTopic {
-                        name: topic,
-                        partitions: vec![partition],
-                    }],
-                }],
-            };
-            pair.ask(topic, |_| request(version, &asked));
+        for topic in ["dr", "dr-x"] {
+            pair.ask(topic, |_| move_to_nowhere(version, topic));
         }
     }
+}
+
+/// Moves partition 0 to a directory that does not exist.
+pub fn move_to_nowhere(version: i16, name: &str) -> Request {
+    let dirs = vec![AlterReplicaLogDir {
+        path: "/no/such/directory",
+        topics: vec![AlterReplicaLogDirTopic {
+            name,
+            partitions: vec![0],
+        }],
+    }];
+    request(version, &AlterReplicaLogDirsRequest { dirs })
 }
 
 /// Markers for a producer without a transaction.

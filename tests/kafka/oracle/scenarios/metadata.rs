@@ -129,7 +129,7 @@ fn auto_creation(pair: &mut Pair, version: i16) {
     pair.ask("created by asking", |_| create(&name));
 }
 
-fn ask(version: i16, topics: Option<&[&str]>, create: bool) -> Request {
+pub fn ask(version: i16, topics: Option<&[&str]>, create: bool) -> Request {
     let asked = MetadataRequest {
         topics: topics.map(|names| names.iter().map(|name| named(name)).collect()),
         allow_auto_topic_creation: create || version < 4,
@@ -138,7 +138,7 @@ fn ask(version: i16, topics: Option<&[&str]>, create: bool) -> Request {
     request(version, &asked)
 }
 
-fn named(name: &str) -> MetadataRequestTopic<'_> {
+pub fn named(name: &str) -> MetadataRequestTopic<'_> {
     MetadataRequestTopic {
         topic_id: TopicId::ZERO,
         name: Some(name),

@@ -126,31 +126,23 @@ fn list_offsets(pair: &mut Pair) {
     }
 }
 
-fn list(version: i16, listed: &[Listed<'_>], isolation: i8, replica: i32) -> Request {
-    let mut topics: Vec<ListOffsetsTopic<'_>> = Vec::new();
-    for (name, index, epoch, timestamp) in listed {
-        if topics.last().is_none_or(|topic| topic.name != *name) {
-            topics.push(ListOffsetsTopic {
-                name,
-                partitions: Vec::new(),
-            });
-        }
-        topics
-            .last_mut()
-            .expect("just pushed")
-            .partitions
-            .push(ListOffsetsPartition {
-                partition_index: *index,
-                current_leader_epoch: if version >= 4 { *epoch } else { -1 },
-                timestamp: *timestamp,
-            });
-    }
+pub fn list(version: i16, listed: &[Listed<'_>], isolation: i8, replica: i32) -> Request {
+    let partition = |&(_, partition_index, epoch, timestamp): &Listed<'_>| ListOffsetsPartition {
+        partition_index,
+        current_leader_epoch: if version >= 4 { epoch } else { -1 },
+        timestamp,
+    };
+    let topics = listed.chunk_by(|a, b| a.0 == b.0);
+    let topics = topics.map(|parts| ListOffsetsTopic {
+        name: parts[0].0,
+        partitions: parts.iter().map(partition).collect(),
+    });
     request(
         version,
         &ListOffsetsRequest {
             replica_id: replica,
             isolation_level: isolation,
-            topics,
+            topics: topics.collect(),
             ..ListOffsetsRequest::default()
         },
     )

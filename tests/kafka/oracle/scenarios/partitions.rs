@@ -50,7 +50,7 @@ pub fn run(pair: &mut Pair) {
     }
 }
 
-fn ask(version: i16, topics: &[(&str, i32, Assigned<'_>)], validate_only: bool) -> Request {
+pub fn ask(version: i16, topics: &[(&str, i32, Assigned<'_>)], validate_only: bool) -> Request {
     let topics = topics
         .iter()
         .map(|(name, count, assigned)| CreatePartitionsTopic {

@@ -418,14 +418,7 @@ fn addresses(pair: &mut Pair, version: i16, topic: String) {
         fetch_request(side, 12, Fetch::from(topic, 0, 0))
     });
     pair.ask("a topic without partitions", |side| {
-        let named = TopicProduceData {
-            name: if version >= 13 { "" } else { topic },
-            topic_id: match version {
-                13.. => side.topic_id(topic),
-                _ => TopicId::ZERO,
-            },
-            ..TopicProduceData::default()
-        };
+        let named = topic_data(side, version, topic, Vec::new());
         request(version, &produce_request(-1, vec![named]))
     });
     if [3, 9].contains(&version) {
@@ -475,24 +468,27 @@ pub fn append(side: &Side, version: i16, topic: &str, batch: &[u8]) -> Request {
 
 /// A produce request for these topics, partitions and records.
 pub fn produce(side: &Side, version: i16, acks: i16, parts: &[Part<'_>]) -> Request {
-    let mut topics: Vec<TopicProduceData<'_>> = Vec::new();
-    for (name, index, records) in parts {
-        if topics.last().is_none_or(|topic| topic.name != *name) {
-            topics.push(TopicProduceData {
-                name,
-                ..TopicProduceData::default()
-            });
-        }
-        let topic = topics.last_mut().expect("just pushed");
-        topic.partition_data.push(data(*index, *records));
+    let topics = parts.chunk_by(|a, b| a.0 == b.0).map(|parts| {
+        let partitions = parts
+            .iter()
+            .map(|&(_, index, records)| data(index, records));
+        topic_data(side, version, parts[0].0, partitions.collect())
+    });
+    request(version, &produce_request(acks, topics.collect()))
+}
+
+fn topic_data<'a>(
+    side: &Side,
+    version: i16,
+    topic: &'a str,
+    partition_data: Vec<PartitionProduceData<'a>>,
+) -> TopicProduceData<'a> {
+    let (name, topic_id) = side.name_or_id(topic, version >= 13);
+    TopicProduceData {
+        name,
+        topic_id,
+        partition_data,
     }
-    if version >= 13 {
-        for topic in &mut topics {
-            topic.topic_id = side.topic_id(topic.name);
-            topic.name = "";
-        }
-    }
-    request(version, &produce_request(acks, topics))
 }
 
 fn produce_request(acks: i16, topic_data: Vec<TopicProduceData<'_>>) -> ProduceRequest<'_> {

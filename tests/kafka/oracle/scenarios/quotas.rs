@@ -170,7 +170,7 @@ fn describe(pair: &mut Pair, what: &str) {
     }
 }
 
-fn entry(entity: &[Part], changes: &[Change]) -> EntryData<'static> {
+pub fn entry(entity: &[Part], changes: &[Change]) -> EntryData<'static> {
     let part = |(entity_type, entity_name): &Part| EntityData {
         entity_type,
         entity_name: *entity_name,

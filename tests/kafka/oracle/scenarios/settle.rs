@@ -1,15 +1,11 @@
 //! Waits for changes that Kafka applies after its answer.
 
-use ringlog::protocol::messages::describe_configs::DescribeConfigsResource;
-use ringlog::protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig,
-};
-use ringlog::protocol::messages::{
-    DescribeConfigsRequest, DescribeConfigsResponse, IncrementalAlterConfigsRequest,
-};
+use ringlog::protocol::messages::DescribeConfigsResponse;
 
-use crate::oracle::client::{Answer, request};
-use crate::oracle::pair::Pair;
+use super::alter_configs::set_of_group;
+use super::configs;
+use crate::oracle::client::Answer;
+use crate::oracle::pair::{Pair, Side};
 
 /// The type of the settings of groups.
 const GROUP_RESOURCE: i8 = 32;
@@ -31,32 +27,14 @@ pub fn settle_metadata(pair: &mut Pair) {
 }
 
 fn set_and_see(pair: &mut Pair, group: &str, name: &str, value: &str) {
-    let config = AlterableConfig {
-        name,
-        value: Some(value),
-        ..Default::default()
-    };
-    let asked = IncrementalAlterConfigsRequest {
-        resources: vec![AlterConfigsResource {
-            resource_type: GROUP_RESOURCE,
-            resource_name: group,
-            configs: vec![config],
-        }],
-        validate_only: false,
-    };
-    pair.ask("a group's setting", |_| request(1, &asked));
-    let shown = DescribeConfigsRequest {
-        resources: vec![DescribeConfigsResource {
-            resource_type: GROUP_RESOURCE,
-            resource_name: group,
-            configuration_keys: Some(vec![name]),
-        }],
-        ..Default::default()
-    };
+    pair.ask("a group's setting", |_| {
+        set_of_group(group, &[(name, value)])
+    });
+    let shown = |_: &Side| configs::ask(4, &[(GROUP_RESOURCE, group, Some(&[name]))], false, false);
     let has_it = |answer: &Answer| {
         let results = answer.decode::<DescribeConfigsResponse<'_>>().results;
         let mut configs = results.iter().flat_map(|it| &it.configs);
         configs.any(|it| it.value == Some(value))
     };
-    pair.until("the setting is shown", |_| request(4, &shown), has_it);
+    pair.until("the setting is shown", shown, has_it);
 }

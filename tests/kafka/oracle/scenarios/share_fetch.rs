@@ -1,20 +1,18 @@
 //! ShareFetch and ShareAcknowledge: sessions, acquisitions, and all kinds of acknowledgements.
 
 use ringlog::protocol::ApiKey;
-use ringlog::protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig,
-};
 use ringlog::protocol::messages::write_share_group_state as state;
 use ringlog::protocol::messages::{
-    FetchResponse, IncrementalAlterConfigsRequest, ShareAcknowledgeRequest, ShareFetchRequest,
-    ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, WriteShareGroupStateRequest,
-    share_acknowledge, share_fetch,
+    FetchResponse, ShareAcknowledgeRequest, ShareFetchRequest, ShareGroupHeartbeatResponse,
+    WriteShareGroupStateRequest, share_acknowledge, share_fetch,
 };
 
+use super::alter_configs::set_of_group;
 use super::fetch::{Fetch as Read, fetch_request};
 use super::find_coordinator::settle_coordinators;
 use super::produce::append;
 use super::settle::settle_metadata;
+use super::share_group::joining;
 use crate::oracle::batches::plain;
 use crate::oracle::client::{Request, request};
 use crate::oracle::pair::{Pair, Side};
@@ -163,30 +161,10 @@ fn prepare(pair: &mut Pair, name: &str, settings: &[(&str, &str)]) {
             append(side, 9, name, &plain(&["job"; 10]))
         });
     }
-    let settings = settings
-        .iter()
-        .chain(&[("share.auto.offset.reset", "earliest")]);
-    let configs = settings.map(|(name, value)| AlterableConfig {
-        name,
-        config_operation: 0,
-        value: Some(value),
-    });
-    let earliest = IncrementalAlterConfigsRequest {
-        resources: vec![AlterConfigsResource {
-            resource_type: 32,
-            resource_name: name,
-            configs: configs.collect(),
-        }],
-        validate_only: false,
-    };
-    pair.ask("from the start", |_| request(1, &earliest));
+    let settings = [settings, &[("share.auto.offset.reset", "earliest")]].concat();
+    pair.ask("from the start", |_| set_of_group(name, &settings));
     settle_metadata(pair);
-    let join = ShareGroupHeartbeatRequest {
-        group_id: name,
-        member_id: "a",
-        subscribed_topic_names: Some(vec![name]),
-        ..Default::default()
-    };
+    let join = joining(name, "a", &[name]);
     pair.until(
         "the partition is assigned",
         |_| request(1, &join),

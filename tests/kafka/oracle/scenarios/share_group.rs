@@ -8,22 +8,16 @@ use ringlog::protocol::messages::delete_share_group_offsets::DeleteShareGroupOff
 use ringlog::protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsRequestTopic,
 };
-use ringlog::protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig,
-};
-use ringlog::protocol::messages::offset_commit::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
 use ringlog::protocol::messages::*;
 
+use super::alter_configs::set_of_group;
 use super::find_coordinator::settle_coordinators;
+use super::group_admin::{delete_request, describe_request, list_request};
 use super::group_membership::Join;
+use super::group_offsets;
 use super::share_state::settle_share_coordinators;
 use crate::oracle::client::{Request, request};
-use crate::oracle::pair::Pair;
-
-/// The type of the settings of groups.
-const GROUP_RESOURCE: i8 = 32;
+use crate::oracle::pair::{Pair, Side};
 
 type Heartbeat<'a> = ShareGroupHeartbeatRequest<'a>;
 
@@ -126,20 +120,7 @@ fn settings(pair: &mut Pair) {
         ("share.delivery.count.limit", "11"),
         ("errors.deadletterqueue.topic.name", "__dead"),
     ] {
-        let config = AlterableConfig {
-            name,
-            config_operation: 0,
-            value: Some(value),
-        };
-        let asked = IncrementalAlterConfigsRequest {
-            resources: vec![AlterConfigsResource {
-                resource_type: GROUP_RESOURCE,
-                resource_name: "shared",
-                configs: vec![config],
-            }],
-            validate_only: false,
-        };
-        pair.ask(value, |_| request(1, &asked));
+        pair.ask(value, |_| set_of_group("shared", &[(name, value)]));
     }
 }
 
@@ -213,41 +194,14 @@ fn members(pair: &mut Pair) {
         beat(pair, what, &asked);
     }
     describe(pair, "one member", &["shared"]);
-    list(pair, "a stable group");
+    pair.ask("a stable group", |_| list_request(5, &[], &["Share"]));
     pair.ask("altering with members", |_| {
         alter("shared", &[("shared", 0, 0)])
     });
     pair.ask("deleting with members", |_| delete("shared", &["shared"]));
-    delete_group(pair, "a group with members", "shared");
+    pair.ask("a group with members", |_| delete_request(2, &["shared"]));
     beat(pair, "the last one leaves", &steady("shared", "a", -1));
     describe(pair, "no member", &["shared"]);
-}
-
-fn list(pair: &mut Pair, what: &str) {
-    let asked = ListGroupsRequest {
-        types_filter: vec!["Share"],
-        ..Default::default()
-    };
-    pair.ask(what, |_| request(5, &asked));
-}
-
-fn delete_group(pair: &mut Pair, what: &str, group: &str) {
-    let groups_names = vec![group];
-    let asked = DeleteGroupsRequest { groups_names };
-    pair.ask(what, |_| request(2, &asked));
-}
-
-fn commit(group_id: &str) -> Request {
-    let asked = OffsetCommitRequest {
-        group_id,
-        topics: vec![OffsetCommitRequestTopic {
-            name: "shared",
-            partitions: vec![OffsetCommitRequestPartition::default()],
-            ..Default::default()
-        }],
-        ..Default::default()
-    };
-    request(9, &asked)
 }
 
 fn other_protocols(pair: &mut Pair) {
@@ -259,28 +213,21 @@ fn other_protocols(pair: &mut Pair) {
         topic_partitions: Some(Vec::new()),
         ..Default::default()
     };
-    let classic = DescribeGroupsRequest {
-        groups: vec!["shared"],
-        ..Default::default()
-    };
-    let fetch = OffsetFetchRequest {
-        group_id: "shared",
-        topics: None,
-        ..Default::default()
-    };
-    let delete_offsets = OffsetDeleteRequest {
-        group_id: "shared",
-        topics: Vec::new(),
+    let commit = |side: &Side, group| {
+        let commits = [("shared", 0, 0, -1, Some(""))];
+        group_offsets::commit(side, 9, (group, -1, ""), &commits)
     };
     pair.ask("a consumer joins", |_| request(1, &consumer));
     pair.ask("a classic member joins", |_| Join::new("shared").request(5));
-    pair.ask("as a classic group", |_| request(6, &classic));
-    pair.ask("a commit", |_| commit("shared"));
-    pair.ask("its committed offsets", |_| request(7, &fetch));
-    pair.ask("deleting committed offsets", |_| {
-        request(0, &delete_offsets)
+    pair.ask("as a classic group", |_| describe_request(6, &["shared"]));
+    pair.ask("a commit", |side| commit(side, "shared"));
+    pair.ask("its committed offsets", |side| {
+        group_offsets::fetch(side, 7, "shared", None)
     });
-    pair.ask("a simple consumer", |_| commit("shared-simple"));
+    pair.ask("deleting committed offsets", |_| {
+        group_offsets::delete(0, "shared", &[])
+    });
+    pair.ask("a simple consumer", |side| commit(side, "shared-simple"));
     beat(
         pair,
         "joining another type",
@@ -320,7 +267,7 @@ fn offsets(pair: &mut Pair) {
             });
         }
         show_offsets(pair, "deleted", group);
-        delete_group(pair, "an empty group", group);
+        pair.ask("an empty group", |_| delete_request(2, &[group]));
         pair.ask("after the group", |_| {
             offsets_of(1, group, Some(&["shared-other"]))
         });
@@ -329,5 +276,5 @@ fn offsets(pair: &mut Pair) {
         pair.ask("altering nothing", |_| alter(group, &[]));
         pair.ask("deleting of no group", |_| delete(group, &["shared"]));
     }
-    list(pair, "no group is left");
+    pair.ask("no group is left", |_| list_request(5, &[], &["Share"]));
 }

@@ -5,12 +5,10 @@ use ringlog::protocol::messages::streams_group_heartbeat::{
     Endpoint, KeyValue, Subtopology, TaskIds, TaskOffset, TopicInfo, Topology,
 };
 use ringlog::protocol::messages::streams_group_topology_description_update as update;
-use ringlog::protocol::messages::{
-    DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest, StreamsGroupDescribeRequest,
-    StreamsGroupHeartbeatRequest,
-};
+use ringlog::protocol::messages::{StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest};
 
 use super::find_coordinator::settle_coordinators;
+use super::group_admin::{delete_request, describe_request, list_request};
 use super::settle::{configure_group, settle_metadata};
 use crate::oracle::client::request;
 use crate::oracle::pair::{NEVER_MS, Pair};
@@ -42,6 +40,14 @@ fn word_count<'a>(source: &'a str, words: &'a str, counts: &'a str) -> Topology<
         epoch: 0,
         subtopologies: vec![split, count],
     }
+}
+
+/// A topology without internal topics.
+fn split_only() -> Topology<'static> {
+    let mut topology = word_count("sg", "", "");
+    topology.subtopologies.truncate(1);
+    topology.subtopologies[0].repartition_sink_topics.clear();
+    topology
 }
 
 fn steady<'a>(group_id: &'a str, member_id: &'a str, member_epoch: i32) -> Heartbeat<'a> {
@@ -112,14 +118,11 @@ pub fn run(pair: &mut Pair) {
 fn descriptions(pair: &mut Pair) {
     type Update = update::StreamsGroupTopologyDescriptionUpdateRequest<'static>;
     let group_id = "sg-described";
-    let mut topology = word_count("sg", "", "");
-    topology.subtopologies.truncate(1);
-    topology.subtopologies[0].repartition_sink_topics.clear();
     ask(
         pair,
         1,
         "a member that is asked",
-        &joining(group_id, "m1", topology),
+        &joining(group_id, "m1", split_only()),
     );
     let node = |name, node_type| update::TopologyDescriptionNode {
         name,
@@ -216,19 +219,16 @@ fn members(pair: &mut Pair, version: i16) {
     let group = &*format!("sg-members-{version}");
     let (words, counts) = (format!("{group}-words"), format!("{group}-counts"));
     let topology = || word_count("sg", &words, &counts);
+    let join = |id| joining(group, id, topology());
+    let member = |id, epoch| steady(group, id, epoch);
     hurry(pair, group);
-    ask(
-        pair,
-        version,
-        "the first member",
-        &joining(group, "m1", topology()),
-    );
+    ask(pair, version, "the first member", &join("m1"));
     pair.await_leaders(&words, 2);
     pair.await_leaders(&counts, 2);
     settle_metadata(pair);
-    ask(pair, version, "the topics exist", &steady(group, "m1", 2));
+    ask(pair, version, "the topics exist", &member("m1", 2));
     describe(pair, "one member", &[group]);
-    let mut second = joining(group, "m2", topology());
+    let mut second = join("m2");
     second.user_endpoint = Some(Endpoint {
         host: "here",
         port: 8080,
@@ -238,21 +238,11 @@ fn members(pair: &mut Pair, version: i16) {
         value: "a",
     }]);
     ask(pair, version, "the second member", &second);
-    ask(
-        pair,
-        version,
-        "the first member hears",
-        &steady(group, "m1", 3),
-    );
+    ask(pair, version, "the first member hears", &member("m1", 3));
     describe(pair, "while tasks move", &[group]);
-    let released = having(steady(group, "m1", 3), &[("0", &[0]), ("1", &[0])]);
+    let released = having(member("m1", 3), &[("0", &[0]), ("1", &[0])]);
     ask(pair, version, "the first one releases", &released);
-    ask(
-        pair,
-        version,
-        "the second one gets them",
-        &steady(group, "m2", 4),
-    );
+    ask(pair, version, "the second one gets them", &member("m2", 4));
     let offsets = |partitions: &[i32]| {
         let offsets = partitions.iter().map(|partition| TaskOffset {
             subtopology_id: "1",
@@ -269,28 +259,18 @@ fn members(pair: &mut Pair, version: i16) {
         let beat = Heartbeat {
             task_offsets,
             task_end_offsets,
-            ..steady(group, "m1", 4)
+            ..member("m1", 4)
         };
         ask(pair, version, what, &beat);
     }
     describe(pair, "a stable group", &[group]);
-    let foreign = having(steady(group, "m1", 4), &[("7", &[0])]);
+    let foreign = having(member("m1", 4), &[("7", &[0])]);
     ask(pair, version, "a foreign subtopology", &foreign);
-    let foreign = having(steady(group, "m1", 4), &[("0", &[5])]);
+    let foreign = having(member("m1", 4), &[("0", &[5])]);
     ask(pair, version, "a foreign task", &foreign);
-    ask(
-        pair,
-        version,
-        "an epoch of the future",
-        &steady(group, "m1", 9),
-    );
-    ask(
-        pair,
-        version,
-        "an epoch of the past",
-        &steady(group, "m1", 1),
-    );
-    ask(pair, version, "an unknown member", &steady(group, "m3", 3));
+    ask(pair, version, "an epoch of the future", &member("m1", 9));
+    ask(pair, version, "an epoch of the past", &member("m1", 1));
+    ask(pair, version, "an unknown member", &member("m3", 3));
     let newer = Topology {
         epoch: 1,
         ..topology()
@@ -301,19 +281,9 @@ fn members(pair: &mut Pair, version: i16) {
         "a newer topology",
         &joining(group, "m4", newer),
     );
-    ask(pair, version, "a member leaves", &steady(group, "m1", -1));
-    ask(
-        pair,
-        version,
-        "an unknown member leaves",
-        &steady(group, "m3", -1),
-    );
-    ask(
-        pair,
-        version,
-        "the last member leaves",
-        &steady(group, "m2", -1),
-    );
+    ask(pair, version, "a member leaves", &member("m1", -1));
+    ask(pair, version, "an unknown member leaves", &member("m3", -1));
+    ask(pair, version, "the last member leaves", &member("m2", -1));
     describe(pair, "an empty group", &[group]);
     let missing = joining("sg-missing", "m1", word_count("sg-none", &words, &counts));
     ask(pair, version, "no source topic", &missing);
@@ -332,12 +302,7 @@ fn static_members(pair: &mut Pair, version: i16) {
         instance_id: Some("i"),
         ..beat
     };
-    let split = |member| {
-        let mut topology = word_count("sg", "", "");
-        topology.subtopologies.truncate(1);
-        topology.subtopologies[0].repartition_sink_topics.clear();
-        of_instance(joining(group, member, topology))
-    };
+    let split = |member| of_instance(joining(group, member, split_only()));
     hurry(pair, group);
     ask(pair, version, "a static member", &split("m1"));
     ask(pair, version, "another one in its place", &split("m2"));
@@ -357,19 +322,10 @@ fn static_members(pair: &mut Pair, version: i16) {
 
 fn administration(pair: &mut Pair) {
     let groups = ["sg-members-1", "sg-static-1", "sg-unknown"];
-    let asked = DescribeGroupsRequest {
-        groups: groups.to_vec(),
-        ..Default::default()
-    };
-    pair.ask("described as classic groups", |_| request(6, &asked));
+    pair.ask("described as classic groups", |_| {
+        describe_request(6, &groups)
+    });
     describe(pair, "several groups", &groups);
-    let asked = ListGroupsRequest {
-        states_filter: vec![],
-        types_filter: vec!["streams"],
-    };
-    pair.ask("streams groups", |_| request(5, &asked));
-    let delete = DeleteGroupsRequest {
-        groups_names: groups.to_vec(),
-    };
-    pair.ask("deleted", |_| request(2, &delete));
+    pair.ask("streams groups", |_| list_request(5, &[], &["streams"]));
+    pair.ask("deleted", |_| delete_request(2, &groups));
 }

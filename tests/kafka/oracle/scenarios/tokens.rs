@@ -30,10 +30,7 @@ pub fn options() -> Options {
         .join(" ");
     Options::default()
         .set("node.id", 1)
-        .set(
-            "listener.security.protocol.map",
-            "CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT",
-        )
+        .with_protocol("SASL_PLAINTEXT")
         .set("sasl.enabled.mechanisms", "PLAIN")
         .set("sasl.mechanism.inter.broker.protocol", "PLAIN")
         .set(

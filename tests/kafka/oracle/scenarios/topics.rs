@@ -41,9 +41,7 @@ fn create(pair: &mut Pair, version: i16) {
                 create_request(version, std::slice::from_ref(&topic), validate_only)
             });
             if topic.name == name && !validate_only {
-                pair.ask("delete it", |_| {
-                    delete_request(6, &[(&name, TopicId::ZERO)])
-                });
+                pair.ask("delete it", |_| delete_request(6, &[&name]));
             }
         }
     }
@@ -51,10 +49,7 @@ fn create(pair: &mut Pair, version: i16) {
         name: &name,
         ..topic(2, 1)
     };
-    let bad = CreatableTopic {
-        name: "t-bad name",
-        ..topic(1, 1)
-    };
+    let bad = named("t-bad name");
     pair.ask("nothing", |_| create_request(version, &[], false));
     pair.ask("one good, one bad", |_| {
         create_request(version, &[good.clone(), bad.clone()], false)
@@ -65,10 +60,7 @@ fn create(pair: &mut Pair, version: i16) {
     pair.ask("an existing topic, to validate", |_| {
         create_request(version, std::slice::from_ref(&good), true)
     });
-    let twice = CreatableTopic {
-        name: "t-twice",
-        ..topic(1, 1)
-    };
+    let twice = named("t-twice");
     pair.ask("the same topic twice", |_| {
         create_request(version, &[twice.clone(), twice.clone(), bad.clone()], false)
     });
@@ -97,10 +89,6 @@ fn counts() -> Vec<Case> {
 }
 
 fn names() -> Vec<Case> {
-    let named = |name| CreatableTopic {
-        name,
-        ..topic(1, 1)
-    };
     let long: &'static str = "n".repeat(250).leak();
     vec![
         ("a space in the name", named("a b")),
@@ -205,18 +193,14 @@ fn delete(pair: &mut Pair, version: i16) {
     let unknown = TopicId([9; 16]);
     let [a, b, c] = names.each_ref().map(String::as_str);
     pair.ask("nothing", |_| delete_request(version, &[]));
-    pair.ask("unknown", |_| {
-        delete_request(version, &[("td-unknown", none)])
-    });
-    pair.ask("bad name", |_| delete_request(version, &[("td/bad", none)]));
-    pair.ask("empty name", |_| delete_request(version, &[("", none)]));
-    pair.ask("one twice", |_| {
-        delete_request(version, &[(a, none), (a, none)])
-    });
+    pair.ask("unknown", |_| delete_request(version, &["td-unknown"]));
+    pair.ask("bad name", |_| delete_request(version, &["td/bad"]));
+    pair.ask("empty name", |_| delete_request(version, &[""]));
+    pair.ask("one twice", |_| delete_request(version, &[a, a]));
     pair.ask("known and unknown", |_| {
-        delete_request(version, &[(b, none), ("td-unknown", none)])
+        delete_request(version, &[b, "td-unknown"])
     });
-    pair.ask("gone", |_| delete_request(version, &[(b, none)]));
+    pair.ask("gone", |_| delete_request(version, &[b]));
     if version < 6 {
         return;
     }
@@ -242,7 +226,15 @@ fn topic(num_partitions: i32, replication_factor: i16) -> CreatableTopic<'static
     }
 }
 
-fn create_request(version: i16, topics: &[CreatableTopic<'_>], validate_only: bool) -> Request {
+/// A topic with one partition and one replica.
+pub fn named(name: &str) -> CreatableTopic<'_> {
+    CreatableTopic {
+        name,
+        ..topic(1, 1)
+    }
+}
+
+pub fn create_request(version: i16, topics: &[CreatableTopic<'_>], validate_only: bool) -> Request {
     request(
         version,
         &CreateTopicsRequest {
@@ -254,22 +246,22 @@ fn create_request(version: i16, topics: &[CreatableTopic<'_>], validate_only: bo
 }
 
 /// A request to delete these topics, each by name.
-pub fn delete_request(version: i16, topics: &[(&str, TopicId)]) -> Request {
+pub fn delete_request(version: i16, topics: &[&str]) -> Request {
     if version >= 6 {
-        let topics: Vec<_> = topics.iter().map(|(name, id)| (Some(*name), *id)).collect();
+        let topics: Vec<_> = topics.iter().map(|it| (Some(*it), TopicId::ZERO)).collect();
         return by_id(version, &topics);
     }
     request(
         version,
         &DeleteTopicsRequest {
-            topic_names: topics.iter().map(|(name, _)| *name).collect(),
+            topic_names: topics.to_vec(),
             timeout_ms: 10_000,
             ..DeleteTopicsRequest::default()
         },
     )
 }
 
-fn by_id(version: i16, topics: &[(Option<&str>, TopicId)]) -> Request {
+pub fn by_id(version: i16, topics: &[(Option<&str>, TopicId)]) -> Request {
     let topics = topics.iter().map(|(name, topic_id)| DeleteTopicState {
         name: *name,
         topic_id: *topic_id,

@@ -1,6 +1,5 @@
 //! Transactions: producers that fence each other, partitions, offsets, and every kind of end.
 
-use ringlog::base::TopicId;
 use ringlog::protocol::ApiKey;
 use ringlog::protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnClientTopic, AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
@@ -11,12 +10,11 @@ use ringlog::protocol::messages::txn_offset_commit::{
 use ringlog::protocol::messages::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, ConsumerGroupHeartbeatRequest,
     DescribeTransactionsRequest, DescribeTransactionsResponse, EndTxnRequest,
-    InitProducerIdResponse, ListTransactionsRequest, ListTransactionsResponse,
-    TxnOffsetCommitRequest,
+    ListTransactionsRequest, ListTransactionsResponse, TxnOffsetCommitRequest,
 };
 
 use super::find_coordinator::{await_coordinator, settle_coordinators};
-use super::idempotence::init;
+use super::idempotence::{await_producer_id, init, new_producer};
 use super::settle::settle_metadata;
 use crate::oracle::client::{Request, request};
 use crate::oracle::pair::{Pair, Side};
@@ -57,22 +55,8 @@ pub fn begin(pair: &mut Pair, id: &str) {
         |_| request(0, &ListTransactionsRequest::default()),
         |answer| answer.decode::<ListTransactionsResponse<'_>>().error_code == 0,
     );
-    let first = |answer: &crate::oracle::client::Answer| {
-        let answer: InitProducerIdResponse = answer.decode();
-        answer.error_code == 0
-    };
-    pair.until(
-        "have a coordinator",
-        |_| init(4, Some(id), TIMEOUT_MS, (-1, -1)),
-        first,
-    );
-    let answers = pair.ask("the next producer", |_| {
-        init(4, Some(id), TIMEOUT_MS, (-1, -1))
-    });
-    pair.remember("producer", &answers, |answer| {
-        let answer: InitProducerIdResponse = answer.decode();
-        answer.producer_id.to_string()
-    });
+    await_producer_id(pair, "have a coordinator", Some(id), TIMEOUT_MS);
+    new_producer(pair, "the next producer", Some(id), TIMEOUT_MS);
 }
 
 fn add(side: &Side, version: i16, id: &str, epoch: i16, topic: &str, verify_only: bool) -> Request {
@@ -202,6 +186,7 @@ fn offsets(pair: &mut Pair, version: i16, id: &str) {
             committed_metadata: Some("m"),
             ..Default::default()
         };
+        let (name, topic_id) = side.name_or_id(topic, version >= 6);
         let asked = TxnOffsetCommitRequest {
             transactional_id: id,
             group_id: &group,
@@ -210,12 +195,8 @@ fn offsets(pair: &mut Pair, version: i16, id: &str) {
             generation_id: generation,
             member_id: if generation < 0 { "" } else { "m" },
             topics: vec![TxnOffsetCommitRequestTopic {
-                name: if version >= 6 { "" } else { topic },
-                topic_id: if version >= 6 {
-                    side.topic_id(topic)
-                } else {
-                    TopicId::ZERO
-                },
+                name,
+                topic_id,
                 partitions: vec![partition],
             }],
             ..Default::default()

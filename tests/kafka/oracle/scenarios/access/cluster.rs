@@ -4,24 +4,19 @@ use ringlog::protocol::ApiKey;
 use ringlog::protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
-use ringlog::protocol::messages::alter_client_quotas::{EntityData, EntryData, OpData};
 use ringlog::protocol::messages::alter_partition_reassignments::{
     ReassignablePartition, ReassignableTopic,
 };
-use ringlog::protocol::messages::alter_replica_log_dirs::{
-    AlterReplicaLogDir, AlterReplicaLogDirTopic,
-};
-use ringlog::protocol::messages::describe_configs::DescribeConfigsResource;
 use ringlog::protocol::messages::describe_user_scram_credentials::UserName;
 use ringlog::protocol::messages::elect_leaders::TopicPartitions;
-use ringlog::protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig,
-};
 use ringlog::protocol::messages::list_partition_reassignments::ListPartitionReassignmentsTopics;
-use ringlog::protocol::messages::update_features::FeatureUpdateKey;
 use ringlog::protocol::messages::write_txn_markers::{WritableTxnMarker, WritableTxnMarkerTopic};
 
 use super::*;
+use crate::oracle::scenarios::alter_configs::{SET, incremental};
+use crate::oracle::scenarios::cluster_admin::{delete_acls, describe_acls, update};
+use crate::oracle::scenarios::log_admin::move_to_nowhere;
+use crate::oracle::scenarios::{configs, quotas};
 
 const NAME: &str = "kafka-cluster";
 
@@ -49,36 +44,14 @@ fn administration(pair: &mut Pair) {
         request(version, &asked)
     });
     each(pair, ApiKey::DescribeConfigs, "settings", |version, _| {
-        let resource = |resource_type, resource_name| DescribeConfigsResource {
-            resource_type,
-            resource_name,
-            configuration_keys: Some(vec!["num.partitions"]),
-        };
-        let resources = vec![resource(4, "1"), resource(4, ""), resource(16, "m")];
-        let asked = DescribeConfigsRequest {
-            resources,
-            ..Default::default()
-        };
-        request(version, &asked)
+        let keys = Some(&["num.partitions"][..]);
+        let resources = [(4, "1", keys), (4, "", keys), (16, "m", keys)];
+        configs::ask(version, &resources, false, false)
     });
     pair.ask("alter settings", |_| {
-        let resource = |resource_type, resource_name, name, value| AlterConfigsResource {
-            resource_type,
-            resource_name,
-            configs: vec![AlterableConfig {
-                name,
-                config_operation: 0,
-                value: Some(value),
-            }],
-        };
-        let asked = IncrementalAlterConfigsRequest {
-            resources: vec![
-                resource(4, "", "message.max.bytes", "2000000"),
-                resource(16, "m", "interval.ms", "1000"),
-            ],
-            validate_only: true,
-        };
-        request(1, &asked)
+        let of_brokers = [("message.max.bytes", SET, Some("2000000"))];
+        let of_metrics = [("interval.ms", SET, Some("1000"))];
+        incremental(1, &[(4, "", &of_brokers), (16, "m", &of_metrics)], true)
     });
     each(
         pair,
@@ -90,17 +63,7 @@ fn administration(pair: &mut Pair) {
         request(1, &DescribeClientQuotasRequest::default())
     });
     pair.ask("alter quotas", |_| {
-        let entry = EntryData {
-            entity: vec![EntityData {
-                entity_type: "user",
-                entity_name: Some("a"),
-            }],
-            ops: vec![OpData {
-                key: "producer_byte_rate",
-                value: 1e9,
-                remove: false,
-            }],
-        };
+        let entry = quotas::entry(&[("user", Some("a"))], &[("producer_byte_rate", Some(1e9))]);
         let asked = AlterClientQuotasRequest {
             entries: vec![entry],
             validate_only: true,
@@ -111,20 +74,7 @@ fn administration(pair: &mut Pair) {
         let users = Some(vec![UserName { name: "a" }]);
         request(0, &DescribeUserScramCredentialsRequest { users })
     });
-    pair.ask("features", |_| {
-        let update = FeatureUpdateKey {
-            feature: "no.such.feature",
-            max_version_level: 1,
-            upgrade_type: 1,
-            ..Default::default()
-        };
-        let asked = UpdateFeaturesRequest {
-            feature_updates: vec![update],
-            validate_only: true,
-            ..Default::default()
-        };
-        request(1, &asked)
-    });
+    pair.ask("features", |_| update(1, "no.such.feature", 1, 1));
     replicas(pair);
     pair.ask("unregister", |_| {
         request(0, &UnregisterBrokerRequest { broker_id: 9 })
@@ -175,55 +125,18 @@ fn replicas(pair: &mut Pair) {
         };
         request(4, &asked)
     });
-    pair.ask("move", |_| {
-        let topic = AlterReplicaLogDirTopic {
-            name: "free",
-            partitions: vec![0],
-        };
-        let asked = AlterReplicaLogDirsRequest {
-            dirs: vec![AlterReplicaLogDir {
-                path: "/no/such/directory",
-                topics: vec![topic],
-            }],
-        };
-        request(2, &asked)
-    });
+    pair.ask("move", |_| move_to_nowhere(2, "free"));
 }
 
 /// ACLs, after the right to see and to change them is gone.
 fn access(pair: &mut Pair) {
     each(pair, ApiKey::DescribeAcls, "acls", |version, _| {
-        let asked = DescribeAclsRequest {
-            resource_type_filter: ANY,
-            operation: ANY,
-            permission_type: ANY,
-            ..Default::default()
-        };
-        request(version, &asked)
+        describe_acls(version)
     });
     let creations = vec![acl(TOPIC, "t", ME, READ, ALLOW); 2];
-    pair.ask("allow", |_| {
-        request(
-            2,
-            &CreateAclsRequest {
-                creations: creations.clone(),
-            },
-        )
-    });
-    pair.ask("disallow", |_| {
-        let filter = DeleteAclsFilter {
-            resource_type_filter: ANY,
-            operation: ANY,
-            permission_type: ANY,
-            ..Default::default()
-        };
-        request(
-            2,
-            &DeleteAclsRequest {
-                filters: vec![filter],
-            },
-        )
-    });
+    let asked = CreateAclsRequest { creations };
+    pair.ask("allow", |_| request(2, &asked));
+    pair.ask("disallow", |_| delete_acls(2));
 }
 
 /// Requests that brokers send to each other.

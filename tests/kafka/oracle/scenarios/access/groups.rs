@@ -2,17 +2,11 @@
 
 use ringlog::protocol::ApiKey;
 use ringlog::protocol::messages::join_group::JoinGroupRequestProtocol;
-use ringlog::protocol::messages::offset_commit::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use ringlog::protocol::messages::offset_delete::{
-    OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
-};
-use ringlog::protocol::messages::offset_fetch::{
-    OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
-};
 
 use super::super::find_coordinator::settle_coordinators;
+use super::super::group_admin::delete_request;
+use super::super::group_membership::{heartbeat, leave};
+use super::super::group_offsets::{commit, delete, fetch};
 use super::*;
 
 pub fn run(pair: &mut Pair) {
@@ -89,15 +83,7 @@ fn members(pair: &mut Pair) {
             pair,
             ApiKey::Heartbeat,
             &format!("beat {group_id}"),
-            |version, _| {
-                let asked = HeartbeatRequest {
-                    group_id,
-                    generation_id: 1,
-                    member_id: "m",
-                    ..Default::default()
-                };
-                request(version, &asked)
-            },
+            |version, _| heartbeat(version, group_id, 1, "m", None),
         );
         each(
             pair,
@@ -114,89 +100,32 @@ fn members(pair: &mut Pair) {
             },
         );
         pair.ask(&format!("leave {group_id}"), |_| {
-            let asked = LeaveGroupRequest {
-                group_id,
-                member_id: "m",
-                ..Default::default()
-            };
-            request(2, &asked)
+            leave(2, group_id, &[("m", None)])
         });
     }
 }
 
 fn commits(pair: &mut Pair) {
+    let commits = NAMES.map(|name| (name, 0, 5, -1, None));
     for group_id in ["reads", "writes"] {
-        each(
-            pair,
-            ApiKey::OffsetCommit,
-            &format!("commit {group_id}"),
-            |version, side| {
-                let topic = |name: &&'static str| OffsetCommitRequestTopic {
-                    name: if version < 10 { name } else { "" },
-                    topic_id: if version < 10 {
-                        Default::default()
-                    } else {
-                        side.topic_id(name)
-                    },
-                    partitions: vec![OffsetCommitRequestPartition {
-                        partition_index: 0,
-                        committed_offset: 5,
-                        committed_leader_epoch: -1,
-                        committed_metadata: None,
-                    }],
-                };
-                let asked = OffsetCommitRequest {
-                    group_id,
-                    topics: NAMES.iter().map(topic).collect(),
-                    ..Default::default()
-                };
-                request(version, &asked)
-            },
-        );
+        let what = format!("commit {group_id}");
+        each(pair, ApiKey::OffsetCommit, &what, |version, side| {
+            commit(side, version, (group_id, -1, ""), &commits)
+        });
     }
-    for topics in [Some(&NAMES[..]), None] {
+    for topics in [Some(&first_partitions()[..]), None] {
         for group_id in ["reads", "hidden"] {
-            each(
-                pair,
-                ApiKey::OffsetFetch,
-                &format!("offsets of {group_id}"),
-                |version, side| {
-                    if version < 8 {
-                        let topic = |name: &&'static str| OffsetFetchRequestTopic {
-                            name,
-                            partition_indexes: vec![0],
-                        };
-                        let topics = topics.map(|names| names.iter().map(topic).collect());
-                        let asked = OffsetFetchRequest {
-                            group_id,
-                            topics: topics.or((version < 2).then(Vec::new)),
-                            ..Default::default()
-                        };
-                        return request(version, &asked);
-                    }
-                    let topic = |name: &&'static str| OffsetFetchRequestTopics {
-                        name: if version < 10 { name } else { "" },
-                        topic_id: if version < 10 {
-                            Default::default()
-                        } else {
-                            side.topic_id(name)
-                        },
-                        partition_indexes: vec![0],
-                    };
-                    let group = |group_id| OffsetFetchRequestGroup {
-                        group_id,
-                        topics: topics.map(|names| names.iter().map(topic).collect()),
-                        ..Default::default()
-                    };
-                    let asked = OffsetFetchRequest {
-                        groups: vec![group(group_id)],
-                        ..Default::default()
-                    };
-                    request(version, &asked)
-                },
-            );
+            let what = format!("offsets of {group_id}");
+            each(pair, ApiKey::OffsetFetch, &what, |version, side| {
+                let topics = topics.or((version < 2).then_some(&[]));
+                fetch(side, version, group_id, topics)
+            });
         }
     }
+}
+
+fn first_partitions() -> [(&'static str, &'static [i32]); NAMES.len()] {
+    NAMES.map(|name| (name, &[0][..]))
 }
 
 fn administration(pair: &mut Pair) {
@@ -212,16 +141,10 @@ fn administration(pair: &mut Pair) {
     });
     for group_id in ["deletes", "reads", "free"] {
         pair.ask(&format!("delete offsets of {group_id}"), |_| {
-            let topic = |name: &&'static str| OffsetDeleteRequestTopic {
-                name,
-                partitions: vec![OffsetDeleteRequestPartition { partition_index: 0 }],
-            };
-            let topics = NAMES.iter().map(topic).collect();
-            request(0, &OffsetDeleteRequest { group_id, topics })
+            delete(0, group_id, &first_partitions())
         });
     }
     each(pair, ApiKey::DeleteGroups, "delete", |version, _| {
-        let groups_names = NAMES.into();
-        request(version, &DeleteGroupsRequest { groups_names })
+        delete_request(version, &NAMES)
     });
 }

@@ -1,37 +1,19 @@
 //! Topics: records, metadata, settings, creation and deletion.
 
-use ringlog::base::TopicId;
-use ringlog::protocol::messages::create_partitions::CreatePartitionsTopic;
-use ringlog::protocol::messages::create_topics::CreatableTopic;
-use ringlog::protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsTopic};
-use ringlog::protocol::messages::delete_topics::DeleteTopicState;
-use ringlog::protocol::messages::describe_configs::DescribeConfigsResource;
+use ringlog::protocol::ApiKey;
 use ringlog::protocol::messages::describe_producers::TopicRequest;
-use ringlog::protocol::messages::fetch::{FetchPartition, FetchTopic};
-use ringlog::protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
 use ringlog::protocol::messages::metadata::MetadataRequestTopic;
 use ringlog::protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
-use ringlog::protocol::messages::produce::{PartitionProduceData, TopicProduceData};
-use ringlog::protocol::messages::{alter_configs, incremental_alter_configs};
-use ringlog::protocol::{ApiKey, Records};
 
 use super::*;
 use crate::oracle::batches::plain;
-
-/// A name as a request's version has it.
-fn by_name(named: bool, name: &'static str) -> &'static str {
-    if named { name } else { "" }
-}
-
-fn by_id(named: bool, side: &Side, name: &str) -> TopicId {
-    if named {
-        TopicId::ZERO
-    } else {
-        side.topic_id(name)
-    }
-}
+use crate::oracle::scenarios::alter_configs::{SET, incremental, replacing};
+use crate::oracle::scenarios::cluster::ask_page;
+use crate::oracle::scenarios::fetch::{Fetch, fetch_request};
+use crate::oracle::scenarios::produce::produce;
+use crate::oracle::scenarios::{configs, log_admin, metadata, offsets, partitions, topics};
 
 pub fn run(pair: &mut Pair) {
     metadata(pair);
@@ -53,12 +35,8 @@ fn metadata(pair: &mut Pair) {
     });
     for create in [false, true] {
         each(pair, ApiKey::Metadata, "by name", |version, _| {
-            let topic = |name: &&'static str| MetadataRequestTopic {
-                name: Some(name),
-                ..Default::default()
-            };
             let asked = MetadataRequest {
-                topics: Some(NAMES.iter().map(topic).collect()),
+                topics: Some(NAMES.map(metadata::named).into()),
                 allow_auto_topic_creation: version < 4 || create,
                 include_topic_authorized_operations: version >= 8,
                 ..MetadataRequest::default()
@@ -79,76 +57,31 @@ fn metadata(pair: &mut Pair) {
         request(12, &asked)
     });
     for topics in [&NAMES[..], &[]] {
-        pair.ask("partitions", |_| {
-            let topic = |name: &&'static str| describe_topic_partitions::TopicRequest { name };
-            let asked = DescribeTopicPartitionsRequest {
-                topics: topics.iter().map(topic).collect(),
-                response_partition_limit: 1000,
-                ..Default::default()
-            };
-            request(0, &asked)
-        });
+        pair.ask("partitions", |_| ask_page(0, &(topics, 1000, None)));
     }
 }
 
 fn records(pair: &mut Pair) {
     let batch = plain(&["a"]);
+    let parts = NAMES.map(|name| (name, 0, Some(&batch[..])));
     each(pair, ApiKey::Produce, "produce", |version, side| {
-        let topic = |name: &&'static str| TopicProduceData {
-            name: by_name(version < 13, name),
-            topic_id: by_id(version < 13, side, name),
-            partition_data: vec![PartitionProduceData {
-                index: 0,
-                records: Some(Records::Inline(&batch)),
-            }],
-        };
-        let asked = ProduceRequest {
-            acks: 1,
-            timeout_ms: 10_000,
-            topic_data: NAMES.iter().map(topic).collect(),
-            ..ProduceRequest::default()
-        };
-        request(version, &asked)
+        produce(side, version, 1, &parts)
     });
     for replica_id in [-1, 7] {
         each(pair, ApiKey::Fetch, "fetch", |version, side| {
-            let topic = |name: &&'static str| FetchTopic {
-                topic: by_name(version < 13, name),
-                topic_id: by_id(version < 13, side, name),
-                partitions: vec![FetchPartition {
-                    partition: 1,
-                    partition_max_bytes: 100,
-                    ..FetchPartition::default()
-                }],
-            };
-            let asked = FetchRequest {
-                replica_id: if version < 15 { replica_id } else { -1 },
+            let fetch = Fetch {
+                replica: if version < 15 { replica_id } else { -1 },
                 max_bytes: 1000,
-                session_epoch: -1,
-                topics: NAMES.iter().map(topic).collect(),
-                ..FetchRequest::default()
+                ..Fetch::parts(&NAMES.map(|name| (name, 1, 0, 100)))
             };
-            request(version, &asked)
+            fetch_request(side, version, fetch)
         });
     }
 }
 
 fn offsets(pair: &mut Pair) {
     each(pair, ApiKey::ListOffsets, "offsets", |version, _| {
-        let topic = |name: &&'static str| ListOffsetsTopic {
-            name,
-            partitions: vec![ListOffsetsPartition {
-                partition_index: 1,
-                current_leader_epoch: -1,
-                timestamp: -1,
-            }],
-        };
-        let asked = ListOffsetsRequest {
-            replica_id: -1,
-            topics: NAMES.iter().map(topic).collect(),
-            ..ListOffsetsRequest::default()
-        };
-        request(version, &asked)
+        offsets::list(version, &NAMES.map(|name| (name, 1, -1, -1)), 0, -1)
     });
     each(
         pair,
@@ -174,20 +107,7 @@ fn offsets(pair: &mut Pair) {
         pair,
         ApiKey::DeleteRecords,
         "delete records",
-        |version, _| {
-            let topic = |name: &&'static str| DeleteRecordsTopic {
-                name,
-                partitions: vec![DeleteRecordsPartition {
-                    partition_index: 1,
-                    offset: 0,
-                }],
-            };
-            let asked = DeleteRecordsRequest {
-                topics: NAMES.iter().map(topic).collect(),
-                timeout_ms: 10_000,
-            };
-            request(version, &asked)
-        },
+        |version, _| log_admin::delete(version, &NAMES.map(|name| (name, &[(1, 0)][..])), 0),
     );
     pair.ask("producers", |_| {
         let topic = |name: &&'static str| TopicRequest {
@@ -201,55 +121,19 @@ fn offsets(pair: &mut Pair) {
 
 fn configs(pair: &mut Pair) {
     const NAME: &str = "retention.ms";
-    let resources = || NAMES.iter().flat_map(|name| [(2, *name), (32, *name)]);
+    let keys = Some(&[NAME][..]);
+    let resources = NAMES.map(|name| [(2, name, keys), (32, name, keys)]);
     each(pair, ApiKey::DescribeConfigs, "describe", |version, _| {
-        let resource = |(resource_type, resource_name)| DescribeConfigsResource {
-            resource_type,
-            resource_name,
-            configuration_keys: Some(vec![NAME]),
-        };
-        let asked = DescribeConfigsRequest {
-            resources: resources().map(resource).collect(),
-            ..Default::default()
-        };
-        request(version, &asked)
+        configs::ask(version, resources.as_flattened(), false, false)
     });
     pair.ask("alter", |_| {
-        let resource = |name: &&'static str| alter_configs::AlterConfigsResource {
-            resource_type: 2,
-            resource_name: name,
-            configs: vec![alter_configs::AlterableConfig {
-                name: NAME,
-                value: Some("100000000"),
-            }],
-        };
-        let asked = AlterConfigsRequest {
-            resources: NAMES.iter().map(resource).collect(),
-            validate_only: false,
-        };
-        request(2, &asked)
+        replacing(2, 2, &NAMES, &[(NAME, Some("100000000"))])
     });
     pair.ask("alter one", |_| {
-        let resource = |(resource_type, resource_name)| {
-            let name = match resource_type {
-                2 => NAME,
-                _ => "consumer.session.timeout.ms",
-            };
-            incremental_alter_configs::AlterConfigsResource {
-                resource_type,
-                resource_name,
-                configs: vec![incremental_alter_configs::AlterableConfig {
-                    name,
-                    config_operation: 0,
-                    value: Some("50000"),
-                }],
-            }
-        };
-        let asked = IncrementalAlterConfigsRequest {
-            resources: resources().map(resource).collect(),
-            validate_only: true,
-        };
-        request(1, &asked)
+        let of_topic = &[(NAME, SET, Some("50000"))][..];
+        let of_group = &[("consumer.session.timeout.ms", SET, Some("50000"))][..];
+        let resources = NAMES.map(|name| [(2, name, of_topic), (32, name, of_group)]);
+        incremental(1, resources.as_flattened(), true)
     });
 }
 
@@ -258,19 +142,7 @@ fn changes(pair: &mut Pair) {
         pair,
         ApiKey::CreatePartitions,
         "more partitions",
-        |version, _| {
-            let topic = |name: &&'static str| CreatePartitionsTopic {
-                name,
-                count: 3,
-                assignments: None,
-            };
-            let asked = CreatePartitionsRequest {
-                topics: NAMES.iter().map(topic).collect(),
-                timeout_ms: 10_000,
-                validate_only: true,
-            };
-            request(version, &asked)
-        },
+        |version, _| partitions::ask(version, &NAMES.map(|name| (name, 3, None)), true),
     );
     // From now on, the cluster has ACLs, so nobody may do anything else with it. Kafka's broker is the same user.
     change(
@@ -283,60 +155,21 @@ fn changes(pair: &mut Pair) {
         ],
     );
     pair.ask("create", |_| {
-        let topic = |name| CreatableTopic {
-            name,
-            num_partitions: 1,
-            replication_factor: 1,
-            ..Default::default()
-        };
         let names = [
             "free", "free2", "reads", "hidden", "hidden2", "new-a", "new-b",
         ];
-        let asked = CreateTopicsRequest {
-            topics: names.into_iter().map(topic).collect(),
-            timeout_ms: 10_000,
-            validate_only: false,
-        };
-        request(7, &asked)
+        topics::create_request(7, &names.map(topics::named), false)
     });
     pair.ask("create by asking", |_| {
-        let topic = |name| MetadataRequestTopic {
-            name: Some(name),
-            ..Default::default()
-        };
-        let asked = MetadataRequest {
-            topics: Some(
-                ["hidden3", "new-c", "__transaction_state"]
-                    .map(topic)
-                    .into(),
-            ),
-            allow_auto_topic_creation: true,
-            ..MetadataRequest::default()
-        };
-        request(9, &asked)
+        metadata::ask(9, Some(&["hidden3", "new-c", "__transaction_state"]), true)
     });
     pair.ask("delete by id", |side| {
-        let topic = |name: &&'static str| DeleteTopicState {
-            name: None,
-            topic_id: side.topic_id(name),
-        };
-        let asked = DeleteTopicsRequest {
-            topics: ["reads", "hidden", "writes", "missing"]
-                .iter()
-                .map(topic)
-                .collect(),
-            timeout_ms: 10_000,
-            ..Default::default()
-        };
-        request(6, &asked)
+        let names = ["reads", "hidden", "writes", "missing"];
+        topics::by_id(6, &names.map(|name| (None, side.topic_id(name))))
     });
     pair.ask("delete by name", |_| {
-        let asked = DeleteTopicsRequest {
-            topic_names: ["reads", "hidden", "hidden-missing", "deletes", "denied"].into(),
-            timeout_ms: 10_000,
-            ..Default::default()
-        };
-        request(5, &asked)
+        let names = ["reads", "hidden", "hidden-missing", "deletes", "denied"];
+        topics::delete_request(5, &names)
     });
     for name in ["deletes", "denied"] {
         pair.await_gone(name);

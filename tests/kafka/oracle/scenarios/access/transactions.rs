@@ -6,6 +6,7 @@ use ringlog::protocol::messages::txn_offset_commit::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
 
+use super::super::idempotence::init;
 use super::super::transactions::begin;
 use super::*;
 
@@ -17,14 +18,7 @@ pub fn run(pair: &mut Pair) {
             pair,
             ApiKey::InitProducerId,
             &format!("begin {id}"),
-            |version, _| {
-                let asked = InitProducerIdRequest {
-                    transactional_id: Some(id),
-                    transaction_timeout_ms: 10_000,
-                    ..Default::default()
-                };
-                request(version, &asked)
-            },
+            |version, _| init(version, Some(id), 10_000, (-1, -1)),
         );
     }
     pair.ask("a producer without transactions", |_| {
