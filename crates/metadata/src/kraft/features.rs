@@ -78,7 +78,7 @@ pub fn share_state_version(metadata_version: i16) -> i16 {
     count_up_to(&[28], metadata_version)
 }
 
-fn count_up_to(levels: &[i16], metadata_version: i16) -> i16 {
+pub(super) fn count_up_to(levels: &[i16], metadata_version: i16) -> i16 {
     let reached = levels
         .iter()
         .map(|level| i16::from(metadata_version >= *level));

@@ -4,6 +4,7 @@
 
 use thiserror::Error;
 
+use super::features::count_up_to;
 use crate::protocol::messages::metadata_records::{
     AbortTransactionRecord, AccessControlEntryRecord, BeginTransactionRecord,
     BrokerRegistrationChangeRecord, ClearElrRecord, ClientQuotaRecord, ConfigRecord,
@@ -168,9 +169,6 @@ impl Record {
             Record::BrokerRegistrationChange(_) => &[7, 17, 30],
             _ => &[],
         };
-        levels
-            .iter()
-            .map(|level| i16::from(metadata_version >= *level))
-            .sum()
+        count_up_to(levels, metadata_version)
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::config::{DynamicConfigs, InvalidValue, TopicConfig, topic_config_def};
 use super::image::ClusterImage;
-use super::snapshot::{BROKER_RESOURCE, CLIENT_METRICS_RESOURCE, TOPIC_RESOURCE};
+use super::snapshot::resource;
 use super::topic::{PartitionInfo, Topic};
 use super::topic_name;
 use crate::base::{NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicPartition};
@@ -174,8 +174,8 @@ impl Draft {
 
     fn renew_subscriptions(&mut self) {
         let image = &self.image;
-        let names = image.configured_resources(CLIENT_METRICS_RESOURCE);
-        let configs = |name: &str| image.resource_configs(CLIENT_METRICS_RESOURCE, name);
+        let names = image.configured_resources(resource::CLIENT_METRICS);
+        let configs = |name: &str| image.resource_configs(resource::CLIENT_METRICS, name);
         let subscriptions = image.subscriptions.replaced(names.into_iter().map(configs));
         self.image.subscriptions = subscriptions;
     }
@@ -225,15 +225,15 @@ impl Draft {
         let unchanged = self.image.topic(resource).map(|topic| topic.id);
         let topic = unchanged.or_else(|| self.names.get(resource).copied());
         match (record.resource_type, topic, resource.parse()) {
-            (TOPIC_RESOURCE, Some(id), _) => self.topic(id)?.set(&record.name, value),
-            (BROKER_RESOURCE, _, Ok(id)) => {
+            (resource::TOPIC, Some(id), _) => self.topic(id)?.set(&record.name, value),
+            (resource::BROKER, _, Ok(id)) => {
                 self.configure_broker(Some(NodeId(id)), &record.name, value);
             }
-            (BROKER_RESOURCE, ..) if resource.is_empty() => {
+            (resource::BROKER, ..) if resource.is_empty() => {
                 self.configure_broker(None, &record.name, value);
             }
             (kind, ..) => {
-                self.is_resubscribed |= kind == CLIENT_METRICS_RESOURCE;
+                self.is_resubscribed |= kind == resource::CLIENT_METRICS;
                 self.image.carried.apply(&Record::Config(record.clone()));
             }
         }

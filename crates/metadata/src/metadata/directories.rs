@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use super::image::ClusterImage;
 use super::partition_record::moved;
 use super::topic::PartitionInfo;
-use crate::base::{NodeId, PartitionIndex, TopicId, TopicPartition};
+use crate::base::{NodeId, TopicId, TopicPartition};
 use crate::kraft::Record;
 use crate::protocol::messages::metadata_records::BrokerRegistrationChangeRecord;
 
@@ -102,15 +102,11 @@ impl ClusterImage {
         let me = self.settings().node_id;
         let mut lost = Vec::new();
         for topic in self.topics() {
-            for (partition, info) in (0..).map(PartitionIndex).zip(&topic.partitions) {
-                let id = TopicPartition {
-                    topic: topic.id,
-                    partition,
-                };
+            for (id, info) in topic.partitions_with_ids() {
                 let is_elsewhere =
                     is_named(info.directory) && !self.log_dirs.contains(&info.directory);
                 if is_elsewhere && info.replicas.contains(&me) && !places.contains_key(&id) {
-                    lost.push(format!("{}-{partition}", topic.name));
+                    lost.push(format!("{}-{}", topic.name, id.partition));
                 }
             }
         }
@@ -174,11 +170,7 @@ pub fn relocate(image: &ClusterImage, places: &Places) -> Vec<Record> {
     let mut directories = Directories::without_partitions(image);
     let mut homeless = Vec::new();
     for topic in image.topics() {
-        for (index, info) in (0..).map(PartitionIndex).zip(&topic.partitions) {
-            let id = TopicPartition {
-                topic: topic.id,
-                partition: index,
-            };
+        for (id, info) in topic.partitions_with_ids() {
             let is_there = image.log_dirs.contains(&info.directory);
             match places.get(&id) {
                 Some(place) => {
@@ -206,6 +198,7 @@ fn is_same_set(left: &[TopicId], right: &[TopicId]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::base::PartitionIndex;
     use crate::metadata::testing;
     use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
 

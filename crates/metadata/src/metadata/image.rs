@@ -9,6 +9,7 @@ use super::config::{
     BrokerConfig, ConsumerGroupSettings, InvalidValue, ShareGroupSettings, StreamsGroupSettings,
     TopicConfig,
 };
+use super::snapshot::resource;
 use super::spread::{Spread, spread};
 use super::tokens::Tokens;
 use super::topic::{PartitionInfo, Topic};
@@ -22,9 +23,6 @@ use crate::kraft::{
 use crate::protocol::messages::metadata_records::{ConfigRecord, UserScramCredentialRecord};
 use crate::quota::ClientQuotas;
 use crate::telemetry::Subscriptions;
-
-/// The type of the settings of groups.
-const GROUP_RESOURCE: i8 = 32;
 
 /// A node of the cluster, and where clients reach it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -288,33 +286,34 @@ impl ClusterImage {
         level.copied().unwrap_or(*METADATA_VERSIONS.end())
     }
 
+    /// The level of a feature, which is 0 until it is finalized.
+    fn level(&self, feature: &str) -> i16 {
+        self.features.get(feature).copied().unwrap_or(0)
+    }
+
     /// The level of `transaction.version`. From 2, each transaction has an epoch of its own (KIP-890).
     pub fn transaction_version(&self) -> i16 {
-        self.features.get(TRANSACTION_VERSION).copied().unwrap_or(0)
+        self.level(TRANSACTION_VERSION)
     }
 
     /// True if groups may use the consumer protocol (KIP-848).
     pub fn has_consumer_groups(&self) -> bool {
-        self.features
-            .get(GROUP_VERSION)
-            .is_some_and(|level| *level > 0)
+        self.level(GROUP_VERSION) > 0
     }
 
     /// True if groups may use the streams protocol (KIP-1071).
     pub fn has_streams_groups(&self) -> bool {
-        let level = self.features.get(STREAMS_VERSION);
-        level.is_some_and(|level| *level > 0)
+        self.level(STREAMS_VERSION) > 0
     }
 
     /// The level of `share.version`. Share groups need 1, and their dead-letter queues 2.
     pub fn share_version(&self) -> i16 {
-        self.features.get(SHARE_VERSION).copied().unwrap_or(0)
+        self.level(SHARE_VERSION)
     }
 
     /// True if partitions have eligible leaders besides the replicas in sync (KIP-966).
     pub(super) fn has_eligible_leaders(&self) -> bool {
-        let level = self.features.get(ELIGIBLE_LEADERS);
-        level.is_some_and(|level| *level > 0)
+        self.level(ELIGIBLE_LEADERS) > 0
     }
 
     /// The epoch of this node's last registration as a broker, or -1.
@@ -332,18 +331,18 @@ impl ClusterImage {
 
     /// The settings of a group with the consumer protocol.
     pub fn consumer_group(&self, group_id: &str) -> ConsumerGroupSettings {
-        let own = self.resource_configs(GROUP_RESOURCE, group_id);
+        let own = self.resource_configs(resource::GROUP, group_id);
         self.settings.consumer_group(&own)
     }
 
     /// The settings of a group with the streams protocol.
     pub fn streams_group(&self, group_id: &str) -> StreamsGroupSettings {
-        let own = self.resource_configs(GROUP_RESOURCE, group_id);
+        let own = self.resource_configs(resource::GROUP, group_id);
         self.settings.streams_group(&own)
     }
 
     pub fn share_group(&self, group_id: &str) -> ShareGroupSettings {
-        let mut own = self.resource_configs(GROUP_RESOURCE, group_id);
+        let mut own = self.resource_configs(resource::GROUP, group_id);
         let given = self.settings.group_overrides();
         for (_, name, value) in given.filter(|(group, ..)| *group == group_id) {
             own.entry(name.into()).or_insert_with(|| value.into());
@@ -359,7 +358,7 @@ impl ClusterImage {
 
     /// The groups that have a value for a setting: their own, or from `ringlog.group.overrides`. A group may come twice.
     pub fn groups_with_setting<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
-        let records = self.carried.configs(GROUP_RESOURCE, None);
+        let records = self.carried.configs(resource::GROUP, None);
         let records = records.filter(move |it| it.name == name && it.value.is_some());
         let given = self.settings.group_overrides();
         let given = given.filter_map(move |(group, it, _)| (it == name).then_some(group));

@@ -202,13 +202,9 @@ impl ClusterImage {
             info.is_some_and(|info| info.replicas.contains(&me))
         };
         let mut replicas: HashMap<TopicId, Vec<TopicPartition>> = HashMap::new();
-        for topic in topics {
-            for (partition, info) in (0..).map(PartitionIndex).zip(&topic.partitions) {
-                let topic = topic.id;
-                let id = TopicPartition { topic, partition };
-                if info.replicas.contains(&me) && !is_known(id) {
-                    replicas.entry(info.directory).or_default().push(id);
-                }
+        for (id, info) in topics.flat_map(|topic| topic.partitions_with_ids()) {
+            if info.replicas.contains(&me) && !is_known(id) {
+                replicas.entry(info.directory).or_default().push(id);
             }
         }
         replicas

@@ -6,14 +6,14 @@ use crate::base::{NodeId, PartitionIndex, ProducerId};
 use crate::kraft::{METADATA_VERSION, Record, feature};
 use crate::protocol::messages::metadata_records::{ConfigRecord, ProducerIdsRecord, TopicRecord};
 
-/// The resource type of a topic, in a [`ConfigRecord`].
-pub(super) const TOPIC_RESOURCE: i8 = 2;
-
-/// The resource type of a broker.
-pub(super) const BROKER_RESOURCE: i8 = 4;
-
-/// The resource type of a client metrics subscription.
-pub(super) const CLIENT_METRICS_RESOURCE: i8 = 16;
+/// The resource types of Kafka's `ConfigResource.Type`, in requests and in a [`ConfigRecord`].
+pub(super) mod resource {
+    pub(crate) const TOPIC: i8 = 2;
+    pub(crate) const BROKER: i8 = 4;
+    pub(crate) const BROKER_LOGGER: i8 = 8;
+    pub(crate) const CLIENT_METRICS: i8 = 16;
+    pub(crate) const GROUP: i8 = 32;
+}
 
 impl ClusterImage {
     /// The records that create this image from an empty one, except for its version. `metadata.version` comes first,
@@ -66,13 +66,13 @@ impl ClusterImage {
 
 /// The record that sets an override of a topic or, without a value, removes it.
 pub(super) fn topic_config(topic: &str, name: &str, value: Option<&str>) -> Record {
-    config(TOPIC_RESOURCE, topic.to_owned(), name, value)
+    config(resource::TOPIC, topic.to_owned(), name, value)
 }
 
 /// The record that sets a setting of one broker, or of all brokers (`None`). Without a value, it removes the setting.
 pub(super) fn broker_config(broker: Option<NodeId>, name: &str, value: Option<&str>) -> Record {
     let resource = broker.map(|broker| broker.to_string());
-    config(BROKER_RESOURCE, resource.unwrap_or_default(), name, value)
+    config(resource::BROKER, resource.unwrap_or_default(), name, value)
 }
 
 /// The record that sets a setting of a resource or, without a value, removes it.

@@ -12,6 +12,13 @@ use crate::protocol::messages::metadata_records::{
     PartitionRecord, RemoveTopicRecord, TopicRecord,
 };
 
+/// The settings that make a node a broker of a cluster.
+pub(crate) const MEMBER: [(&str, &str); 3] = [
+    ("process.roles", "broker"),
+    ("controller.quorum.bootstrap.servers", "localhost:9093"),
+    ("controller.listener.names", "CONTROLLER"),
+];
+
 /// Node 1 with its address for clients.
 pub fn broker(host: &str) -> Broker {
     Broker {
@@ -23,8 +30,18 @@ pub fn broker(host: &str) -> Broker {
 
 /// Node 1 without topics, with the default settings and this number of shards.
 pub fn empty_image(shards: u16) -> ClusterImage {
-    let empty = ClusterImage::empty(Arc::new(BrokerConfig::default()));
-    empty.on_node("cluster", broker("localhost"), TopicId([0xd1; 16]), shards)
+    on_shards(image_with(&[]), shards)
+}
+
+/// An image with these settings, and not yet on a node.
+pub(crate) fn image_with(pairs: &[(&str, &str)]) -> ClusterImage {
+    let (settings, _) = BrokerConfig::parse(pairs).expect("valid settings");
+    ClusterImage::empty(Arc::new(settings))
+}
+
+/// The same image on node 1, with its partitions distributed over these shards as at a start.
+pub(crate) fn on_shards(image: ClusterImage, shards: u16) -> ClusterImage {
+    image.on_node("cluster", broker("localhost"), TopicId([0xd1; 16]), shards)
 }
 
 /// The access of a request on a broker without an authorizer.
@@ -34,14 +51,7 @@ pub fn free_access() -> Access {
 
 /// Broker 1 of a cluster, with these data directories.
 pub fn member_image(log_dirs: &[TopicId]) -> ClusterImage {
-    let config = [
-        ("process.roles", "broker"),
-        ("node.id", "1"),
-        ("controller.quorum.bootstrap.servers", "localhost:9093"),
-        ("controller.listener.names", "CONTROLLER"),
-    ];
-    let (config, _) = BrokerConfig::parse(&config).expect("valid settings");
-    let empty = ClusterImage::empty(Arc::new(config));
+    let empty = image_with(&[&MEMBER[..], &[("node.id", "1")]].concat());
     let image = empty.on_node("cluster", broker("localhost"), log_dirs[0], 1);
     image.with_log_dirs(log_dirs.to_vec())
 }
@@ -69,4 +79,19 @@ pub fn partition(topic_id: TopicId, partition_id: i32, shard: i32) -> Record {
 
 pub fn remove_topic(topic_id: TopicId) -> Record {
     Record::RemoveTopic(RemoveTopicRecord { topic_id })
+}
+
+/// The settings of all these lists, which must cause no warning, or their first problem.
+#[cfg(test)]
+pub(crate) fn parse_settings(lists: &[&[(&str, &str)]]) -> Result<BrokerConfig, String> {
+    let parsed = BrokerConfig::parse(&lists.concat());
+    let (config, warnings) = parsed.map_err(|problems| problems[0].message.clone())?;
+    assert_eq!(warnings, []);
+    Ok(config)
+}
+
+#[cfg(test)]
+pub(crate) fn overrides(pairs: &[(&str, &str)]) -> std::collections::BTreeMap<String, String> {
+    let owned = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
+    pairs.iter().map(owned).collect()
 }

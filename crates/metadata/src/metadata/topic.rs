@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::config::TopicConfig;
-use crate::base::{LeaderEpoch, NodeId, PartitionIndex, ShardId, TopicId};
+use crate::base::{LeaderEpoch, NodeId, PartitionIndex, ShardId, TopicId, TopicPartition};
 use crate::protocol::ErrorCode;
 
 /// The place and the leader of a partition.
@@ -94,5 +94,13 @@ impl Topic {
     /// The partition with this index.
     pub fn partition(&self, index: PartitionIndex) -> Option<&PartitionInfo> {
         self.partitions.get(usize::try_from(index.get()).ok()?)
+    }
+
+    pub(super) fn partitions_with_ids(
+        &self,
+    ) -> impl Iterator<Item = (TopicPartition, &PartitionInfo)> {
+        let topic = self.id;
+        let id = move |partition| TopicPartition { topic, partition };
+        (0..).map(PartitionIndex).map(id).zip(&self.partitions)
     }
 }

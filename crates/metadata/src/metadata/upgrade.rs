@@ -15,6 +15,7 @@ use super::topic::PartitionInfo;
 use crate::base::{LeaderEpoch, PartitionIndex, ProducerId, TopicId};
 use crate::kraft::{Record, new_cluster};
 use crate::protocol::messages::metadata_records::TopicRecord;
+use crate::telemetry::protobuf::Input;
 
 /// The bytes are not a record of an earlier release.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
@@ -46,60 +47,59 @@ struct Epochs {
 impl EarlierState {
     /// Applies the next record.
     pub fn apply(&mut self, record: &[u8]) -> Result<(), UpgradeError> {
-        let mut fields = Fields(record);
-        let (kind, version) = (fields.unsigned()?, fields.unsigned()?);
+        self.read(&mut Input(record)).ok_or(UpgradeError)
+    }
+
+    fn read(&mut self, fields: &mut Input<'_>) -> Option<()> {
+        let (kind, version) = (fields.varint()?, fields.varint()?);
         match (kind, version) {
-            (1, 0) => self.cluster_id = fields.text()?,
+            (1, 0) => self.cluster_id = read_text(fields)?,
             // Each start determines the node, its features, and the shards of partitions, so skip them.
             (2 | 3 | 7, 0) => {}
             (4, 0) => {
-                let (id, name) = (fields.id()?, fields.text()?);
+                let (id, name) = (TopicId(fields.array()?), read_text(fields)?);
                 let topic = EarlierTopic {
                     name,
                     ..EarlierTopic::default()
                 };
                 self.topics.insert(id, topic);
             }
-            (5, 0) => self.set(&mut fields)?,
-            (6, 0) => self.put_partition(&mut fields)?,
-            (8, 0) => drop(self.topics.remove(&fields.id()?)),
+            (5, 0) => self.set(fields)?,
+            (6, 0) => self.put_partition(fields)?,
+            (8, 0) => drop(self.topics.remove(&TopicId(fields.array()?))),
             (9, 0) => self.next_producer_id = fields.signed()?,
             (10, 0) => self.raise_epochs(),
-            _ => return Err(UpgradeError),
+            _ => return None,
         }
-        Ok(())
+        Some(())
     }
 
-    fn topic(&mut self, id: TopicId) -> Result<&mut EarlierTopic, UpgradeError> {
-        self.topics.get_mut(&id).ok_or(UpgradeError)
-    }
-
-    fn set(&mut self, fields: &mut Fields<'_>) -> Result<(), UpgradeError> {
-        let (id, name) = (fields.id()?, fields.text()?);
+    fn set(&mut self, fields: &mut Input<'_>) -> Option<()> {
+        let (id, name) = (TopicId(fields.array()?), read_text(fields)?);
         // A missing value is 0. Otherwise this is the length plus one.
-        let len = fields.unsigned()?;
-        let overrides = &mut self.topic(id)?.overrides;
+        let len = fields.varint()?;
+        let overrides = &mut self.topics.get_mut(&id)?.overrides;
         match len.checked_sub(1) {
-            Some(len) => overrides.insert(name, fields.utf8(len)?),
+            Some(len) => overrides.insert(name, read_utf8(fields, len)?),
             None => overrides.remove(&name),
         };
-        Ok(())
+        Some(())
     }
 
-    fn put_partition(&mut self, fields: &mut Fields<'_>) -> Result<(), UpgradeError> {
-        let (id, index) = (fields.id()?, fields.number()?);
+    fn put_partition(&mut self, fields: &mut Input<'_>) -> Option<()> {
+        let (id, index) = (TopicId(fields.array()?), read_number(fields)?);
         let _leader = fields.signed()?;
         let epochs = Epochs {
-            leader: fields.number()?,
-            partition: fields.number()?,
+            leader: read_number(fields)?,
+            partition: read_number(fields)?,
         };
-        let partitions = &mut self.topic(id)?.partitions;
-        let index = usize::try_from(index).map_err(|_| UpgradeError)?;
+        let partitions = &mut self.topics.get_mut(&id)?.partitions;
+        let index = usize::try_from(index).ok()?;
         if index == partitions.len() {
             partitions.push(epochs);
         }
-        *partitions.get_mut(index).ok_or(UpgradeError)? = epochs;
-        Ok(())
+        *partitions.get_mut(index)? = epochs;
+        Some(())
     }
 
     /// At each start, the node led all partitions in a new epoch.
@@ -141,52 +141,15 @@ impl EarlierState {
     }
 }
 
-/// Reads fields from bytes. It checks every length against the remaining bytes.
-struct Fields<'a>(&'a [u8]);
+fn read_number(fields: &mut Input<'_>) -> Option<i32> {
+    i32::try_from(fields.signed()?).ok()
+}
 
-impl<'a> Fields<'a> {
-    fn take(&mut self, len: u64) -> Result<&'a [u8], UpgradeError> {
-        let len = usize::try_from(len).map_err(|_| UpgradeError)?;
-        let (taken, rest) = self.0.split_at_checked(len).ok_or(UpgradeError)?;
-        self.0 = rest;
-        Ok(taken)
-    }
+fn read_text(fields: &mut Input<'_>) -> Option<String> {
+    let len = fields.varint()?;
+    read_utf8(fields, len)
+}
 
-    fn unsigned(&mut self) -> Result<u64, UpgradeError> {
-        let mut n: u64 = 0;
-        for shift in (0..64).step_by(7) {
-            let [byte] = *self.take(1)? else {
-                return Err(UpgradeError);
-            };
-            n |= u64::from(byte & 0x7f) << shift;
-            if byte & 0x80 == 0 {
-                return Ok(n);
-            }
-        }
-        Err(UpgradeError)
-    }
-
-    fn signed(&mut self) -> Result<i64, UpgradeError> {
-        let n = self.unsigned()?;
-        Ok(((n >> 1) as i64) ^ -((n & 1) as i64))
-    }
-
-    fn number(&mut self) -> Result<i32, UpgradeError> {
-        i32::try_from(self.signed()?).map_err(|_| UpgradeError)
-    }
-
-    fn text(&mut self) -> Result<String, UpgradeError> {
-        let len = self.unsigned()?;
-        self.utf8(len)
-    }
-
-    fn utf8(&mut self, len: u64) -> Result<String, UpgradeError> {
-        let text = std::str::from_utf8(self.take(len)?).map_err(|_| UpgradeError)?;
-        Ok(text.to_owned())
-    }
-
-    fn id(&mut self) -> Result<TopicId, UpgradeError> {
-        let bytes = self.take(16)?.try_into().map_err(|_| UpgradeError)?;
-        Ok(TopicId(bytes))
-    }
+fn read_utf8(fields: &mut Input<'_>, len: u64) -> Option<String> {
+    Some(str::from_utf8(fields.take(len)?).ok()?.to_owned())
 }

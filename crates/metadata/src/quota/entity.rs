@@ -82,12 +82,13 @@ impl Entity {
     fn of_client(user: Option<Option<&str>>, client_id: Option<Option<&str>>) -> Entity {
         let user = user.map(|name| (USER, name));
         let client_id = client_id.map(|name| (CLIENT_ID, name));
-        let parts = user.into_iter().chain(client_id);
-        Entity(
-            parts
-                .map(|(kind, name)| (kind.to_owned(), name.map(str::to_owned)))
-                .collect_map(),
-        )
+        Entity::of(user.into_iter().chain(client_id))
+    }
+
+    /// The entity with these types and names.
+    pub(crate) fn of<'a>(parts: impl Iterator<Item = (&'a str, Option<&'a str>)>) -> Entity {
+        let parts = parts.map(|(kind, name)| (kind.to_owned(), name.map(str::to_owned)));
+        Entity(parts.collect_map())
     }
 
     /// The record that sets a quota of this entity or, without a value, removes it.

@@ -294,17 +294,14 @@ mod tests {
     use crate::base::TopicId;
     use crate::protocol::records::deflate;
     use crate::telemetry::otlp::tests::{metric, payload};
+    use crate::telemetry::subscriptions::tests::client;
 
     fn pushed(instance: u8, metrics: &[Vec<u8>]) -> Pushed {
         let payload = payload(&[("group_id", "g"), ("client_id", "x")], metrics);
         Pushed {
             client: Client {
                 instance: TopicId([instance; 16]),
-                id: Some(format!("c{instance}")),
-                software_name: "java".to_owned(),
-                software_version: "1".to_owned(),
-                address: "::1".to_owned(),
-                port: 1,
+                ..client(&format!("c{instance}"))
             },
             codec: Codec::Zstd,
             metrics: Bytes::from(deflate(Codec::Zstd, &payload, None).unwrap().into_owned()),

@@ -188,16 +188,12 @@ fn subscription_id(metrics: &[String], interval_ms: i32, instance: InstanceId) -
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
     use crate::base::TopicId;
+    use crate::metadata::testing::overrides;
 
-    fn subscription(configs: &[(&str, &str)]) -> BTreeMap<String, String> {
-        let own = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
-        configs.iter().map(own).collect()
-    }
-
-    fn client(id: &str) -> Client {
+    pub(crate) fn client(id: &str) -> Client {
         Client {
             instance: TopicId([7; 16]),
             id: Some(id.to_owned()),
@@ -214,9 +210,9 @@ mod tests {
         let nothing = all.of_client(&client("a"));
         assert_eq!((nothing.metrics.len(), nothing.interval_ms), (0, 300_000));
         let configs = [
-            subscription(&[("metrics", "org.b, org.a"), ("interval.ms", "5000")]),
-            subscription(&[("metrics", "org.a"), ("match", "client_id=orders-.*")]),
-            subscription(&[
+            overrides(&[("metrics", "org.b, org.a"), ("interval.ms", "5000")]),
+            overrides(&[("metrics", "org.a"), ("match", "client_id=orders-.*")]),
+            overrides(&[
                 ("metrics", "*"),
                 ("interval.ms", "100"),
                 (
@@ -224,7 +220,7 @@ mod tests {
                     "client_id=all,client_software_name=lib.*,client_source_port=[0-9]+",
                 ),
             ]),
-            subscription(&[("metrics", "*"), ("match", "client_id=(?!a).*")]),
+            overrides(&[("metrics", "*"), ("match", "client_id=(?!a).*")]),
         ];
         let all = all.replaced(configs.into_iter());
         assert_eq!(all.edition(), 1);

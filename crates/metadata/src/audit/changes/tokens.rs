@@ -40,9 +40,7 @@ pub(super) fn renew(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()
         m::RenewDelegationTokenResponse,
     ) = exchange.read()?;
     let code = exchange.code(told.error_code);
-    changes.add((RESOURCE, ""), code, || {
-        expiry(code, told.expiry_timestamp_ms)
-    });
+    add_expiry(changes, code, told.expiry_timestamp_ms);
     Some(())
 }
 
@@ -52,15 +50,13 @@ pub(super) fn expire(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<(
         m::ExpireDelegationTokenResponse,
     ) = exchange.read()?;
     let code = exchange.code(told.error_code);
-    changes.add((RESOURCE, ""), code, || {
-        expiry(code, told.expiry_timestamp_ms)
-    });
+    add_expiry(changes, code, told.expiry_timestamp_ms);
     Some(())
 }
 
-fn expiry(code: Option<i16>, timestamp_ms: i64) -> Value {
-    match code {
+fn add_expiry(changes: &mut Changes, code: Option<i16>, timestamp_ms: i64) {
+    changes.add((RESOURCE, ""), code, || match code {
         Some(0) => json!({"expires_ms": timestamp_ms}),
         _ => Value::Null,
-    }
+    });
 }

@@ -2,7 +2,6 @@
 
 use super::broker::{BrokerConfig, broker_config_def};
 use super::broker_table::run_time_config_def;
-use super::def::Value;
 use super::group_table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
 use super::security::without_prefixes;
 use super::topic_table::topic_config_def;
@@ -73,9 +72,7 @@ impl BrokerConfig {
                 return Err(format!("{TOPIC}: {topic} is an internal topic"));
             }
         }
-        let Some(Some(Value::List(names))) = self.values.get(EVENTS) else {
-            unreachable!("{EVENTS} is a list with a default");
-        };
+        let names = self.values.items(EVENTS);
         let kind = |name: &String| match AuditKind::ALL.into_iter().find(|it| it.name() == name) {
             Some(AuditKind::Read | AuditKind::Write) if self.authorizer.is_none() => Err(format!(
                 "{EVENTS} has {name}, which only the authorizer sees: set authorizer.class.name"

@@ -72,14 +72,11 @@ pub(super) fn read(pairs: &[(&str, &str)]) -> Result<Option<Arc<Authorizer>>, Pr
 mod tests {
     use super::super::BrokerConfig;
     use super::*;
+    use crate::metadata::testing::parse_settings;
 
     #[test]
     fn access_control_is_on_with_kafkas_authorizer() {
-        let authorizer = |pairs: &[(&str, &str)]| {
-            let (config, warnings) = BrokerConfig::parse(pairs).expect("valid settings");
-            assert_eq!(warnings, []);
-            config.authorizer
-        };
+        let authorizer = |pairs: &[(&str, &str)]| parse_settings(&[pairs]).unwrap().authorizer;
         assert_eq!(authorizer(&[]), None);
         assert_eq!(authorizer(&[(CLASS, ""), (SUPER_USERS, "")]), None);
         assert_eq!(authorizer(&[(OPENS_UNPROTECTED, "true")]), None);

@@ -160,7 +160,7 @@ pub struct BrokerConfig {
     /// The settings changed at run time. They are in effect if Ringlog supports them.
     pub(super) dynamic: DynamicConfigs,
     /// The value of every setting, given or default. `None` if it is unset.
-    pub(super) values: BTreeMap<&'static str, Option<Value>>,
+    pub(super) values: Values,
     /// The values for topics without an override, in the order of [`TOPIC_CONFIGS`].
     pub(super) topic_defaults: Vec<Option<Value>>,
 }
@@ -194,10 +194,9 @@ impl BrokerConfig {
         let mut given = Given::read(pairs);
         let authorizer = authorizer::read(pairs);
         if let Err((pair, message)) = &authorizer {
-            given.problems.push(ConfigProblem {
-                pair: Some(*pair),
-                message: message.clone(),
-            });
+            given
+                .problems
+                .push(ConfigProblem::at(*pair, message.clone()));
         }
         if !given.problems.is_empty() {
             return Err(given.problems);
@@ -254,7 +253,7 @@ impl BrokerConfig {
     /// The value in effect of a setting that is a number.
     pub(in crate::metadata) fn number(&self, name: &str) -> Option<i64> {
         match self.values.get(name)? {
-            Some(Value::Number(number)) => Some(*number),
+            Value::Number(number) => Some(*number),
             _ => None,
         }
     }
@@ -262,7 +261,7 @@ impl BrokerConfig {
     /// The value in effect of a setting that is text, or an empty one.
     pub(in crate::metadata) fn text(&self, name: &str) -> &str {
         match self.values.get(name) {
-            Some(Some(Value::Text(text))) => text,
+            Some(Value::Text(text)) => text,
             _ => "",
         }
     }
@@ -381,7 +380,7 @@ impl BrokerConfig {
                 _ => FetchZeroCopy::Auto,
             },
             topic_defaults: v.topic_defaults(),
-            values: v.into_all(),
+            values: v,
             given,
             dynamic: DynamicConfigs::default(),
         })
@@ -471,10 +470,8 @@ impl Given {
             }
             let is_last = |_: &String| pairs[pair + 1..].iter().all(|later| later.0 != *name);
             if let Some(why) = guards::refusal(name, text).filter(is_last) {
-                given.problems.push(ConfigProblem {
-                    pair: Some(pair),
-                    message: format!("{why}. Remove the setting, or keep Kafka on this node"),
-                });
+                let message = format!("{why}. Remove the setting, or keep Kafka on this node");
+                given.problems.push(ConfigProblem::at(pair, message));
             }
         }
         given.copy_if_alone("broker.id", "node.id");
@@ -505,10 +502,7 @@ impl Given {
             }
             Err(invalid) => {
                 let message = invalid.to_string();
-                self.problems.push(ConfigProblem {
-                    pair: Some(pair),
-                    message,
-                });
+                self.problems.push(ConfigProblem::at(pair, message));
             }
         }
         if def.status == Status::NotYet {
@@ -543,10 +537,7 @@ impl Given {
                 Some(near) => format!("Unknown setting {name}: did you mean {near}?"),
                 None => stray_line(name).unwrap_or_else(|| format!("Unknown setting {name}")),
             };
-            self.problems.push(ConfigProblem {
-                pair: Some(pair),
-                message,
-            });
+            self.problems.push(ConfigProblem::at(pair, message));
         }
     }
 

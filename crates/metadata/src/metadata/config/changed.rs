@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::broker::{BrokerConfig, broker_config_def};
 use super::connections::listener_limit_def;
-use super::def::{ConfigDef, InvalidValue, Status, Value};
+use super::def::{ConfigDef, InvalidValue, Status};
 use super::dynamic::{DynamicConfigs, family};
 use super::guards;
 use super::security::{OF_LISTENER, without_prefixes};
@@ -65,10 +65,9 @@ impl BrokerConfig {
 
     /// True if a certificate that is set at run time may have another subject, and true if it may lack hosts.
     pub fn allowed_renewals(&self) -> (bool, bool) {
-        let is_set = |name| self.values.get(name) == Some(&Some(Value::Boolean(true)));
         (
-            is_set("ssl.allow.dn.changes"),
-            is_set("ssl.allow.san.changes"),
+            self.values.flag("ssl.allow.dn.changes"),
+            self.values.flag("ssl.allow.san.changes"),
         )
     }
 

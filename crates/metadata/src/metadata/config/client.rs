@@ -1,10 +1,10 @@
 //! The settings with which a tool logs in and encrypts: those of Kafka's Java client.
 
-use super::peers::PeerSecurity;
+use super::peers::{PeerSecurity, password_account};
 use super::security::{JAAS, SecurityProtocol, Settings};
+use crate::sasl::Mechanism;
 use crate::sasl::client::Account;
 use crate::sasl::jaas::Entry;
-use crate::sasl::{Mechanism, Secret};
 
 const PROTOCOL: &str = "security.protocol";
 const MECHANISM: &str = "sasl.mechanism";
@@ -43,16 +43,7 @@ fn account(mechanism: Option<&str>, jaas: Option<&str>) -> Result<Account, Strin
     let unknown = || format!("set {MECHANISM} to one of {}", MECHANISMS.join(", "));
     let mechanism = mechanism.ok_or_else(unknown)?;
     let entry = Entry::parse(jaas.unwrap_or_default()).map_err(|why| format!("{JAAS}: {why}"))?;
-    let option = |name| {
-        let missing = || format!("{JAAS}: the option {name} is missing");
-        entry.options.get(name).cloned().ok_or_else(missing)
-    };
-    Ok(Account {
-        mechanism,
-        user: option("username")?,
-        password: Secret(option("password")?),
-        kerberos: None,
-    })
+    password_account(mechanism, &entry).map_err(|why| format!("{JAAS}: {why}"))
 }
 
 #[test]

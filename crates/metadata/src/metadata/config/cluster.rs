@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use super::broker::BrokerConfig;
-use super::def::Value;
 use super::listener::Listener;
 use super::security::SecurityProtocol;
 use crate::limits::{FOLLOWER_FETCH_BYTES_MAX, FOLLOWER_WAIT_MS_MAX, HEARTBEAT_MS_IN_CHANGE};
@@ -53,10 +52,7 @@ impl BrokerConfig {
     /// protected listener, has one: a forgotten entry must not turn a protection off.
     pub(super) fn unmapped_protocol(&self) -> Option<SecurityProtocol> {
         let own = self.listeners.iter().map(|it| &it.name);
-        let names = own.chain(match self.values.get("controller.listener.names") {
-            Some(Some(Value::List(names))) => names.as_slice(),
-            _ => &[],
-        });
+        let names = own.chain(self.values.items("controller.listener.names"));
         let mut protocols =
             names.filter_map(|it| SecurityProtocol::by_name(&it.to_ascii_uppercase()));
         let is_plain = protocols.all(|it| it == SecurityProtocol::Plaintext);

@@ -1,12 +1,11 @@
 //! Reads the settings that limit connections. Two of them also exist for single listeners.
 
 use core::net::IpAddr;
-use std::collections::BTreeMap;
 
-use super::def::{ConfigDef, ConfigProblem, Value};
+use super::def::{ConfigDef, ConfigProblem};
 use super::listener::Listener;
 use super::security::{OF_LISTENER, Settings};
-use super::values::all_defs;
+use super::values::{Values, all_defs};
 use crate::quota::{ConnectionLimits, Limits};
 
 const OPEN: &str = "max.connections";
@@ -25,15 +24,12 @@ pub fn listener_limit_def(name: &str) -> Option<&'static ConfigDef> {
 
 /// As in Kafka, a listener without limits of its own has those of the broker.
 pub(super) fn read(
-    values: &BTreeMap<&str, Option<Value>>,
+    values: &Values,
     listeners: &[Listener],
     for_brokers: &str,
     pairs: &[(&str, &str)],
 ) -> Result<ConnectionLimits, ConfigProblem> {
-    let number = |name: &str| match values.get(name) {
-        Some(Some(Value::Number(number))) => count(*number),
-        other => unreachable!("{name} is a number with a default, not {other:?}"),
-    };
+    let number = |name: &str| count(values.number(name));
     let mut limits = ConnectionLimits {
         broker: Limits {
             open: number(OPEN),
@@ -56,11 +52,8 @@ pub(super) fn read(
         pair: pairs.iter().rposition(|(given, _)| *given == name),
         message,
     };
-    let text = match values.get(OVERRIDES) {
-        Some(Some(Value::Text(text))) => text,
-        _ => "",
-    };
-    let overrides = overrides(text).ok_or_else(|| {
+    let text = values.text(OVERRIDES).unwrap_or_default();
+    let overrides = overrides(&text).ok_or_else(|| {
         let why = format!("{OVERRIDES} must be a list of address:count, but it is: {text}");
         problem(OVERRIDES, why)
     })?;
@@ -100,6 +93,7 @@ fn count(number: i64) -> usize {
 mod tests {
     use super::*;
     use crate::metadata::config::{BrokerConfig, DynamicConfigs};
+    use crate::metadata::testing::parse_settings;
 
     const OF_OUT: &str = "listener.name.out.max.connections";
 
@@ -111,10 +105,7 @@ mod tests {
                 "PLAINTEXT:PLAINTEXT,OUT:PLAINTEXT",
             ),
         ];
-        match BrokerConfig::parse(&[&listeners[..], more].concat()) {
-            Ok((config, _)) => Ok(config),
-            Err(problems) => Err(problems[0].message.clone()),
-        }
+        parse_settings(&[&listeners, more])
     }
 
     #[test]

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use super::broker::BrokerConfig;
-use super::def::Value;
 
 const SETTING: &str = "cordoned.log.dirs";
 const ALL: &str = "*";
@@ -11,7 +10,7 @@ const ALL: &str = "*";
 impl BrokerConfig {
     /// True if this directory of `log.dirs` is cordoned.
     pub fn cordons(&self, log_dir: &Path) -> bool {
-        let mut named = self.cordoned().iter();
+        let mut named = self.values.items(SETTING).iter();
         named.any(|it| it == ALL || Path::new(it) == log_dir)
     }
 
@@ -20,19 +19,12 @@ impl BrokerConfig {
     }
 
     pub(super) fn check_cordoned(&self) -> Result<(), String> {
-        let named = self.cordoned();
+        let named = self.values.items(SETTING);
         match named.iter().find(|it| !self.log_dirs.contains(it)) {
             Some(unknown) if named != [ALL] => Err(format!(
                 "{SETTING}: {unknown} is not in log.dirs: name some of these directories, or only {ALL} for all"
             )),
             _ => Ok(()),
-        }
-    }
-
-    fn cordoned(&self) -> &[String] {
-        match self.values.get(SETTING) {
-            Some(Some(Value::List(items))) => items,
-            _ => &[],
         }
     }
 }

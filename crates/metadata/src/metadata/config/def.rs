@@ -295,10 +295,7 @@ impl ConfigDef {
 
     fn ensure(&self, value: &Value) -> Result<(), InvalidValue> {
         match (self.check, value) {
-            (Check::AtLeast(min), Value::Number(n)) if *n < min => {
-                Err(self.invalid(value, &format!("Value must be at least {min}")))
-            }
-            (Check::Between(min, _), Value::Number(n)) if *n < min => {
+            (Check::AtLeast(min) | Check::Between(min, _), Value::Number(n)) if *n < min => {
                 Err(self.invalid(value, &format!("Value must be at least {min}")))
             }
             (Check::Between(_, max), Value::Number(n)) if *n > max => {
@@ -418,6 +415,13 @@ pub struct ConfigProblem {
     pub pair: Option<usize>,
     /// The error, with a suggestion if a name is misspelt.
     pub message: String,
+}
+
+impl ConfigProblem {
+    pub(super) fn at(pair: usize, message: String) -> ConfigProblem {
+        let pair = Some(pair);
+        ConfigProblem { pair, message }
+    }
 }
 
 /// The reason why a value is refused, in Kafka's words.

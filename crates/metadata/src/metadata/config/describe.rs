@@ -295,9 +295,9 @@ fn topic_entry(
 
 fn broker_entry(def: &'static ConfigDef, broker: &BrokerConfig) -> ConfigEntry {
     let synonyms = broker_synonyms(def.name, broker);
-    let value = match broker.values.get(def.name) {
-        Some(value) => value.as_ref().map(Value::to_string),
-        None => synonyms.first().and_then(|synonym| synonym.value.clone()),
+    let value = match broker.values.knows(def.name) {
+        true => broker.values.get(def.name).map(Value::to_string),
+        false => synonyms.first().and_then(|synonym| synonym.value.clone()),
     };
     entry(def, value, !def.dynamic, synonyms)
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use super::BrokerConfig;
-use super::def::Value;
 use crate::metadata::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE};
 use crate::protocol::records::Codec;
 
@@ -45,21 +44,14 @@ impl BrokerConfig {
     /// The settings of a group with these own ones.
     pub fn consumer_group(&self, own: &BTreeMap<String, String>) -> ConsumerGroupSettings {
         let number = |name: &str| self.group_number(own, name);
-        let value = |name: &str| self.values.get(name).and_then(Option::as_ref);
-        let assignors = match value("group.consumer.assignors") {
-            Some(Value::List(names)) => names.clone(),
-            _ => Vec::new(),
-        };
-        let policy = match value("group.consumer.migration.policy") {
-            Some(Value::Text(policy)) => policy.to_ascii_uppercase(),
-            _ => String::new(),
-        };
+        let policy = self.text("group.consumer.migration.policy");
+        let policy = policy.to_ascii_uppercase();
         ConsumerGroupSettings {
             session_timeout_ms: number("consumer.session.timeout.ms"),
             heartbeat_interval_ms: number("consumer.heartbeat.interval.ms"),
             assignment_interval_ms: number("consumer.assignment.interval.ms"),
             members_max: usize::try_from(number("consumer.max.size")).unwrap_or(0),
-            assignors,
+            assignors: self.values.items("group.consumer.assignors").to_vec(),
             may_upgrade: ["UPGRADE", "BIDIRECTIONAL"].contains(&&*policy),
             may_downgrade: ["DOWNGRADE", "BIDIRECTIONAL"].contains(&&*policy),
             pattern_refresh_ms: number("consumer.regex.refresh.interval.ms"),

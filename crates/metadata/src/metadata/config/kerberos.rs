@@ -52,7 +52,7 @@ impl Settings<'_> {
         &self,
         chosen_by: &str,
     ) -> Result<(Identity, Option<String>), ConfigProblem> {
-        let name = self.own_name(&format!("gssapi.{JAAS}"));
+        let name = self.name_for(Mechanism::Gssapi, JAAS);
         let Some((pair, text)) = self.given(&name) else {
             let why = format!(
                 "the listener {} uses GSSAPI, which is Kafka's default: choose another mechanism in {chosen_by}, or set \
@@ -62,10 +62,7 @@ impl Settings<'_> {
             );
             return Err(self.problem(chosen_by, why));
         };
-        let problem = |why: &str| ConfigProblem {
-            pair: Some(pair),
-            message: format!("{name}: {why}"),
-        };
+        let problem = |why: &str| ConfigProblem::at(pair, format!("{name}: {why}"));
         let mut entry = Entry::parse(text).map_err(problem)?;
         if !entry.module.ends_with(".Krb5LoginModule") {
             return Err(problem("the login module must be Krb5LoginModule"));
@@ -86,6 +83,7 @@ impl Settings<'_> {
 mod tests {
     use super::super::BrokerConfig;
     use super::*;
+    use crate::metadata::testing::{MEMBER, parse_settings};
 
     const JAAS: &str = "listener.name.sasl_plaintext.gssapi.sasl.jaas.config";
     const MODULE: &str = "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true";
@@ -93,10 +91,7 @@ mod tests {
     /// A broker of a cluster that uses GSSAPI by default, with these options of its login module.
     fn parse(options: &str, more: &[(&str, &str)]) -> Result<BrokerConfig, String> {
         let jaas = format!("{MODULE} {options};");
-        let cluster = [
-            ("process.roles", "broker"),
-            ("controller.quorum.bootstrap.servers", "localhost:9093"),
-            ("controller.listener.names", "CONTROLLER"),
+        let listener = [
             ("listeners", "SASL_PLAINTEXT://:9092"),
             ("security.inter.broker.protocol", "SASL_PLAINTEXT"),
             (
@@ -105,10 +100,7 @@ mod tests {
             ),
             (JAAS, &jaas),
         ];
-        let parsed = BrokerConfig::parse(&[&cluster[..], more].concat());
-        let (config, warnings) = parsed.map_err(|problems| problems[0].message.clone())?;
-        assert_eq!(warnings, []);
-        Ok(config)
+        parse_settings(&[&MEMBER, &listener, more])
     }
 
     #[test]

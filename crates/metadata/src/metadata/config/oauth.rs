@@ -228,7 +228,7 @@ impl Settings<'_> {
     }
 
     fn options(&self) -> Result<Options, ConfigProblem> {
-        let Some((_, text)) = self.given(&self.of_mechanism(JAAS)) else {
+        let Some((_, text)) = self.given(&self.name_for(Mechanism::OAuthBearer, JAAS)) else {
             return Ok(Options::new());
         };
         let entry = Entry::parse(text).map_err(|why| self.of_module(why))?;
@@ -237,8 +237,7 @@ impl Settings<'_> {
 
     /// A class that is not Kafka's may refuse logins that Ringlog would accept.
     fn check_handler(&self, mechanism: Mechanism) -> Result<(), ConfigProblem> {
-        let prefix = mechanism.name().to_ascii_lowercase();
-        let name = self.own_name(&format!("{prefix}.{SERVER_HANDLER}"));
+        let name = self.name_for(mechanism, SERVER_HANDLER);
         let given = self.given(&name).map(|(pair, class)| (pair, class.trim()));
         match given.filter(|(_, class)| !class.is_empty() && !class.starts_with(KAFKAS)) {
             Some((pair, class)) => Err(ConfigProblem {
@@ -272,31 +271,19 @@ impl Settings<'_> {
         Ok(self.number(MECHANISM, name)?.max(0).unsigned_abs())
     }
 
-    fn of_mechanism(&self, name: &str) -> String {
-        self.own_name(&format!("oauthbearer.{name}"))
-    }
-
-    fn oauth_given(&self, name: &str) -> Option<(usize, &str)> {
-        let names = [
-            self.of_mechanism(name),
-            self.own_name(name),
-            name.to_owned(),
-        ];
-        names.iter().find_map(|name| self.given(name))
-    }
-
     /// The text of a setting, unless it is empty.
     fn oauth_text(&self, name: &str) -> Option<String> {
-        let text = self.oauth_given(name)?.1.trim();
+        let text = self.strongest(MECHANISM, name)?.1.trim();
         (!text.is_empty()).then(|| text.to_owned())
     }
 
     fn oauth_problem(&self, name: &str, message: String) -> ConfigProblem {
-        let pair = self.oauth_given(name).map(|(pair, _)| pair);
+        let pair = self.strongest(MECHANISM, name).map(|(pair, _)| pair);
         ConfigProblem { pair, message }
     }
 
     fn of_module(&self, why: &str) -> ConfigProblem {
-        self.oauth_problem(JAAS, format!("{}: {why}", self.of_mechanism(JAAS)))
+        let name = self.name_for(Mechanism::OAuthBearer, JAAS);
+        self.oauth_problem(JAAS, format!("{name}: {why}"))
     }
 }

@@ -108,46 +108,44 @@ impl Settings<'_> {
             Some((_, entry)) => entry.as_ref().map_err(|why| problem(why))?,
             None => return Err(problem("the broker needs it to log in at other nodes")),
         };
-        let option = |name| {
-            let missing = || problem(&format!("the option {name} is missing"));
-            entry.options.get(name).cloned().ok_or_else(missing)
-        };
-        Ok(Account {
-            mechanism,
-            user: option("username")?,
-            password: Secret(option("password")?),
-            kerberos: None,
-        })
+        password_account(mechanism, entry).map_err(|why| problem(&why))
     }
+}
+
+/// The account with the user and the password in the options of a login module.
+pub(super) fn password_account(mechanism: Mechanism, entry: &Entry) -> Result<Account, String> {
+    let option = |name| {
+        let missing = || format!("the option {name} is missing");
+        entry.options.get(name).cloned().ok_or_else(missing)
+    };
+    Ok(Account {
+        mechanism,
+        user: option("username")?,
+        password: Secret(option("password")?),
+        kerberos: None,
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::super::BrokerConfig;
+    use crate::metadata::testing::{MEMBER, parse_settings};
 
     #[test]
     fn the_broker_logs_in_where_others_want_it() {
-        let joined = |more: &[(&str, &str)]| {
-            let cluster = [
-                ("process.roles", "broker"),
-                ("controller.quorum.bootstrap.servers", "localhost:9093"),
-                ("controller.listener.names", "CONTROLLER"),
-                ("listeners", "PLAINTEXT://:9092"),
-            ];
-            let parsed = BrokerConfig::parse(&[&cluster[..], more].concat());
-            parsed.map_err(|problems| problems[0].message.clone())
-        };
+        let listeners = [("listeners", "PLAINTEXT://:9092")];
+        let joined = |more: &[(&str, &str)]| parse_settings(&[&MEMBER, &listeners, more]);
         let map = |protocol| ("listener.security.protocol.map", protocol);
         let secured = map("PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT");
         let scram = ("sasl.mechanism.controller.protocol", "SCRAM-SHA-256");
         let jaas = "listener.name.controller.scram-sha-256.sasl.jaas.config";
         let account = "a.ScramLoginModule required username=\"one\" password=\"secret\";";
-        let (config, _) = joined(&[secured, scram, (jaas, account)]).unwrap();
+        let config = joined(&[secured, scram, (jaas, account)]).unwrap();
         assert_eq!(config.peers().brokers.account, None);
         let found = config.peers().controllers.account.as_ref().unwrap();
         assert_eq!((&*found.user, &*found.password.0), ("one", "secret"));
         assert!(!format!("{found:?}").contains("secret"));
-        assert_eq!(joined(&[]).unwrap().0.peers(), &Default::default());
+        assert_eq!(joined(&[]).unwrap().peers(), &Default::default());
         for (settings, part) in [
             (
                 &[secured][..],

@@ -91,6 +91,7 @@ impl fmt::Display for Location {
 mod tests {
     use super::super::{BrokerConfig, Place};
     use super::*;
+    use crate::metadata::testing::{MEMBER, parse_settings};
 
     const URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
     const OWN: &str = "listener.name.sasl_plaintext.oauthbearer.";
@@ -103,10 +104,7 @@ mod tests {
             ("sasl.oauthbearer.expected.audience", "a,b"),
             ("sasl.oauthbearer.expected.issuer", "id"),
         ];
-        let parsed = BrokerConfig::parse(&[&base, more].concat());
-        let (config, warnings) = parsed.map_err(|problems| problems[0].message.clone())?;
-        assert_eq!(warnings, []);
-        Ok(config)
+        parse_settings(&[&base, more])
     }
 
     fn tokens(config: &BrokerConfig) -> Tokens {
@@ -166,10 +164,7 @@ mod tests {
     #[test]
     fn the_broker_needs_credentials_for_its_own_token() {
         let joined = |more: &[(&str, &str)]| {
-            let cluster = [
-                ("process.roles", "broker"),
-                ("controller.quorum.bootstrap.servers", "localhost:9093"),
-                ("controller.listener.names", "CONTROLLER"),
+            let login = [
                 (
                     "listener.security.protocol.map",
                     "CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
@@ -178,7 +173,8 @@ mod tests {
                 ("sasl.mechanism.inter.broker.protocol", "OAUTHBEARER"),
                 ("sasl.oauthbearer.token.endpoint.url", "http://id/token"),
             ];
-            parse(&[&cluster, more].concat()).map(|config| config.peers().brokers.clone())
+            parse(&[&MEMBER[..], &login, more].concat())
+                .map(|config| config.peers().brokers.clone())
         };
         assert!(joined(&[]).unwrap_err().contains("client.id"));
         let jaas = format!("{OWN}sasl.jaas.config");

@@ -1,7 +1,6 @@
 //! Keeps the secrets in the settings out of core dumps and error messages.
 
 use super::broker::BrokerConfig;
-use super::def::Value;
 use super::peers::Peers;
 use super::security::SecurityProtocol;
 
@@ -12,8 +11,7 @@ impl BrokerConfig {
         let mut protections = protections.filter_map(|it| self.security(&it.name));
         let has_secrets = protections.any(|it| it.protocol != SecurityProtocol::Plaintext)
             || *self.peers() != Peers::default();
-        let wanted = self.values.get("ringlog.core.dumps.enable");
-        has_secrets && wanted != Some(&Some(Value::Boolean(true)))
+        has_secrets && !self.values.flag("ringlog.core.dumps.enable")
     }
 }
 

@@ -134,10 +134,28 @@ impl Settings<'_> {
         format!("{OF_LISTENER}{}.{name}", self.listener.to_ascii_lowercase())
     }
 
+    /// The name of a setting for one mechanism of this listener.
+    pub(super) fn name_for(&self, mechanism: Mechanism, name: &str) -> String {
+        let prefix = mechanism.name().to_ascii_lowercase();
+        self.own_name(&format!("{prefix}.{name}"))
+    }
+
     /// The last text that was given for this name, with its place.
     pub(super) fn given(&self, name: &str) -> Option<(usize, &str)> {
         let at = self.pairs.iter().rposition(|(given, _)| *given == name)?;
         Some((at, self.pairs[at].1))
+    }
+
+    /// The text that counts, with its place: that for the mechanism, the listener's own, or the broker's.
+    pub(super) fn strongest(
+        &self,
+        mechanism: Option<Mechanism>,
+        name: &str,
+    ) -> Option<(usize, &str)> {
+        let of_mechanism = mechanism.and_then(|it| self.given(&self.name_for(it, name)));
+        of_mechanism
+            .or_else(|| self.given(&self.own_name(name)))
+            .or_else(|| self.given(name))
     }
 
     /// The value of a setting: the listener's own, the broker's, or the default. A setting for a mechanism has that as
@@ -149,18 +167,10 @@ impl Settings<'_> {
     ) -> Result<Value, ConfigProblem> {
         let def = all_defs().find(|def| def.name == name);
         let def = def.unwrap_or_else(|| unreachable!("{name} is a setting"));
-        let of_mechanism = mechanism.and_then(|mechanism| {
-            let prefix = mechanism.name().to_ascii_lowercase();
-            self.given(&self.own_name(&format!("{prefix}.{name}")))
-        });
-        let given = of_mechanism
-            .or_else(|| self.given(&self.own_name(name)))
-            .or_else(|| self.given(name));
-        match given {
-            Some((pair, text)) => def.parse(text).map_err(|invalid| ConfigProblem {
-                pair: Some(pair),
-                message: invalid.to_string(),
-            }),
+        match self.strongest(mechanism, name) {
+            Some((pair, text)) => def
+                .parse(text)
+                .map_err(|invalid| ConfigProblem::at(pair, invalid.to_string())),
             None => Ok(def
                 .default_value()
                 .unwrap_or_else(|| unreachable!("{name} has a default"))),
@@ -178,13 +188,9 @@ impl Settings<'_> {
         }
     }
 
-    pub(super) fn problem(&self, name: &str, why: String) -> ConfigProblem {
-        let own = self.given(&self.own_name(name));
-        let given = own.or_else(|| self.given(name));
-        ConfigProblem {
-            pair: given.map(|(pair, _)| pair),
-            message: why,
-        }
+    pub(super) fn problem(&self, name: &str, message: String) -> ConfigProblem {
+        let pair = self.strongest(None, name).map(|(pair, _)| pair);
+        ConfigProblem { pair, message }
     }
 
     fn protocol(&self, map: &str, listener: &Listener) -> Result<SecurityProtocol, ConfigProblem> {
@@ -201,9 +207,7 @@ impl Settings<'_> {
 
     fn logins(&self) -> Result<Logins, ConfigProblem> {
         const ENABLED: &str = "sasl.enabled.mechanisms";
-        let Value::List(names) = self.value(None, ENABLED)? else {
-            unreachable!("{ENABLED} is a list");
-        };
+        let names = self.items(ENABLED)?;
         let mechanism = |name: &String| {
             let unknown = || {
                 let known = Mechanism::ALL.map(Mechanism::name).join(", ");
@@ -243,10 +247,7 @@ impl Settings<'_> {
 
     /// The text of a setting, unless it is empty.
     pub(super) fn text(&self, name: &str) -> Option<String> {
-        let given = self
-            .given(&self.own_name(name))
-            .or_else(|| self.given(name));
-        let text = given?.1.trim();
+        let text = self.strongest(None, name)?.1.trim();
         (!text.is_empty()).then(|| text.to_owned())
     }
 
@@ -352,7 +353,7 @@ impl Settings<'_> {
 
     /// The users of the mechanism PLAIN. As in Kafka, only the setting with both prefixes counts.
     fn passwords(&self) -> Result<Passwords, ConfigProblem> {
-        let name = self.own_name(&format!("plain.{JAAS}"));
+        let name = self.name_for(Mechanism::Plain, JAAS);
         let Some((pair, text)) = self.given(&name) else {
             let why = format!(
                 "the listener {} offers PLAIN, but nobody could log in: set {name} to \
@@ -361,10 +362,7 @@ impl Settings<'_> {
             );
             return Err(self.problem("sasl.enabled.mechanisms", why));
         };
-        let problem = |why: &str| ConfigProblem {
-            pair: Some(pair),
-            message: format!("{name}: {why}"),
-        };
+        let problem = |why: &str| ConfigProblem::at(pair, format!("{name}: {why}"));
         let entry = Entry::parse(text).map_err(problem)?;
         if !entry.module.ends_with(".PlainLoginModule") {
             return Err(problem("the login module must be PlainLoginModule"));
@@ -435,6 +433,7 @@ pub(super) fn without_prefixes(name: &str) -> Option<&str> {
 mod tests {
     use super::super::BrokerConfig;
     use super::*;
+    use crate::metadata::testing::parse_settings;
     use crate::sasl::scram::Hash;
 
     const PLAIN: &str =
@@ -446,12 +445,7 @@ mod tests {
             "listener.security.protocol.map",
             "IN:plaintext,SASL_PLAINTEXT:SASL_PLAINTEXT",
         );
-        let parsed = BrokerConfig::parse(&[&[listeners, map], more].concat());
-        let config = parsed.map(|(config, warnings)| {
-            assert_eq!(warnings, []);
-            config
-        });
-        config.map_err(|problems| problems[0].message.clone())
+        parse_settings(&[&[listeners, map], more])
     }
 
     #[test]

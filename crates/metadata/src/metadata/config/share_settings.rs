@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use super::def::Value;
 use super::{BrokerConfig, GROUP_CONFIGS};
 
 pub const DEAD_LETTER_AFTER_MS: &str = "ringlog.deadletterqueue.after.ms";
@@ -81,7 +80,7 @@ impl BrokerConfig {
                 let (least, most) = self.share_bounds(name);
                 own.max(least).min(most)
             }
-            Err(_) => self.int(&format!("group.share.{name}")),
+            Err(_) => self.values.int(&format!("group.share.{name}")),
         };
         let size = |number: i32| usize::try_from(number).unwrap_or(0);
         let dead_letter_topic = text("errors.deadletterqueue.topic.name");
@@ -89,8 +88,8 @@ impl BrokerConfig {
             session_timeout_ms: number("session.timeout.ms"),
             heartbeat_interval_ms: number("heartbeat.interval.ms"),
             assignment_interval_ms: number("assignment.interval.ms"),
-            initialize_retry_ms: self.int("group.share.initialize.retry.interval.ms"),
-            members_max: size(self.int("group.share.max.size")),
+            initialize_retry_ms: self.values.int("group.share.initialize.retry.interval.ms"),
+            members_max: size(self.values.int("group.share.max.size")),
             record_lock_duration_ms: number("record.lock.duration.ms"),
             delivery_count_limit: i16::try_from(number("delivery.count.limit")).unwrap_or(i16::MAX),
             record_locks_max: size(number("partition.max.record.locks")),
@@ -109,18 +108,14 @@ impl BrokerConfig {
 
     /// The settings that the broker gives to single groups: the group, the name and the value.
     pub fn group_overrides(&self) -> impl Iterator<Item = (&str, &str, &str)> {
-        self.override_texts().iter().filter_map(|it| split(it))
-    }
-
-    fn override_texts(&self) -> &[String] {
-        match self.values.get(GROUP_OVERRIDES) {
-            Some(Some(Value::List(texts))) => texts,
-            _ => &[],
-        }
+        self.values
+            .items(GROUP_OVERRIDES)
+            .iter()
+            .filter_map(|it| split(it))
     }
 
     pub fn share_state(&self) -> ShareStateSettings {
-        let int = |name: &str| self.int(&format!("share.coordinator.{name}"));
+        let int = |name: &str| self.values.int(&format!("share.coordinator.{name}"));
         ShareStateSettings {
             updates_per_snapshot: int("snapshot.update.records.per.snapshot"),
             prune_interval_ms: int("state.topic.prune.interval.ms"),
@@ -133,7 +128,7 @@ impl BrokerConfig {
 
     /// The most share sessions of the broker.
     pub fn share_sessions_max(&self) -> usize {
-        usize::try_from(self.int("group.share.max.share.sessions")).unwrap_or(0)
+        usize::try_from(self.values.int("group.share.max.share.sessions")).unwrap_or(0)
     }
 
     /// The beginning of the names of all dead-letter topics.
@@ -143,17 +138,15 @@ impl BrokerConfig {
 
     /// True if a missing dead-letter topic is created.
     pub fn creates_dead_letter_topics(&self) -> bool {
-        let value = self
-            .values
-            .get("errors.deadletterqueue.auto.create.topics.enable");
-        value == Some(&Some(Value::Boolean(true)))
+        self.values
+            .flag("errors.deadletterqueue.auto.create.topics.enable")
     }
 
     /// Checks that the defaults for share groups are within their bounds, and the settings for single groups.
     pub(super) fn check_share_groups(&self) -> Result<(), String> {
         for name in BOUNDED {
             let (least, most) = self.share_bounds(name);
-            let value = self.int(&format!("group.share.{name}"));
+            let value = self.values.int(&format!("group.share.{name}"));
             if !(least..=most).contains(&value) {
                 return Err(format!(
                     "group.share.{name} ({value}) must be from group.share.min.{name} ({least}) to \
@@ -161,18 +154,13 @@ impl BrokerConfig {
                 ));
             }
         }
-        let mut overrides = self.override_texts().iter();
+        let mut overrides = self.values.items(GROUP_OVERRIDES).iter();
         overrides.try_for_each(|text| check_override(text))
     }
 
     fn share_bounds(&self, name: &str) -> (i32, i32) {
-        let bound = |end: &str| self.int(&format!("group.share.{end}.{name}"));
+        let bound = |end: &str| self.values.int(&format!("group.share.{end}.{name}"));
         (bound("min"), bound("max"))
-    }
-
-    fn int(&self, name: &str) -> i32 {
-        let number = self.number(name).and_then(|it| it.try_into().ok());
-        number.expect("an INT with a default")
     }
 }
 

@@ -6,14 +6,8 @@ use super::topic_table::synonyms;
 use super::values::all_defs;
 use super::*;
 use crate::log::Durability;
+use crate::metadata::testing::overrides;
 use crate::protocol::records::{Codec, TimestampType, TopicCompression};
-
-fn overrides(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
-    pairs
-        .iter()
-        .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
-        .collect()
-}
 
 fn broker(pairs: &[(&str, &str)]) -> BrokerConfig {
     BrokerConfig::parse(pairs).expect("good settings").0
@@ -572,7 +566,7 @@ fn groups_are_described_as_kafka_describes_them() {
 
 #[test]
 fn client_metrics_are_described_as_kafka_describes_them() {
-    let own = BTreeMap::from([("interval.ms".to_owned(), "1000".to_owned())]);
+    let own = overrides(&[("interval.ms", "1000")]);
     let entries = describe_client_metrics_config(&own, None);
     for (name, expected) in [
         ("interval.ms", "1000 7 false [interval.ms=1000/7]"),

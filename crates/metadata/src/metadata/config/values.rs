@@ -17,6 +17,7 @@ pub(super) fn all_defs() -> impl Iterator<Item = &'static ConfigDef> {
 }
 
 /// Every setting's value, given or default.
+#[derive(Clone)]
 pub(super) struct Values(BTreeMap<&'static str, Option<Value>>);
 
 impl Values {
@@ -26,11 +27,12 @@ impl Values {
         Values(effective.collect_map())
     }
 
-    pub(super) fn into_all(self) -> BTreeMap<&'static str, Option<Value>> {
-        self.0
+    /// Whether this is the name of a setting of the start, with or without a value.
+    pub(super) fn knows(&self, name: &str) -> bool {
+        self.0.contains_key(name)
     }
 
-    fn get(&self, name: &str) -> Option<&Value> {
+    pub(super) fn get(&self, name: &str) -> Option<&Value> {
         self.0.get(name)?.as_ref()
     }
 

@@ -46,10 +46,7 @@ pub fn alter_client_quotas(
         let refused = result.into_iter();
         return Outcome::unchanged(refused.map(|it| (it.0, Err(error.clone()))).collect());
     }
-    match validate_only {
-        true => Outcome::unchanged(result),
-        false => Outcome { result, records },
-    }
+    Outcome::of(result, records, validate_only)
 }
 
 fn alter(

@@ -159,10 +159,7 @@ pub fn alter_configs(
     if let Err(error) = batch_too_large(records.len()) {
         return Outcome::unchanged(vec![Err(error); resources.len()]);
     }
-    match validate_only {
-        true => Outcome::unchanged(result),
-        false => Outcome { result, records },
-    }
+    Outcome::of(result, records, validate_only)
 }
 
 /// The checks that the controllers of a cluster leave to the broker, because they depend on its settings.

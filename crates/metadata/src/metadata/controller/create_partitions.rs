@@ -51,10 +51,7 @@ pub fn create_partitions(
         let added = add_partitions(image, topic, &mut directories, &mut records, mutations);
         result.push((topic.topic.clone(), added));
     }
-    match validate_only {
-        true => Outcome::unchanged(result),
-        false => Outcome { result, records },
-    }
+    Outcome::of(result, records, validate_only)
 }
 
 fn add_partitions(

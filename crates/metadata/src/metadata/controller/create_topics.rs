@@ -98,13 +98,7 @@ pub fn create_topics(
         return refuse_all(topics, error);
     }
     result.extend(refused);
-    match validate_only {
-        true => Outcome::unchanged(result),
-        false => Outcome {
-            result,
-            records: request.records,
-        },
-    }
+    Outcome::of(result, request.records, validate_only)
 }
 
 /// Returns the topics to check further, and the errors for names that cannot be created.

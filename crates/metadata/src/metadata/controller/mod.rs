@@ -51,6 +51,7 @@ pub use replicas::{check_election_type, elect_leader, reassign_partition};
 pub use start::{first_settings, start};
 pub use update_features::{FeatureUpdate, update_features, upgrade_type};
 
+use super::snapshot::resource;
 use crate::kraft::Record;
 use crate::limits::PARTITIONS_PER_REQUEST_MAX;
 use crate::protocol::ErrorCode;
@@ -70,6 +71,14 @@ impl<R> Outcome<R> {
         Outcome {
             result,
             records: Vec::new(),
+        }
+    }
+
+    /// The decision on a request that may only ask what would happen.
+    fn of(result: R, records: Vec<Record>, validate_only: bool) -> Outcome<R> {
+        match validate_only {
+            true => Outcome::unchanged(result),
+            false => Outcome { result, records },
         }
     }
 }
@@ -97,15 +106,6 @@ impl ApiError {
             message: None,
         }
     }
-}
-
-/// The resource types of Kafka's `ConfigResource.Type`.
-mod resource {
-    pub(crate) const TOPIC: i8 = 2;
-    pub(crate) const BROKER: i8 = 4;
-    pub(crate) const BROKER_LOGGER: i8 = 8;
-    pub(crate) const CLIENT_METRICS: i8 = 16;
-    pub(crate) const GROUP: i8 = 32;
 }
 
 fn invalid_request<T>(message: impl Into<String>) -> Result<T, ApiError> {

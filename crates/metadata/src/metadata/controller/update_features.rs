@@ -73,13 +73,7 @@ pub fn update_features(
     if level(&before) == 0 && level(&after) > 0 {
         share_min_insync_replicas(image, &mut records);
     }
-    match validate_only {
-        true => Outcome::unchanged(Ok(())),
-        false => Outcome {
-            result: Ok(()),
-            records,
-        },
-    }
+    Outcome::of(Ok(()), records, validate_only)
 }
 
 /// With eligible leaders, all brokers must have the same `min.insync.replicas` (KIP-966).

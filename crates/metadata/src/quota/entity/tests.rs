@@ -4,12 +4,7 @@ use super::*;
 type Parts = &'static [(&'static str, Option<&'static str>)];
 
 fn entity(parts: Parts) -> Entity {
-    let parts = parts.iter();
-    Entity(
-        parts
-            .map(|(kind, name)| ((*kind).to_owned(), name.map(str::to_owned)))
-            .collect(),
-    )
+    Entity::of(parts.iter().copied())
 }
 
 fn quotas(set: &[(Parts, Quota, f64)]) -> ClientQuotas {

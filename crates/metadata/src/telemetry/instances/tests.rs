@@ -1,27 +1,22 @@
-use std::collections::BTreeMap;
-
 use super::*;
 use crate::base::TopicId;
+use crate::metadata::testing::overrides;
+use crate::telemetry::subscriptions::tests::client as named;
 
 const OK: Result<i32, ErrorCode> = Ok(1000);
 
 fn client(id: u128) -> Client {
     Client {
         instance: TopicId(id.to_be_bytes()),
-        id: Some("client".to_owned()),
-        software_name: "unknown".to_owned(),
-        software_version: "unknown".to_owned(),
-        address: "127.0.0.1".to_owned(),
-        port: 1,
+        ..named("client")
     }
 }
 
 fn subscriptions(metrics: &[&str]) -> Subscriptions {
     let mut all = Subscriptions::default();
     for metric in metrics {
-        let configs = [("metrics", *metric), ("interval.ms", "1000")];
-        let configs = configs.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        all = all.replaced([BTreeMap::from(configs)].into_iter());
+        let configs = overrides(&[("metrics", metric), ("interval.ms", "1000")]);
+        all = all.replaced([configs].into_iter());
     }
     all
 }

@@ -1,6 +1,7 @@
 use super::super::not_yet_table::NOT_YET;
 use super::super::{BrokerConfig, ConfigDef, DynamicConfigs, Status, TOPIC_CONFIGS};
 use super::*;
+use crate::metadata::testing::{MEMBER, overrides};
 
 /// The settings without effect that are safe to ignore, with the reason. A star stands for the rest of a name.
 const HARMLESS: &[(&str, &str)] = &[
@@ -82,11 +83,6 @@ fn each_setting_without_effect_is_guarded_or_harmless() {
 
 #[test]
 fn guarded_settings_stop_the_start_in_every_role_and_for_every_listener() {
-    let member = [
-        ("process.roles", "broker"),
-        ("controller.quorum.bootstrap.servers", "localhost:9093"),
-        ("controller.listener.names", "CONTROLLER"),
-    ];
     for guard in GUARDS {
         let text = if guard.accepted == ["false"] {
             "TRUE"
@@ -95,7 +91,7 @@ fn guarded_settings_stop_the_start_in_every_role_and_for_every_listener() {
         };
         for prefix in ["", "listener.name.plaintext.", "listener.name.a.plain."] {
             let name = format!("{prefix}{}", guard.name);
-            for role in [&member[..], &[]] {
+            for role in [&MEMBER[..], &[]] {
                 let with = |texts: &[&str]| {
                     let own = texts.iter().map(|text| (name.as_str(), *text));
                     error(&role.iter().copied().chain(own).collect::<Vec<_>>())
@@ -118,9 +114,7 @@ fn guarded_settings_are_neither_stored_nor_taken_from_the_cluster() {
     ] {
         let pairs = [(name, "com.example.Own"), ("log.retention.ms", "-1")];
         let stored = DynamicConfigs {
-            of_all: pairs
-                .map(|(name, text)| (name.to_owned(), text.to_owned()))
-                .into(),
+            of_all: overrides(&pairs),
             ..DynamicConfigs::default()
         };
         assert!(file.with_dynamic(stored.clone()).is_err());
