@@ -23,6 +23,14 @@ fn json_of(event: &Event) -> Value {
     serde_json::from_str(&line).unwrap()
 }
 
+/// The changes of a request that has got this response.
+fn answered<'a, Q: Message<'a>>(version: i16, request: &Q, response: &impl Message<'a>) -> Changes {
+    let api = Q::API_KEY.and_then(ApiKey::from_code).unwrap();
+    let request = request.to_bytes(version).unwrap();
+    let response = encode_response(7, version, response).unwrap().buf;
+    Changes::of(api, version, &request, Some(&response))
+}
+
 #[test]
 fn a_client_cannot_forge_a_line_or_make_it_long() {
     let line = json_of(&Event::login("PLAIN", Some(&"é".repeat(5000))));
@@ -130,9 +138,7 @@ fn failures_in_a_request_hide_no_change() {
         results: results.rev().collect(),
         ..Default::default()
     };
-    let (request, response) = (request.to_bytes(2), encode_response(7, 2, &response));
-    let (request, response) = (request.unwrap(), response.unwrap().buf);
-    let changes = Changes::of(ApiKey::DeleteGroups, 2, &request, Some(&response));
+    let changes = answered(2, &request, &response);
     assert_eq!(changes.left_out, 300 - AUDITED_REFUSALS_MAX as u64);
     assert_eq!(changes.events[0].result, "GROUP_AUTHORIZATION_FAILED");
     let last = json_of(changes.events.last().unwrap());
@@ -142,11 +148,11 @@ fn failures_in_a_request_hide_no_change() {
 
 #[test]
 fn a_repeated_entry_hides_no_change() {
-    let results = |answered: &[ErrorCode]| {
+    let results = |errors: &[ErrorCode]| {
         let request = groups::DeleteGroupsRequest {
             groups_names: vec!["a"; 3],
         };
-        let results = answered.iter().map(|error| groups::DeletableGroupResult {
+        let results = errors.iter().map(|error| groups::DeletableGroupResult {
             group_id: "a",
             error_code: error.code(),
             ..Default::default()
@@ -155,9 +161,7 @@ fn a_repeated_entry_hides_no_change() {
             results: results.collect(),
             ..Default::default()
         };
-        let (request, response) = (request.to_bytes(2), encode_response(7, 2, &response));
-        let (request, response) = (request.unwrap(), response.unwrap().buf);
-        let changes = Changes::of(ApiKey::DeleteGroups, 2, &request, Some(&response));
+        let changes = answered(2, &request, &response);
         let results = changes.events.iter().map(|it| it.result);
         results.collect::<Vec<_>>()
     };
@@ -180,9 +184,7 @@ fn a_token_has_its_id_but_not_its_hmac() {
         hmac: b"secret",
         ..Default::default()
     };
-    let (request, response) = (request.to_bytes(3), encode_response(7, 3, &response));
-    let (request, response) = (request.unwrap(), response.unwrap().buf);
-    let changes = Changes::of(ApiKey::CreateDelegationToken, 3, &request, Some(&response));
+    let changes = answered(3, &request, &response);
     let line = json_of(&changes.events[0]);
     assert_eq!([&line["name"], &line["result"]], ["id", OK]);
     let expected = json!({"owner": "User:bob", "renewers": [], "expires_ms": 9});
@@ -218,9 +220,7 @@ fn a_refusal_of_a_share_group_is_the_result_of_its_partitions() {
         error_code: ErrorCode::NonEmptyGroup.code(),
         ..Default::default()
     };
-    let (request, response) = (request.to_bytes(0), encode_response(7, 0, &response));
-    let (request, response) = (request.unwrap(), response.unwrap().buf);
-    let changes = Changes::of(ApiKey::AlterShareGroupOffsets, 0, &request, Some(&response));
+    let changes = answered(0, &request, &response);
     let line = json_of(&changes.events[0]);
     assert_eq!(
         [&line["name"], &line["result"]],

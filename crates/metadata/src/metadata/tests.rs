@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use proptest::prelude::*;
 
-use super::config::{BrokerConfig, TopicConfig};
+use super::config::TopicConfig;
 use super::controller::*;
 use super::snapshot::topic_config;
 use super::*;
 use crate::base::{LeaderEpoch, NodeId, PartitionIndex, ShardId, TopicId, TopicPartition};
 use crate::kraft::{Record, new_cluster};
-use crate::metadata::testing::free_access;
+use crate::metadata::testing::{free_access, image_with, on_shards};
 use crate::protocol::messages::metadata_records::{ClientQuotaRecord, PartitionChangeRecord};
 
 /// The most shards of a node.
@@ -66,16 +66,6 @@ fn op() -> impl Strategy<Value = Op> {
 
 fn topic_name(n: u8) -> String {
     ["a.b", "a_b", "c", "d", "__consumer_offsets", "bad name"][usize::from(n)].to_owned()
-}
-
-/// The same image with its partitions distributed as at a start.
-fn on_shards(image: ClusterImage, shards: u16) -> ClusterImage {
-    image.on_node(
-        "cluster",
-        testing::broker("localhost"),
-        TopicId([0xd1; 16]),
-        shards,
-    )
 }
 
 /// A node whose number of shards may change, and all records that it has written.
@@ -145,18 +135,9 @@ fn check_plans(old: &ClusterImage, new: &ClusterImage) {
 
 /// The shard and the leader epoch of each partition.
 fn hosted(image: &ClusterImage) -> HashMap<TopicPartition, (ShardId, LeaderEpoch)> {
-    let of_topic = |topic: &Arc<Topic>| {
-        let (id, partitions) = (topic.id, topic.partitions.clone());
-        (0..).zip(partitions).map(move |(index, info)| {
-            let partition = PartitionIndex(index);
-            let id = TopicPartition {
-                topic: id,
-                partition,
-            };
-            (id, (info.shard, info.leader_epoch))
-        })
-    };
-    image.topics().flat_map(of_topic).collect()
+    let all = image.topics().flat_map(|topic| topic.partitions_with_ids());
+    all.map(|(id, info)| (id, (info.shard, info.leader_epoch)))
+        .collect()
 }
 
 impl Node {
@@ -188,7 +169,7 @@ impl Node {
     }
 
     fn run(&mut self, op: Op) {
-        let id = self.fresh_id();
+        let (id, unlimited) = (self.fresh_id(), &mut Mutations::unlimited());
         let records = match op {
             Op::Create {
                 name,
@@ -204,14 +185,7 @@ impl Node {
                     assignments: Vec::new(),
                     configs: retention.into_iter().collect(),
                 };
-                create_topics(
-                    &self.image,
-                    &[topic],
-                    false,
-                    &[id],
-                    &mut Mutations::unlimited(),
-                )
-                .records
+                create_topics(&self.image, &[topic], false, &[id], unlimited).records
             }
             Op::Delete { name, by_id } => {
                 let name = topic_name(name);
@@ -227,14 +201,7 @@ impl Node {
                         id: TopicId::ZERO,
                     },
                 };
-                delete_topics(
-                    &self.image,
-                    &free_access(),
-                    &[topic],
-                    6,
-                    &mut Mutations::unlimited(),
-                )
-                .records
+                delete_topics(&self.image, &free_access(), &[topic], 6, unlimited).records
             }
             Op::Grow { name, count } => {
                 let topic = CreatePartitions {
@@ -242,7 +209,7 @@ impl Node {
                     count,
                     assignments: None,
                 };
-                create_partitions(&self.image, &[topic], false, &mut Mutations::unlimited()).records
+                create_partitions(&self.image, &[topic], false, unlimited).records
             }
             Op::AutoCreate { name } => {
                 auto_create(&self.image, &[&topic_name(name)], &[id]).records
@@ -265,6 +232,14 @@ impl Node {
             }
         };
         self.write(&records);
+    }
+
+    fn create(&mut self, name: u8, partitions: i32) {
+        self.run(Op::Create {
+            name,
+            partitions,
+            retention: None,
+        });
     }
 
     fn invariants(&self) {
@@ -327,11 +302,7 @@ proptest! {
 #[test]
 fn records_that_do_not_fit_are_refused_and_change_nothing() {
     let mut node = Node::new();
-    node.run(Op::Create {
-        name: 2,
-        partitions: 2,
-        retention: None,
-    });
+    node.create(2, 2);
     let image = &node.image;
     let topic = image.topic("c").expect("it is there");
     let (id, unknown) = (topic.id, TopicId([9; 16]));
@@ -406,19 +377,15 @@ fn the_log_says_that_the_node_is_stopped() {
 
 #[test]
 fn a_changed_default_takes_no_topic_away() {
-    let settings = |pairs: &[(&str, &str)]| {
-        let (settings, _) = BrokerConfig::parse(pairs).expect("good settings");
-        ClusterImage::empty(Arc::new(settings))
-    };
     let topic = TopicId([7; 16]);
     let records = [
         testing::topic(topic, "kept"),
         topic_config("kept", "min.compaction.lag.ms", Some("10")),
     ];
-    let before = settings(&[]).apply(&records).expect("the topic fits");
+    let before = image_with(&[]).apply(&records).expect("the topic fits");
     assert_eq!(before.misfits().count(), 0);
 
-    let changed = settings(&[("log.cleaner.max.compaction.lag.ms", "5")]);
+    let changed = image_with(&[("log.cleaner.max.compaction.lag.ms", "5")]);
     let after = changed.apply(&records).expect("the topic works on");
     let config = &after.topic("kept").expect("it is there").config;
     let lags = (config.min_compaction_lag_ms, config.max_compaction_lag_ms);
@@ -433,11 +400,7 @@ fn a_changed_default_takes_no_topic_away() {
 #[test]
 fn settings_of_later_releases_are_kept_and_change_nothing() {
     let mut node = Node::new();
-    node.run(Op::Create {
-        name: 2,
-        partitions: 1,
-        retention: None,
-    });
+    node.create(2, 1);
     node.write(&[topic_config("c", "from.the.future", Some("1"))]);
     let kept = &node.image.topic("c").expect("it is there").overrides;
     assert_eq!(kept.get("from.the.future").map(String::as_str), Some("1"));
@@ -447,11 +410,7 @@ fn settings_of_later_releases_are_kept_and_change_nothing() {
 fn topics_come_by_name_from_anywhere() {
     let mut node = Node::new();
     for name in [3, 2, 0] {
-        node.run(Op::Create {
-            name,
-            partitions: 1,
-            retention: None,
-        });
+        node.create(name, 1);
     }
     let from = |name: &str| -> Vec<String> {
         node.image

@@ -19,13 +19,16 @@ fn of(kind: i8, name: &str, changes: &[Change<'_>]) -> AlterResource {
     }
 }
 
+/// A request that sets one setting.
+fn set(kind: i8, name: &str, setting: &str, value: &str) -> AlterResource {
+    of(kind, name, &[(setting, operation::SET, Some(value))])
+}
+
 /// The image after a change that must be accepted.
 fn altered(image: &ClusterImage, replace: bool, resource: AlterResource) -> ClusterImage {
     let outcome = alter_configs(image, &[resource], replace, false);
     assert_eq!(outcome.result, [Ok(())]);
-    image
-        .apply(&outcome.records)
-        .expect("records of this image")
+    applied(image, &outcome.records)
 }
 
 fn retention_ms(image: &ClusterImage, topic: &str) -> Option<i64> {
@@ -40,12 +43,12 @@ fn wrong_changes_of_settings_are_refused_in_kafkas_words() {
     let image = image();
     for (resource, code, message) in [
         (
-            of(TOPIC, "t", &[("retention.ms", 0, Some("x"))]),
+            set(TOPIC, "t", "retention.ms", "x"),
             InvalidConfig,
             "Invalid value x for ",
         ),
         (
-            of(TOPIC, "t", &[("no.such", 0, Some("x"))]),
+            set(TOPIC, "t", "no.such", "x"),
             InvalidConfig,
             "Unknown topic config name: no.such",
         ),
@@ -91,37 +94,37 @@ fn wrong_changes_of_settings_are_refused_in_kafkas_words() {
             "Node id must be an integer, but it is: x",
         ),
         (
-            of(BROKER, "", &[("num.partitions", 0, Some("2"))]),
+            set(BROKER, "", "num.partitions", "2"),
             InvalidRequest,
             "Cannot update these configs dynamically",
         ),
         (
-            of(BROKER, "", &[("log.retention.ms", 0, Some("x"))]),
+            set(BROKER, "", "log.retention.ms", "x"),
             InvalidRequest,
             "Invalid value x for ",
         ),
         (
-            of(BROKER, "1", &[("log.retention.ms", 0, Some("0"))]),
+            set(BROKER, "1", "log.retention.ms", "0"),
             InvalidRequest,
             "log.retention.ms must be ",
         ),
         (
-            of(BROKER, "1", &[("listeners", 0, Some("A://:1"))]),
+            set(BROKER, "1", "listeners", "A://:1"),
             InvalidRequest,
             "Ringlog reads these configs at ",
         ),
         (
-            of(BROKER, "1", &[("ssl.client.auth", 0, Some("required"))]),
+            set(BROKER, "1", "ssl.client.auth", "required"),
             InvalidRequest,
             "Ringlog reads these configs at ",
         ),
         (
-            of(BROKER, "1", &[("background.threads", 0, Some("21"))]),
+            set(BROKER, "1", "background.threads", "21"),
             InvalidRequest,
             "Invalid value org.apache.kafka.common.config.ConfigException: Dynamic thread count ",
         ),
         (
-            of(BROKER, "", &[("sasl.jaas.config", 0, Some("x"))]),
+            set(BROKER, "", "sasl.jaas.config", "x"),
             InvalidRequest,
             "Cannot update these configs at default cluster level",
         ),
@@ -240,7 +243,7 @@ fn broker_settings_must_fit_each_other_and_those_before() {
         ("log.remote.copy.lag.bytes", "5", "x", "Not a number"),
     ] {
         for broker in ["", "1"] {
-            let change = |value| of(BROKER, broker, &[(name, 0, Some(value))]);
+            let change = |value| set(BROKER, broker, name, value);
             let outcome = alter_configs(&image, &[change(good)], false, true);
             assert_eq!(outcome.result, [Ok(())], "{name}={good}");
             let outcome = alter_configs(&image, &[change(bad)], false, true);
@@ -272,7 +275,7 @@ fn a_request_changes_no_more_than_one_batch_takes() {
 #[test]
 fn a_resource_changes_as_a_whole_and_only_once() {
     let image = image();
-    let good = || of(TOPIC, "t", &[("retention.ms", 0, Some("5"))]);
+    let good = || set(TOPIC, "t", "retention.ms", "5");
     let half = of(
         TOPIC,
         "a.b",
@@ -280,9 +283,7 @@ fn a_resource_changes_as_a_whole_and_only_once() {
     );
     let outcome = alter_configs(&image, &[good(), half], false, false);
     assert!(outcome.result[0].is_ok() && outcome.result[1].is_err());
-    let after = image
-        .apply(&outcome.records)
-        .expect("records of this image");
+    let after = applied(&image, &outcome.records);
     assert_eq!(retention_ms(&after, "t"), Some(5));
     assert_ne!(retention_ms(&after, "a.b"), Some(5));
     let twice = alter_configs(&image, &[good(), good()], false, false);
@@ -310,11 +311,7 @@ fn lists_grow_and_shrink() {
         image = altered(&image, false, change);
         assert_eq!(policy(&image).as_deref(), Some(expected));
     }
-    image = altered(
-        &image,
-        true,
-        of(TOPIC, "t", &[("segment.ms", 0, Some("9"))]),
-    );
+    image = altered(&image, true, set(TOPIC, "t", "segment.ms", "9"));
     assert_eq!(
         policy(&image),
         None,
@@ -342,26 +339,15 @@ fn a_list_does_not_outgrow_its_record() {
 
 #[test]
 fn topics_follow_the_settings_of_brokers() {
-    let set = |broker, ms| {
-        of(
-            BROKER,
-            broker,
-            &[("log.retention.ms", operation::SET, Some(ms))],
-        )
-    };
-    let unset = |broker| {
-        of(
-            BROKER,
-            broker,
-            &[("log.retention.ms", operation::DELETE, None)],
-        )
-    };
-    let own = of(TOPIC, "a.b", &[("retention.ms", operation::SET, Some("5"))]);
+    let ms = |broker, ms| set(BROKER, broker, "log.retention.ms", ms);
+    let deletion = [("log.retention.ms", operation::DELETE, None)];
+    let unset = |broker| of(BROKER, broker, &deletion);
+    let own = set(TOPIC, "a.b", "retention.ms", "5");
     let mut image = altered(&image_with_hours(), false, own);
     for (change, expected) in [
-        (set("", "70"), 70),
-        (set("1", "80"), 80),
-        (set("", "60"), 80),
+        (ms("", "70"), 70),
+        (ms("1", "80"), 80),
+        (ms("", "60"), 80),
         (unset("1"), 60),
         (unset(""), 3_600_000),
     ] {
@@ -382,17 +368,14 @@ fn topics_follow_the_settings_of_brokers() {
 fn image_with_hours() -> ClusterImage {
     let image = image_with(&[("log.retention.hours", "1")]);
     let topics = [topic("t"), topic("a.b")];
-    let created = create_topics(&image, &topics, false, &ids(2), &mut Mutations::unlimited());
-    image
-        .apply(&created.records)
-        .expect("records of this image")
+    with_topics(&image, &topics, &ids(2))
 }
 
 #[test]
 fn the_number_of_subscriptions_is_limited() {
     let resource = |n: usize| {
-        let set = [("interval.ms", 0, Some("1000"))];
-        of(resource::CLIENT_METRICS, &n.to_string(), &set)
+        let changes = [("interval.ms", 0, Some("1000"))];
+        of(resource::CLIENT_METRICS, &n.to_string(), &changes)
     };
     let all: Vec<AlterResource> = (0..=SUBSCRIPTIONS_MAX).map(resource).collect();
     let outcome = alter_configs(&image(), &all, false, false);
@@ -411,11 +394,7 @@ fn a_guarded_setting_is_not_advised_for_the_file() {
         "security.providers",
     ] {
         for broker in ["", "1"] {
-            let resource = of(
-                resource::BROKER,
-                broker,
-                &[(name, operation::SET, Some("a.B"))],
-            );
+            let resource = set(BROKER, broker, name, "a.B");
             let outcome = alter_configs(&image_with_hours(), &[resource], false, false);
             let refusal = format!("{:?}", outcome.result[0]);
             assert!(refusal.contains("Ringlog cannot apply it"), "{refusal}");

@@ -3,12 +3,15 @@
 use super::*;
 use crate::limits::DEFAULT_PARTITIONS_MAX;
 
+#[track_caller]
+fn check(topic: CreateTopic, code: ErrorCode, message: &str) {
+    let refusal = ApiError::new(code, message);
+    assert_eq!(create_one(&image(), topic), Err(refusal));
+}
+
 #[test]
 fn topics_that_cannot_be_are_refused_in_kafkas_words() {
     use ErrorCode as E;
-    let check = |topic: CreateTopic, code: E, message: &str| {
-        assert_eq!(create_one(topic), Err(ApiError::new(code, message)));
-    };
     let wrong_name = |name: &str, why: &str| {
         check(
             topic(name),
@@ -41,7 +44,7 @@ fn topics_that_cannot_be_are_refused_in_kafkas_words() {
     let collides = "Topic 'a_b' collides with existing topic: a.b";
     check(topic("a_b"), E::InvalidTopicException, collides);
     for free in ["a_", "a_b_", "a__b", "a_c", "_a.b"] {
-        assert!(create_one(topic(free)).is_ok(), "{free}");
+        assert!(create_one(&image(), topic(free)).is_ok(), "{free}");
     }
     let prohibited = "Creation of internal topic __cluster_metadata is prohibited.";
     check(topic("__cluster_metadata"), E::InvalidRequest, prohibited);
@@ -56,7 +59,7 @@ fn wrong_counts_are_refused_in_kafkas_words() {
             replication_factor,
             ..topic("new")
         };
-        assert_eq!(create_one(topic), Err(ApiError::new(code, message)));
+        check(topic, code, message);
     };
     let partitions = "Number of partitions was set to an invalid non-positive value.";
     check(0, 1, E::InvalidPartitions, partitions);
@@ -83,9 +86,6 @@ fn wrong_counts_are_refused_in_kafkas_words() {
 #[test]
 fn wrong_assignments_are_refused_in_kafkas_words() {
     use ErrorCode as E;
-    let check = |topic: CreateTopic, code: E, message: &str| {
-        assert_eq!(create_one(topic), Err(ApiError::new(code, message)));
-    };
     let given = "A manual partition assignment was specified, but";
     check(
         CreateTopic {
@@ -136,10 +136,7 @@ fn wrong_settings_are_refused_in_kafkas_words() {
             configs: configs.collect(),
             ..topic("new")
         };
-        assert_eq!(
-            create_one(topic),
-            Err(ApiError::new(ErrorCode::InvalidConfig, message))
-        );
+        check(topic, ErrorCode::InvalidConfig, message);
     };
     check(&[("foo", Some("1"))], "Unknown topic config name: foo");
     check(
@@ -164,13 +161,8 @@ fn a_created_topic_is_told_and_recorded() {
         ..topic("new")
     };
     let before = image();
-    let outcome = create_topics(
-        &before,
-        std::slice::from_ref(&wanted),
-        false,
-        &[id(9)],
-        &mut Mutations::unlimited(),
-    );
+    let (topics, unlimited) = ([wanted], &mut Mutations::unlimited());
+    let outcome = create_topics(&before, &topics, false, &[id(9)], unlimited);
     let (_, created) = &outcome.result[0];
     let created = created.as_ref().expect("it is created");
     assert_eq!(
@@ -189,21 +181,13 @@ fn a_created_topic_is_told_and_recorded() {
         retention.and_then(|entry| entry.value.as_deref()),
         Some("7")
     );
-    let after = before
-        .apply(&outcome.records)
-        .expect("records of this image");
+    let after = applied(&before, &outcome.records);
     let topic = after.topic("new").expect("it is there");
     assert_eq!(topic.config.retention_ms, Some(7));
     assert_eq!(topic.partitions.len(), 5);
     assert_eq!(topic.partitions[0].isr, [NodeId(1)]);
     assert_eq!(after.version(), before.version() + 7);
-    let only_said = create_topics(
-        &before,
-        &[wanted],
-        true,
-        &[id(9)],
-        &mut Mutations::unlimited(),
-    );
+    let only_said = create_topics(&before, &topics, true, &[id(9)], unlimited);
     assert_eq!(
         (only_said.result, only_said.records),
         (outcome.result, Vec::new())
@@ -218,13 +202,8 @@ fn defaults_are_the_brokers() {
         replication_factor: -1,
         ..topic("new")
     };
-    let outcome = create_topics(
-        &image,
-        &[wanted],
-        true,
-        &[id(9)],
-        &mut Mutations::unlimited(),
-    );
+    let unlimited = &mut Mutations::unlimited();
+    let outcome = create_topics(&image, &[wanted], true, &[id(9)], unlimited);
     let created = outcome.result[0].1.as_ref().expect("it could be");
     assert_eq!((created.num_partitions, created.replication_factor), (6, 1));
 }
@@ -237,15 +216,7 @@ fn a_default_of_more_replicas_than_brokers_is_what_there_are() {
             replication_factor,
             ..topic("new")
         };
-        let mut outcome = create_topics(
-            &image,
-            &[wanted],
-            false,
-            &[id(9)],
-            &mut Mutations::unlimited(),
-        );
-        let (_, created) = outcome.result.remove(0);
-        created.map(|created| created.replication_factor)
+        create_one(&image, wanted).map(|created| created.replication_factor)
     };
     assert_eq!(make(-1), Ok(1));
     let refused = make(3).expect_err("three replicas that were asked for");
@@ -271,13 +242,8 @@ fn defaults_that_a_start_accepts_can_make_topics() {
 #[test]
 fn a_name_that_stands_twice_is_refused_once_and_spoils_nothing() {
     let topics = [topic("x"), topic("y"), topic("x"), topic("x")];
-    let outcome = create_topics(
-        &image(),
-        &topics,
-        false,
-        &ids(4),
-        &mut Mutations::unlimited(),
-    );
+    let unlimited = &mut Mutations::unlimited();
+    let outcome = create_topics(&image(), &topics, false, &ids(4), unlimited);
     let told: Vec<_> = outcome
         .result
         .iter()

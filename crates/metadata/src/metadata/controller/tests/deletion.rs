@@ -2,24 +2,23 @@
 
 use super::*;
 
-fn delete(image: &ClusterImage, topics: &[(Option<&str>, TopicId)]) -> Outcome<Vec<DeletedTopic>> {
+fn delete(
+    image: &ClusterImage,
+    topics: &[(Option<&str>, TopicId)],
+    version: i16,
+) -> Outcome<Vec<DeletedTopic>> {
     let topics = topics.iter().map(|(name, id)| DeleteTopic {
         name: name.map(str::to_owned),
         id: *id,
     });
-    delete_topics(
-        image,
-        &free_access(),
-        &topics.collect::<Vec<_>>(),
-        6,
-        &mut Mutations::unlimited(),
-    )
+    let (topics, unlimited) = (Vec::from_iter(topics), &mut Mutations::unlimited());
+    delete_topics(image, &free_access(), &topics, version, unlimited)
 }
 
 #[test]
 fn topics_are_deleted_by_name_and_by_id() {
     let before = image();
-    let outcome = delete(&before, &[(Some("t"), TopicId::ZERO), (None, id(2))]);
+    let outcome = delete(&before, &[(Some("t"), TopicId::ZERO), (None, id(2))], 6);
     let told: Vec<_> = outcome
         .result
         .iter()
@@ -27,9 +26,7 @@ fn topics_are_deleted_by_name_and_by_id() {
         .collect();
     assert_eq!(told, [(Some("a.b"), id(2)), (Some("t"), id(1))]);
     assert!(outcome.result.iter().all(|topic| topic.result.is_ok()));
-    let after = before
-        .apply(&outcome.records)
-        .expect("records of this image");
+    let after = applied(&before, &outcome.records);
     assert_eq!(after.topics().len(), 0);
     assert!(after.topic_by_id(id(1)).is_none());
 }
@@ -41,7 +38,7 @@ fn topics_that_cannot_be_deleted_are_told_in_kafkas_words() {
                  told: (Option<&str>, TopicId),
                  code: E,
                  message: &str| {
-        let outcome = delete(&image(), topics);
+        let outcome = delete(&image(), topics, 6);
         let [topic] = outcome.result.as_slice() else {
             panic!("one answer, not {:?}", outcome.result);
         };
@@ -84,21 +81,11 @@ fn topics_that_cannot_be_deleted_are_told_in_kafkas_words() {
 #[test]
 fn deletion_can_be_forbidden() {
     let image = image_with(&[("delete.topic.enable", "false")]);
-    let topics = [DeleteTopic {
-        name: Some("t".to_owned()),
-        id: TopicId::ZERO,
-    }];
     for (version, code) in [
         (2, ErrorCode::InvalidRequest),
         (3, ErrorCode::TopicDeletionDisabled),
     ] {
-        let outcome = delete_topics(
-            &image,
-            &free_access(),
-            &topics,
-            version,
-            &mut Mutations::unlimited(),
-        );
+        let outcome = delete(&image, &[(Some("t"), TopicId::ZERO)], version);
         assert_eq!(outcome.result[0].result, Err(ApiError::bare(code)));
     }
 }

@@ -1,5 +1,6 @@
 //! CreatePartitions.
 
+use super::super::create_partitions::PartitionsResult;
 use super::*;
 
 fn increase(topic: &str, count: i32, assignments: Option<&[&[i32]]>) -> CreatePartitions {
@@ -11,6 +12,10 @@ fn increase(topic: &str, count: i32, assignments: Option<&[&[i32]]>) -> CreatePa
     }
 }
 
+fn grow(image: &ClusterImage, topics: &[CreatePartitions]) -> Outcome<Vec<PartitionsResult>> {
+    create_partitions(image, topics, false, &mut Mutations::unlimited())
+}
+
 #[test]
 fn partitions_are_added() {
     let before = image();
@@ -18,16 +23,9 @@ fn partitions_are_added() {
         increase("t", 5, None),
         increase("t", 5, Some(&[&[1], &[1]])),
     ] {
-        let outcome = create_partitions(
-            &before,
-            std::slice::from_ref(&request),
-            false,
-            &mut Mutations::unlimited(),
-        );
+        let outcome = grow(&before, std::slice::from_ref(&request));
         assert_eq!(outcome.result, [("t".to_owned(), Ok(()))]);
-        let after = before
-            .apply(&outcome.records)
-            .expect("records of this image");
+        let after = applied(&before, &outcome.records);
         assert_eq!(after.topic("t").expect("it is there").partitions.len(), 5);
         let only_said = create_partitions(&before, &[request], true, &mut Mutations::unlimited());
         assert_eq!(
@@ -41,7 +39,7 @@ fn partitions_are_added() {
 fn partitions_that_cannot_be_added_are_told_in_kafkas_words() {
     use ErrorCode as E;
     let check = |request: CreatePartitions, expected: ApiError| {
-        let outcome = create_partitions(&image(), &[request], false, &mut Mutations::unlimited());
+        let outcome = grow(&image(), &[request]);
         assert_eq!(outcome.result[0].1, Err(expected));
         assert!(outcome.records.is_empty());
     };
@@ -91,7 +89,7 @@ fn a_topic_that_stands_twice_gets_no_partitions() {
         increase("t", 5, None),
         increase("a.b", 2, None),
     ];
-    let outcome = create_partitions(&image(), &twice, false, &mut Mutations::unlimited());
+    let outcome = grow(&image(), &twice);
     let duplicate = ApiError::new(ErrorCode::InvalidRequest, "Duplicate topic name.");
     assert_eq!(
         outcome.result,
@@ -104,9 +102,9 @@ fn a_topic_that_stands_twice_gets_no_partitions() {
 fn internal_topics_keep_their_partitions() {
     let before = image();
     let made = auto_create(&before, &["__consumer_offsets"], &[id(9)]);
-    let with_offsets = before.apply(&made.records).expect("records of this image");
+    let with_offsets = applied(&before, &made.records);
     let more = increase("__consumer_offsets", 100, None);
-    let outcome = create_partitions(&with_offsets, &[more], false, &mut Mutations::unlimited());
+    let outcome = grow(&with_offsets, &[more]);
     let message = "The internal topic __consumer_offsets must keep its 50 partition(s): with another number, \
                    groups would lose their committed offsets.";
     let refusal = ApiError::new(ErrorCode::InvalidPartitions, message);

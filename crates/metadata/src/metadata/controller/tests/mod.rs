@@ -13,9 +13,9 @@ use std::sync::Arc;
 
 use super::*;
 use crate::base::{NodeId, ProducerId, ShardId, TopicId};
-use crate::metadata::config::BrokerConfig;
+
 use crate::metadata::image::ClusterImage;
-use crate::metadata::testing::{broker, free_access};
+use crate::metadata::testing::{self, broker, free_access, on_shards};
 use crate::metadata::topic_name;
 use crate::protocol::messages::metadata_records::UnfenceBrokerRecord;
 
@@ -33,9 +33,7 @@ fn ids(n: usize) -> Vec<TopicId> {
 
 /// One node, number 1, with these settings.
 fn image_with(settings: &[(&str, &str)]) -> ClusterImage {
-    let (settings, _) = BrokerConfig::parse(settings).expect("good settings");
-    let empty = ClusterImage::empty(Arc::new(settings));
-    empty.on_node("cluster", broker("localhost"), id(0xd1), SHARDS)
+    on_shards(testing::image_with(settings), SHARDS)
 }
 
 fn topic(name: &str) -> CreateTopic {
@@ -63,7 +61,6 @@ fn manual(assignments: &[(i32, &[i32])]) -> CreateTopic {
 
 /// The image with these topics, `t` (3 partitions) and `a.b` among them.
 fn image() -> ClusterImage {
-    let image = image_with(&[]);
     let topics = [
         CreateTopic {
             num_partitions: 3,
@@ -71,26 +68,21 @@ fn image() -> ClusterImage {
         },
         topic("a.b"),
     ];
-    let created = create_topics(
-        &image,
-        &topics,
-        false,
-        &[id(1), id(2)],
-        &mut Mutations::unlimited(),
-    );
-    image
-        .apply(&created.records)
-        .expect("records of this image")
+    with_topics(&image_with(&[]), &topics, &[id(1), id(2)])
 }
 
-fn create_one(topic: CreateTopic) -> Result<CreatedTopic, ApiError> {
-    let outcome = create_topics(
-        &image(),
-        &[topic],
-        false,
-        &[id(9)],
-        &mut Mutations::unlimited(),
-    );
+fn applied(image: &ClusterImage, records: &[Record]) -> ClusterImage {
+    image.apply(records).expect("records of this image")
+}
+
+fn with_topics(image: &ClusterImage, topics: &[CreateTopic], ids: &[TopicId]) -> ClusterImage {
+    let created = create_topics(image, topics, false, ids, &mut Mutations::unlimited());
+    applied(image, &created.records)
+}
+
+fn create_one(image: &ClusterImage, topic: CreateTopic) -> Result<CreatedTopic, ApiError> {
+    let unlimited = &mut Mutations::unlimited();
+    let outcome = create_topics(image, &[topic], false, &[id(9)], unlimited);
     let [(_, result)] = <[_; 1]>::try_from(outcome.result).expect("one result");
     assert_eq!(result.is_ok(), !outcome.records.is_empty());
     result
@@ -115,9 +107,7 @@ fn topics_are_made_on_the_way() {
             (topic_name::CONSUMER_OFFSETS, None),
         ]
     );
-    let after = image
-        .apply(&outcome.records)
-        .expect("records of this image");
+    let after = applied(&image, &outcome.records);
     let offsets = after
         .topic(topic_name::CONSUMER_OFFSETS)
         .expect("it is there");
@@ -145,11 +135,11 @@ fn producer_ids_come_in_blocks() {
     let image = image();
     let first = allocate_producer_ids(&image).expect("there are ids");
     assert_eq!((first.result.first.get(), first.result.len), (0, 1000));
-    let image = image.apply(&first.records).expect("records of this image");
+    let image = applied(&image, &first.records);
     let second = allocate_producer_ids(&image).expect("there are ids");
     assert_eq!(second.result.first.get(), 1000);
     let last = [image.producer_ids(ProducerId(i64::MAX - 999))];
-    let used_up = image.apply(&last).expect("records of this image");
+    let used_up = applied(&image, &last);
     assert!(allocate_producer_ids(&used_up).is_none());
 }
 
@@ -163,7 +153,7 @@ fn the_first_start_registers_the_broker_as_fenced() {
     assert!(registration.fenced && registration.log_dirs == [id(0xd1)]);
     assert_eq!(registration.broker_epoch, image.version());
     assert_eq!(image.broker_epoch(), -1);
-    let image = image.apply(&records).expect("records of this image");
+    let image = applied(&image, &records);
     assert_eq!(image.broker_epoch(), registration.broker_epoch);
     assert_eq!(start(&image, true, id(0x1c)), []);
 
@@ -172,7 +162,7 @@ fn the_first_start_registers_the_broker_as_fenced() {
     let killed = image.apply(&[unfenced]).expect("a registered broker");
     let records = start(&killed, true, id(0x1c));
     assert!(matches!(records[..], [Record::BrokerRegistrationChange(_)]));
-    let image = killed.apply(&records).expect("records of this image");
+    let image = applied(&killed, &records);
     assert_eq!(start(&image, true, id(0x1c)), []);
 }
 
@@ -180,7 +170,7 @@ fn the_first_start_registers_the_broker_as_fenced() {
 fn a_start_after_a_crash_leads_every_partition_in_a_new_epoch() {
     let image = image();
     let records = start(&image, false, id(0x1c));
-    let after = image.apply(&records).expect("records of this image");
+    let after = applied(&image, &records);
     assert_eq!(after.partition_count(), 4);
     for partition in after.topics().flat_map(|topic| &topic.partitions) {
         assert_eq!(partition.leader_epoch.get(), 1);
@@ -197,31 +187,13 @@ fn new_partitions_are_spread_over_the_shards() {
     let mut image = image_with(&[]);
     for n in 0..8 {
         let topics = [topic(&format!("single-{n}"))];
-        let created = create_topics(
-            &image,
-            &topics,
-            false,
-            &[id(n + 1)],
-            &mut Mutations::unlimited(),
-        );
-        image = image
-            .apply(&created.records)
-            .expect("records of this image");
+        image = with_topics(&image, &topics, &[id(n + 1)]);
     }
     let wide = CreateTopic {
         num_partitions: 10,
         ..topic("wide")
     };
-    let created = create_topics(
-        &image,
-        &[wide],
-        false,
-        &[id(50)],
-        &mut Mutations::unlimited(),
-    );
-    image = image
-        .apply(&created.records)
-        .expect("records of this image");
+    image = with_topics(&image, &[wide], &[id(50)]);
     let owners: Vec<u16> = image
         .topics()
         .flat_map(|topic| &topic.partitions)
@@ -234,7 +206,7 @@ fn new_partitions_are_spread_over_the_shards() {
 #[test]
 fn partitions_follow_the_number_of_shards() {
     for shards in [1, 2, 3, 7] {
-        let image = image().on_node("cluster", broker("localhost"), id(0xd1), shards);
+        let image = on_shards(image(), shards);
         let all = || image.topics().flat_map(|topic| &topic.partitions);
         let on = |shard| all().filter(|it| it.shard == ShardId(shard)).count();
         let counts: Vec<usize> = (0..shards).map(on).collect();
@@ -258,14 +230,7 @@ fn image_of_cores() -> ClusterImage {
 fn partitions_go_to_the_cores_that_are_named() {
     let image = image_of_cores();
     let wanted = manual(&[(0, &[10_001]), (1, &[10_001]), (2, &[10_001]), (3, &[1])]);
-    let created = create_topics(
-        &image,
-        &[wanted],
-        false,
-        &[id(1)],
-        &mut Mutations::unlimited(),
-    );
-    let image = image.apply(&created.records).expect("a new topic");
+    let image = with_topics(&image, &[wanted], &[id(1)]);
     let owners = |image: &ClusterImage| -> Vec<u16> {
         let topic = image.topic("manual").expect("it was made");
         assert!(topic.partitions.iter().all(|p| p.replicas == [NodeId(1)]));
@@ -295,31 +260,18 @@ fn two_cores_are_never_two_hosts() {
         (&[1, 10_001][..], "the broker 1 more than once."),
         (&[20_001], "broker 20001, but no such broker is registered."),
     ] {
-        let created = create_topics(
-            &image,
-            &[manual(&[(0, assignment)])],
-            false,
-            &[id(1)],
-            &mut Mutations::unlimited(),
-        );
+        let created = create_one(&image, manual(&[(0, assignment)]));
         let refused = ApiError::new(
             ErrorCode::InvalidReplicaAssignment,
             format!("The manual partition assignment includes {message}"),
         );
-        assert_eq!(created.result[0].1, Err(refused));
+        assert_eq!(created, Err(refused));
     }
     let twice = CreateTopic {
         replication_factor: 2,
         ..topic("twice")
     };
-    let created = create_topics(
-        &image,
-        &[twice],
-        false,
-        &[id(1)],
-        &mut Mutations::unlimited(),
-    );
-    let refused = created.result[0].1.as_ref().expect_err("one host");
+    let refused = create_one(&image, twice).expect_err("one host");
     assert_eq!(refused.code, ErrorCode::InvalidReplicationFactor);
 }
 

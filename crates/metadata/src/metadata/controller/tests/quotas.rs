@@ -5,13 +5,8 @@ use crate::quota::Entity;
 type Values = [(&'static str, Option<f64>)];
 
 fn change(entity: &[(&str, Option<&str>)], values: &Values) -> AlterQuotas {
-    let parts = entity.iter();
     AlterQuotas {
-        entity: Entity(
-            parts
-                .map(|(kind, name)| ((*kind).to_owned(), name.map(str::to_owned)))
-                .collect(),
-        ),
+        entity: Entity::of(entity.iter().copied()),
         values: values
             .iter()
             .map(|(name, value)| ((*name).to_owned(), *value))

@@ -4,22 +4,18 @@ use super::*;
 use crate::base::{LeaderEpoch, PartitionIndex};
 use crate::kraft::{ELIGIBLE_LEADERS, METADATA_VERSION, feature, new_cluster};
 
-fn refusal(code: ErrorCode, message: &str) -> ApiError {
-    ApiError::new(code, message)
-}
-
 #[test]
 fn elections_are_not_needed() {
     let image = image();
     let elect = |topic, partition| elect_leader(&image, topic, PartitionIndex(partition));
-    let unknown = |message| refusal(ErrorCode::UnknownTopicOrPartition, message);
+    let unknown = |message| ApiError::new(ErrorCode::UnknownTopicOrPartition, message);
     assert_eq!(elect("t", 2).code, ErrorCode::ElectionNotNeeded);
     assert_eq!(elect("t", 3), unknown("No such partition as t-3"));
     assert_eq!(elect("u", 0), unknown("No such topic as u"));
     assert_eq!(check_election_type(1), Ok(()));
     assert_eq!(
         check_election_type(7),
-        Err(refusal(
+        Err(ApiError::new(
             ErrorCode::InvalidRequest,
             "Unknown election type 7"
         ))
@@ -45,15 +41,7 @@ fn partitions_stay_where_they_are() {
 
 #[test]
 fn a_partition_cannot_move_to_another_core() {
-    let image = image_of_cores();
-    let created = create_topics(
-        &image,
-        &[manual(&[(0, &[1])])],
-        false,
-        &[id(3)],
-        &mut Mutations::unlimited(),
-    );
-    let image = image.apply(&created.records).expect("a topic");
+    let image = with_topics(&image_of_cores(), &[manual(&[(0, &[1])])], &[id(3)]);
     let cores: Vec<NodeId> = image.nodes("PLAINTEXT").map(|node| node.id).collect();
     let move_to = |core| {
         let moved = reassign_partition(&image, "manual", PartitionIndex(0), Some(&[core]));

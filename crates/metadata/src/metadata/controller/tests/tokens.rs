@@ -1,14 +1,12 @@
-use std::sync::Arc;
-
 use crate::base::TimestampMs;
 use crate::kraft::{METADATA_VERSION, Record, feature};
 use crate::limits::TOKENS_REMOVED_TOGETHER_MAX;
-use crate::metadata::config::BrokerConfig;
+
 use crate::metadata::controller::{
     ApiError, NewToken, Outcome, TokenChange, create_token, expire_token, remove_expired_tokens,
     renew_token,
 };
-use crate::metadata::{ClusterImage, Token};
+use crate::metadata::{ClusterImage, Token, testing};
 use crate::protocol::ErrorCode::{
     self, DelegationTokenAuthDisabled, DelegationTokenExpired, DelegationTokenNotFound,
     DelegationTokenOwnerMismatch, PolicyViolation, UnsupportedVersion,
@@ -25,7 +23,7 @@ fn image(key: &str) -> ClusterImage {
         ("delegation.token.max.lifetime.ms", "250"),
         ("ringlog.delegation.tokens.max", &TOKENS_MAX.to_string()),
     ];
-    ClusterImage::empty(Arc::new(BrokerConfig::parse(&settings).unwrap().0))
+    testing::image_with(&settings)
 }
 
 fn new_token(id: &str) -> NewToken {
