@@ -4,15 +4,12 @@ use std::fmt;
 use std::sync::Arc;
 
 use prometheus_client::collector::Collector;
+use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::encoding::text::encode;
-use prometheus_client::encoding::{DescriptorEncoder, EncodeCounterValue, EncodeMetric};
-use prometheus_client::metrics::MetricType;
-use prometheus_client::metrics::counter::ConstCounter;
-use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
 use super::client_metrics::OfClients;
-use super::families::OfBroker;
+use super::families::{OfBroker, Page};
 use super::surveyor::Findings;
 use crate::io::memory::resident_bytes;
 use crate::node::metrics::{Cell, ShardMetrics};
@@ -273,31 +270,36 @@ fn older_format(page: &str) -> String {
     text
 }
 
+type Labels<const N: usize> = [(&'static str, String); N];
+
 /// All cells of all shards, read when the page is made.
 #[derive(Debug)]
 struct Cells(Arc<[ShardMetrics]>);
 
 impl Collector for Cells {
-    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+    fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let page = &mut Page(encoder);
         for (name, help, cell) in GAUGES {
-            let value = |shard: &ShardMetrics| ConstGauge::new(cell(shard).get());
-            self.family(&mut encoder, name, help, MetricType::Gauge, value)?;
+            names(name).try_for_each(|name| page.gauges(name, help, self.by_shard(*cell)))?;
         }
         for (name, help, cell) in COUNTERS {
-            let value = |shard: &ShardMetrics| ConstCounter::new(cell(shard).get());
-            self.family(&mut encoder, name, help, MetricType::Counter, value)?;
+            names(name).try_for_each(|name| page.counters(name, help, self.by_shard(*cell)))?;
         }
         let of_apis = |shard: &ShardMetrics| {
             let of = |api: &ApiKey| (api.spec().name, shard.apis.requests(*api));
             ApiKey::ALL.iter().map(of).collect()
         };
-        self.labelled(&mut encoder, "ringlog_requests", "Requests", "api", of_apis)?;
+        page.counters(
+            "ringlog_requests",
+            "Requests",
+            self.labelled("api", of_apis),
+        )?;
         let throttled = |shard: &ShardMetrics| {
             let of = |quota: Quota| (quota.name(), shard.throttled.of(quota).get());
             Quota::ALL.map(of).to_vec()
         };
         let help = "Requests and connections that exceeded a quota";
-        self.labelled(&mut encoder, "ringlog_throttled", help, "quota", throttled)?;
+        page.counters("ringlog_throttled", help, self.labelled("quota", throttled))?;
         let seconds = |shard: &ShardMetrics| {
             let of = |quota: Quota| {
                 (
@@ -311,71 +313,50 @@ impl Collector for Cells {
             "ringlog_throttle_seconds",
             "The sum of their throttle times",
         );
-        self.labelled(&mut encoder, name, help, "quota", seconds)?;
-        process(&mut encoder)
+        page.counters(name, help, self.labelled("quota", seconds))?;
+        process(page)
     }
 }
 
 impl Cells {
-    fn family<M: EncodeMetric>(
-        &self,
-        encoder: &mut DescriptorEncoder<'_>,
-        name: &str,
-        help: &str,
-        kind: MetricType,
-        value: impl Fn(&ShardMetrics) -> M,
-    ) -> fmt::Result {
-        let former = FORMER_NAMES.iter().filter(|(today, _)| *today == name);
-        for name in former.map(|(_, former)| *former).chain([name]) {
-            let mut family = encoder.encode_descriptor(name, help, None, kind)?;
-            for (index, shard) in self.0.iter().enumerate() {
-                let labels = [("shard", index.to_string())];
-                value(shard).encode(family.encode_family(&labels)?)?;
-            }
-        }
-        Ok(())
+    fn by_shard(&self, cell: fn(&ShardMetrics) -> &Cell) -> impl Iterator<Item = (Labels<1>, u64)> {
+        let shards = self.0.iter().enumerate();
+        shards.map(move |(index, shard)| ([("shard", index.to_string())], cell(shard).get()))
     }
 
-    /// A counter by shard and another label, without the values that were never counted.
-    fn labelled<N: EncodeCounterValue + Default + PartialOrd>(
+    /// The series of a counter by shard and another label, without the values that were never counted.
+    fn labelled<N: Default + PartialOrd>(
         &self,
-        encoder: &mut DescriptorEncoder<'_>,
-        name: &str,
-        help: &str,
-        label: &str,
+        label: &'static str,
         counts: impl Fn(&ShardMetrics) -> Vec<(&'static str, N)>,
-    ) -> fmt::Result {
-        let mut family = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
+    ) -> Vec<(Labels<2>, N)> {
+        let mut series = Vec::new();
         for (index, shard) in self.0.iter().enumerate() {
-            for (value, count) in counts(shard) {
+            for (value, count) in counts(shard).into_iter().filter(|it| it.1 > N::default()) {
                 let labels = [("shard", index.to_string()), (label, value.to_owned())];
-                if count > N::default() {
-                    ConstCounter::new(count).encode(family.encode_family(&labels)?)?;
-                }
+                series.push((labels, count));
             }
         }
-        Ok(())
+        series
     }
 }
 
+/// The former names of a metric, and then its own.
+fn names(name: &str) -> impl Iterator<Item = &str> {
+    let former = FORMER_NAMES.iter().filter(move |(today, _)| *today == name);
+    former.map(|(_, former)| *former).chain([name])
+}
+
 /// The kernel's figures for the process. Those that cannot be read are missing.
-fn process(encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
-    let mut gauge = |name, help, value: Option<u64>| match value {
-        Some(value) => {
-            let metric = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
-            ConstGauge::new(value).encode(metric)
-        }
-        None => Ok(()),
-    };
-    gauge(
-        "process_resident_memory_bytes",
-        "Memory in use",
-        resident_bytes(),
-    )?;
-    let open_files = std::fs::read_dir("/proc/self/fd")
-        .ok()
-        .map(|entries| entries.count() as u64);
-    gauge("process_open_fds", "Open file descriptors", open_files)
+fn process(page: &mut Page<'_>) -> fmt::Result {
+    if let Some(bytes) = resident_bytes() {
+        page.gauge("process_resident_memory_bytes", "Memory in use", bytes)?;
+    }
+    if let Ok(entries) = std::fs::read_dir("/proc/self/fd") {
+        let open = entries.count() as u64;
+        page.gauge("process_open_fds", "Open file descriptors", open)?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -253,17 +253,22 @@ fn cluster(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {
 }
 
 /// Writes whole families.
-struct Page<'a>(DescriptorEncoder<'a>);
+pub(super) struct Page<'a>(pub DescriptorEncoder<'a>);
 
 impl Page<'_> {
-    fn gauge(&mut self, name: &str, help: &str, value: impl EncodeGaugeValue) -> fmt::Result {
+    pub(super) fn gauge(
+        &mut self,
+        name: &str,
+        help: &str,
+        value: impl EncodeGaugeValue,
+    ) -> fmt::Result {
         let mut family = self
             .0
             .encode_descriptor(name, help, None, MetricType::Gauge)?;
         family.encode_gauge(&value)
     }
 
-    fn gauges(
+    pub(super) fn gauges(
         &mut self,
         name: &str,
         help: &str,
@@ -278,7 +283,7 @@ impl Page<'_> {
         Ok(())
     }
 
-    fn counters(
+    pub(super) fn counters(
         &mut self,
         name: &str,
         help: &str,

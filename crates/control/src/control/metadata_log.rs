@@ -32,6 +32,7 @@ use crate::log::files::{
     LEADER_EPOCHS, RECOVERY_POINT, format_leader_epochs, format_recovery_point, parse_leader_epochs,
 };
 use crate::metadata::ClusterImage;
+use error::io_error;
 use lead::new_quorum;
 pub use load::Loaded;
 use load::{BOOTSTRAP, Names, QUORUM_STATE, log_path};
@@ -244,10 +245,7 @@ impl MetadataLog {
         };
         self.replace_file(&name.to_string(), &bytes)?;
         let path = log_path(&self.directory, name.end);
-        let io = |why| MetadataLogError::Io {
-            path: path.clone(),
-            why,
-        };
+        let io = io_error(&path);
         self.file = open_segment(&path, 0).map_err(|why| {
             // The log continues in its old segment, which no start would read while the new one exists.
             self.poisoned |= path == self.path || remove_file(&path).is_err();
@@ -302,7 +300,7 @@ impl MetadataLog {
             }
             written => written,
         };
-        written.map_err(|why| MetadataLogError::Io { path, why })
+        written.map_err(io_error(&path))
     }
 
     /// Writes the start of an epoch to the leader epoch checkpoint. The file may be missing, because Kafka can rebuild
@@ -322,7 +320,7 @@ impl MetadataLog {
 
     fn replace_file(&self, name: &str, contents: impl AsRef<[u8]>) -> Result<(), MetadataLogError> {
         let path = self.directory.join(name);
-        replace(&path, contents.as_ref()).map_err(|why| MetadataLogError::Io { path, why })
+        replace(&path, contents.as_ref()).map_err(io_error(&path))
     }
 }
 
@@ -346,10 +344,7 @@ pub fn keep_private(directory: &Path) {
 }
 
 fn read_names(directory: &Path) -> Result<Names, MetadataLogError> {
-    Names::read(directory).map_err(|why| MetadataLogError::Io {
-        path: directory.to_owned(),
-        why,
-    })
+    Names::read(directory).map_err(io_error(directory))
 }
 
 /// True if the change must work on a full disk: it frees space, or belongs to the start of a broker that can then

@@ -1,22 +1,19 @@
-use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 
 use super::*;
-use crate::access::Principal;
 use crate::base::{ProducerId, TimestampMs};
+use crate::control::handlers::tests::{encoded, forwarded, read};
 use crate::control::metadata_log::MetadataLog;
-use crate::metadata::controller::Mutations;
-use crate::metadata::testing::{empty_image, free_access};
+use crate::metadata::testing::empty_image;
 use crate::metadata::topic_name;
 use crate::node::calls::control::{
-    CoordinatorTopic, ForwardError, ForwardedRequest, ForwardedResponse, MissingTopics,
-    NextProducerIds,
+    CoordinatorTopic, ForwardError, ForwardedResponse, MissingTopics, NextProducerIds,
 };
 use crate::protocol::messages::create_topics::{
     CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
 };
 use crate::protocol::messages::delete_topics::{DeleteTopicsRequest, DeleteTopicsResponse};
-use crate::protocol::{ApiKey, Message, Reader, decode_response_header};
+use crate::protocol::{ApiKey, Message};
 
 const NOW: TimestampMs = TimestampMs(1_700_000_000_000);
 
@@ -42,8 +39,7 @@ impl Node {
 
     /// Lets the controller decide requests and write their changes. Returns the messages for the shards.
     fn handle(&mut self, requests: Vec<ControlRequest>) -> Vec<Effect> {
-        let mut effects = Vec::new();
-        self.controller.on_requests(requests, &mut effects);
+        let mut effects = ask(&mut self.controller, requests);
         let mut sent = Vec::new();
         while !effects.is_empty() {
             for effect in std::mem::take(&mut effects) {
@@ -84,22 +80,16 @@ fn request(from: u16, token: u64, call: ControlCall) -> ControlRequest {
     }
 }
 
+fn ensure_offsets() -> ControlCall {
+    ControlCall::EnsureTopic(CoordinatorTopic(topic_name::CONSUMER_OFFSETS))
+}
+
 fn auto_create(name: &str) -> ControlCall {
     ControlCall::AutoCreate(MissingTopics(vec![name.to_owned()]))
 }
 
-fn forward<'a>(api: ApiKey, version: i16, body: &impl Message<'a>) -> ControlCall {
-    ControlCall::Forward(ForwardedRequest {
-        principal: Arc::new(Principal::anonymous()),
-        access: free_access(),
-        host: IpAddr::V4(Ipv4Addr::LOCALHOST),
-        api,
-        version,
-        correlation_id: 5,
-        client_id: None,
-        body: body.to_bytes(version).unwrap().into(),
-        mutations: Mutations::unlimited(),
-    })
+fn forward<'a>(version: i16, body: &impl Message<'a>) -> ControlCall {
+    ControlCall::Forward(encoded(version, body))
 }
 
 /// A short text for each effect.
@@ -158,14 +148,10 @@ fn requests_of_one_batch_see_each_other_and_make_one_image() {
     };
     let requests = vec![
         request(0, 1, auto_create("a")),
-        request(0, 2, forward(ApiKey::CreateTopics, 7, &create)),
+        request(0, 2, forward(7, &create)),
         request(1, 3, ControlCall::AllocateProducerIds(NextProducerIds)),
         request(1, 4, ControlCall::AllocateProducerIds(NextProducerIds)),
-        request(
-            1,
-            5,
-            ControlCall::EnsureTopic(CoordinatorTopic(topic_name::CONSUMER_OFFSETS)),
-        ),
+        request(1, 5, ensure_offsets()),
     ];
     let mut out = node.handle(requests);
     assert_eq!(told(&out), ["image of 2 topics"]);
@@ -179,12 +165,7 @@ fn requests_of_one_batch_see_each_other_and_make_one_image() {
     let Some(ControlReply::Forward(Ok(ForwardedResponse { frame, .. }))) = replies.next() else {
         panic!("no response");
     };
-    let mut reader = Reader::new(&frame.buf[4..]);
-    assert_eq!(
-        decode_response_header(&mut reader, ApiKey::CreateTopics, 7),
-        Ok(5)
-    );
-    let response = CreateTopicsResponse::decode(&mut reader, 7).unwrap();
+    let response: CreateTopicsResponse<'_> = read(&frame.buf, 7);
     assert_eq!(
         response.topics[0].error_code,
         ErrorCode::TopicAlreadyExists.code()
@@ -258,7 +239,7 @@ fn on_a_full_disk_what_frees_space_is_done() {
     apply(&mut controller, 1);
     let requests = vec![
         request(0, 2, auto_create("b")),
-        request(0, 3, forward(ApiKey::DeleteTopics, 1, &delete("a"))),
+        request(0, 3, forward(1, &delete("a"))),
     ];
     assert_eq!(told(&ask(&mut controller, requests)), ["propose 2"]);
     let full = MetadataLogError::Full {
@@ -305,7 +286,7 @@ fn the_log_tells_a_restart_everything() {
     let mut first = Node::open(root.path());
     first.handle(vec![request(0, 1, auto_create("a"))]);
     first.handle(vec![request(0, 2, auto_create("b"))]);
-    let delete = forward(ApiKey::DeleteTopics, 1, &delete("a"));
+    let delete = forward(1, &delete("a"));
     first.handle(vec![request(0, 3, delete)]);
     let id = first.image().topic("b").unwrap().id;
     drop(first);
@@ -324,17 +305,7 @@ fn the_log_tells_a_restart_everything() {
 fn a_malformed_body_is_the_peers_fault() {
     let root = tempfile::tempdir().unwrap();
     let mut node = Node::open(root.path());
-    let call = ControlCall::Forward(ForwardedRequest {
-        principal: Arc::new(Principal::anonymous()),
-        access: free_access(),
-        host: IpAddr::V4(Ipv4Addr::LOCALHOST),
-        api: ApiKey::CreateTopics,
-        version: 7,
-        correlation_id: 5,
-        client_id: None,
-        body: vec![0xff; 3].into(),
-        mutations: Mutations::unlimited(),
-    });
+    let call = ControlCall::Forward(forwarded(ApiKey::CreateTopics, 7, vec![0xff; 3]));
     let out = node.handle(vec![request(0, 1, call)]);
     let [Effect::Reply { reply, .. }] = out.as_slice() else {
         panic!("{out:?}");
@@ -363,12 +334,8 @@ fn after_a_failed_write_every_change_is_refused_and_the_rest_is_answered() {
             request(0, 1, auto_create("a")),
             request(0, 2, auto_create("there")),
             request(1, 3, ControlCall::AllocateProducerIds(NextProducerIds)),
-            request(
-                1,
-                4,
-                ControlCall::EnsureTopic(CoordinatorTopic(topic_name::CONSUMER_OFFSETS)),
-            ),
-            request(1, 5, forward(ApiKey::DeleteTopics, 1, &delete("there"))),
+            request(1, 4, ensure_offsets()),
+            request(1, 5, forward(1, &delete("there"))),
         ];
         let out = node.handle(requests);
         let replies: Vec<_> = out.into_iter().map(reply).collect();
@@ -386,9 +353,7 @@ fn after_a_failed_write_every_change_is_refused_and_the_rest_is_answered() {
         assert_eq!(*second, made("there", ErrorCode::None));
         assert_eq!(*third, ControlReply::AllocateProducerIds(Err(storage)));
         assert_eq!(*fourth, ControlReply::EnsureTopic(Err(storage)));
-        let mut reader = Reader::new(&frame.buf[4..]);
-        decode_response_header(&mut reader, ApiKey::DeleteTopics, 1).unwrap();
-        let deleted = DeleteTopicsResponse::decode(&mut reader, 1).unwrap();
+        let deleted: DeleteTopicsResponse<'_> = read(&frame.buf, 1);
         assert_eq!(deleted.responses[0].error_code, storage.code());
         assert_eq!(node.image().topics().len(), 1);
     }

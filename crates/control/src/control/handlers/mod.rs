@@ -127,4 +127,4 @@ fn error_fields<T>(result: &Result<T, ApiError>) -> (i16, Option<&str>) {
 }
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

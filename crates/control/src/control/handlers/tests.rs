@@ -21,7 +21,7 @@ fn draft() -> Draft {
     Draft::new(Arc::new(empty_image(2)))
 }
 
-fn forwarded(api: ApiKey, version: i16, body: Vec<u8>) -> ForwardedRequest {
+pub(crate) fn forwarded(api: ApiKey, version: i16, body: Vec<u8>) -> ForwardedRequest {
     ForwardedRequest {
         principal: Arc::new(Principal::anonymous()),
         access: free_access(),
@@ -36,17 +36,28 @@ fn forwarded(api: ApiKey, version: i16, body: Vec<u8>) -> ForwardedRequest {
 }
 
 /// Handles a request and returns the frame of the response.
-fn ask<'a>(draft: &mut Draft, api: ApiKey, version: i16, body: &impl Message<'a>) -> Vec<u8> {
-    let request = forwarded(api, version, body.to_bytes(version).unwrap());
-    handle(draft, &request).expect("a response").frame.buf
+fn api_of<'a, M: Message<'a>>() -> ApiKey {
+    M::API_KEY.and_then(ApiKey::from_code).expect("an API")
+}
+
+pub(crate) fn encoded<'a, M: Message<'a>>(version: i16, body: &M) -> ForwardedRequest {
+    forwarded(api_of::<M>(), version, body.to_bytes(version).unwrap())
+}
+
+fn ask<'a>(draft: &mut Draft, version: i16, body: &impl Message<'a>) -> Vec<u8> {
+    handle(draft, &encoded(version, body))
+        .expect("a response")
+        .frame
+        .buf
 }
 
 /// Reads a complete frame: length, header and body, without further bytes.
-fn read<'a, M: Message<'a>>(frame: &'a [u8], api: ApiKey, version: i16) -> M {
+pub(crate) fn read<'a, M: Message<'a>>(frame: &'a [u8], version: i16) -> M {
     let (length, rest) = frame.split_first_chunk::<4>().unwrap();
     assert_eq!(u32::from_be_bytes(*length) as usize, rest.len());
     let mut reader = Reader::new(rest);
-    assert_eq!(decode_response_header(&mut reader, api, version), Ok(9));
+    let header = decode_response_header(&mut reader, api_of::<M>(), version);
+    assert_eq!(header, Ok(9));
     let message = M::decode(&mut reader, version).unwrap();
     assert!(reader.rest().is_empty());
     message
@@ -69,7 +80,7 @@ fn with_topics(names: &[&str]) -> Draft {
     let mut draft = draft();
     for name in names {
         let request = create(name, Vec::new());
-        ask(&mut draft, ApiKey::CreateTopics, 7, &request);
+        ask(&mut draft, 7, &request);
     }
     draft
 }
@@ -82,13 +93,8 @@ fn versions(api: ApiKey) -> std::ops::RangeInclusive<i16> {
 fn topics_are_created_in_every_version() {
     for version in versions(ApiKey::CreateTopics) {
         let mut draft = draft();
-        let frame = ask(
-            &mut draft,
-            ApiKey::CreateTopics,
-            version,
-            &create("a", Vec::new()),
-        );
-        let response: CreateTopicsResponse<'_> = read(&frame, ApiKey::CreateTopics, version);
+        let frame = ask(&mut draft, version, &create("a", Vec::new()));
+        let response: CreateTopicsResponse<'_> = read(&frame, version);
         let topic = &response.topics[0];
         assert_eq!(
             (topic.name, topic.error_code, topic.error_message),
@@ -122,8 +128,8 @@ fn refusals_carry_code_and_message_and_change_nothing() {
         (create("a", vec![wrong]), ErrorCode::InvalidConfig),
         (create("a/b", Vec::new()), ErrorCode::InvalidTopicException),
     ] {
-        let frame = ask(&mut draft, ApiKey::CreateTopics, 7, &request);
-        let response: CreateTopicsResponse<'_> = read(&frame, ApiKey::CreateTopics, 7);
+        let frame = ask(&mut draft, 7, &request);
+        let response: CreateTopicsResponse<'_> = read(&frame, 7);
         let topic = &response.topics[0];
         assert_eq!(topic.error_code, code.code());
         assert!(topic.error_message.is_some() && topic.topic_id == TopicId::ZERO);
@@ -142,8 +148,8 @@ fn a_change_that_cannot_be_written_is_refused_topic_by_topic() {
         .topics
         .push(create("a/b", Vec::new()).topics.remove(0));
     for version in versions(ApiKey::CreateTopics) {
-        let frame = ask(&mut draft, ApiKey::CreateTopics, version, &request);
-        let response: CreateTopicsResponse<'_> = read(&frame, ApiKey::CreateTopics, version);
+        let frame = ask(&mut draft, version, &request);
+        let response: CreateTopicsResponse<'_> = read(&frame, version);
         let told = |name| {
             let mut topics = response.topics.iter();
             let topic = topics.find(|topic| topic.name == name).unwrap();
@@ -165,8 +171,8 @@ fn validate_only_answers_and_changes_nothing() {
         validate_only: true,
         ..create("a", Vec::new())
     };
-    let frame = ask(&mut draft, ApiKey::CreateTopics, 7, &request);
-    let response: CreateTopicsResponse<'_> = read(&frame, ApiKey::CreateTopics, 7);
+    let frame = ask(&mut draft, 7, &request);
+    let response: CreateTopicsResponse<'_> = read(&frame, 7);
     assert_eq!(response.topics[0].error_code, 0);
     assert!(draft.image().topic("a").is_none());
 }
@@ -195,8 +201,8 @@ fn topics_are_deleted_by_name_and_by_id_in_every_version() {
                 ..Default::default()
             },
         };
-        let frame = ask(&mut draft, ApiKey::DeleteTopics, version, &request);
-        let response: DeleteTopicsResponse<'_> = read(&frame, ApiKey::DeleteTopics, version);
+        let frame = ask(&mut draft, version, &request);
+        let response: DeleteTopicsResponse<'_> = read(&frame, version);
         let mut names: Vec<_> = response
             .responses
             .iter()
@@ -222,9 +228,8 @@ fn partitions_are_added_in_every_version() {
                 topics: vec![topic],
                 ..Default::default()
             };
-            let frame = ask(&mut draft, ApiKey::CreatePartitions, version, &request);
-            let response: CreatePartitionsResponse<'_> =
-                read(&frame, ApiKey::CreatePartitions, version);
+            let frame = ask(&mut draft, version, &request);
+            let response: CreatePartitionsResponse<'_> = read(&frame, version);
             let result = &response.results[0];
             assert_eq!((result.name, result.error_code), ("a", code.code()));
             assert_eq!(result.error_message.is_some(), code != ErrorCode::None);
@@ -252,14 +257,8 @@ fn settings_are_altered_in_every_version() {
             resources: vec![resource("a"), resource("b")],
             validate_only: false,
         };
-        let frame = ask(
-            &mut draft,
-            ApiKey::IncrementalAlterConfigs,
-            version,
-            &request,
-        );
-        let response: IncrementalAlterConfigsResponse<'_> =
-            read(&frame, ApiKey::IncrementalAlterConfigs, version);
+        let frame = ask(&mut draft, version, &request);
+        let response: IncrementalAlterConfigsResponse<'_> = read(&frame, version);
         let codes = response
             .responses
             .iter()
@@ -287,8 +286,8 @@ fn settings_are_altered_in_every_version() {
                 resources: vec![resource],
                 validate_only: false,
             };
-            let frame = ask(&mut draft, ApiKey::AlterConfigs, version, &request);
-            let response: AlterConfigsResponse<'_> = read(&frame, ApiKey::AlterConfigs, version);
+            let frame = ask(&mut draft, version, &request);
+            let response: AlterConfigsResponse<'_> = read(&frame, version);
             assert_eq!(response.responses[0].error_code, 0);
             assert_eq!(retention(&draft), expected);
         }

@@ -1,7 +1,7 @@
 //! The errors of reading and writing the metadata log.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
@@ -108,4 +108,20 @@ pub enum MetadataLogError {
     /// An earlier write failed, so the contents of the file are unknown.
     #[error("the metadata log is read-only after a failed write: restart the broker")]
     Poisoned,
+}
+
+/// Names the file or the directory in an I/O error.
+pub(super) fn io_error(path: &Path) -> impl Fn(io::Error) -> MetadataLogError + Copy {
+    move |why| MetadataLogError::Io {
+        path: path.to_owned(),
+        why,
+    }
+}
+
+/// Names the file or the directory whose records do not fit the state before them.
+pub(super) fn apply_error(path: &Path) -> impl Fn(ApplyError) -> MetadataLogError {
+    move |why| MetadataLogError::Apply {
+        path: path.to_owned(),
+        why,
+    }
 }

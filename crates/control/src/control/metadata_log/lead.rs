@@ -1,5 +1,6 @@
 //! Starts an epoch with this node as the leader, and formats the log of a new cluster.
 
+use super::error::{apply_error, io_error};
 use super::load::{Loaded, Segment, log_path};
 use super::{MetadataLog, MetadataLogError, keep_private, open_segment};
 use crate::base::{LeaderEpoch, Offset, TimestampMs};
@@ -25,10 +26,7 @@ impl Loaded {
             return Ok(self.image);
         }
         let image = self.image.apply(&self.first);
-        image.map_err(|why| MetadataLogError::Apply {
-            path: self.directory,
-            why,
-        })
+        image.map_err(apply_error(&self.directory))
     }
 
     /// Opens the log for appending. The directory is created if needed.
@@ -36,10 +34,7 @@ impl Loaded {
         mut self,
         now: TimestampMs,
     ) -> Result<(MetadataLog, ClusterImage), MetadataLogError> {
-        create_directory(&self.directory).map_err(|why| MetadataLogError::Io {
-            path: self.directory.clone(),
-            why,
-        })?;
+        create_directory(&self.directory).map_err(io_error(&self.directory))?;
         keep_private(&self.directory);
         let is_new = self.image.features().is_empty();
         let mut log = self.open()?;
@@ -56,10 +51,7 @@ impl Loaded {
         }
         let mut batches = vec![Batch::Control(control)];
         let records = self.first_changes(is_new);
-        let image = self.image.apply(&records).map_err(|why| {
-            let path = log.path.clone();
-            MetadataLogError::Apply { path, why }
-        })?;
+        let image = self.image.apply(&records).map_err(apply_error(&log.path))?;
         log.metadata_version = image.metadata_version();
         if !records.is_empty() {
             batches.push(Batch::Records(records));
@@ -70,10 +62,7 @@ impl Loaded {
             start_offset: self.end,
         });
         log.remove_before(log.base)
-            .map_err(|why| MetadataLogError::Io {
-                path: log.directory.clone(),
-                why,
-            })?;
+            .map_err(io_error(&log.directory))?;
         keep_private(&log.directory);
         let image = image
             .at_version(log.next_offset.get())
@@ -90,10 +79,7 @@ impl Loaded {
             position: 0,
         });
         let path = log_path(&self.directory, segment.base);
-        let file = open_segment(&path, segment.position).map_err(|why| {
-            let path = path.clone();
-            MetadataLogError::Io { path, why }
-        })?;
+        let file = open_segment(&path, segment.position).map_err(io_error(&path))?;
         Ok(MetadataLog {
             directory: self.directory.clone(),
             file,

@@ -5,6 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::MetadataLogError;
+use super::error::{apply_error, io_error};
 use crate::base::{LeaderEpoch, NodeId, Offset, TimestampMs};
 use crate::io::segment_file::SegmentFile;
 use crate::kraft::{
@@ -231,10 +232,7 @@ impl Loaded {
     fn apply(&mut self, path: &Path) -> Result<(), MetadataLogError> {
         let records = self.replay.take();
         let image = self.image.apply_until(&records, self.end);
-        self.image = image.map_err(|why| {
-            let path = path.to_owned();
-            MetadataLogError::Apply { path, why }
-        })?;
+        self.image = image.map_err(apply_error(path))?;
         Ok(())
     }
 
@@ -354,10 +352,7 @@ pub(super) fn read_batches<E: Into<ReadError>>(
     base: Offset,
     mut each: impl FnMut(&BatchView<'_>) -> Result<(), E>,
 ) -> Result<(u64, Option<Cut>), MetadataLogError> {
-    let io = |why| MetadataLogError::Io {
-        path: path.to_owned(),
-        why,
-    };
+    let io = io_error(path);
     let file = SegmentFile::open(path).map_err(io)?;
     let len = file.len_bytes().map_err(io)?;
     let (time, config) = (TimestampMs(0), LogConfig::default());
@@ -405,10 +400,7 @@ impl ReadError {
 /// True if a crash explains why a segment ends inside a batch.
 pub(super) fn is_torn(path: &Path, cut: &Cut) -> Result<bool, MetadataLogError> {
     let torn = SegmentFile::open(path).and_then(|file| cut.is_torn(&file));
-    torn.map_err(|why| MetadataLogError::Io {
-        path: path.to_owned(),
-        why,
-    })
+    torn.map_err(io_error(path))
 }
 
 pub(super) fn damaged(path: &Path, cut: &Cut) -> MetadataLogError {

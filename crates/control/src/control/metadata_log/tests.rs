@@ -30,6 +30,28 @@ fn open(directory: &Path) -> Result<(MetadataLog, ClusterImage), MetadataLogErro
     load(directory)?.lead(NOW)
 }
 
+/// The log of a new cluster, in a directory of its own.
+fn founded() -> (tempfile::TempDir, MetadataLog, ClusterImage) {
+    let root = tempfile::tempdir().unwrap();
+    let (log, image) = open(root.path()).unwrap();
+    (root, log, image)
+}
+
+/// The directory of a new cluster that has stopped after these changes.
+fn written(changes: &[Vec<Record>]) -> tempfile::TempDir {
+    let (root, mut log, _) = founded();
+    append(&mut log, changes);
+    root
+}
+
+fn level(feature_level: i16) -> Vec<Record> {
+    let name = METADATA_VERSION.to_owned();
+    vec![Record::FeatureLevel(FeatureLevelRecord {
+        name,
+        feature_level,
+    })]
+}
+
 fn topic(n: u8) -> Vec<Record> {
     let id = TopicId([n; 16]);
     let name = format!("topic-{n}");
@@ -102,8 +124,7 @@ fn what_was_appended_is_there_after_a_restart() {
 
 #[test]
 fn a_change_is_there_as_a_whole_or_not_at_all() {
-    let root = tempfile::tempdir().unwrap();
-    let (mut log, _) = open(root.path()).unwrap();
+    let (root, mut log, _) = founded();
     append(&mut log, &[topic(1)]);
     let before = log.position;
     append(&mut log, &[topic(2)]);
@@ -137,10 +158,7 @@ fn a_change_is_there_as_a_whole_or_not_at_all() {
 
 #[test]
 fn damage_that_is_no_torn_end_stops_the_start() {
-    let root = tempfile::tempdir().unwrap();
-    let (mut log, _) = open(root.path()).unwrap();
-    append(&mut log, &[topic(1), topic(2), topic(3)]);
-    drop(log);
+    let root = written(&[topic(1), topic(2), topic(3)]);
     let path = root.path().join(FIRST);
     let mut bytes = fs::read(&path).unwrap();
     bytes[80] ^= 1;
@@ -156,8 +174,7 @@ fn damage_that_is_no_torn_end_stops_the_start() {
 /// A power cut may keep later sectors of a write and lose earlier ones.
 #[test]
 fn a_lost_sector_of_changes_that_were_not_synced_stops_no_start() {
-    let root = tempfile::tempdir().unwrap();
-    let (mut log, _) = open(root.path()).unwrap();
+    let (root, mut log, _) = founded();
     append(&mut log, &[topic(1)]);
     let (before, synced) = (log.position as usize, log.next_offset);
     append(&mut log, &(2..40).map(topic).collect::<Vec<_>>());
@@ -184,8 +201,7 @@ fn a_lost_sector_of_changes_that_were_not_synced_stops_no_start() {
 
 #[test]
 fn a_snapshot_takes_the_place_of_what_it_tells() {
-    let root = tempfile::tempdir().unwrap();
-    let (mut log, image) = open(root.path()).unwrap();
+    let (root, mut log, image) = founded();
     append(&mut log, &[topic(1), topic(2)]);
     let image = image.apply(&[topic(1), topic(2)].concat()).unwrap();
     log.snapshot(&image, NOW).unwrap();
@@ -206,8 +222,7 @@ fn a_snapshot_takes_the_place_of_what_it_tells() {
 /// Checks every state of the directory after a crash during a snapshot.
 #[test]
 fn a_crash_at_any_step_of_a_snapshot_costs_nothing() {
-    let root = tempfile::tempdir().unwrap();
-    let (mut log, image) = open(root.path()).unwrap();
+    let (root, mut log, image) = founded();
     append(&mut log, &[topic(1), topic(2)]);
     let image = image.apply(&[topic(1), topic(2)].concat()).unwrap();
     let before = copy(root.path());
@@ -221,9 +236,9 @@ fn a_crash_at_any_step_of_a_snapshot_costs_nothing() {
         &[(snapshot, &bytes)],
         &[(snapshot, &bytes), ("00000000000000000014.log", &[])],
     ];
-    for (step, written) in steps.into_iter().enumerate() {
+    for (step, contents) in steps.into_iter().enumerate() {
         let crashed = copy(before.path());
-        for (name, bytes) in written {
+        for (name, bytes) in contents {
             fs::write(crashed.path().join(name), bytes).unwrap();
         }
         let (mut log, image) = open(crashed.path()).unwrap();
@@ -245,8 +260,7 @@ fn a_crash_at_any_step_of_a_snapshot_costs_nothing() {
 
 #[test]
 fn changes_after_a_snapshot_whose_segment_has_failed_are_kept() {
-    let root = tempfile::tempdir().unwrap();
-    let (mut log, image) = open(root.path()).unwrap();
+    let (root, mut log, image) = founded();
     // This file can be opened, but not synced.
     std::os::unix::fs::symlink("/dev/null", log_path(root.path(), log.next_offset)).unwrap();
     log.snapshot(&image, NOW).unwrap_err();
@@ -258,8 +272,7 @@ fn changes_after_a_snapshot_whose_segment_has_failed_are_kept() {
 
 #[test]
 fn a_missing_file_is_noticed() {
-    let root = tempfile::tempdir().unwrap();
-    let (mut log, image) = open(root.path()).unwrap();
+    let (root, mut log, image) = founded();
     log.snapshot(&image, NOW).unwrap();
     append(&mut log, &[topic(2)]);
     drop(log);
@@ -276,8 +289,7 @@ fn a_missing_file_is_noticed() {
 
 #[test]
 fn a_snapshot_without_its_end_is_refused() {
-    let root = tempfile::tempdir().unwrap();
-    let (mut log, image) = open(root.path()).unwrap();
+    let (root, mut log, image) = founded();
     log.snapshot(&image, NOW).unwrap();
     drop(log);
     let path = root
@@ -293,8 +305,7 @@ fn a_snapshot_without_its_end_is_refused() {
 /// Kafka does not sync its snapshots, so one may be empty after a power cut.
 #[test]
 fn an_empty_snapshot_is_no_empty_cluster() {
-    let root = tempfile::tempdir().unwrap();
-    let (mut log, image) = open(root.path()).unwrap();
+    let (root, mut log, image) = founded();
     let formatted = fs::read(root.path().join(FORMATTED)).unwrap();
     append(&mut log, &[topic(1)]);
     log.snapshot(&image.apply(&topic(1)).unwrap(), NOW).unwrap();
@@ -313,8 +324,7 @@ fn an_empty_snapshot_is_no_empty_cluster() {
 
 #[test]
 fn a_snapshot_is_due_when_the_log_has_grown() {
-    let root = tempfile::tempdir().unwrap();
-    let (mut log, mut image) = open(root.path()).unwrap();
+    let (root, mut log, mut image) = founded();
     let mut next_producer_id = 0;
     while !log.wants_snapshot() {
         let mut change = || {
@@ -338,15 +348,7 @@ fn a_snapshot_is_due_when_the_log_has_grown() {
 /// A change of `metadata.version` decides how the changes after it are written, also those of the same write.
 #[test]
 fn records_follow_the_metadata_version() {
-    let root = tempfile::tempdir().unwrap();
-    let (mut log, _) = open(root.path()).unwrap();
-    let level = |feature_level| {
-        let name = METADATA_VERSION.to_owned();
-        vec![Record::FeatureLevel(FeatureLevelRecord {
-            name,
-            feature_level,
-        })]
-    };
+    let (root, mut log, _) = founded();
     append(&mut log, &[level(7), topic(1), level(33), topic(2)]);
     assert_eq!(log.metadata_version, 33);
     append(&mut log, &[level(20)]);
@@ -359,8 +361,7 @@ fn records_follow_the_metadata_version() {
 
 #[test]
 fn an_unfinished_transaction_is_aborted() {
-    let root = tempfile::tempdir().unwrap();
-    let (mut log, _) = open(root.path()).unwrap();
+    let (root, mut log, _) = founded();
     let begin = Record::BeginTransaction(BeginTransactionRecord::default());
     append(&mut log, &[[vec![begin], topic(1)].concat()]);
     drop(log);
@@ -390,8 +391,7 @@ fn another_writer_ends_all_changes() {
 
 #[test]
 fn a_state_that_cannot_be_read_for_a_moment_ends_no_changes() {
-    let root = tempfile::tempdir().unwrap();
-    let (mut log, _) = open(root.path()).unwrap();
+    let (root, mut log, _) = founded();
     let (path, aside) = (root.path().join(QUORUM_STATE), root.path().join("aside"));
     fs::rename(&path, &aside).unwrap();
     fs::create_dir(&path).unwrap();
@@ -411,17 +411,7 @@ fn logs_of_others_are_refused_and_left_alone() {
         replicas: vec![1, 2],
         ..PartitionRecord::default()
     });
-    let newer = Record::FeatureLevel(FeatureLevelRecord {
-        name: "metadata.version".to_owned(),
-        feature_level: 34,
-    });
-    let formatted = encode_snapshot(
-        &Quorum::default(),
-        vec![newer.clone()],
-        33,
-        LeaderEpoch(0),
-        NOW,
-    );
+    let formatted = encode_snapshot(&Quorum::default(), level(34), 33, LeaderEpoch(0), NOW);
     let root = tempfile::tempdir().unwrap();
     fs::write(root.path().join(FORMATTED), formatted.unwrap()).unwrap();
     let error = load(root.path()).unwrap_err();
@@ -440,13 +430,10 @@ fn logs_of_others_are_refused_and_left_alone() {
             cluster,
             "partition 0 of topic topic-1 has replicas on the nodes 1, 2",
         ),
-        (vec![newer], "the cluster has metadata.version 34"),
+        (level(34), "the cluster has metadata.version 34"),
         (tiered, "topic topic-1 has tiered storage"),
     ] {
-        let root = tempfile::tempdir().unwrap();
-        let (mut log, _) = open(root.path()).unwrap();
-        append(&mut log, &[change]);
-        drop(log);
+        let root = written(&[change]);
         let contents = |name: &String| fs::read(root.path().join(name)).unwrap();
         let before: Vec<_> = files(root.path()).iter().map(contents).collect();
         let error = load(root.path()).unwrap_err().to_string();
@@ -454,8 +441,7 @@ fn logs_of_others_are_refused_and_left_alone() {
         let after: Vec<_> = files(root.path()).iter().map(contents).collect();
         assert!(before == after);
     }
-    let root = tempfile::tempdir().unwrap();
-    drop(open(root.path()).unwrap());
+    let root = written(&[]);
     let moved = empty_image(1).on_node("c", testing::broker("h"), TopicId([9; 16]), 1);
     let error = MetadataLog::load(root.path(), moved, NOW).unwrap_err();
     assert!(

@@ -8,6 +8,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use super::MetadataLogError;
+use super::error::{apply_error, io_error};
 use super::load::{Names, check_synced, damaged, is_torn, log_path, read_batches};
 use crate::base::{LeaderEpoch, Offset, TimestampMs};
 use crate::io::files::{remove_file, replace};
@@ -40,7 +41,7 @@ pub(super) fn upgrade(
             epoch: FIRST_EPOCH,
         };
         let path = directory.join(name.to_string());
-        replace(&path, &bytes).map_err(io(&path))?;
+        replace(&path, &bytes).map_err(io_error(&path))?;
         tracing::info!(
             target: "ringlog::control::metadata_log::upgrade",
             topics = image.topics().len(),
@@ -49,7 +50,7 @@ pub(super) fn upgrade(
     }
     let logs = logs.iter().map(|(_, path)| path);
     for path in logs.chain(&names.earlier_snapshots) {
-        remove_file(path).map_err(io(path))?;
+        remove_file(path).map_err(io_error(path))?;
     }
     Ok(true)
 }
@@ -81,7 +82,7 @@ fn earlier_logs(
     let mut logs = Vec::new();
     for base in &names.logs {
         let path = log_path(directory, *base);
-        if is_earlier(&path).map_err(io(&path))? {
+        if is_earlier(&path).map_err(io_error(&path))? {
             logs.push((*base, path));
         }
     }
@@ -97,16 +98,8 @@ fn convert(
 ) -> Result<(ClusterImage, Offset), MetadataLogError> {
     let (state, end) = read(names.earlier_snapshots.last(), logs)?;
     check_synced(directory, end)?;
-    let image = state.image(empty).map_err(|why| {
-        let path = directory.to_owned();
-        MetadataLogError::Apply { path, why }
-    })?;
+    let image = state.image(empty).map_err(apply_error(directory))?;
     Ok((image, end))
-}
-
-fn io(path: &Path) -> impl FnOnce(io::Error) -> MetadataLogError {
-    let path = path.to_owned();
-    move |why| MetadataLogError::Io { path, why }
 }
 
 /// The state of the earlier log, and the offset after its last record.
