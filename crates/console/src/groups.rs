@@ -62,10 +62,7 @@ impl Lags {
             let shares = shares.map(|(place, it)| (place, progress(it.start, it.lag)));
             groups.insert(group.name, shares.collect_map());
         }
-        let read = groups.values().flat_map(BTreeMap::keys);
-        let read: BTreeSet<&str> = read.map(|(topic, _)| topic.as_str()).collect();
-        let mut topics = cluster.topics()?;
-        topics.retain(|topic| read.contains(&*topic.name));
+        let mut topics = read_topics(cluster, groups.values().flat_map(BTreeMap::keys))?;
         let ends = cluster.ends(&mut topics)?;
         for (place, it) in groups.values_mut().flatten() {
             let behind = ends.get(place).zip(it.offset);
@@ -241,11 +238,10 @@ impl Reset {
         let to = position(self.to.as_deref(), self.time)?;
         let to = to.ok_or_else(|| Failure::wrong("Give the new position as to or as time."))?;
         let group = cluster.group(&self.name)?;
-        let committed = cluster.committed(std::slice::from_ref(&group))?;
-        let before = committed.into_values().next().unwrap_or_default();
+        let before = cluster.committed_by(&group)?;
         let topics = match &self.topic {
             Some(topic) => vec![cluster.topic(topic)?],
-            None => read_topics(cluster, &before)?,
+            None => read_topics(cluster, before.keys())?,
         };
         let mut after = BTreeMap::new();
         for topic in &topics {

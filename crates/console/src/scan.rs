@@ -234,16 +234,8 @@ impl<'a> Scan<'a> {
                 // Empty headers take far more memory than bytes in a batch.
                 self.bytes += record.headers.len().min(CONSOLE_HEADERS_MAX) * HEADER_BYTES;
             }
-            let headers = record.headers.iter().take(CONSOLE_HEADERS_MAX);
-            let headers = headers.map(|it| (it.key.to_vec(), it.value.map(<[u8]>::to_vec)));
-            window.found.push_back(Stored {
-                partition,
-                offset,
-                time: batch.timestamp_of(&record).0,
-                key: record.key.map(<[u8]>::to_vec),
-                value: record.value.map(<[u8]>::to_vec),
-                headers: headers.collect(),
-            });
+            let stored = Stored::of(partition, batch, &record, CONSOLE_HEADERS_MAX);
+            window.found.push_back(stored);
         }
         Ok(())
     }

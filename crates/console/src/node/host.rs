@@ -12,7 +12,7 @@ use tokio::task::spawn_blocking;
 use super::Node;
 use crate::admin::web::Launch;
 use crate::http::{Answer, Json};
-use crate::tools::advice::{Cost, Finding};
+use crate::tools::advice::Finding;
 use crate::visitor::Visitor;
 
 /// Checks the host of a broker that was launched like this, with these data directories.
@@ -55,13 +55,8 @@ fn report(launch: &Launch, check: HostCheck) -> Value {
 }
 
 fn finding(finding: &Finding) -> Value {
-    let cost = match finding.cost {
-        Cost::High => "high",
-        Cost::Medium => "medium",
-        Cost::Low => "low",
-    };
     json!({
-        "cost": cost,
+        "cost": finding.cost.name(),
         "is": finding.is,
         "should_be": finding.should_be,
         "costs": finding.costs,

@@ -94,10 +94,7 @@ pub fn run(args: &GroupArgs) -> Result<ExitCode, CommandError> {
 fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
     let groups = cluster.groups()?;
     let committed = cluster.visible_committed(&groups)?;
-    let mut topics = cluster.topics()?;
-    let read = committed.values().flat_map(BTreeMap::keys);
-    let read: BTreeSet<&str> = read.map(|(topic, _)| topic.as_str()).collect();
-    topics.retain(|topic| read.contains(&*topic.name));
+    let mut topics = read_topics(cluster, committed.values().flat_map(BTreeMap::keys))?;
     let ends = cluster.ends(&mut topics)?;
     let row = |group: &Group| {
         let offsets = committed.get(&group.name);
@@ -122,21 +119,20 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
 }
 
 /// The topics with these partitions that still exist.
-pub fn read_topics(
+pub fn read_topics<'a>(
     cluster: &mut Cluster,
-    offsets: &BTreeMap<Place, i64>,
+    places: impl Iterator<Item = &'a Place>,
 ) -> Result<Vec<Topic>, CommandError> {
     let mut topics = cluster.topics()?;
-    let read: BTreeSet<&str> = offsets.keys().map(|(name, _)| name.as_str()).collect();
+    let read: BTreeSet<&str> = places.map(|(name, _)| name.as_str()).collect();
     topics.retain(|topic| read.contains(&*topic.name));
     Ok(topics)
 }
 
 fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCode, CommandError> {
     let group = cluster.group(name)?;
-    let committed = cluster.committed(std::slice::from_ref(&group))?;
-    let offsets = committed.into_values().next().unwrap_or_default();
-    let topics = read_topics(cluster, &offsets)?;
+    let offsets = cluster.committed_by(&group)?;
+    let topics = read_topics(cluster, offsets.keys())?;
     let ends = cluster.offsets(&topics, LATEST)?;
     let by_name: BTreeMap<&str, &Topic> = topics.iter().map(|it| (&*it.name, it)).collect();
     let lags = cluster.lags(&group, &offsets, &ends)?;
@@ -194,16 +190,12 @@ fn reset(
     let groups = cluster.groups()?;
     let group = groups.into_iter().find(|group| group.name == name);
     let before = match &group {
-        Some(group) => cluster
-            .committed(std::slice::from_ref(group))?
-            .into_values()
-            .next(),
-        None => None,
+        Some(group) => cluster.committed_by(group)?,
+        None => BTreeMap::new(),
     };
-    let before = before.unwrap_or_default();
     let topics = match topic {
         Some(topic) => vec![cluster.topic(topic)?],
-        None => read_topics(cluster, &before)?,
+        None => read_topics(cluster, before.keys())?,
     };
     if topics.is_empty() {
         let why = format!("the group {name} has no offsets: name a topic with --topic");
@@ -298,8 +290,7 @@ fn delete(
     yes: bool,
 ) -> Result<ExitCode, CommandError> {
     let group = cluster.group(name)?;
-    let committed = cluster.committed(std::slice::from_ref(&group))?;
-    let offsets = committed.values().map(BTreeMap::len).sum::<usize>();
+    let offsets = cluster.committed_by(&group)?.len();
     let plan = Table {
         columns: &["group", "state", "deleted_offsets"],
         rows: vec![vec![

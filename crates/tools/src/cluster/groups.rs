@@ -113,6 +113,12 @@ impl Cluster {
         Ok(committed)
     }
 
+    /// The committed offsets of one group.
+    pub fn committed_by(&mut self, group: &Group) -> Result<BTreeMap<Place, i64>, ClientError> {
+        let committed = self.committed(std::slice::from_ref(group))?;
+        Ok(committed.into_values().next().unwrap_or_default())
+    }
+
     /// The same without the groups that the user may list, but not describe.
     pub fn visible_committed(&mut self, groups: &[Group]) -> Result<Committed, ClientError> {
         match self.committed(groups) {
@@ -181,11 +187,21 @@ impl Cluster {
 
 /// The number of records that a group has not read yet, in the partitions that still exist.
 pub fn lag(committed: &BTreeMap<Place, i64>, ends: &BTreeMap<Place, i64>) -> i64 {
-    let behind = committed.iter().filter_map(|(place, offset)| {
-        let end = ends.get(place)?;
-        Some((end - offset).max(0))
-    });
-    behind.sum()
+    ahead_by_topic(ends, committed).values().sum()
+}
+
+/// How far the offsets of each topic are ahead of others. A partition that one side lacks does not count.
+pub(crate) fn ahead_by_topic<'a>(
+    ahead: &'a BTreeMap<Place, i64>,
+    behind: &BTreeMap<Place, i64>,
+) -> BTreeMap<&'a str, i64> {
+    let mut sums = BTreeMap::new();
+    for (place, offset) in behind {
+        if let Some(((topic, _), end)) = ahead.get_key_value(place) {
+            *sums.entry(&**topic).or_default() += (end - offset).max(0);
+        }
+    }
+    sums
 }
 
 /// The groups that read each topic, with their lag. Those that are furthest behind come first.
@@ -195,13 +211,7 @@ pub fn lags_by_topic(
 ) -> BTreeMap<String, Vec<(i64, String)>> {
     let mut by_topic: BTreeMap<String, Vec<(i64, String)>> = BTreeMap::new();
     for (group, offsets) in committed {
-        let mut behind: BTreeMap<&str, i64> = BTreeMap::new();
-        for (place, offset) in offsets {
-            if let Some(end) = ends.get(place) {
-                *behind.entry(&place.0).or_default() += (end - offset).max(0);
-            }
-        }
-        for (topic, lag) in behind {
+        for (topic, lag) in ahead_by_topic(ends, offsets) {
             let lags = by_topic.entry(topic.to_owned()).or_default();
             lags.push((lag, group.clone()));
         }

@@ -14,6 +14,7 @@ use crate::limits::STORED_INFLATED_BYTES_MAX;
 use crate::net::client::{ClientError, check};
 use crate::protocol::dead_letter::{DELIVERY_COUNT, GROUP, MESSAGE, OFFSET, PARTITION, TOPIC};
 use crate::protocol::messages::{ListConfigResourcesRequest, ListConfigResourcesResponse};
+use crate::protocol::records::{BatchView, Record};
 use crate::protocol::{ApiKey, ErrorCode};
 
 /// The setting that makes a topic a dead-letter topic.
@@ -65,6 +66,25 @@ pub struct Stored {
 }
 
 impl Stored {
+    /// Copies a record out of its batch, with at most this many headers.
+    pub fn of(
+        partition: i32,
+        batch: &BatchView<'_>,
+        record: &Record<'_>,
+        headers_max: usize,
+    ) -> Stored {
+        let headers = record.headers.iter().take(headers_max);
+        let headers = headers.map(|it| (it.key.to_vec(), it.value.map(<[u8]>::to_vec)));
+        Stored {
+            partition,
+            offset: batch.offset_of(record).get(),
+            time: batch.timestamp_of(record).0,
+            key: record.key.map(<[u8]>::to_vec),
+            value: record.value.map(<[u8]>::to_vec),
+            headers: headers.collect(),
+        }
+    }
+
     /// The bytes of memory that it takes.
     pub fn memory(&self) -> usize {
         let headers = self.headers.iter();
@@ -345,16 +365,7 @@ pub fn read(
                 let why = format!("the record {offset} has more than {HEADERS_MAX} headers");
                 return Err(unreadable(&why));
             }
-            let headers = record.headers.iter().take(HEADERS_MAX);
-            let headers = headers.map(|it| (it.key.to_vec(), it.value.map(<[u8]>::to_vec)));
-            let stored = Stored {
-                partition,
-                offset,
-                time: batch.timestamp_of(&record).0,
-                key: record.key.map(<[u8]>::to_vec),
-                value: record.value.map(<[u8]>::to_vec),
-                headers: headers.collect(),
-            };
+            let stored = Stored::of(partition, batch, &record, HEADERS_MAX);
             memory += stored.memory();
             if memory > READ_MEMORY_BYTES && !records.is_empty() {
                 end = offset;

@@ -20,29 +20,40 @@ pub struct Member {
     pub partitions: Vec<Place>,
 }
 
-impl Member {
-    /// `room` is the number of partitions that the members of the group may still have.
-    fn new<'a>(
+/// Collects the members of a group.
+struct Members {
+    all: Vec<Member>,
+    /// The number of partitions that they may still have.
+    room: usize,
+}
+
+impl Members {
+    fn new(room: usize) -> Members {
+        let all = Vec::new();
+        Members { all, room }
+    }
+
+    fn add<'a>(
+        &mut self,
         [id, client_id, host]: [&str; 3],
         assigned: impl Iterator<Item = (&'a str, &'a Vec<i32>)>,
-        room: &mut usize,
-    ) -> Member {
+    ) {
         let mut partitions = Vec::new();
         // The leader of a classic group chooses these names, and each is copied for each partition.
         for (topic, indexes) in assigned.filter(|(topic, _)| topic.len() <= TOPIC_NAME_CHARS_MAX) {
-            if partitions.len() == *room {
+            if partitions.len() == self.room {
                 break;
             }
-            let indexes = indexes.iter().take(*room - partitions.len());
+            let indexes = indexes.iter().take(self.room - partitions.len());
             partitions.extend(indexes.map(|index| (topic.to_owned(), *index)));
         }
-        *room -= partitions.len();
-        Member {
+        self.room -= partitions.len();
+        self.all.push(Member {
             id: id.to_owned(),
             client_id: client_id.to_owned(),
             host: host.trim_start_matches('/').to_owned(),
             partitions,
-        }
+        });
     }
 }
 
@@ -86,7 +97,7 @@ fn check(code: i16, message: Option<&str>, group: &str) -> Result<(), ClientErro
 }
 
 fn of_classic_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
-    let (mut members, mut room) = (Vec::new(), ASSIGNED_PARTITIONS_SHOWN_MAX);
+    let mut members = Members::new(ASSIGNED_PARTITIONS_SHOWN_MAX);
     for group in answer.read::<DescribeGroupsResponse<'_>>()?.groups {
         check(group.error_code, group.error_message, group.group_id)?;
         for it in &group.members {
@@ -94,14 +105,10 @@ fn of_classic_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
             let assignment = assignment.filter(|_| group.protocol_type == "consumer");
             let topics = assignment.iter().flat_map(|it| &it.assigned_partitions);
             let assigned = topics.map(|it| (it.topic, &it.partitions));
-            members.push(Member::new(
-                [it.member_id, it.client_id, it.client_host],
-                assigned,
-                &mut room,
-            ));
+            members.add([it.member_id, it.client_id, it.client_host], assigned);
         }
     }
-    Ok(members)
+    Ok(members.all)
 }
 
 fn assignment(bytes: &[u8]) -> Option<ConsumerProtocolAssignment<'_>> {
@@ -112,42 +119,34 @@ fn assignment(bytes: &[u8]) -> Option<ConsumerProtocolAssignment<'_>> {
 }
 
 fn of_consumer_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
-    let (mut members, mut room) = (Vec::new(), ASSIGNED_PARTITIONS_SHOWN_MAX);
+    let mut members = Members::new(ASSIGNED_PARTITIONS_SHOWN_MAX);
     for group in answer.read::<ConsumerGroupDescribeResponse<'_>>()?.groups {
         check(group.error_code, group.error_message, group.group_id)?;
         for it in &group.members {
             let topics = it.assignment.topic_partitions.iter();
             let assigned = topics.map(|it| (it.topic_name, &it.partitions));
-            members.push(Member::new(
-                [it.member_id, it.client_id, it.client_host],
-                assigned,
-                &mut room,
-            ));
+            members.add([it.member_id, it.client_id, it.client_host], assigned);
         }
     }
-    Ok(members)
+    Ok(members.all)
 }
 
 fn of_share_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
-    let (mut members, mut room) = (Vec::new(), ASSIGNED_PARTITIONS_SHOWN_MAX);
+    let mut members = Members::new(ASSIGNED_PARTITIONS_SHOWN_MAX);
     for group in answer.read::<ShareGroupDescribeResponse<'_>>()?.groups {
         check(group.error_code, group.error_message, group.group_id)?;
         for it in &group.members {
             let topics = it.assignment.topic_partitions.iter();
             let assigned = topics.map(|it| (it.topic_name, &it.partitions));
-            members.push(Member::new(
-                [it.member_id, it.client_id, it.client_host],
-                assigned,
-                &mut room,
-            ));
+            members.add([it.member_id, it.client_id, it.client_host], assigned);
         }
     }
-    Ok(members)
+    Ok(members.all)
 }
 
 /// A task reads the partition with its number in each source topic of its subtopology.
 fn of_streams_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
-    let (mut members, mut room) = (Vec::new(), ASSIGNED_PARTITIONS_SHOWN_MAX);
+    let mut members = Members::new(ASSIGNED_PARTITIONS_SHOWN_MAX);
     for group in answer.read::<StreamsGroupDescribeResponse<'_>>()?.groups {
         check(group.error_code, group.error_message, group.group_id)?;
         let mut sources: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
@@ -165,24 +164,18 @@ fn of_streams_group(answer: &Answer) -> Result<Vec<Member>, ClientError> {
                 let topics = sources.get(tasks.subtopology_id).into_iter().flatten();
                 topics.map(|topic| (*topic, &tasks.partitions))
             });
-            members.push(Member::new(
-                [it.member_id, it.client_id, it.client_host],
-                assigned,
-                &mut room,
-            ));
+            members.add([it.member_id, it.client_id, it.client_host], assigned);
         }
     }
-    Ok(members)
+    Ok(members.all)
 }
 
 #[test]
 fn the_members_of_a_group_share_the_room_for_partitions() {
-    let (indexes, mut room) = (vec![0, 1, 2], 10);
-    let counts = [(); 3].map(|()| {
-        let assigned = [("a", &indexes), ("b", &indexes)].into_iter();
-        Member::new(["", "", ""], assigned, &mut room)
-            .partitions
-            .len()
-    });
+    let (indexes, mut members) = (vec![0, 1, 2], Members::new(10));
+    for _ in 0..3 {
+        members.add(["", "", ""], [("a", &indexes), ("b", &indexes)].into_iter());
+    }
+    let counts = Vec::from_iter(members.all.iter().map(|it| it.partitions.len()));
     assert_eq!(counts, [6, 4, 0]);
 }

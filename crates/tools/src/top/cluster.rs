@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use super::broker::Figures;
 use super::{Headline, count, name, some};
-use crate::cluster::groups::{Committed, Group};
+use crate::cluster::groups::{Committed, Group, ahead_by_topic};
 use crate::cluster::nodes::{Cluster, Place, Topic};
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::values;
@@ -118,7 +118,7 @@ impl Snapshot {
             let offsets = self.committed.get(&group.name).unwrap_or(&none);
             let before = earlier.committed.get(&group.name).unwrap_or(&none);
             let read = self.rates(offsets, before, earlier);
-            for (topic, lag) in by_topic(&self.ends, offsets) {
+            for (topic, lag) in ahead_by_topic(&self.ends, offsets) {
                 let [read, written] = [&read, &written].map(|it| *it.get(topic).unwrap_or(&0.0));
                 let mut row = vec![
                     name(&group.name),
@@ -156,23 +156,9 @@ impl Snapshot {
         earlier: &Snapshot,
     ) -> BTreeMap<&'a str, f64> {
         let seconds = (self.at - earlier.at).as_secs_f64().max(1e-3);
-        let growth = by_topic(now, before).into_iter();
+        let growth = ahead_by_topic(now, before).into_iter();
         growth.map(|(it, by)| (it, by as f64 / seconds)).collect()
     }
-}
-
-/// How far the offsets of each topic are ahead of others. A partition that one side lacks does not count.
-fn by_topic<'a>(
-    ahead: &'a BTreeMap<Place, i64>,
-    behind: &BTreeMap<Place, i64>,
-) -> BTreeMap<&'a str, i64> {
-    let mut sums = BTreeMap::new();
-    for (place, offset) in behind {
-        if let Some(((topic, _), end)) = ahead.get_key_value(place) {
-            *sums.entry(&**topic).or_default() += (end - offset).max(0);
-        }
-    }
-    sums
 }
 
 fn trend(lag: f64, read: f64, written: f64) -> String {
@@ -200,7 +186,7 @@ mod tests {
         };
         let now = offsets(&[(0, 15), (1, 9_000), (2, 0)]);
         let before = offsets(&[(0, 10), (2, 700), (3, 1)]);
-        assert_eq!(by_topic(&now, &before), BTreeMap::from([("t", 5)]));
+        assert_eq!(ahead_by_topic(&now, &before), BTreeMap::from([("t", 5)]));
     }
 
     #[test]
