@@ -53,6 +53,7 @@ impl<'a> Message<'a> for AddPartitionsToTxnRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 3;
         if version >= 4 {
@@ -125,6 +126,7 @@ impl<'a> AddPartitionsToTxnTransaction<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.transactional_id)?;
         w.i64(self.producer_id);
@@ -153,6 +155,7 @@ impl<'a> AddPartitionsToTxnTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
         w.scalars(true, &self.partitions, Writer::i32)?;
@@ -179,6 +182,7 @@ impl<'a> AddPartitionsToTxnClientTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 3;
         w.string(flexible, self.name)?;
@@ -207,6 +211,7 @@ impl<'a> Message<'a> for AddPartitionsToTxnResponse<'a> {
     const MAX_VERSION: i16 = 5;
     const FIRST_FLEXIBLE: Option<i16> = Some(3);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 3;
         let it = Self {
@@ -268,6 +273,7 @@ pub struct AddPartitionsToTxnResult<'a> {
 }
 
 impl<'a> AddPartitionsToTxnResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             transactional_id: r.string(true)?,
@@ -293,6 +299,7 @@ pub struct AddPartitionsToTxnTopicResult<'a> {
 }
 
 impl<'a> AddPartitionsToTxnTopicResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             name: r.string(true)?,
@@ -322,6 +329,7 @@ pub struct AddPartitionsToTxnPartitionResult {
 }
 
 impl AddPartitionsToTxnPartitionResult {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition_index: r.i32()?,
@@ -347,6 +355,7 @@ pub struct AddPartitionsToTxnClientTopicResult<'a> {
 }
 
 impl<'a> AddPartitionsToTxnClientTopicResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 3;
         let it = Self {
@@ -378,6 +387,7 @@ pub struct AddPartitionsToTxnClientPartitionResult {
 }
 
 impl AddPartitionsToTxnClientPartitionResult {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 3;
         let it = Self {

@@ -26,6 +26,7 @@ impl<'a> Message<'a> for AlterClientQuotasRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 1;
         w.array(flexible, &self.entries, |w, it| it.write(w, version))?;
@@ -53,6 +54,7 @@ impl<'a> EntryData<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 1;
         w.array(flexible, &self.entity, |w, it| it.write(w, version))?;
@@ -89,6 +91,7 @@ impl<'a> EntityData<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 1;
         w.string(flexible, self.entity_type)?;
@@ -118,6 +121,7 @@ impl<'a> OpData<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 1;
         w.string(flexible, self.key)?;
@@ -142,6 +146,7 @@ impl<'a> Message<'a> for AlterClientQuotasResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = Some(1);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 1;
         let it = Self {
@@ -180,6 +185,7 @@ impl Default for AlteredEntryData<'_> {
 }
 
 impl<'a> AlteredEntryData<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 1;
         let it = Self {
@@ -218,6 +224,7 @@ impl Default for AlteredEntityData<'_> {
 }
 
 impl<'a> AlteredEntityData<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 1;
         let it = Self {

@@ -26,6 +26,7 @@ impl<'a> Message<'a> for AlterConfigsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.array(flexible, &self.resources, |w, it| it.write(w, version))?;
@@ -55,6 +56,7 @@ impl<'a> AlterConfigsResource<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.i8(self.resource_type);
@@ -92,6 +94,7 @@ impl<'a> AlterableConfig<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.string(flexible, self.name)?;
@@ -115,6 +118,7 @@ impl<'a> Message<'a> for AlterConfigsResponse<'a> {
     const MAX_VERSION: i16 = 2;
     const FIRST_FLEXIBLE: Option<i16> = Some(2);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -157,6 +161,7 @@ impl Default for AlterConfigsResourceResponse<'_> {
 }
 
 impl<'a> AlterConfigsResourceResponse<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {

@@ -38,6 +38,7 @@ impl<'a> Message<'a> for AlterPartitionRequest {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.broker_id);
         w.i64(self.broker_epoch);
@@ -64,6 +65,7 @@ impl AlteredTopic {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(true, &self.partitions, |w, it| it.write(w, version))?;
@@ -107,6 +109,7 @@ impl AlteredPartition {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.i32(self.leader_epoch);
@@ -151,6 +154,7 @@ impl IsrMember {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.broker_id);
         w.i64(self.broker_epoch);
@@ -174,6 +178,7 @@ impl<'a> Message<'a> for AlterPartitionResponse {
     const MAX_VERSION: i16 = 3;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -201,6 +206,7 @@ pub struct AlteredTopicResult {
 }
 
 impl AlteredTopicResult {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_id: r.uuid()?,
@@ -231,6 +237,7 @@ pub struct AlteredPartitionResult {
 }
 
 impl AlteredPartitionResult {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition_index: r.i32()?,

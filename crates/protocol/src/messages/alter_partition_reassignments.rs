@@ -38,6 +38,7 @@ impl<'a> Message<'a> for AlterPartitionReassignmentsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.timeout_ms);
         if version >= 1 {
@@ -71,6 +72,7 @@ impl<'a> ReassignableTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
         w.array(true, &self.partitions, |w, it| it.write(w, version))?;
@@ -96,6 +98,7 @@ impl ReassignablePartition {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.nullable_scalars(true, self.replicas.as_deref(), Writer::i32)?;
@@ -134,6 +137,7 @@ impl<'a> Message<'a> for AlterPartitionReassignmentsResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -167,6 +171,7 @@ pub struct ReassignableTopicResponse<'a> {
 }
 
 impl<'a> ReassignableTopicResponse<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             name: r.string(true)?,
@@ -203,6 +208,7 @@ impl Default for ReassignablePartitionResponse<'_> {
 }
 
 impl<'a> ReassignablePartitionResponse<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition_index: r.i32()?,

@@ -28,6 +28,7 @@ impl<'a> Message<'a> for AlterShareGroupOffsetsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.group_id)?;
         w.array(true, &self.topics, |w, it| it.write(w, version))?;
@@ -55,6 +56,7 @@ impl<'a> AlterShareGroupOffsetsRequestTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.topic_name)?;
         w.array(true, &self.partitions, |w, it| it.write(w, version))?;
@@ -80,6 +82,7 @@ impl AlterShareGroupOffsetsRequestPartition {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.i64(self.start_offset);
@@ -104,6 +107,7 @@ impl<'a> Message<'a> for AlterShareGroupOffsetsResponse<'a> {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -136,6 +140,7 @@ pub struct AlterShareGroupOffsetsResponseTopic<'a> {
 }
 
 impl<'a> AlterShareGroupOffsetsResponseTopic<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_name: r.string(true)?,
@@ -166,6 +171,7 @@ pub struct AlterShareGroupOffsetsResponsePartition<'a> {
 }
 
 impl<'a> AlterShareGroupOffsetsResponsePartition<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition_index: r.i32()?,

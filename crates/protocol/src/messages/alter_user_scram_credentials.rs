@@ -25,6 +25,7 @@ impl<'a> Message<'a> for AlterUserScramCredentialsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(true, &self.deletions, |w, it| it.write(w, version))?;
         w.array(true, &self.upsertions, |w, it| it.write(w, version))?;
@@ -50,6 +51,7 @@ impl<'a> ScramCredentialDeletion<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
         w.i8(self.mechanism);
@@ -81,6 +83,7 @@ impl<'a> ScramCredentialUpsertion<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
         w.i8(self.mechanism);
@@ -106,6 +109,7 @@ impl<'a> Message<'a> for AlterUserScramCredentialsResponse<'a> {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -144,6 +148,7 @@ impl Default for AlterUserScramCredentialsResult<'_> {
 }
 
 impl<'a> AlterUserScramCredentialsResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             user: r.string(true)?,

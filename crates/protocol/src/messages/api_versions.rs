@@ -57,6 +57,7 @@ impl<'a> Message<'a> for ApiVersionsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 3;
         if version >= 3 {
@@ -110,6 +111,7 @@ impl<'a> Message<'a> for ApiVersionsResponse<'a> {
     const MAX_VERSION: i16 = 5;
     const FIRST_FLEXIBLE: Option<i16> = Some(3);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 3;
         let mut it = Self {
@@ -196,6 +198,7 @@ pub struct ApiVersion {
 }
 
 impl ApiVersion {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 3;
         let it = Self {
@@ -226,6 +229,7 @@ pub struct SupportedFeatureKey<'a> {
 }
 
 impl<'a> SupportedFeatureKey<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             name: r.string(true)?,
@@ -254,6 +258,7 @@ pub struct FinalizedFeatureKey<'a> {
 }
 
 impl<'a> FinalizedFeatureKey<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             name: r.string(true)?,

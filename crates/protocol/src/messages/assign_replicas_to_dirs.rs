@@ -38,6 +38,7 @@ impl<'a> Message<'a> for AssignReplicasToDirsRequest {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.broker_id);
         w.i64(self.broker_epoch);
@@ -64,6 +65,7 @@ impl AssignedDirectory {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.id);
         w.array(true, &self.topics, |w, it| it.write(w, version))?;
@@ -89,6 +91,7 @@ impl AssignedTopic {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(true, &self.partitions, |w, it| it.write(w, version))?;
@@ -112,6 +115,7 @@ impl AssignedPartition {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.uvarint(0);
@@ -134,6 +138,7 @@ impl<'a> Message<'a> for AssignReplicasToDirsResponse {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -161,6 +166,7 @@ pub struct AssignedDirectoryResult {
 }
 
 impl AssignedDirectoryResult {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             id: r.uuid()?,
@@ -186,6 +192,7 @@ pub struct AssignedTopicResult {
 }
 
 impl AssignedTopicResult {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_id: r.uuid()?,
@@ -211,6 +218,7 @@ pub struct AssignedPartitionResult {
 }
 
 impl AssignedPartitionResult {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition_index: r.i32()?,

@@ -61,6 +61,7 @@ impl<'a> Message<'a> for BrokerHeartbeatRequest {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.broker_id);
         w.i64(self.broker_epoch);
@@ -118,6 +119,7 @@ impl<'a> Message<'a> for BrokerHeartbeatResponse {
     const MAX_VERSION: i16 = 2;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,

@@ -63,6 +63,7 @@ impl<'a> Message<'a> for BrokerRegistrationRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.broker_id);
         w.string(true, self.cluster_id)?;
@@ -110,6 +111,7 @@ impl<'a> RegisteredListener<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
         w.string(true, self.host)?;
@@ -139,6 +141,7 @@ impl<'a> SupportedFeature<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
         w.i16(self.min_supported_version);
@@ -173,6 +176,7 @@ impl<'a> Message<'a> for BrokerRegistrationResponse {
     const MAX_VERSION: i16 = 4;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,

@@ -64,6 +64,7 @@ impl<'a> Message<'a> for ConsumerGroupHeartbeatRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.group_id)?;
         w.string(true, self.member_id)?;
@@ -108,6 +109,7 @@ impl TopicPartitions {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.scalars(true, &self.partitions, Writer::i32)?;
@@ -135,6 +137,7 @@ impl<'a> Message<'a> for ConsumerGroupHeartbeatResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -176,6 +179,7 @@ pub struct Assignment {
 }
 
 impl Assignment {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_partitions: r.array(true, 18, |r| TopicPartitions::read(r, version))?,

@@ -24,6 +24,7 @@ impl<'a> Message<'a> for CreateAclsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.array(flexible, &self.creations, |w, it| it.write(w, version))?;
@@ -74,6 +75,7 @@ impl<'a> AclCreation<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.i8(self.resource_type);
@@ -102,6 +104,7 @@ impl<'a> Message<'a> for CreateAclsResponse<'a> {
     const MAX_VERSION: i16 = 3;
     const FIRST_FLEXIBLE: Option<i16> = Some(2);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -138,6 +141,7 @@ impl Default for AclCreationResult<'_> {
 }
 
 impl<'a> AclCreationResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {

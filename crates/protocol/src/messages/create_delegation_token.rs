@@ -51,6 +51,7 @@ impl<'a> Message<'a> for CreateDelegationTokenRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         if version >= 3 {
@@ -102,6 +103,7 @@ impl<'a> CreatableRenewers<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.string(flexible, self.principal_type)?;
@@ -136,6 +138,7 @@ impl<'a> Message<'a> for CreateDelegationTokenResponse<'a> {
     const MAX_VERSION: i16 = 3;
     const FIRST_FLEXIBLE: Option<i16> = Some(2);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {

@@ -28,6 +28,7 @@ impl<'a> Message<'a> for CreatePartitionsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
@@ -70,6 +71,7 @@ impl<'a> CreatePartitionsTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.string(flexible, self.name)?;
@@ -98,6 +100,7 @@ impl CreatePartitionsAssignment {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.scalars(flexible, &self.broker_ids, Writer::i32)?;
@@ -120,6 +123,7 @@ impl<'a> Message<'a> for CreatePartitionsResponse<'a> {
     const MAX_VERSION: i16 = 3;
     const FIRST_FLEXIBLE: Option<i16> = Some(2);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -150,6 +154,7 @@ pub struct CreatePartitionsTopicResult<'a> {
 }
 
 impl<'a> CreatePartitionsTopicResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {

@@ -39,6 +39,7 @@ impl<'a> Message<'a> for CreateTopicsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 5;
         w.array(flexible, &self.topics, |w, it| it.write(w, version))?;
@@ -75,6 +76,7 @@ impl<'a> CreatableTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 5;
         w.string(flexible, self.name)?;
@@ -105,6 +107,7 @@ impl CreatableReplicaAssignment {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 5;
         w.i32(self.partition_index);
@@ -141,6 +144,7 @@ impl<'a> CreatableTopicConfig<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 5;
         w.string(flexible, self.name)?;
@@ -164,6 +168,7 @@ impl<'a> Message<'a> for CreateTopicsResponse<'a> {
     const MAX_VERSION: i16 = 7;
     const FIRST_FLEXIBLE: Option<i16> = Some(5);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 5;
         let it = Self {
@@ -217,6 +222,7 @@ impl Default for CreatableTopicResult<'_> {
 }
 
 impl<'a> CreatableTopicResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 5;
         let mut it = Self {
@@ -301,6 +307,7 @@ impl Default for CreatableTopicConfigs<'_> {
 }
 
 impl<'a> CreatableTopicConfigs<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             name: r.string(true)?,

@@ -24,6 +24,7 @@ impl<'a> Message<'a> for DeleteAclsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.array(flexible, &self.filters, |w, it| it.write(w, version))?;
@@ -74,6 +75,7 @@ impl<'a> DeleteAclsFilter<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.i8(self.resource_type_filter);
@@ -102,6 +104,7 @@ impl<'a> Message<'a> for DeleteAclsResponse<'a> {
     const MAX_VERSION: i16 = 3;
     const FIRST_FLEXIBLE: Option<i16> = Some(2);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -140,6 +143,7 @@ impl Default for DeleteAclsFilterResult<'_> {
 }
 
 impl<'a> DeleteAclsFilterResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -192,6 +196,7 @@ impl Default for DeleteAclsMatchingAcl<'_> {
 }
 
 impl<'a> DeleteAclsMatchingAcl<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {

@@ -24,6 +24,7 @@ impl<'a> Message<'a> for DeleteGroupsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.array(flexible, &self.groups_names, |w, it| w.string(flexible, it))?;
@@ -46,6 +47,7 @@ impl<'a> Message<'a> for DeleteGroupsResponse<'a> {
     const MAX_VERSION: i16 = 3;
     const FIRST_FLEXIBLE: Option<i16> = Some(2);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -75,6 +77,7 @@ pub struct DeletableGroupResult<'a> {
 }
 
 impl<'a> DeletableGroupResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {

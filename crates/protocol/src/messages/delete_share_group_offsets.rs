@@ -28,6 +28,7 @@ impl<'a> Message<'a> for DeleteShareGroupOffsetsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.group_id)?;
         w.array(true, &self.topics, |w, it| it.write(w, version))?;
@@ -51,6 +52,7 @@ impl<'a> DeleteShareGroupOffsetsRequestTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.topic_name)?;
         w.uvarint(0);
@@ -74,6 +76,7 @@ impl<'a> Message<'a> for DeleteShareGroupOffsetsResponse<'a> {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -107,6 +110,7 @@ pub struct DeleteShareGroupOffsetsResponseTopic<'a> {
 }
 
 impl<'a> DeleteShareGroupOffsetsResponseTopic<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_name: r.string(true)?,

@@ -39,6 +39,7 @@ impl<'a> Message<'a> for DeleteTopicsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 4;
         if version >= 6 {
@@ -72,6 +73,7 @@ impl<'a> DeleteTopicState<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.nullable_string(true, self.name)?;
         w.uuid(self.topic_id);
@@ -94,6 +96,7 @@ impl<'a> Message<'a> for DeleteTopicsResponse<'a> {
     const MAX_VERSION: i16 = 6;
     const FIRST_FLEXIBLE: Option<i16> = Some(4);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 4;
         let it = Self {
@@ -137,6 +140,7 @@ impl Default for DeletableTopicResult<'_> {
 }
 
 impl<'a> DeletableTopicResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 4;
         let it = Self {

@@ -50,6 +50,7 @@ impl<'a> Message<'a> for DescribeAclsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.i8(self.resource_type_filter);
@@ -91,6 +92,7 @@ impl<'a> Message<'a> for DescribeAclsResponse<'a> {
     const MAX_VERSION: i16 = 3;
     const FIRST_FLEXIBLE: Option<i16> = Some(2);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -135,6 +137,7 @@ impl Default for DescribeAclsResource<'_> {
 }
 
 impl<'a> DescribeAclsResource<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -168,6 +171,7 @@ pub struct AclDescription<'a> {
 }
 
 impl<'a> AclDescription<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {

@@ -26,6 +26,7 @@ impl<'a> Message<'a> for DescribeClientQuotasRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 1;
         w.array(flexible, &self.components, |w, it| it.write(w, version))?;
@@ -65,6 +66,7 @@ impl<'a> ComponentData<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 1;
         w.string(flexible, self.entity_type)?;
@@ -102,6 +104,7 @@ impl<'a> Message<'a> for DescribeClientQuotasResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = Some(1);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 1;
         let it = Self {
@@ -135,6 +138,7 @@ pub struct EntryData<'a> {
 }
 
 impl<'a> EntryData<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 1;
         let it = Self {
@@ -171,6 +175,7 @@ impl Default for EntityData<'_> {
 }
 
 impl<'a> EntityData<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 1;
         let it = Self {
@@ -198,6 +203,7 @@ pub struct ValueData<'a> {
 }
 
 impl<'a> ValueData<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 1;
         let it = Self {

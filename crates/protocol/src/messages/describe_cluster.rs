@@ -39,6 +39,7 @@ impl<'a> Message<'a> for DescribeClusterRequest {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.bool(self.include_cluster_authorized_operations);
         if version >= 1 {
@@ -98,6 +99,7 @@ impl<'a> Message<'a> for DescribeClusterResponse<'a> {
     const MAX_VERSION: i16 = 2;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -146,6 +148,7 @@ pub struct DescribeClusterBroker<'a> {
 }
 
 impl<'a> DescribeClusterBroker<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             broker_id: r.i32()?,

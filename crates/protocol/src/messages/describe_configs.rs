@@ -29,6 +29,7 @@ impl<'a> Message<'a> for DescribeConfigsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 4;
         w.array(flexible, &self.resources, |w, it| it.write(w, version))?;
@@ -76,6 +77,7 @@ impl<'a> DescribeConfigsResource<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 4;
         w.i8(self.resource_type);
@@ -102,6 +104,7 @@ impl<'a> Message<'a> for DescribeConfigsResponse<'a> {
     const MAX_VERSION: i16 = 4;
     const FIRST_FLEXIBLE: Option<i16> = Some(4);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 4;
         let it = Self {
@@ -144,6 +147,7 @@ impl Default for DescribeConfigsResult<'_> {
 }
 
 impl<'a> DescribeConfigsResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 4;
         let it = Self {
@@ -202,6 +206,7 @@ impl Default for DescribeConfigsResourceResult<'_> {
 }
 
 impl<'a> DescribeConfigsResourceResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 4;
         let it = Self {
@@ -258,6 +263,7 @@ impl Default for DescribeConfigsSynonym<'_> {
 }
 
 impl<'a> DescribeConfigsSynonym<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 4;
         let it = Self {

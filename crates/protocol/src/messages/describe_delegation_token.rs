@@ -34,6 +34,7 @@ impl<'a> Message<'a> for DescribeDelegationTokenRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.nullable_array(flexible, self.owners.as_deref(), |w, it| {
@@ -62,6 +63,7 @@ impl<'a> DescribeDelegationTokenOwner<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.string(flexible, self.principal_type)?;
@@ -86,6 +88,7 @@ impl<'a> Message<'a> for DescribeDelegationTokenResponse<'a> {
     const MAX_VERSION: i16 = 3;
     const FIRST_FLEXIBLE: Option<i16> = Some(2);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -125,6 +128,7 @@ pub struct DescribedDelegationToken<'a> {
 }
 
 impl<'a> DescribedDelegationToken<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -180,6 +184,7 @@ pub struct DescribedDelegationTokenRenewer<'a> {
 }
 
 impl<'a> DescribedDelegationTokenRenewer<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {

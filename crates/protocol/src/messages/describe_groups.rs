@@ -27,6 +27,7 @@ impl<'a> Message<'a> for DescribeGroupsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 5;
         w.array(flexible, &self.groups, |w, it| w.string(flexible, it))?;
@@ -58,6 +59,7 @@ impl<'a> Message<'a> for DescribeGroupsResponse<'a> {
     const MAX_VERSION: i16 = 6;
     const FIRST_FLEXIBLE: Option<i16> = Some(5);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 5;
         let it = Self {
@@ -110,6 +112,7 @@ impl Default for DescribedGroup<'_> {
 }
 
 impl<'a> DescribedGroup<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 5;
         let it = Self {
@@ -169,6 +172,7 @@ pub struct DescribedGroupMember<'a> {
 }
 
 impl<'a> DescribedGroupMember<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 5;
         let it = Self {

@@ -32,6 +32,7 @@ impl<'a> Message<'a> for DescribeLogDirsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.nullable_array(flexible, self.topics.as_deref(), |w, it| {
@@ -60,6 +61,7 @@ impl<'a> DescribableLogDirTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.string(flexible, self.topic)?;
@@ -85,6 +87,7 @@ impl<'a> Message<'a> for DescribeLogDirsResponse<'a> {
     const MAX_VERSION: i16 = 5;
     const FIRST_FLEXIBLE: Option<i16> = Some(2);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -136,6 +139,7 @@ impl Default for DescribeLogDirsResult<'_> {
 }
 
 impl<'a> DescribeLogDirsResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -175,6 +179,7 @@ pub struct DescribeLogDirsTopic<'a> {
 }
 
 impl<'a> DescribeLogDirsTopic<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -204,6 +209,7 @@ pub struct DescribeLogDirsPartition {
 }
 
 impl DescribeLogDirsPartition {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {

@@ -23,6 +23,7 @@ impl<'a> Message<'a> for DescribeProducersRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(true, &self.topics, |w, it| it.write(w, version))?;
         w.uvarint(0);
@@ -47,6 +48,7 @@ impl<'a> TopicRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
         w.scalars(true, &self.partition_indexes, Writer::i32)?;
@@ -69,6 +71,7 @@ impl<'a> Message<'a> for DescribeProducersResponse<'a> {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -94,6 +97,7 @@ pub struct TopicResponse<'a> {
 }
 
 impl<'a> TopicResponse<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             name: r.string(true)?,
@@ -121,6 +125,7 @@ pub struct PartitionResponse<'a> {
 }
 
 impl<'a> PartitionResponse<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition_index: r.i32()?,
@@ -167,6 +172,7 @@ impl Default for ProducerState {
 }
 
 impl ProducerState {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             producer_id: r.i64()?,

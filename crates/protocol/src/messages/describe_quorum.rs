@@ -24,6 +24,7 @@ impl<'a> Message<'a> for DescribeQuorumRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(true, &self.topics, |w, it| it.write(w, version))?;
         w.uvarint(0);
@@ -48,6 +49,7 @@ impl<'a> AskedTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.topic_name)?;
         w.array(true, &self.partitions, |w, it| it.write(w, version))?;
@@ -71,6 +73,7 @@ impl AskedPartition {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.uvarint(0);
@@ -107,6 +110,7 @@ impl<'a> Message<'a> for DescribeQuorumResponse<'a> {
     const MAX_VERSION: i16 = 2;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             error_code: r.i16()?,
@@ -150,6 +154,7 @@ pub struct TopicData<'a> {
 }
 
 impl<'a> TopicData<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_name: r.string(true)?,
@@ -197,6 +202,7 @@ impl Default for PartitionData<'_> {
 }
 
 impl<'a> PartitionData<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition_index: r.i32()?,
@@ -258,6 +264,7 @@ impl Default for ReplicaState {
 }
 
 impl ReplicaState {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             replica_id: r.i32()?,
@@ -320,6 +327,7 @@ impl Default for ObserverState {
 }
 
 impl ObserverState {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             replica_id: r.i32()?,
@@ -364,6 +372,7 @@ pub struct Node<'a> {
 }
 
 impl<'a> Node<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             node_id: r.i32()?,
@@ -390,6 +399,7 @@ pub struct Listener<'a> {
 }
 
 impl<'a> Listener<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             name: r.string(true)?,

@@ -26,6 +26,7 @@ impl<'a> Message<'a> for DescribeShareGroupOffsetsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(true, &self.groups, |w, it| it.write(w, version))?;
         w.uvarint(0);
@@ -61,6 +62,7 @@ impl<'a> DescribeShareGroupOffsetsRequestGroup<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.group_id)?;
         w.nullable_array(true, self.topics.as_deref(), |w, it| it.write(w, version))?;
@@ -86,6 +88,7 @@ impl<'a> DescribeShareGroupOffsetsRequestTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.topic_name)?;
         w.scalars(true, &self.partitions, Writer::i32)?;
@@ -108,6 +111,7 @@ impl<'a> Message<'a> for DescribeShareGroupOffsetsResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -137,6 +141,7 @@ pub struct DescribeShareGroupOffsetsResponseGroup<'a> {
 }
 
 impl<'a> DescribeShareGroupOffsetsResponseGroup<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             group_id: r.string(true)?,
@@ -169,6 +174,7 @@ pub struct DescribeShareGroupOffsetsResponseTopic<'a> {
 }
 
 impl<'a> DescribeShareGroupOffsetsResponseTopic<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_name: r.string(true)?,
@@ -216,6 +222,7 @@ impl Default for DescribeShareGroupOffsetsResponsePartition<'_> {
 }
 
 impl<'a> DescribeShareGroupOffsetsResponsePartition<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition_index: r.i32()?,

@@ -42,6 +42,7 @@ impl<'a> Message<'a> for DescribeTopicPartitionsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(true, &self.topics, |w, it| it.write(w, version))?;
         w.i32(self.response_partition_limit);
@@ -69,6 +70,7 @@ impl<'a> TopicRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
         w.uvarint(0);
@@ -93,6 +95,7 @@ impl<'a> Cursor<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.topic_name)?;
         w.i32(self.partition_index);
@@ -116,6 +119,7 @@ impl<'a> Message<'a> for DescribeTopicPartitionsResponse<'a> {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -169,6 +173,7 @@ impl Default for DescribeTopicPartitionsResponseTopic<'_> {
 }
 
 impl<'a> DescribeTopicPartitionsResponseTopic<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             error_code: r.i16()?,
@@ -227,6 +232,7 @@ impl Default for DescribeTopicPartitionsResponsePartition {
 }
 
 impl DescribeTopicPartitionsResponsePartition {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             error_code: r.i16()?,

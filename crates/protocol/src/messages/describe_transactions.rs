@@ -23,6 +23,7 @@ impl<'a> Message<'a> for DescribeTransactionsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.array(true, &self.transactional_ids, |w, it| w.string(true, it))?;
         w.uvarint(0);
@@ -44,6 +45,7 @@ impl<'a> Message<'a> for DescribeTransactionsResponse<'a> {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -75,6 +77,7 @@ pub struct TransactionState<'a> {
 }
 
 impl<'a> TransactionState<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             error_code: r.i16()?,
@@ -112,6 +115,7 @@ pub struct TopicData<'a> {
 }
 
 impl<'a> TopicData<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic: r.string(true)?,

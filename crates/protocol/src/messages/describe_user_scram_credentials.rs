@@ -31,6 +31,7 @@ impl<'a> Message<'a> for DescribeUserScramCredentialsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.nullable_array(true, self.users.as_deref(), |w, it| it.write(w, version))?;
         w.uvarint(0);
@@ -53,6 +54,7 @@ impl<'a> UserName<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
         w.uvarint(0);
@@ -87,6 +89,7 @@ impl<'a> Message<'a> for DescribeUserScramCredentialsResponse<'a> {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -131,6 +134,7 @@ impl Default for DescribeUserScramCredentialsResult<'_> {
 }
 
 impl<'a> DescribeUserScramCredentialsResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             user: r.string(true)?,
@@ -160,6 +164,7 @@ pub struct CredentialInfo {
 }
 
 impl CredentialInfo {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             mechanism: r.i8()?,

@@ -40,6 +40,7 @@ impl<'a> Message<'a> for ElectLeadersRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         if version >= 1 {
@@ -77,6 +78,7 @@ impl<'a> TopicPartitions<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.string(flexible, self.topic)?;
@@ -102,6 +104,7 @@ impl<'a> Message<'a> for ElectLeadersResponse<'a> {
     const MAX_VERSION: i16 = 2;
     const FIRST_FLEXIBLE: Option<i16> = Some(2);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -141,6 +144,7 @@ pub struct ReplicaElectionResult<'a> {
 }
 
 impl<'a> ReplicaElectionResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {
@@ -181,6 +185,7 @@ impl Default for PartitionResult<'_> {
 }
 
 impl<'a> PartitionResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {

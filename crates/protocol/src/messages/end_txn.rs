@@ -30,6 +30,7 @@ impl<'a> Message<'a> for EndTxnRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 3;
         w.string(flexible, self.transactional_id)?;
@@ -70,6 +71,7 @@ impl<'a> Message<'a> for EndTxnResponse {
     const MAX_VERSION: i16 = 5;
     const FIRST_FLEXIBLE: Option<i16> = Some(3);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 3;
         let it = Self {

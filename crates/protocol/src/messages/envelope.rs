@@ -37,6 +37,7 @@ impl<'a> Message<'a> for EnvelopeRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.bytes(true, self.request_data)?;
         w.nullable_bytes(true, self.request_principal)?;
@@ -60,6 +61,7 @@ impl<'a> Message<'a> for EnvelopeResponse<'a> {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             response_data: r.nullable_bytes(true)?,

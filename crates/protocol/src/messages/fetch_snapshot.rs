@@ -47,6 +47,7 @@ impl<'a> Message<'a> for FetchSnapshotRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.replica_id);
         w.i32(self.max_bytes);
@@ -78,6 +79,7 @@ impl<'a> SnapshotTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
         w.array(true, &self.partitions, |w, it| it.write(w, version))?;
@@ -116,6 +118,7 @@ impl SnapshotPartition {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition);
         w.i32(self.current_leader_epoch);
@@ -151,6 +154,7 @@ impl SnapshotToFetch {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i64(self.end_offset);
         w.i32(self.epoch);
@@ -176,6 +180,7 @@ impl<'a> Message<'a> for FetchSnapshotResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let mut it = Self {
             throttle_time_ms: r.i32()?,
@@ -226,6 +231,7 @@ pub struct FetchedSnapshotTopic<'a> {
 }
 
 impl<'a> FetchedSnapshotTopic<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             name: r.string(true)?,
@@ -256,6 +262,7 @@ pub struct FetchedSnapshot<'a> {
 }
 
 impl<'a> FetchedSnapshot<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let mut it = Self {
             index: r.i32()?,
@@ -301,6 +308,7 @@ pub struct FetchedSnapshotId {
 }
 
 impl FetchedSnapshotId {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             end_offset: r.i64()?,
@@ -326,6 +334,7 @@ pub struct SnapshotLeader {
 }
 
 impl SnapshotLeader {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             leader_id: r.i32()?,
@@ -352,6 +361,7 @@ pub struct SnapshotNodeEndpoint<'a> {
 }
 
 impl<'a> SnapshotNodeEndpoint<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             node_id: r.i32()?,

@@ -39,6 +39,7 @@ impl<'a> Message<'a> for FindCoordinatorRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 3;
         if version <= 3 {
@@ -109,6 +110,7 @@ impl<'a> Message<'a> for FindCoordinatorResponse<'a> {
     const MAX_VERSION: i16 = 6;
     const FIRST_FLEXIBLE: Option<i16> = Some(3);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 3;
         let it = Self {
@@ -208,6 +210,7 @@ impl Default for Coordinator<'_> {
 }
 
 impl<'a> Coordinator<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             key: r.string(true)?,

@@ -24,6 +24,7 @@ impl<'a> Message<'a> for GetTelemetrySubscriptionsRequest {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.uuid(self.client_instance_id);
         w.uvarint(0);
@@ -52,6 +53,7 @@ impl<'a> Message<'a> for GetTelemetrySubscriptionsResponse<'a> {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,

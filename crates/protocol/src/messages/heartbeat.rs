@@ -35,6 +35,7 @@ impl<'a> Message<'a> for HeartbeatRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 4;
         w.string(flexible, self.group_id)?;
@@ -68,6 +69,7 @@ impl<'a> Message<'a> for HeartbeatResponse {
     const MAX_VERSION: i16 = 4;
     const FIRST_FLEXIBLE: Option<i16> = Some(4);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 4;
         let it = Self {

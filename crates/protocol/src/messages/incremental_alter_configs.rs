@@ -26,6 +26,7 @@ impl<'a> Message<'a> for IncrementalAlterConfigsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 1;
         w.array(flexible, &self.resources, |w, it| it.write(w, version))?;
@@ -55,6 +56,7 @@ impl<'a> AlterConfigsResource<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 1;
         w.i8(self.resource_type);
@@ -95,6 +97,7 @@ impl<'a> AlterableConfig<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 1;
         w.string(flexible, self.name)?;
@@ -119,6 +122,7 @@ impl<'a> Message<'a> for IncrementalAlterConfigsResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = Some(1);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 1;
         let it = Self {
@@ -161,6 +165,7 @@ impl Default for AlterConfigsResourceResponse<'_> {
 }
 
 impl<'a> AlterConfigsResourceResponse<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 1;
         let it = Self {

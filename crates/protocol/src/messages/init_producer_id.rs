@@ -51,6 +51,7 @@ impl<'a> Message<'a> for InitProducerIdRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.nullable_string(flexible, self.transactional_id)?;
@@ -125,6 +126,7 @@ impl<'a> Message<'a> for InitProducerIdResponse {
     const MAX_VERSION: i16 = 6;
     const FIRST_FLEXIBLE: Option<i16> = Some(2);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {

@@ -26,6 +26,7 @@ impl<'a> Message<'a> for InitializeShareGroupStateRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.group_id)?;
         w.array(true, &self.topics, |w, it| it.write(w, version))?;
@@ -51,6 +52,7 @@ impl InitializeStateData {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(true, &self.partitions, |w, it| it.write(w, version))?;
@@ -78,6 +80,7 @@ impl PartitionData {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition);
         w.i32(self.state_epoch);
@@ -100,6 +103,7 @@ impl<'a> Message<'a> for InitializeShareGroupStateResponse<'a> {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             results: r.array(true, 18, |r| InitializeStateResult::read(r, version))?,
@@ -123,6 +127,7 @@ pub struct InitializeStateResult<'a> {
 }
 
 impl<'a> InitializeStateResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_id: r.uuid()?,
@@ -149,6 +154,7 @@ pub struct PartitionResult<'a> {
 }
 
 impl<'a> PartitionResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition: r.i32()?,

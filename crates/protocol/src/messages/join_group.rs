@@ -64,6 +64,7 @@ impl<'a> Message<'a> for JoinGroupRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 6;
         w.string(flexible, self.group_id)?;
@@ -108,6 +109,7 @@ impl<'a> JoinGroupRequestProtocol<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 6;
         w.string(flexible, self.name)?;
@@ -158,6 +160,7 @@ impl<'a> Message<'a> for JoinGroupResponse<'a> {
     const MAX_VERSION: i16 = 9;
     const FIRST_FLEXIBLE: Option<i16> = Some(6);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 6;
         let it = Self {
@@ -226,6 +229,7 @@ pub struct JoinGroupResponseMember<'a> {
 }
 
 impl<'a> JoinGroupResponseMember<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 6;
         let it = Self {

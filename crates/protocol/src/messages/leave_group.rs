@@ -38,6 +38,7 @@ impl<'a> Message<'a> for LeaveGroupRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 4;
         w.string(flexible, self.group_id)?;
@@ -81,6 +82,7 @@ impl<'a> MemberIdentity<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 4;
         w.string(flexible, self.member_id)?;
@@ -110,6 +112,7 @@ impl<'a> Message<'a> for LeaveGroupResponse<'a> {
     const MAX_VERSION: i16 = 5;
     const FIRST_FLEXIBLE: Option<i16> = Some(4);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 4;
         let it = Self {
@@ -160,6 +163,7 @@ impl Default for MemberResponse<'_> {
 }
 
 impl<'a> MemberResponse<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 4;
         let it = Self {

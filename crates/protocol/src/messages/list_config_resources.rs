@@ -28,6 +28,7 @@ impl<'a> Message<'a> for ListConfigResourcesRequest {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version >= 1 {
             w.scalars(true, &self.resource_types, Writer::i8)?;
@@ -57,6 +58,7 @@ impl<'a> Message<'a> for ListConfigResourcesResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -94,6 +96,7 @@ impl Default for ConfigResource<'_> {
 }
 
 impl<'a> ConfigResource<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             resource_name: r.string(true)?,

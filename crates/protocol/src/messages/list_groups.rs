@@ -36,6 +36,7 @@ impl<'a> Message<'a> for ListGroupsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 3;
         if version >= 4 {
@@ -77,6 +78,7 @@ impl<'a> Message<'a> for ListGroupsResponse<'a> {
     const MAX_VERSION: i16 = 5;
     const FIRST_FLEXIBLE: Option<i16> = Some(3);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 3;
         let it = Self {
@@ -112,6 +114,7 @@ pub struct ListedGroup<'a> {
 }
 
 impl<'a> ListedGroup<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 3;
         let it = Self {

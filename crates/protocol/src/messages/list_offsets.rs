@@ -32,6 +32,7 @@ impl<'a> Message<'a> for ListOffsetsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 6;
         w.i32(self.replica_id);
@@ -70,6 +71,7 @@ impl<'a> ListOffsetsTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 6;
         w.string(flexible, self.name)?;
@@ -110,6 +112,7 @@ impl ListOffsetsPartition {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 6;
         w.i32(self.partition_index);
@@ -137,6 +140,7 @@ impl<'a> Message<'a> for ListOffsetsResponse<'a> {
     const MAX_VERSION: i16 = 11;
     const FIRST_FLEXIBLE: Option<i16> = Some(6);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 6;
         let it = Self {
@@ -166,6 +170,7 @@ pub struct ListOffsetsTopicResponse<'a> {
 }
 
 impl<'a> ListOffsetsTopicResponse<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 6;
         let it = Self {
@@ -211,6 +216,7 @@ impl Default for ListOffsetsPartitionResponse {
 }
 
 impl ListOffsetsPartitionResponse {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 6;
         let it = Self {

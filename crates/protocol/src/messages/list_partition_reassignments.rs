@@ -36,6 +36,7 @@ impl<'a> Message<'a> for ListPartitionReassignmentsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.timeout_ms);
         w.nullable_array(true, self.topics.as_deref(), |w, it| it.write(w, version))?;
@@ -61,6 +62,7 @@ impl<'a> ListPartitionReassignmentsTopics<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
         w.scalars(true, &self.partition_indexes, Writer::i32)?;
@@ -96,6 +98,7 @@ impl<'a> Message<'a> for ListPartitionReassignmentsResponse<'a> {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -125,6 +128,7 @@ pub struct OngoingTopicReassignment<'a> {
 }
 
 impl<'a> OngoingTopicReassignment<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             name: r.string(true)?,
@@ -152,6 +156,7 @@ pub struct OngoingPartitionReassignment {
 }
 
 impl OngoingPartitionReassignment {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition_index: r.i32()?,

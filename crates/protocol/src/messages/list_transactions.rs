@@ -46,6 +46,7 @@ impl<'a> Message<'a> for ListTransactionsRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(true, &self.state_filters, |w, it| w.string(true, it))?;
         w.scalars(true, &self.producer_id_filters, Writer::i64)?;
@@ -86,6 +87,7 @@ impl<'a> Message<'a> for ListTransactionsResponse<'a> {
     const MAX_VERSION: i16 = 2;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -118,6 +120,7 @@ pub struct TransactionState<'a> {
 }
 
 impl<'a> TransactionState<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             transactional_id: r.string(true)?,

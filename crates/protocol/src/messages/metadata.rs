@@ -54,6 +54,7 @@ impl<'a> Message<'a> for MetadataRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 9;
         if version < 1 && self.topics.is_none() {
@@ -128,6 +129,7 @@ impl<'a> MetadataRequestTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 9;
         if version >= 10 {
@@ -180,6 +182,7 @@ impl<'a> Message<'a> for MetadataResponse<'a> {
     const MAX_VERSION: i16 = 13;
     const FIRST_FLEXIBLE: Option<i16> = Some(9);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 9;
         let it = Self {
@@ -243,6 +246,7 @@ pub struct MetadataResponseBroker<'a> {
 }
 
 impl<'a> MetadataResponseBroker<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 9;
         let it = Self {
@@ -301,6 +305,7 @@ impl Default for MetadataResponseTopic<'_> {
 }
 
 impl<'a> MetadataResponseTopic<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 9;
         let it = Self {
@@ -381,6 +386,7 @@ impl Default for MetadataResponsePartition {
 }
 
 impl MetadataResponsePartition {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 9;
         let it = Self {

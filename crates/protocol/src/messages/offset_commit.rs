@@ -54,6 +54,7 @@ impl<'a> Message<'a> for OffsetCommitRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 8;
         w.string(flexible, self.group_id)?;
@@ -108,6 +109,7 @@ impl<'a> OffsetCommitRequestTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 8;
         if version <= 9 {
@@ -156,6 +158,7 @@ impl<'a> OffsetCommitRequestPartition<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 8;
         w.i32(self.partition_index);
@@ -184,6 +187,7 @@ impl<'a> Message<'a> for OffsetCommitResponse<'a> {
     const MAX_VERSION: i16 = 10;
     const FIRST_FLEXIBLE: Option<i16> = Some(8);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 8;
         let it = Self {
@@ -216,6 +220,7 @@ pub struct OffsetCommitResponseTopic<'a> {
 }
 
 impl<'a> OffsetCommitResponseTopic<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 8;
         let it = Self {
@@ -259,6 +264,7 @@ pub struct OffsetCommitResponsePartition {
 }
 
 impl OffsetCommitResponsePartition {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 8;
         let it = Self {

@@ -23,6 +23,7 @@ impl<'a> Message<'a> for OffsetDeleteRequest<'a> {
         })
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(false, self.group_id)?;
         w.array(false, &self.topics, |w, it| it.write(w, version))?;
@@ -45,6 +46,7 @@ impl<'a> OffsetDeleteRequestTopic<'a> {
         })
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(false, self.name)?;
         w.array(false, &self.partitions, |w, it| it.write(w, version))?;
@@ -65,6 +67,7 @@ impl OffsetDeleteRequestPartition {
         })
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         Ok(())
@@ -86,6 +89,7 @@ impl<'a> Message<'a> for OffsetDeleteResponse<'a> {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = None;
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         Ok(Self {
             error_code: r.i16()?,
@@ -110,6 +114,7 @@ pub struct OffsetDeleteResponseTopic<'a> {
 }
 
 impl<'a> OffsetDeleteResponseTopic<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         Ok(Self {
             name: r.string(false)?,
@@ -134,6 +139,7 @@ pub struct OffsetDeleteResponsePartition {
 }
 
 impl OffsetDeleteResponsePartition {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         Ok(Self {
             partition_index: r.i32()?,

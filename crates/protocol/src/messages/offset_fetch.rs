@@ -62,6 +62,7 @@ impl<'a> Message<'a> for OffsetFetchRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 6;
         if version <= 7 {
@@ -115,6 +116,7 @@ impl<'a> OffsetFetchRequestTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 6;
         w.string(flexible, self.name)?;
@@ -162,6 +164,7 @@ impl<'a> OffsetFetchRequestGroup<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.group_id)?;
         if version >= 9 {
@@ -199,6 +202,7 @@ impl<'a> OffsetFetchRequestTopics<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         if version <= 9 {
             w.string(true, self.name)?;
@@ -232,6 +236,7 @@ impl<'a> Message<'a> for OffsetFetchResponse<'a> {
     const MAX_VERSION: i16 = 10;
     const FIRST_FLEXIBLE: Option<i16> = Some(6);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 6;
         let it = Self {
@@ -287,6 +292,7 @@ pub struct OffsetFetchResponseTopic<'a> {
 }
 
 impl<'a> OffsetFetchResponseTopic<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 6;
         let it = Self {
@@ -332,6 +338,7 @@ impl Default for OffsetFetchResponsePartition<'_> {
 }
 
 impl<'a> OffsetFetchResponsePartition<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 6;
         let it = Self {
@@ -368,6 +375,7 @@ pub struct OffsetFetchResponseGroup<'a> {
 }
 
 impl<'a> OffsetFetchResponseGroup<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             group_id: r.string(true)?,
@@ -398,6 +406,7 @@ pub struct OffsetFetchResponseTopics<'a> {
 }
 
 impl<'a> OffsetFetchResponseTopics<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             name: if version <= 9 { r.string(true)? } else { "" },
@@ -450,6 +459,7 @@ impl Default for OffsetFetchResponsePartitions<'_> {
 }
 
 impl<'a> OffsetFetchResponsePartitions<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition_index: r.i32()?,

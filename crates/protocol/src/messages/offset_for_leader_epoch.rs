@@ -36,6 +36,7 @@ impl<'a> Message<'a> for OffsetForLeaderEpochRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 4;
         if version >= 3 {
@@ -65,6 +66,7 @@ impl<'a> OffsetForLeaderTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 4;
         w.string(flexible, self.topic)?;
@@ -104,6 +106,7 @@ impl OffsetForLeaderPartition {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 4;
         w.i32(self.partition);
@@ -128,6 +131,7 @@ impl<'a> Message<'a> for OffsetForLeaderEpochResponse<'a> {
     const MAX_VERSION: i16 = 4;
     const FIRST_FLEXIBLE: Option<i16> = Some(4);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 4;
         let it = Self {
@@ -157,6 +161,7 @@ pub struct OffsetForLeaderTopicResult<'a> {
 }
 
 impl<'a> OffsetForLeaderTopicResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 4;
         let it = Self {
@@ -197,6 +202,7 @@ impl Default for EpochEndOffset {
 }
 
 impl EpochEndOffset {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 4;
         let it = Self {

@@ -32,6 +32,7 @@ impl<'a> Message<'a> for PushTelemetryRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.uuid(self.client_instance_id);
         w.i32(self.subscription_id);
@@ -57,6 +58,7 @@ impl<'a> Message<'a> for PushTelemetryResponse {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,

@@ -26,6 +26,7 @@ impl<'a> Message<'a> for ReadShareGroupStateSummaryRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.group_id)?;
         w.array(true, &self.topics, |w, it| it.write(w, version))?;
@@ -51,6 +52,7 @@ impl ReadStateSummaryData {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(true, &self.partitions, |w, it| it.write(w, version))?;
@@ -76,6 +78,7 @@ impl PartitionData {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition);
         w.i32(self.leader_epoch);
@@ -97,6 +100,7 @@ impl<'a> Message<'a> for ReadShareGroupStateSummaryResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             results: r.array(true, 18, |r| ReadStateSummaryResult::read(r, version))?,
@@ -120,6 +124,7 @@ pub struct ReadStateSummaryResult<'a> {
 }
 
 impl<'a> ReadStateSummaryResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_id: r.uuid()?,
@@ -165,6 +170,7 @@ impl Default for PartitionResult<'_> {
 }
 
 impl<'a> PartitionResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition: r.i32()?,

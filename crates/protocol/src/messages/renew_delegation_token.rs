@@ -26,6 +26,7 @@ impl<'a> Message<'a> for RenewDelegationTokenRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.bytes(flexible, self.hmac)?;
@@ -50,6 +51,7 @@ impl<'a> Message<'a> for RenewDelegationTokenResponse {
     const MAX_VERSION: i16 = 2;
     const FIRST_FLEXIBLE: Option<i16> = Some(2);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {

@@ -24,6 +24,7 @@ impl<'a> Message<'a> for SaslAuthenticateRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 2;
         w.bytes(flexible, self.auth_bytes)?;
@@ -60,6 +61,7 @@ impl<'a> Message<'a> for SaslAuthenticateResponse<'a> {
     const MAX_VERSION: i16 = 2;
     const FIRST_FLEXIBLE: Option<i16> = Some(2);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 2;
         let it = Self {

@@ -21,6 +21,7 @@ impl<'a> Message<'a> for SaslHandshakeRequest<'a> {
         })
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(false, self.mechanism)?;
         Ok(())
@@ -41,6 +42,7 @@ impl<'a> Message<'a> for SaslHandshakeResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = None;
 
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         Ok(Self {
             error_code: r.i16()?,

@@ -45,6 +45,7 @@ impl<'a> Message<'a> for ShareAcknowledgeRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.nullable_string(true, self.group_id)?;
         w.nullable_string(true, self.member_id)?;
@@ -80,6 +81,7 @@ impl AcknowledgeTopic {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(true, &self.partitions, |w, it| it.write(w, version))?;
@@ -106,6 +108,7 @@ impl AcknowledgePartition {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.array(true, &self.acknowledgement_batches, |w, it| {
@@ -135,6 +138,7 @@ impl AcknowledgementBatch {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i64(self.first_offset);
         w.i64(self.last_offset);
@@ -163,6 +167,7 @@ impl<'a> Message<'a> for ShareAcknowledgeResponse<'a> {
     const MAX_VERSION: i16 = 2;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -200,6 +205,7 @@ pub struct ShareAcknowledgeTopicResponse<'a> {
 }
 
 impl<'a> ShareAcknowledgeTopicResponse<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_id: r.uuid()?,
@@ -227,6 +233,7 @@ pub struct PartitionData<'a> {
 }
 
 impl<'a> PartitionData<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition_index: r.i32()?,
@@ -256,6 +263,7 @@ pub struct LeaderIdAndEpoch {
 }
 
 impl LeaderIdAndEpoch {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             leader_id: r.i32()?,
@@ -283,6 +291,7 @@ pub struct NodeEndpoint<'a> {
 }
 
 impl<'a> NodeEndpoint<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             node_id: r.i32()?,

@@ -67,6 +67,7 @@ impl<'a> Message<'a> for ShareFetchRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.nullable_string(true, self.group_id)?;
         w.nullable_string(true, self.member_id)?;
@@ -113,6 +114,7 @@ impl FetchTopic {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(true, &self.partitions, |w, it| it.write(w, version))?;
@@ -139,6 +141,7 @@ impl FetchPartition {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition_index);
         w.array(true, &self.acknowledgement_batches, |w, it| {
@@ -168,6 +171,7 @@ impl AcknowledgementBatch {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i64(self.first_offset);
         w.i64(self.last_offset);
@@ -194,6 +198,7 @@ impl ForgottenTopic {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.scalars(true, &self.partitions, Writer::i32)?;
@@ -220,6 +225,7 @@ impl<'a> Message<'a> for ShareFetchResponse<'a> {
     const MAX_VERSION: i16 = 2;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -253,6 +259,7 @@ pub struct ShareFetchableTopicResponse<'a> {
 }
 
 impl<'a> ShareFetchableTopicResponse<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_id: r.uuid()?,
@@ -284,6 +291,7 @@ pub struct PartitionData<'a> {
 }
 
 impl<'a> PartitionData<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition_index: r.i32()?,
@@ -321,6 +329,7 @@ pub struct LeaderIdAndEpoch {
 }
 
 impl LeaderIdAndEpoch {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             leader_id: r.i32()?,
@@ -347,6 +356,7 @@ pub struct AcquiredRecords {
 }
 
 impl AcquiredRecords {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             first_offset: r.i64()?,
@@ -376,6 +386,7 @@ pub struct NodeEndpoint<'a> {
 }
 
 impl<'a> NodeEndpoint<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             node_id: r.i32()?,

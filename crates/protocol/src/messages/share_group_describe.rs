@@ -26,6 +26,7 @@ impl<'a> Message<'a> for ShareGroupDescribeRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.array(true, &self.group_ids, |w, it| w.string(true, it))?;
         w.bool(self.include_authorized_operations);
@@ -48,6 +49,7 @@ impl<'a> Message<'a> for ShareGroupDescribeResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -96,6 +98,7 @@ impl Default for DescribedGroup<'_> {
 }
 
 impl<'a> DescribedGroup<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             error_code: r.i16()?,
@@ -140,6 +143,7 @@ pub struct Member<'a> {
 }
 
 impl<'a> Member<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             member_id: r.string(true)?,
@@ -176,6 +180,7 @@ pub struct Assignment<'a> {
 }
 
 impl<'a> Assignment<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_partitions: r.array(true, 19, |r| TopicPartitions::read(r, version))?,
@@ -200,6 +205,7 @@ pub struct TopicPartitions<'a> {
 }
 
 impl<'a> TopicPartitions<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_id: r.uuid()?,

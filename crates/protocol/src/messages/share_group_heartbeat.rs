@@ -32,6 +32,7 @@ impl<'a> Message<'a> for ShareGroupHeartbeatRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.group_id)?;
         w.string(true, self.member_id)?;
@@ -64,6 +65,7 @@ impl<'a> Message<'a> for ShareGroupHeartbeatResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -105,6 +107,7 @@ pub struct Assignment {
 }
 
 impl Assignment {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_partitions: r.array(true, 18, |r| TopicPartitions::read(r, version))?,
@@ -128,6 +131,7 @@ pub struct TopicPartitions {
 }
 
 impl TopicPartitions {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_id: r.uuid()?,

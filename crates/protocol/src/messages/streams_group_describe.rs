@@ -28,6 +28,7 @@ impl<'a> Message<'a> for StreamsGroupDescribeRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(true, &self.group_ids, |w, it| w.string(true, it))?;
         w.bool(self.include_authorized_operations);
@@ -58,6 +59,7 @@ impl<'a> Message<'a> for StreamsGroupDescribeResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -115,6 +117,7 @@ impl Default for DescribedGroup<'_> {
 }
 
 impl<'a> DescribedGroup<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             error_code: r.i16()?,
@@ -198,6 +201,7 @@ pub struct Topology<'a> {
 }
 
 impl<'a> Topology<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             epoch: r.i32()?,
@@ -228,6 +232,7 @@ pub struct Subtopology<'a> {
 }
 
 impl<'a> Subtopology<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             subtopology_id: r.string(true)?,
@@ -267,6 +272,7 @@ pub struct TopicInfo<'a> {
 }
 
 impl<'a> TopicInfo<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             name: r.string(true)?,
@@ -296,6 +302,7 @@ pub struct KeyValue<'a> {
 }
 
 impl<'a> KeyValue<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             key: r.string(true)?,
@@ -334,6 +341,7 @@ pub struct Member<'a> {
 }
 
 impl<'a> Member<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             member_id: r.string(true)?,
@@ -392,6 +400,7 @@ pub struct Endpoint<'a> {
 }
 
 impl<'a> Endpoint<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             host: r.string(true)?,
@@ -418,6 +427,7 @@ pub struct TaskOffset<'a> {
 }
 
 impl<'a> TaskOffset<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             subtopology_id: r.string(true)?,
@@ -446,6 +456,7 @@ pub struct Assignment<'a> {
 }
 
 impl<'a> Assignment<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             active_tasks: r.array(true, 3, |r| TaskIds::read(r, version))?,
@@ -473,6 +484,7 @@ pub struct TaskIds<'a> {
 }
 
 impl<'a> TaskIds<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             subtopology_id: r.string(true)?,
@@ -498,6 +510,7 @@ pub struct TopologyDescription<'a> {
 }
 
 impl<'a> TopologyDescription<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             subtopologies: r.array(true, 3, |r| {
@@ -527,6 +540,7 @@ pub struct TopologyDescriptionSubtopology<'a> {
 }
 
 impl<'a> TopologyDescriptionSubtopology<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             subtopology_id: r.string(true)?,
@@ -556,6 +570,7 @@ pub struct TopologyDescriptionNode<'a> {
 }
 
 impl<'a> TopologyDescriptionNode<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             name: r.string(true)?,
@@ -589,6 +604,7 @@ pub struct TopologyDescriptionGlobalStore<'a> {
 }
 
 impl<'a> TopologyDescriptionGlobalStore<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             source: TopologyDescriptionNode::read(r, version)?,

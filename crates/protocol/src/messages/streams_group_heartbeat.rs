@@ -87,6 +87,7 @@ impl<'a> Message<'a> for StreamsGroupHeartbeatRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.group_id)?;
         w.string(true, self.member_id)?;
@@ -145,6 +146,7 @@ impl<'a> Topology<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.epoch);
         w.array(true, &self.subtopologies, |w, it| it.write(w, version))?;
@@ -180,6 +182,7 @@ impl<'a> Subtopology<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.subtopology_id)?;
         w.array(true, &self.source_topics, |w, it| w.string(true, it))?;
@@ -220,6 +223,7 @@ impl<'a> TopicInfo<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
         w.i32(self.partitions);
@@ -247,6 +251,7 @@ impl<'a> KeyValue<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.key)?;
         w.string(true, self.value)?;
@@ -274,6 +279,7 @@ impl CopartitionGroup {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.scalars(true, &self.source_topics, Writer::i16)?;
         w.scalars(true, &self.source_topic_regex, Writer::i16)?;
@@ -300,6 +306,7 @@ impl<'a> TaskIds<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.subtopology_id)?;
         w.scalars(true, &self.partitions, Writer::i32)?;
@@ -325,6 +332,7 @@ impl<'a> Endpoint<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.host)?;
         w.u16(self.port);
@@ -352,6 +360,7 @@ impl<'a> TaskOffset<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.subtopology_id)?;
         w.i32(self.partition);
@@ -415,6 +424,7 @@ impl<'a> Message<'a> for StreamsGroupHeartbeatResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -490,6 +500,7 @@ pub struct Status<'a> {
 }
 
 impl<'a> Status<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             status_code: r.i8()?,
@@ -516,6 +527,7 @@ pub struct EndpointToPartitions<'a> {
 }
 
 impl<'a> EndpointToPartitions<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             user_endpoint: Endpoint::read(r, version)?,
@@ -543,6 +555,7 @@ pub struct TopicPartition<'a> {
 }
 
 impl<'a> TopicPartition<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic: r.string(true)?,

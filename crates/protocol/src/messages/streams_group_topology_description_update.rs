@@ -29,6 +29,7 @@ impl<'a> Message<'a> for StreamsGroupTopologyDescriptionUpdateRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.group_id)?;
         w.string(true, self.member_id)?;
@@ -60,6 +61,7 @@ impl<'a> TopologyDescription<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(true, &self.subtopologies, |w, it| it.write(w, version))?;
         w.array(true, &self.global_stores, |w, it| it.write(w, version))?;
@@ -85,6 +87,7 @@ impl<'a> TopologyDescriptionSubtopology<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.subtopology_id)?;
         w.array(true, &self.nodes, |w, it| it.write(w, version))?;
@@ -118,6 +121,7 @@ impl<'a> TopologyDescriptionNode<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
         w.i8(self.node_type);
@@ -147,6 +151,7 @@ impl<'a> TopologyDescriptionGlobalStore<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         self.source.write(w, version)?;
         self.processor.write(w, version)?;
@@ -170,6 +175,7 @@ impl<'a> Message<'a> for StreamsGroupTopologyDescriptionUpdateResponse<'a> {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,

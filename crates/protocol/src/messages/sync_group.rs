@@ -53,6 +53,7 @@ impl<'a> Message<'a> for SyncGroupRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 4;
         w.string(flexible, self.group_id)?;
@@ -94,6 +95,7 @@ impl<'a> SyncGroupRequestAssignment<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 4;
         w.string(flexible, self.member_id)?;
@@ -123,6 +125,7 @@ impl<'a> Message<'a> for SyncGroupResponse<'a> {
     const MAX_VERSION: i16 = 5;
     const FIRST_FLEXIBLE: Option<i16> = Some(4);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 4;
         let it = Self {

@@ -67,6 +67,7 @@ impl<'a> Message<'a> for TxnOffsetCommitRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 3;
         w.string(flexible, self.transactional_id)?;
@@ -135,6 +136,7 @@ impl<'a> TxnOffsetCommitRequestTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 3;
         if version <= 5 {
@@ -183,6 +185,7 @@ impl<'a> TxnOffsetCommitRequestPartition<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         let flexible = version >= 3;
         w.i32(self.partition_index);
@@ -210,6 +213,7 @@ impl<'a> Message<'a> for TxnOffsetCommitResponse<'a> {
     const MAX_VERSION: i16 = 6;
     const FIRST_FLEXIBLE: Option<i16> = Some(3);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 3;
         let it = Self {
@@ -242,6 +246,7 @@ pub struct TxnOffsetCommitResponseTopic<'a> {
 }
 
 impl<'a> TxnOffsetCommitResponseTopic<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 3;
         let it = Self {
@@ -285,6 +290,7 @@ pub struct TxnOffsetCommitResponsePartition {
 }
 
 impl TxnOffsetCommitResponsePartition {
+    #[inline]
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 3;
         let it = Self {

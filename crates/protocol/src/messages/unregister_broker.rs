@@ -23,6 +23,7 @@ impl<'a> Message<'a> for UnregisterBrokerRequest {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i32(self.broker_id);
         w.uvarint(0);
@@ -55,6 +56,7 @@ impl<'a> Message<'a> for UnregisterBrokerResponse<'a> {
     const MAX_VERSION: i16 = 0;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,

@@ -38,6 +38,7 @@ impl<'a> Message<'a> for UpdateFeaturesRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.timeout_ms);
         w.array(true, &self.feature_updates, |w, it| it.write(w, version))?;
@@ -88,6 +89,7 @@ impl<'a> FeatureUpdateKey<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.feature)?;
         w.i16(self.max_version_level);
@@ -140,6 +142,7 @@ impl<'a> Message<'a> for UpdateFeaturesResponse<'a> {
     const MAX_VERSION: i16 = 2;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             throttle_time_ms: r.i32()?,
@@ -186,6 +189,7 @@ impl Default for UpdatableFeatureResult<'_> {
 }
 
 impl<'a> UpdatableFeatureResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             feature: r.string(true)?,

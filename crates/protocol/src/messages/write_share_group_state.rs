@@ -26,6 +26,7 @@ impl<'a> Message<'a> for WriteShareGroupStateRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.string(true, self.group_id)?;
         w.array(true, &self.topics, |w, it| it.write(w, version))?;
@@ -51,6 +52,7 @@ impl WriteStateData {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.array(true, &self.partitions, |w, it| it.write(w, version))?;
@@ -98,6 +100,7 @@ impl PartitionData {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i32(self.partition);
         w.i32(self.state_epoch);
@@ -133,6 +136,7 @@ impl StateBatch {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.i64(self.first_offset);
         w.i64(self.last_offset);
@@ -156,6 +160,7 @@ impl<'a> Message<'a> for WriteShareGroupStateResponse<'a> {
     const MAX_VERSION: i16 = 1;
     const FIRST_FLEXIBLE: Option<i16> = Some(0);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             results: r.array(true, 18, |r| WriteStateResult::read(r, version))?,
@@ -179,6 +184,7 @@ pub struct WriteStateResult<'a> {
 }
 
 impl<'a> WriteStateResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_id: r.uuid()?,
@@ -205,6 +211,7 @@ pub struct PartitionResult<'a> {
 }
 
 impl<'a> PartitionResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition: r.i32()?,

@@ -23,6 +23,7 @@ impl<'a> Message<'a> for WriteTxnMarkersRequest<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.array(true, &self.markers, |w, it| it.write(w, version))?;
         w.uvarint(0);
@@ -56,6 +57,7 @@ impl<'a> WritableTxnMarker<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.i64(self.producer_id);
         w.i16(self.producer_epoch);
@@ -87,6 +89,7 @@ impl<'a> WritableTxnMarkerTopic<'a> {
         Ok(it)
     }
 
+    #[inline]
     fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         w.string(true, self.name)?;
         w.scalars(true, &self.partition_indexes, Writer::i32)?;
@@ -108,6 +111,7 @@ impl<'a> Message<'a> for WriteTxnMarkersResponse<'a> {
     const MAX_VERSION: i16 = 2;
     const FIRST_FLEXIBLE: Option<i16> = Some(1);
 
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             markers: r.array(true, 10, |r| WritableTxnMarkerResult::read(r, version))?,
@@ -131,6 +135,7 @@ pub struct WritableTxnMarkerResult<'a> {
 }
 
 impl<'a> WritableTxnMarkerResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             producer_id: r.i64()?,
@@ -156,6 +161,7 @@ pub struct WritableTxnMarkerTopicResult<'a> {
 }
 
 impl<'a> WritableTxnMarkerTopicResult<'a> {
+    #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             name: r.string(true)?,
@@ -183,6 +189,7 @@ pub struct WritableTxnMarkerPartitionResult {
 }
 
 impl WritableTxnMarkerPartitionResult {
+    #[inline]
     fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             partition_index: r.i32()?,

@@ -12,6 +12,9 @@ use crate::schema::{Field, File, Kind, Message, Struct, Type, Versions};
 
 const ORIGIN: &str = "Generated from `schema/` by `BLESS=1 cargo test --test codec generated`.";
 
+const PRODUCE: i16 = 0;
+const FETCH: i16 = 1;
+
 /// The generated files, by name.
 pub(crate) fn files(schema: &[File]) -> Vec<(String, String)> {
     let mut files: Vec<_> = schema
@@ -120,11 +123,13 @@ impl Emitter<'_> {
             }
         };
         let read = format!(
-            "fn read(r: &mut Reader<{lifetime}>, {}: i16) -> Result<Self, DecodeError> {{ {read} }}",
+            "{}fn read(r: &mut Reader<{lifetime}>, {}: i16) -> Result<Self, DecodeError> {{ {read} }}",
+            self.lazy_for(Kind::Response),
             used(&read)
         );
         let write = format!(
-            "fn write(&self, w: &mut Writer, {}: i16) -> Result<(), EncodeError> {{ {write} }}",
+            "{}fn write(&self, w: &mut Writer, {}: i16) -> Result<(), EncodeError> {{ {write} }}",
+            self.lazy_for(Kind::Request),
             used(&write)
         );
         if is_message {
@@ -147,6 +152,14 @@ impl Emitter<'_> {
                 self.structs(inner, seen, out);
             }
         }
+    }
+
+    /// The attribute for a client's half of a message. An inline function is compiled only by the crates that call it. For most
+    /// APIs these are the tools, which are quick to compile.
+    fn lazy_for(&self, kind: Kind) -> &'static str {
+        let is_lazy =
+            self.message.kind == kind && !matches!(self.message.key, Some(PRODUCE | FETCH));
+        if is_lazy { "#[inline]\n" } else { "" }
     }
 
     fn is_message(&self, it: &Struct) -> bool {
