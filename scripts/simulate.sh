@@ -42,3 +42,8 @@ sim --cluster --seeds 25 --hours 0.1
 for proof in "${proofs[@]}"; do
     sim --defect "${proof%:*}" --seed "${proof#*:}" --prove 200 --hours 0.1
 done
+# Only the consumers of a single node read several partitions in a session.
+for defect in UnsentRecordsRest CommitsAreNoNews; do
+    told=$(sim --defect $defect --seeds 20 --hours 0.1 2>&1) || true
+    grep -m 1 '^the session ' <<< "$told" || { echo "no seed finds $defect" >&2; exit 1; }
+done

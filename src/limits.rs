@@ -158,6 +158,13 @@ pub const RETIRE_WAIT_MS_MAX: i64 = 5_000;
 /// its many partitions while it waits.
 pub const CROWDED_WATCH_MS: u64 = 1000;
 
+/// How long a partition without changes may keep the subscriptions of fetch sessions that have ended.
+pub(crate) const ENDED_SESSIONS_INTERVAL_MS: i64 = 10_000;
+
+/// How often in `replica.lag.time.max.ms` the fetch of a follower counts for its quiet partitions, too. Otherwise the first record
+/// after a long pause would make the follower look as if it had lagged behind all that time.
+pub(crate) const FOLLOWER_REPORTS_PER_LAG: u64 = 10;
+
 /// Batches of messages from other cores that a shard handles before its own work gets a turn.
 pub const MESH_TURNS: u32 = 4;
 

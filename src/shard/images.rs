@@ -47,11 +47,16 @@ impl Shard {
         if update.changes.brokers {
             self.partitions.renew_replicas();
         }
-        if !Arc::ptr_eq(old.settings(), update.image.settings()) {
+        let has_new_settings = !Arc::ptr_eq(old.settings(), update.image.settings());
+        if has_new_settings {
             self.clients.settings_bell.ring();
         }
-        if !old.acls().is_same(update.image.acls()) {
+        let has_new_acls = !old.acls().is_same(update.image.acls());
+        if has_new_acls {
             self.clients.connections.forget_rights();
+        }
+        if has_new_settings || has_new_acls || update.changes.brokers {
+            self.clients.fetch_rules.update(|rules| rules + 1);
         }
         if update.changes.quotas {
             self.clients.quotas.renew(&update.image);

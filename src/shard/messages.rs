@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use crate::fetch_session::news::Waiter;
 use crate::io::executor;
 use crate::io::listener::RawConnection;
 use crate::mesh::Address;
@@ -26,6 +27,7 @@ impl Shard {
                 // Dropping the task cancels the work.
                 drop(self.calls.served(from, token));
             }
+            Message::Wake { token } => self.partitions.storage.watchers.wake(token),
             Message::FromControl { token, reply } => self.calls.answer_control(token, reply),
             Message::Image(update) => self.apply_image(&update),
             Message::Drain => self.draining.set(true),
@@ -58,6 +60,24 @@ impl Shard {
         self.metrics.mesh_messages.increment();
         self.mesh
             .reply(Address::Shard(to), Message::Reply { token, reply });
+    }
+
+    /// Wakes the fetches whose sessions have news of this shard's partitions. As a task of its own, it runs after all
+    /// partitions of a round of I/O have told theirs.
+    pub(super) async fn run_wakes(self: Rc<Self>) {
+        let watchers = &self.partitions.storage.watchers;
+        loop {
+            for Waiter { shard, token } in watchers.with_news().await {
+                if shard == self.id {
+                    watchers.wake(token);
+                } else {
+                    self.metrics.mesh_messages.increment();
+                    // It answers a waiting fetch, so their number is bounded like that of replies.
+                    self.mesh
+                        .reply(Address::Shard(shard), Message::Wake { token });
+                }
+            }
+        }
     }
 
     /// Gives a new connection to the shard that has the fewest.

@@ -38,7 +38,7 @@ mod metrics;
 pub(crate) mod partitions;
 mod peers;
 mod released;
-mod replicas;
+pub(crate) mod replicas;
 pub(crate) mod run;
 mod shares;
 pub(crate) mod start;
@@ -137,7 +137,8 @@ impl Owner for Shard {
         match call {
             Call::Produce(job) => append::produce(partitions, job),
             Call::ProduceFor(writer, job) => append::produce_for(partitions, writer, job),
-            Call::Fetch(job) => read::fetch(partitions, job),
+            Call::Fetch(job) => read::fetch(partitions, job, None),
+            Call::Subscribe(job) => read::fetch(partitions, job.0, Some(job.1)),
             Call::Watch(job) => read::watch(partitions, job),
             Call::ShareAcquire(job) => shares::acquire::acquire(&self.shares, *job),
             Call::ShareWatch(job) => shares::acquire::watch(&self.shares, &job),

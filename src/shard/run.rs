@@ -40,6 +40,7 @@ pub(crate) async fn run(start: ShardStart) -> io::Result<()> {
     shard.partitions.storage.start();
     shard.maintenance.start();
     shard.replication.start();
+    shard.spawn(shard.clone().run_wakes());
     shard.spawn(upkeep::run_group_timers(shard.clone()));
     shard.spawn(upkeep::run_periodic(shard.clone()));
     shard.spawn(limits::run_limits(shard.clone()));

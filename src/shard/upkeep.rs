@@ -9,8 +9,8 @@ use crate::io::executor::yield_to_io;
 use crate::io::timer::sleep;
 use crate::io::{blocking, clock, memory};
 use crate::limits::{
-    CHECKPOINT_INTERVAL_MS, GROUP_CATCH_UP_MS, GROUP_TIMERS_LATE_MS, QUOTA_CLEANUP_INTERVAL_MS,
-    TRAFFIC_CLEANUP_INTERVAL_MS, UPKEEP_INTERVAL_MS,
+    CHECKPOINT_INTERVAL_MS, ENDED_SESSIONS_INTERVAL_MS, GROUP_CATCH_UP_MS, GROUP_TIMERS_LATE_MS,
+    QUOTA_CLEANUP_INTERVAL_MS, TRAFFIC_CLEANUP_INTERVAL_MS, UPKEEP_INTERVAL_MS,
 };
 use crate::log::compaction::Inflow;
 use crate::node::calls::control::ExpiredTokens;
@@ -53,6 +53,10 @@ pub(super) async fn run_periodic(shard: Rc<Shard>) {
         due: start.plus_ms(TRAFFIC_CLEANUP_INTERVAL_MS),
         interval_ms: TRAFFIC_CLEANUP_INTERVAL_MS,
     };
+    let mut sessions = Pace {
+        due: start.plus_ms(ENDED_SESSIONS_INTERVAL_MS),
+        interval_ms: ENDED_SESSIONS_INTERVAL_MS,
+    };
     let mut freed_much = false;
     loop {
         sleep(Duration::from_millis(UPKEEP_INTERVAL_MS)).await;
@@ -79,6 +83,7 @@ pub(super) async fn run_periodic(shard: Rc<Shard>) {
         let tasks = Tasks {
             retention: retention.is_due(now.mono),
             expire_producers: producers.is_due(now.mono),
+            forget_sessions: sessions.is_due(now.mono),
         };
         shard.partitions.stop_abandoned();
         look_after_partitions(&shard, tasks).await;
@@ -163,6 +168,7 @@ impl Pace {
 struct Tasks {
     retention: bool,
     expire_producers: bool,
+    forget_sessions: bool,
 }
 
 /// One pass over the partitions, in steps. Other tasks of the core run in between.
@@ -237,6 +243,9 @@ fn look_after(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>, tasks: Tasks) {
     hosted.state.borrow_mut().tick(now, &mut effects);
     if tasks.expire_producers {
         hosted.state.borrow_mut().expire_producers(now);
+    }
+    if tasks.forget_sessions {
+        hosted.forget_ended_sessions();
     }
     if tasks.retention && !hosted.is_compacting() {
         hosted.state.borrow_mut().retention(now, &mut effects);

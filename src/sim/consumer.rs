@@ -4,10 +4,12 @@ use std::rc::Rc;
 
 use crate::base::TopicId;
 use crate::io::random;
+use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData,
 };
 use crate::protocol::records::Batches;
+use crate::shard::replicas::session::Session;
 use crate::sim::client::{Client, FETCH, Lost, has_succeeded, pause};
 use crate::sim::history::{Fact, Reading, Record};
 use crate::sim::world::World;
@@ -23,6 +25,16 @@ pub struct Consumer {
     readings: Vec<Reading>,
     /// The partitions that were read to their end after all producers had ended.
     complete: Vec<bool>,
+    /// The fetch session of the connection, if the consumer uses one.
+    session: Option<InSession>,
+}
+
+struct InSession {
+    session: Session,
+    /// The limit for each partition. It changes rarely, because the next request then names all partitions.
+    partition_max_bytes: i32,
+    /// The last high watermark of each partition, unless it had an error.
+    ends: Vec<Option<i64>>,
 }
 
 impl Consumer {
@@ -35,6 +47,7 @@ impl Consumer {
             leader_epoch: -1,
             readings: vec![Reading::from(log_start); partitions],
             complete: vec![false; partitions],
+            session: None,
         }
     }
 
@@ -44,6 +57,12 @@ impl Consumer {
             let leader = self.world.connect_since((self.topic, 0), self.leader_epoch);
             let (mut client, epoch) = leader.await;
             self.leader_epoch = epoch;
+            let uses_session = self.readings.len() > 1 && !random::one_in(4);
+            self.session = uses_session.then(|| InSession {
+                session: Session::default(),
+                partition_max_bytes: 1 << random::between(10, 20),
+                ends: vec![None; self.readings.len()],
+            });
             while self.complete.contains(&false) && self.step(&mut client).await.is_ok() {
                 pause(self.world.think_ms()).await;
                 if !self.world.is_ending() && random::one_in(200) {
@@ -67,45 +86,97 @@ impl Consumer {
         let are_producers_done = self.world.are_producers_done();
         let partitions = 0..self.readings.len() as i32;
         let safe_ends: Vec<i64> = partitions
-            .clone()
             .map(|partition| self.world.safe_end((self.topic, partition)))
             .collect();
-        let request = FetchRequest {
-            max_wait_ms: random::below(2000) as i32,
-            min_bytes: random::below(2000) as i32,
-            max_bytes: 1 << random::between(10, 20),
-            session_epoch: -1,
-            topics: vec![FetchTopic {
-                topic_id: self.topic,
-                partitions: partitions
-                    .map(|partition| FetchPartition {
-                        partition,
-                        current_leader_epoch: self.leader_epoch,
-                        fetch_offset: self.readings[partition as usize].next,
-                        partition_max_bytes: 1 << random::between(10, 20),
-                        ..FetchPartition::default()
-                    })
-                    .collect(),
-                ..FetchTopic::default()
-            }],
-            ..FetchRequest::default()
-        };
-        let answer = client.call(FETCH, &request).await?;
+        let answer = client.call(FETCH, &self.request()).await?;
         let response: FetchResponse<'_> = answer.read();
-        for data in response
-            .responses
-            .iter()
-            .flat_map(|topic| &topic.partitions)
-        {
+        let mut is_at_end = vec![false; self.readings.len()];
+        for data in response.responses.iter().flat_map(|it| &it.partitions) {
             let index = data.partition_index as usize;
-            if self.take(data, safe_ends[index]) {
-                self.complete[index] |= are_producers_done;
-            }
+            is_at_end[index] = self.take(data, safe_ends[index]);
+        }
+        self.check_session(&response, &safe_ends, &mut is_at_end);
+        for (complete, is_at_end) in self.complete.iter_mut().zip(is_at_end) {
+            *complete |= is_at_end && are_producers_done;
         }
         let data = response.responses.iter().flat_map(|it| &it.partitions);
         match self.world.brokers > 0 && data.clone().any(|it| it.error_code != 0) {
             true => Err(Lost), // Another broker may lead the partition by now.
             false => Ok(()),
+        }
+    }
+
+    fn request(&mut self) -> FetchRequest<'static> {
+        if let Some(it) = self.session.as_mut().filter(|_| random::one_in(20)) {
+            it.partition_max_bytes = 1 << random::between(10, 20);
+        }
+        let max_bytes = self.session.as_ref().map(|it| it.partition_max_bytes);
+        let wanted = (0..)
+            .zip(&self.readings)
+            .map(|(partition, reading)| FetchPartition {
+                partition,
+                current_leader_epoch: self.leader_epoch,
+                fetch_offset: reading.next,
+                partition_max_bytes: max_bytes.unwrap_or_else(|| 1 << random::between(10, 20)),
+                ..FetchPartition::default()
+            });
+        let named = match &mut self.session {
+            Some(it) => it
+                .session
+                .request(wanted.map(|it| (self.topic, it)).collect()),
+            None => FetchRequest {
+                session_epoch: -1,
+                topics: vec![FetchTopic {
+                    topic_id: self.topic,
+                    partitions: wanted.collect(),
+                    ..FetchTopic::default()
+                }],
+                ..FetchRequest::default()
+            },
+        };
+        FetchRequest {
+            max_wait_ms: random::below(2000) as i32,
+            min_bytes: random::below(2000) as i32,
+            max_bytes: 1 << random::between(10, 20),
+            ..named
+        }
+    }
+
+    /// Checks what a session's response says by leaving partitions out: they have not changed, and have no records that would
+    /// have fitted.
+    fn check_session(
+        &mut self,
+        response: &FetchResponse<'_>,
+        safe_ends: &[i64],
+        is_at_end: &mut [bool],
+    ) {
+        let Some(InSession { session, ends, .. }) = &mut self.session else {
+            return;
+        };
+        assert_eq!(response.error_code, 0, "the session goes on");
+        session.answered(ErrorCode::None, response.session_id);
+        let mut has_records = false;
+        for data in response.responses.iter().flat_map(|it| &it.partitions) {
+            ends[data.partition_index as usize] =
+                (data.error_code == 0).then_some(data.high_watermark);
+            has_records |= data.records.is_some_and(|it| !it.is_empty());
+        }
+        for (index, end) in ends.iter().enumerate() {
+            let Some(end) = *end else { continue };
+            let (place, next, safe_end) = (
+                (self.topic, index),
+                self.readings[index].next,
+                safe_ends[index],
+            );
+            assert!(
+                end >= safe_end,
+                "the session has {place:?} end at offset {end}, but {safe_end} was safe"
+            );
+            assert!(
+                has_records || next >= end,
+                "the session withholds offset {next} of {place:?}"
+            );
+            is_at_end[index] = next == end;
         }
     }
 

@@ -48,6 +48,8 @@ defects! {
     RepairKeepsPrefix: "The repair of a compacted log keeps the records before the damage.";
     AbsenceKeepsPrefix: "A follower of a compacted log keeps its records after an absence longer than `delete.retention.ms`.";
     RepairedStaysUncleanable: "A log whose compaction has failed is not compacted after its repair.";
+    UnsentRecordsRest: "A fetch session waits for news of a partition whose records did not fit into the response.";
+    CommitsAreNoNews: "A partition does not tell fetch sessions that its high watermark has moved.";
 }
 
 impl Defect {

@@ -3,70 +3,23 @@
 //!
 //! Behaves as Kafka's `FetchManager`, `FetchContext` and `FetchSessionCacheShard`.
 
-use std::collections::{BTreeMap, HashMap};
+#[doc(hidden)]
+pub mod news;
+#[doc(hidden)]
+pub mod partitions;
+mod wanted;
+
+use std::collections::HashMap;
 use std::ops::Range;
-use std::sync::Arc;
 
 use twox_hash::XxHash3_64;
 
-use crate::base::{MonoMs, TopicId};
+use crate::base::MonoMs;
 use crate::limits::FETCH_SESSIONS_BYTES_MAX;
 use crate::protocol::ErrorCode;
 use crate::quota::budget::{Budget, Charge, Payer, allowance, with_reserve};
-
-/// The memory of a session, and also of each of its partitions, without the names of topics.
-const ENTRY_BYTES: usize = 256;
-
-/// The key of a topic in a request: its name up to version 12, and its id from version 13.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub enum TopicKey {
-    /// Versions 4 to 12.
-    Name(Arc<str>),
-    /// Versions 13 and later.
-    Id(TopicId),
-}
-
-/// The key of a partition in a request.
-pub type PartitionKey = (TopicKey, i32);
-
-/// A partition that a request fetches.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Wanted {
-    pub key: PartitionKey,
-    pub params: FetchParams,
-    /// The name that the topic had when the session first saw its id.
-    pub name: Option<Arc<str>>,
-}
-
-/// The parameters of a fetch from one partition.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct FetchParams {
-    /// The offset to read from.
-    pub fetch_offset: i64,
-    /// The maximum number of record bytes.
-    pub max_bytes: i32,
-    /// The leader epoch that the client knows, or -1.
-    pub current_leader_epoch: i32,
-    /// The epoch of the last record that the client has, or -1.
-    pub last_fetched_epoch: i32,
-    /// The start of a follower's log, or -1.
-    pub log_start_offset: i64,
-}
-
-/// The fields of a partition's response that a session compares.
-#[derive(Clone, Copy, Debug)]
-pub struct FetchOutcome {
-    /// The number of record bytes in the response.
-    pub record_bytes: usize,
-    /// The partition's high watermark, or -1.
-    pub high_watermark: i64,
-    /// The partition's log start offset, or -1.
-    pub log_start_offset: i64,
-    /// True if the partition has an error.
-    pub failed: bool,
-    /// True if the client has to read somewhere else.
-    pub redirects: bool,
-}
+use partitions::{ENTRY_BYTES, SessionPartitions, partition_bytes};
+pub use wanted::{FetchOutcome, FetchParams, PartitionKey, TopicKey, Wanted};
 
 /// The epoch of a full fetch, which creates a session.
 const INITIAL_EPOCH: i32 = 0;
@@ -97,89 +50,15 @@ pub enum Context {
     },
 }
 
-struct Cached {
-    wanted: Wanted,
-    high_watermark: i64,
-    log_start_offset: i64,
-}
-
-impl Cached {
-    /// Stores the response. Returns true if it must be sent.
-    fn update(&mut self, outcome: &FetchOutcome) -> bool {
-        let news = outcome.record_bytes > 0
-            || outcome.failed
-            || outcome.redirects
-            || self.high_watermark != outcome.high_watermark
-            || self.log_start_offset != outcome.log_start_offset;
-        // After an error, send the partition again once it has none.
-        self.high_watermark = if outcome.failed {
-            -1
-        } else {
-            outcome.high_watermark
-        };
-        self.log_start_offset = outcome.log_start_offset;
-        news
-    }
-}
-
 struct Session {
     epoch: i32,
     uses_ids: bool,
     created: MonoMs,
     last_used: MonoMs,
-    held_bytes: usize,
-    /// The part of `held_bytes` that the budget has admitted.
+    /// The memory of its partitions, as far as the budget has admitted it.
     memory: Charge,
     _slot: Charge,
-    next_place: u64,
-    places: HashMap<PartitionKey, u64>,
-    partitions: BTreeMap<u64, Cached>,
-}
-
-impl Session {
-    fn upsert(&mut self, wanted: &Wanted) -> &mut Cached {
-        let place = *self.places.entry(wanted.key.clone()).or_insert_with(|| {
-            self.next_place += 1;
-            self.next_place
-        });
-        let cached = self.partitions.entry(place).or_insert_with(|| {
-            self.held_bytes += partition_bytes(&wanted.key);
-            Cached {
-                wanted: wanted.clone(),
-                high_watermark: -1,
-                log_start_offset: -1,
-            }
-        });
-        cached.wanted.params = wanted.params;
-        cached
-    }
-
-    fn forget(&mut self, key: &PartitionKey) {
-        if let Some(place) = self.places.remove(key) {
-            self.partitions.remove(&place);
-            self.held_bytes -= partition_bytes(key);
-        }
-    }
-
-    /// Moves a partition with records in the response to the end, so that others get their turn.
-    fn move_to_end(&mut self, key: &PartitionKey) {
-        if let Some(place) = self.places.get_mut(key)
-            && let Some(cached) = self.partitions.remove(place)
-        {
-            self.next_place += 1;
-            *place = self.next_place;
-            self.partitions.insert(*place, cached);
-        }
-    }
-}
-
-/// The memory of a session for a partition. This counts the topic's name for each partition, although they may share
-/// it.
-fn partition_bytes((topic, _): &PartitionKey) -> usize {
-    match topic {
-        TopicKey::Name(name) => ENTRY_BYTES + name.len(),
-        TopicKey::Id(_) => ENTRY_BYTES,
-    }
+    partitions: SessionPartitions,
 }
 
 /// The sessions of one shard. Their ids are random, from the shard's own range. So a client whose session was lost does
@@ -221,6 +100,21 @@ impl FetchSessions {
         asked: Vec<Wanted>,
         forgotten: &[PartitionKey],
     ) -> Result<(Context, Vec<Wanted>), ErrorCode> {
+        let (context, asked) = self.open(now, id, epoch, uses_ids, asked, forgotten)?;
+        Ok((context, self.partitions(context).map_or(asked, all_of)))
+    }
+
+    /// The same, but the partitions of an incremental fetch stay with their [session](Self::partitions).
+    #[doc(hidden)]
+    pub fn open(
+        &mut self,
+        now: MonoMs,
+        id: i32,
+        epoch: i32,
+        uses_ids: bool,
+        asked: Vec<Wanted>,
+        forgotten: &[PartitionKey],
+    ) -> Result<(Context, Vec<Wanted>), ErrorCode> {
         if epoch == INITIAL_EPOCH || epoch == FINAL_EPOCH {
             self.close(id);
             let context = if epoch == FINAL_EPOCH {
@@ -241,34 +135,41 @@ impl FetchSessions {
             return Err(ErrorCode::FetchSessionTopicIdError);
         }
         for wanted in &asked {
-            session.upsert(wanted);
+            session.partitions.upsert(wanted);
         }
         for key in forgotten {
-            session.forget(key);
+            session.partitions.forget(key);
         }
         if session.partitions.is_empty() {
             self.close(id);
             return Ok((Context::Sessionless, dedup(asked)));
         }
-        let all = session
-            .partitions
-            .values()
-            .map(|cached| cached.wanted.clone())
-            .collect();
-        let more = session.held_bytes.saturating_sub(session.memory.bytes());
+        let held_bytes = session.partitions.held_bytes();
+        let more = held_bytes.saturating_sub(session.memory.bytes());
         if more > 0 && !self.memory.admits(session.memory.payer(), more) {
             // The session exceeds the memory limit. The response ends the client's session.
+            let all = all_of(&mut session.partitions);
             self.close(id);
             return Ok((Context::Sessionless, all));
         }
-        session.memory.set(session.held_bytes);
+        session.memory.set(held_bytes);
         session.last_used = now;
         session.epoch = next_epoch(session.epoch);
         let context = Context::Incremental {
             id,
             epoch: session.epoch,
         };
-        Ok((context, all))
+        Ok((context, Vec::new()))
+    }
+
+    /// The partitions of an incremental fetch, unless its session has ended or has begun another request.
+    #[doc(hidden)]
+    pub fn partitions(&mut self, context: Context) -> Option<&mut SessionPartitions> {
+        let Context::Incremental { id, epoch } = context else {
+            return None;
+        };
+        let session = self.sessions.get_mut(&id)?;
+        (session.epoch == epoch).then_some(&mut session.partitions)
     }
 
     /// Ends a request. Returns the session id for the response, and for each partition if it must be sent.
@@ -279,31 +180,21 @@ impl FetchSessions {
         uses_ids: bool,
         answers: &[(Wanted, FetchOutcome)],
     ) -> Result<(i32, Vec<bool>), ErrorCode> {
-        self.finish_for(Payer::default, now, context, uses_ids, answers)
-    }
-
-    /// The same for a known principal, which pays for a new session.
-    #[doc(hidden)]
-    pub fn finish_for(
-        &mut self,
-        payer: impl FnOnce() -> Payer,
-        now: MonoMs,
-        context: Context,
-        uses_ids: bool,
-        answers: &[(Wanted, FetchOutcome)],
-    ) -> Result<(i32, Vec<bool>), ErrorCode> {
         match context {
             Context::Sessionless => Ok((0, vec![true; answers.len()])),
             Context::Full => {
-                let id = self.create(&payer(), now, uses_ids, answers).unwrap_or(0);
+                let id = self.create(&Payer::default(), now, uses_ids, answers);
                 Ok((id, vec![true; answers.len()]))
             }
-            Context::Incremental { id, epoch } => self
-                .sessions
-                .get_mut(&id)
-                .filter(|session| session.epoch == epoch)
-                .map(|session| (id, update(session, answers)))
-                .ok_or(ErrorCode::InvalidFetchSessionEpoch),
+            Context::Incremental { id, .. } => {
+                let partitions = self.partitions(context);
+                let partitions = partitions.ok_or(ErrorCode::InvalidFetchSessionEpoch)?;
+                let is_new = |(wanted, outcome): &(Wanted, FetchOutcome)| {
+                    let slot = partitions.slot_of(&wanted.key);
+                    slot.is_some_and(|slot| partitions.answer(slot, wanted, outcome, None))
+                };
+                Ok((id, answers.iter().map(is_new).collect()))
+            }
         }
     }
 
@@ -334,17 +225,19 @@ impl FetchSessions {
         usage
     }
 
-    fn create(
+    /// Creates the session of a full fetch, for which a principal pays. Returns its id, or 0 if there is no room.
+    #[doc(hidden)]
+    pub fn create(
         &mut self,
         payer: &Payer,
         now: MonoMs,
         uses_ids: bool,
         answers: &[(Wanted, FetchOutcome)],
-    ) -> Option<i32> {
+    ) -> i32 {
         let keys = answers.iter().map(|(wanted, _)| &wanted.key);
         let bytes = ENTRY_BYTES + keys.map(partition_bytes).sum::<usize>();
         if !self.make_room(payer, now, answers.len(), bytes) {
-            return None;
+            return 0;
         }
         let id = self.free_id();
         let mut session = Session {
@@ -352,18 +245,15 @@ impl FetchSessions {
             uses_ids,
             created: now,
             last_used: now,
-            held_bytes: ENTRY_BYTES,
             memory: self.memory.charge(payer, bytes),
             _slot: self.slots.charge(payer, 1),
-            next_place: 0,
-            places: HashMap::with_capacity(answers.len()),
-            partitions: BTreeMap::new(),
+            partitions: SessionPartitions::default(),
         };
         for (wanted, outcome) in answers {
-            session.upsert(wanted).update(outcome);
+            session.partitions.add_answered(wanted, outcome);
         }
         self.sessions.insert(id, session);
-        Some(id)
+        id
     }
 
     /// Makes room for a session with this number of partitions and bytes. If the payer gets no slot, this removes a stale
@@ -423,21 +313,10 @@ impl FetchSessions {
     }
 }
 
-fn update(session: &mut Session, answers: &[(Wanted, FetchOutcome)]) -> Vec<bool> {
-    let mut sent = Vec::with_capacity(answers.len());
-    for (wanted, outcome) in answers {
-        let place = session.places.get(&wanted.key).copied();
-        let cached = place.and_then(|place| session.partitions.get_mut(&place));
-        let news = cached.is_some_and(|cached| {
-            cached.wanted.name.clone_from(&wanted.name);
-            cached.update(outcome)
-        });
-        if news && outcome.record_bytes > 0 {
-            session.move_to_end(&wanted.key);
-        }
-        sent.push(news);
-    }
-    sent
+fn all_of(partitions: &mut SessionPartitions) -> Vec<Wanted> {
+    partitions.look(None);
+    let all = partitions.due().into_iter();
+    all.map(|(_, wanted)| wanted).collect()
 }
 
 /// Removes duplicate partitions. The first one stays in its place, with the values of the last one.

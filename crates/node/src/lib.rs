@@ -19,7 +19,7 @@ pub mod turns;
 
 use ringlog_auth::access;
 use ringlog_base as base;
-use ringlog_coordinator::{group, share_partition, share_state, transaction};
+use ringlog_coordinator::{fetch_session, group, share_partition, share_state, transaction};
 use ringlog_io::io;
 use ringlog_limits as limits;
 use ringlog_log::{log, partition, replication};

@@ -3,6 +3,7 @@
 pub(super) mod damages;
 pub(super) mod health;
 pub(super) mod moving;
+pub(super) mod subscribers;
 mod tails;
 
 use std::cell::{Cell, Ref, RefCell};
@@ -33,6 +34,7 @@ use crate::shard::calls::condition::Condition;
 use crate::shard::hosted::damages::{Damages, Suspects};
 use crate::shard::hosted::health::Health;
 use crate::shard::hosted::moving::Move;
+use crate::shard::hosted::subscribers::Subscribers;
 use crate::shard::hosted::tails::Tail;
 use crate::shard::metrics::Meter;
 
@@ -80,6 +82,7 @@ pub struct Hosted {
     pub(crate) suspects: Suspects,
     pub health: Health,
     pub meter: Meter,
+    subscribers: Subscribers,
     /// The deleted segments whose files still have their names, oldest first.
     pub(crate) to_delete: RefCell<Vec<Offset>>,
     /// Held while such files are renamed.
@@ -186,6 +189,7 @@ impl Hosted {
             suspects: Suspects::default(),
             health: Health::default(),
             meter: Meter::default(),
+            subscribers: Subscribers::default(),
             to_delete: RefCell::default(),
             deleting: Default::default(),
             may_have_removed: Cell::default(),

@@ -96,6 +96,7 @@ impl Partitions {
                 state.retention(clock::now(), effects);
             }
         });
+        self.tell_sessions(hosted);
     }
 
     /// Takes new registrations of brokers. A follower may join the ISR only with its newest one.
@@ -110,8 +111,14 @@ impl Partitions {
                 self.storage.change(&hosted, |state, effects| {
                     state.set_replicas(clock::now(), replicas, effects)
                 });
+                self.tell_sessions(&hosted);
             }
         }
+    }
+
+    /// Has all fetch sessions read a partition again. After a change of its replicas, the leader must hear from each follower.
+    fn tell_sessions(&self, hosted: &Hosted) {
+        hosted.tell_all(|waiter| self.storage.watchers.wake_soon(waiter));
     }
 
     /// Makes this replica the leader of its partition.

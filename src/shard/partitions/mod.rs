@@ -6,6 +6,7 @@ mod closest;
 pub(crate) mod delete_records;
 pub(crate) mod followers;
 pub(crate) mod lookups;
+mod pieces;
 pub(crate) mod read;
 pub(crate) mod settings;
 mod throttle;

@@ -3,7 +3,8 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::{MonoMs, Offset, TopicPartition};
+use crate::base::{MonoMs, Offset, ShardId, TopicPartition};
+use crate::fetch_session::news::{News, Waiter};
 use crate::io::clock;
 use crate::io::timer::TaskBell;
 use crate::limits::{CROWDED_WATCH_MS, READABLE_WAIT_MS_MAX};
@@ -53,6 +54,16 @@ impl Watch {
             watch.add(id, offset);
         }
         partitions.metrics.parked_fetches.increment();
+        watch
+    }
+
+    /// Watches the partitions of a session, on the session's shard. Their owners tell it of changes.
+    pub(crate) fn of_session(partitions: &Rc<Partitions>, shard: ShardId, news: &News) -> Watch {
+        let watch = Watch::register(partitions, std::iter::empty());
+        let token = watch.token;
+        if let Some(waiter) = news.wait(Waiter { shard, token }) {
+            partitions.storage.watchers.wake(waiter.token);
+        }
         watch
     }
 

@@ -10,7 +10,7 @@ pub mod registry;
 pub mod session;
 pub mod share_sessions;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -37,6 +37,8 @@ pub struct Clients {
     pub(crate) counts: Arc<ConnectionCounts>,
     pub admission: admission::Admission,
     pub sessions: RefCell<FetchSessions>,
+    /// Counts the changes of the cluster after which those sessions must read all their partitions again.
+    pub(super) fetch_rules: Cell<u64>,
     /// The limits on memory, which stop the reading of requests.
     pub pressure: Rc<pressure::Pressure>,
     /// The requests that are only partly received.
@@ -67,6 +69,7 @@ impl Clients {
             counts: start.connection_counts.clone(),
             admission: admission::Admission::new(start.connection_counts.clone()),
             sessions: RefCell::new(sessions),
+            fetch_rules: Cell::default(),
             pressure: Rc::new(pressure::Pressure::new(shards)),
             arrivals: Default::default(),
             refusals: RefCell::default(),

@@ -17,7 +17,7 @@ mod fetcher;
 mod isr;
 mod offsets;
 mod repair;
-mod session;
+pub(crate) mod session;
 mod tiered;
 
 use std::cell::RefCell;

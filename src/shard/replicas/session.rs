@@ -11,7 +11,7 @@ use crate::protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic,
 type Key = (TopicId, i32);
 
 #[derive(Default)]
-pub(super) struct Session {
+pub(crate) struct Session {
     id: i32,
     /// The number of the next request. 0 asks for a new session, with all partitions.
     epoch: i32,
@@ -21,7 +21,7 @@ pub(super) struct Session {
 
 impl Session {
     /// The request for exactly these partitions.
-    pub(super) fn request(
+    pub(crate) fn request(
         &mut self,
         wanted: Vec<(TopicId, FetchPartition)>,
     ) -> FetchRequest<'static> {
@@ -49,7 +49,7 @@ impl Session {
 
     /// Takes the outcome of the last request. Returns false if the leader no longer knows the session: the next request
     /// begins a new one.
-    pub(super) fn answered(&mut self, error: ErrorCode, session_id: i32) -> bool {
+    pub(crate) fn answered(&mut self, error: ErrorCode, session_id: i32) -> bool {
         match error {
             ErrorCode::FetchSessionIdNotFound => *self = Session::default(),
             ErrorCode::InvalidFetchSessionEpoch | ErrorCode::FetchSessionTopicIdError => {
@@ -70,7 +70,7 @@ impl Session {
     }
 
     /// The next request replaces the session. Its response has news of all partitions again.
-    pub(super) fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         self.epoch = 0;
     }
 }

@@ -95,6 +95,7 @@ impl Storage {
                 Effect::Wake { token } => self.watchers.wake(token),
             }
         }
+        hosted.tell_changes(|waiter| self.watchers.wake_soon(waiter));
         hosted.progress.notify();
     }
 

@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::rc::Rc;
 
+use crate::fetch_session::news::Waiter;
 use crate::io::timer::TaskBell;
 
 /// The waiting fetches of a shard.
@@ -11,6 +12,9 @@ use crate::io::timer::TaskBell;
 pub struct Watchers {
     next: Cell<u64>,
     waiting: RefCell<HashMap<u64, Rc<TaskBell>>>,
+    /// Fetches, here or on other shards, whose sessions have got news.
+    with_news: RefCell<Vec<Waiter>>,
+    news_bell: TaskBell,
     /// True during a shutdown: fetches return the available records without waiting.
     are_over: Cell<bool>,
 }
@@ -33,6 +37,18 @@ impl Watchers {
         if let Some(bell) = self.waiting.borrow().get(&token) {
             bell.ring();
         }
+    }
+
+    /// The session of this fetch has got news.
+    pub fn wake_soon(&self, waiter: Waiter) {
+        self.with_news.borrow_mut().push(waiter);
+        self.news_bell.ring();
+    }
+
+    /// Waits for such fetches.
+    pub async fn with_news(&self) -> Vec<Waiter> {
+        self.news_bell.rung().await;
+        self.with_news.take()
     }
 
     /// Ends the waits of all fetches. Later ones do not wait either.

@@ -1,3 +1,5 @@
+mod changes;
+
 use super::*;
 use std::collections::HashSet;
 
@@ -202,11 +204,7 @@ fn one_principal_leaves_slots_and_memory_for_others() {
         let mut sessions = FetchSessions::new(0, 1, slots, 0);
         sessions.memory.set_max(memory);
         let answers = [(wanted(0, 0), outcome(0, 0))];
-        let mut gets_one = |user| {
-            let payer = || Payer::user(user);
-            let finished = sessions.finish_for(payer, NOW, Context::Full, false, &answers);
-            finished.unwrap().0 != 0
-        };
+        let mut gets_one = |user| sessions.create(&Payer::user(user), NOW, false, &answers) != 0;
         assert_eq!((0..100).filter(|_| gets_one("a")).count(), expected);
         assert!(gets_one("b"));
     }

@@ -74,6 +74,8 @@ pub struct Partition {
     watchers: Watchers,
     /// The fetches of followers that wait for new records.
     waiting_followers: Watchers,
+    /// Consumers wait for the next records without being among the watchers.
+    is_awaited: bool,
     /// Rolled segments that are not sealed, oldest first: their indexes are in memory only.
     to_seal: VecDeque<Arc<SealedSegment>>,
     /// Segments that retention has deleted before their seal completed.
@@ -120,6 +122,7 @@ impl Partition {
             wait_safe: ParkedAcks::default(),
             watchers: Watchers::default(),
             waiting_followers: Watchers::default(),
+            is_awaited: false,
             to_seal: VecDeque::new(),
             doomed: Vec::new(),
             truncating: None,
@@ -217,6 +220,17 @@ impl Partition {
         self.watchers.watch(token, offset)
     }
 
+    /// Says if consumers wait for the next records, whom the driver wakes itself. It has to call [`pump`](Self::pump) as
+    /// after [`watch`](Self::watch).
+    #[doc(hidden)]
+    #[inline]
+    pub fn set_awaited(&mut self, is_awaited: bool) {
+        self.is_awaited = is_awaited;
+        if is_awaited {
+            self.make_readable();
+        }
+    }
+
     /// True if the log has records that consumers may not read yet.
     pub fn has_unreadable(&self) -> bool {
         self.high_watermark < self.log.log_end_offset()
@@ -234,7 +248,7 @@ impl Partition {
 
     /// True if consumers may be waiting for the next records. Those of a follower never ask the leader.
     fn has_readers(&self) -> bool {
-        self.watchers.len() > 0 || !self.replicas.others.is_empty()
+        self.is_awaited || self.watchers.len() > 0 || !self.replicas.others.is_empty()
     }
 
     /// A consumer waits for appended records. If they are only unreadable because they are not synced, this starts a

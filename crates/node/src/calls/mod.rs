@@ -73,6 +73,9 @@ pub enum Message {
         /// The token of the call.
         token: u64,
     },
+    /// The session of a waiting fetch has news.
+    #[doc(hidden)]
+    Wake { token: u64 },
     /// A request to the control thread.
     ToControl(Box<ControlRequest>),
     /// The control thread's answer to a request.

@@ -11,6 +11,7 @@ use crate::base::{
     LeaderEpoch, MonoMs, NodeId, Offset, ProducerEpoch, ProducerId, TopicId, TopicPartition,
 };
 use crate::calls::share::{Acknowledge, AcquireJob, Leave, ShareResult, ShareWatchJob};
+use crate::fetch_session::news::{News, Slot};
 use crate::group;
 use crate::io::send_queue::Piece;
 use crate::log::{JoiningProducer, Ticket, Writer};
@@ -30,6 +31,9 @@ pub enum Call {
     ProduceFor(Writer, ProduceJob),
     /// Read batches, and wait for them if requested.
     Fetch(FetchJob),
+    /// Read batches for a session, which then hears of the next change of each partition.
+    #[doc(hidden)]
+    Subscribe(Box<(FetchJob, Subscription)>),
     /// Wait until one of the partitions has new records.
     Watch(WatchJob),
     /// Acquire records for a member of a share group.
@@ -137,6 +141,38 @@ impl super::Question for (Writer, ProduceJob) {
     fn answer(reply: Reply) -> Option<Vec<ProduceResult>> {
         <ProduceJob as super::Question>::answer(reply)
     }
+}
+
+impl super::Question for (FetchJob, Option<Subscription>) {
+    type Call = Call;
+    type Reply = Reply;
+    type Answer = FetchResult;
+
+    #[inline]
+    fn into_call(self) -> Call {
+        match self {
+            (job, None) => Call::Fetch(job),
+            (job, Some(subscription)) => Call::Subscribe(Box::new((job, subscription))),
+        }
+    }
+
+    #[inline]
+    fn answer(reply: Reply) -> Option<FetchResult> {
+        <FetchJob as super::Question>::answer(reply)
+    }
+}
+
+/// The session that a [`FetchJob`] reads for.
+#[doc(hidden)]
+pub struct Subscription {
+    pub news: Arc<News>,
+    /// The session's number for each item.
+    pub slots: Vec<Slot>,
+}
+
+impl Subscription {
+    /// The end of a partition that the session must read again without news.
+    pub const UNWATCHED: Offset = Offset(i64::MAX);
 }
 
 /// A request to the group coordinator of one partition of `__consumer_offsets`.
@@ -271,6 +307,7 @@ pub struct FetchResult {
     /// A part for each item.
     pub parts: Vec<FetchPart>,
     /// For each item, the offset from which on records are new to the read: the high watermark, or for a follower the log's end.
+    /// For a [`Subscription`], it is the end of what the client may read.
     #[doc(hidden)]
     pub ends: Vec<Offset>,
     /// The bytes that count towards `min_bytes`. They include those that a limit has kept out of the parts.

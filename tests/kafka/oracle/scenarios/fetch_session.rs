@@ -4,6 +4,7 @@ use ringlog::protocol::ApiKey;
 use ringlog::protocol::messages::FetchResponse;
 
 use super::fetch::{Fetch, Part, fetch_request};
+use super::log_admin;
 use super::produce::produce;
 use super::topics::delete_request;
 use crate::oracle::batches::plain;
@@ -13,12 +14,19 @@ use crate::oracle::pair::{Pair, Side};
 pub fn run(pair: &mut Pair) {
     for version in pair.versions(ApiKey::Fetch) {
         if version >= 7 {
-            session(pair, version);
+            session(pair, version, (0, 0));
             wrong(pair, version);
             outlived(pair, version);
         }
+        // A client that waits is subscribed to its partitions. These versions name topics in both ways.
+        if matches!(version, 12 | 17) {
+            session(pair, version, SHORT_WAIT);
+            quiet(pair, version);
+        }
     }
 }
+
+const SHORT_WAIT: (i32, i32) = (1, 1);
 
 /// A request in a session: the partitions that get records before it, its epoch, the partitions to fetch with offset
 /// and limit, and the partitions to remove.
@@ -50,8 +58,8 @@ const SESSION: &[Step] = &[
     ("the right epoch after wrong ones", &[], 14, &[], &[]),
 ];
 
-fn session(pair: &mut Pair, version: i16) {
-    let topic = format!("fs-{version}");
+fn session(pair: &mut Pair, version: i16, wait: (i32, i32)) {
+    let topic = format!("fs-{version}{}", if wait.0 > 0 { "-waits" } else { "" });
     let topic = topic.as_str();
     pair.create_topic(topic, 3, &[]);
     let all = [(topic, 0, 0, 1000), (topic, 1, 0, 1000)];
@@ -64,6 +72,7 @@ fn session(pair: &mut Pair, version: i16) {
         let forgotten: Vec<_> = forgotten.iter().map(|index| (topic, *index)).collect();
         let fetch = Fetch {
             forgotten,
+            wait,
             ..Fetch::parts(&parts)
         };
         continued(pair, version, what, *epoch, fetch);
@@ -78,8 +87,54 @@ fn session(pair: &mut Pair, version: i16) {
         ("a full request within the session", 0, &all),
         ("the old session is gone", 17, &[]),
     ] {
-        continued(pair, version, what, epoch, Fetch::parts(parts));
+        let fetch = Fetch {
+            wait,
+            ..Fetch::parts(parts)
+        };
+        continued(pair, version, what, epoch, fetch);
     }
+}
+
+/// Changes of partitions that the session has left alone for a while.
+fn quiet(pair: &mut Pair, version: i16) {
+    let (topic, other) = (format!("fs-quiet-{version}"), format!("fs-other-{version}"));
+    let (topic, other) = (topic.as_str(), other.as_str());
+    pair.create_topic(topic, 4, &[]);
+    pair.create_topic(other, 1, &[]);
+    let mut all = Vec::from_iter((0..4).map(|index| (topic, index, 0, 1000)));
+    all.push((other, 0, 0, 1000));
+    open(pair, version, "session", &all);
+    let mut epoch = 0;
+    let mut next = |pair: &mut Pair, what: &str, parts: &[Part<'_>], max_bytes, min_bytes| {
+        epoch += 1;
+        let fetch = Fetch {
+            wait: (SHORT_WAIT.0, min_bytes),
+            max_bytes,
+            ..Fetch::parts(parts)
+        };
+        continued(pair, version, what, epoch, fetch);
+    };
+    let at = |index, offset| (topic, index, offset, 1000);
+    next(pair, "all are quiet", &[], 1000, 1);
+    for index in [3, 1, 2] {
+        add(pair, topic, index);
+    }
+    next(pair, "only the first fits", &[], 1, 1);
+    next(pair, "the second has its turn", &[at(1, 1)], 1, 1);
+    next(pair, "the third has its turn", &[at(2, 1)], 1, 1);
+    next(pair, "all are at their ends", &[at(3, 1)], 1000, 1);
+    next(pair, "one goes back", &[at(2, 0)], 1000, 1);
+    next(pair, "it returns to its end", &[at(2, 1)], 1000, 1);
+    pair.ask("delete records", |_| {
+        log_admin::delete(2, &[(topic, &[(1, 1)])], 0)
+    });
+    next(pair, "a start has moved", &[], 1000, 1);
+    add(pair, topic, 0);
+    next(pair, "too few bytes", &[], 1000, 999);
+    next(pair, "quiet again", &[at(0, 1)], 1000, 1);
+    pair.ask("delete a topic", |_| delete_request(6, &[other]));
+    pair.await_gone(other);
+    next(pair, "a quiet topic is deleted", &[], 1000, 1);
 }
 
 fn continued(pair: &mut Pair, version: i16, what: &str, epoch: i32, fetch: Fetch<'_>) {

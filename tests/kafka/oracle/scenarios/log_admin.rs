@@ -19,7 +19,7 @@ use crate::oracle::client::{Request, request};
 use crate::oracle::pair::Pair;
 
 /// A topic with partitions and offsets.
-type Deleted = (&'static str, &'static [(i32, i64)]);
+type Deleted<'a> = (&'a str, &'static [(i32, i64)]);
 
 const DELETIONS: &[(&str, &[Deleted])] = &[
     ("some", &[("dr", &[(0, 2)])]),

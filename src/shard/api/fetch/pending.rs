@@ -1,0 +1,425 @@
+//! A fetch on the shard of its connection: it asks the owners of its partitions, and waits until they have enough.
+
+use std::collections::HashMap;
+use std::future::{Future, poll_fn};
+use std::pin::Pin;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::task::Poll;
+
+use crate::access::Access;
+use crate::base::{MonoMs, Offset, ShardId};
+use crate::fetch_session::news::{News, Slot};
+use crate::fetch_session::partitions::View;
+use crate::fetch_session::{Context, FetchOutcome, Wanted};
+use crate::io::executor::yield_to_io;
+use crate::limits::{CROWDED_WATCH_MS, FOLLOWER_REPORTS_PER_LAG};
+use crate::metadata::Route;
+use crate::node::calls::shard::{
+    FetchItem, FetchJob, FetchPart, FetchResult, Follower, Subscription, WatchJob,
+};
+use crate::protocol::ErrorCode;
+use crate::shard::Shard;
+use crate::shard::api::readable::Readable;
+use crate::shard::hub::pending::Pending;
+use crate::shard::partitions::watch::Watch;
+use crate::shard::peers::peer::Peer;
+use crate::shard::peers::pressure::Held;
+
+/// A waiting fetch with at most this number of partitions does not count against the shard's memory.
+const UNCOUNTED_PARTITIONS_MAX: usize = 1000;
+/// The memory of a fetch for one partition, here and at the partition's owner.
+const PARTITION_BYTES: usize = 2 * size_of::<Part>();
+
+pub(super) struct PendingFetch {
+    pub context: Context,
+    pub uses_ids: bool,
+    pub read_committed: bool,
+    pub is_impatient: bool,
+    pub follower: Option<Follower>,
+    /// True for a consumer that can read from followers.
+    pub may_follow: bool,
+    /// The consumer's rack, if it should read from the closest replica.
+    pub rack: Option<Arc<str>>,
+    pub deadline: MonoMs,
+    /// If the request could not wait for lack of memory, the time until the client may ask again.
+    pub pause_ms: i64,
+    pub min_bytes: usize,
+    pub max_bytes: usize,
+    /// The bytes of the last read that count towards `min_bytes`.
+    pub available_bytes: usize,
+    /// The session's list of changed partitions, if the fetch reads only those.
+    pub news: Option<Arc<News>>,
+    /// The partitions of the last read, in the order in which they are served.
+    pub parts: Vec<Part>,
+    /// The partitions that were refused when the request arrived. They end the response.
+    pub refused: Vec<Part>,
+}
+
+pub(super) struct Part {
+    /// Its number in the session, if the fetch is incremental.
+    pub slot: Slot,
+    pub wanted: Wanted,
+    pub place: Result<Route, ErrorCode>,
+    pub answer: Option<FetchPart>,
+    /// Records from here on are new to the answer.
+    end: Offset,
+}
+
+impl PendingFetch {
+    /// Finds the partitions to read first: those of the request, or those of its session that are due.
+    pub(super) fn find_partitions(
+        &mut self,
+        shard: &Shard,
+        access: &Access,
+        named: Vec<Wanted>,
+        now: MonoMs,
+    ) {
+        let wanted = match shard.clients.sessions.borrow_mut().partitions(self.context) {
+            Some(session) => {
+                self.news = session.look(self.view(shard, now));
+                session.due()
+            }
+            None => (0..).zip(named).collect(),
+        };
+        self.locate(shard, access, wanted);
+        self.refused = self.parts.extract_if(.., |it| it.place.is_err()).collect();
+        if self.refused.iter().any(Part::is_misdirected) {
+            self.deadline = now;
+        }
+    }
+
+    /// `None` if the owners do not tell of all that matters to this client. An impatient one also gets records that are not synced
+    /// yet, and an old one must hear that this broker no longer leads.
+    fn view(&self, shard: &Shard, now: MonoMs) -> Option<View> {
+        let period_ms = || shard.config().replica_lag_time_max_ms as u64 / FOLLOWER_REPORTS_PER_LAG;
+        let is_told = self.follower.is_some() || (self.may_follow && !self.is_impatient);
+        is_told.then(|| View {
+            rules: shard.clients.fetch_rules.get(),
+            read_committed: self.read_committed,
+            rack: self.rack.clone(),
+            follower: self.follower.map(|it| (it.node, it.broker_epoch)),
+            period: self.follower.map_or(0, |_| now.0 / period_ms().max(1)),
+        })
+    }
+
+    fn locate(&mut self, shard: &Shard, access: &Access, wanted: Vec<(Slot, Wanted)>) {
+        let image = shard.image();
+        let mut readable = Readable::new(access, self.follower.is_some());
+        let parts = wanted.into_iter().map(|(slot, mut wanted)| {
+            let place = readable.locate(&image, &mut wanted, self.may_follow);
+            Part {
+                slot,
+                wanted,
+                place,
+                answer: place.err().map(FetchPart::failed),
+                end: Subscription::UNWATCHED,
+            }
+        });
+        self.parts = parts.collect();
+    }
+
+    /// Reads the partitions. Other tasks of the core get their turn before and after many of them.
+    pub(super) async fn serve(
+        &mut self,
+        shard: &Rc<Shard>,
+        peer: &Peer,
+        access: &Access,
+        held: Held,
+    ) {
+        let held = self.hold(shard, held);
+        if held.is_some() {
+            yield_to_io().await;
+        }
+        match self.news.clone() {
+            Some(news) => self.read_changes(shard, access, &news).await,
+            None => self.read_everything(shard).await,
+        }
+        self.trim();
+        if self.pause_ms > 0 && !self.is_satisfied() {
+            shard.mute(peer, self.pause_ms);
+        }
+        if held.is_some() {
+            yield_to_io().await;
+        }
+    }
+
+    /// Counts the memory of a waiting request after its frame is freed. Small amounts do not count, because the number
+    /// of connections is limited. But with a session, a short request can fetch many partitions, so it may wait only
+    /// while enough memory is free. Otherwise the connection waits before its next request, which needs no memory.
+    fn hold(&mut self, shard: &Shard, mut held: Held) -> Option<Held> {
+        let partitions = self.parts.len() + self.refused.len();
+        if partitions <= UNCOUNTED_PARTITIONS_MAX {
+            return None;
+        }
+        held.change(partitions * PARTITION_BYTES);
+        if !shard.clients.pressure.is_low() {
+            let now = shard.now().mono;
+            let wait_ms = self.deadline.0.saturating_sub(now.0).min(CROWDED_WATCH_MS);
+            self.pause_ms = wait_ms as i64;
+            self.deadline = now;
+        }
+        Some(held)
+    }
+
+    /// Reads all partitions until the response has enough data or must be sent. A single owner waits for that itself.
+    async fn read_everything(&mut self, shard: &Rc<Shard>) {
+        let owners = self.by_owner();
+        if owners.len() <= 1 {
+            return self.read(shard, &owners, Some(self.deadline)).await;
+        }
+        loop {
+            self.read(shard, &owners, None).await;
+            if self.must_answer(shard) {
+                return;
+            }
+            let watches = owners
+                .iter()
+                .map(|(owner, places)| shard.ask(*owner, self.watch(places)))
+                .collect();
+            first_of(watches).await;
+        }
+    }
+
+    /// The same for a session that subscribes to its partitions. Only those are read that are due.
+    async fn read_changes(&mut self, shard: &Rc<Shard>, access: &Access, news: &News) {
+        let sessions = &shard.clients.sessions;
+        let mut refused = Vec::from_iter(self.refused.iter().map(|part| part.slot));
+        refused.sort_unstable();
+        let mut gathered = Gathered::default();
+        loop {
+            let is_whole = gathered.is_empty();
+            self.read(shard, &self.by_owner(), None).await;
+            // As in Kafka, a fetch does not wait if all its partitions are refused.
+            let is_hopeless = !refused.is_empty()
+                && (sessions.borrow_mut().partitions(self.context))
+                    .is_none_or(|session| session.len() == refused.len());
+            let must_answer = self.must_answer(shard) || is_hopeless;
+            if is_whole && must_answer {
+                return;
+            }
+            self.set_aside(shard, &mut gathered);
+            if !is_whole && (must_answer || gathered.bytes >= self.min_bytes) {
+                gathered = Gathered::default();
+            } else {
+                let watch = Watch::of_session(&shard.partitions, shard.id, news);
+                watch.fired(self.deadline).await;
+            }
+            let mut wanted = match sessions.borrow_mut().partitions(self.context) {
+                Some(session) if gathered.is_empty() => session.due(),
+                Some(session) => session.changed(),
+                None => return,
+            };
+            wanted.retain(|(slot, _)| refused.binary_search(slot).is_err());
+            self.locate(shard, access, wanted);
+        }
+    }
+
+    /// Gives up the last read, so that a waiting fetch holds no records and no files.
+    fn set_aside(&mut self, shard: &Shard, gathered: &mut Gathered) {
+        let mut sessions = shard.clients.sessions.borrow_mut();
+        let Some(session) = sessions.partitions(self.context) else {
+            return;
+        };
+        for part in std::mem::take(&mut self.parts) {
+            let outcome = part.outcome();
+            session.pass_over(part.slot, &part.wanted, &outcome, part.watched_end());
+            // A replication quota counts each read, so a follower gets the first one that is enough.
+            if self.follower.is_none() {
+                gathered.note(part.slot, outcome.record_bytes);
+            }
+        }
+    }
+
+    /// Reads from all owners at the same time.
+    async fn read(
+        &mut self,
+        shard: &Rc<Shard>,
+        owners: &[(ShardId, Vec<usize>)],
+        deadline: Option<MonoMs>,
+    ) {
+        let ask = |(owner, places): &(ShardId, Vec<usize>)| {
+            let subscription = self.news.clone().map(|news| Subscription {
+                news,
+                slots: places.iter().map(|&at| self.parts[at].slot).collect(),
+            });
+            shard.ask(*owner, (self.job(places, deadline), subscription))
+        };
+        let calls: Vec<_> = owners.iter().map(ask).collect();
+        self.available_bytes = 0;
+        for (call, (_, places)) in calls.into_iter().zip(owners) {
+            let reply = call.await;
+            self.take_in(reply, places);
+        }
+    }
+
+    fn must_answer(&self, shard: &Shard) -> bool {
+        self.is_satisfied()
+            || shard.partitions.waits_are_over()
+            || shard.now().mono >= self.deadline
+    }
+
+    fn by_owner(&self) -> Vec<(ShardId, Vec<usize>)> {
+        let mut owners: Vec<(ShardId, Vec<usize>)> = Vec::new();
+        for (index, part) in self.parts.iter().enumerate() {
+            let Ok(place) = part.place else { continue };
+            match owners.iter_mut().find(|(owner, _)| *owner == place.owner) {
+                Some((_, places)) => places.push(index),
+                None => owners.push((place.owner, vec![index])),
+            }
+        }
+        owners
+    }
+
+    fn job(&self, places: &[usize], deadline: Option<MonoMs>) -> FetchJob {
+        let items = places
+            .iter()
+            .filter_map(|&index| {
+                let part = &self.parts[index];
+                let place = part.place.ok()?;
+                Some(FetchItem {
+                    partition: place.partition,
+                    offset: Offset(part.wanted.params.fetch_offset),
+                    max_bytes: part.wanted.params.max_bytes.max(0) as usize,
+                    current_leader_epoch: part.wanted.params.current_leader_epoch,
+                    last_fetched_epoch: part.wanted.params.last_fetched_epoch,
+                    log_start: Offset(part.wanted.params.log_start_offset),
+                })
+            })
+            .collect();
+        FetchJob {
+            items,
+            max_bytes: self.max_bytes,
+            min_bytes: self.min_bytes,
+            deadline,
+            read_committed: self.read_committed,
+            is_impatient: self.is_impatient,
+            follower: self.follower,
+            rack: self.rack.clone(),
+        }
+    }
+
+    fn watch(&self, places: &[usize]) -> WatchJob {
+        let seen = places
+            .iter()
+            .filter_map(|&index| {
+                let part = &self.parts[index];
+                Some((part.place.ok()?.partition, part.end))
+            })
+            .collect();
+        WatchJob {
+            seen,
+            follower: self.follower,
+            deadline: self.deadline,
+        }
+    }
+
+    fn take_in(&mut self, result: Option<FetchResult>, places: &[usize]) {
+        let Some(result) = result else {
+            // The owner is shutting down.
+            for &index in places {
+                self.parts[index].answer = Some(FetchPart::failed(ErrorCode::NotLeaderOrFollower));
+            }
+            return;
+        };
+        self.available_bytes = self.available_bytes.saturating_add(result.available_bytes);
+        for ((&index, answer), end) in places.iter().zip(result.parts).zip(result.ends) {
+            let part = &mut self.parts[index];
+            (part.answer, part.end) = (Some(answer), end);
+        }
+    }
+
+    fn is_satisfied(&self) -> bool {
+        let mut answers = self.parts.iter().filter_map(|part| part.answer.as_ref());
+        self.available_bytes >= self.min_bytes
+            || answers.any(|part| !part.error.is_none() || part.redirects())
+    }
+
+    /// Removes records above the request's limit. This is necessary because owners read independently.
+    fn trim(&mut self) {
+        let mut sent = 0;
+        for part in &mut self.parts {
+            let partition_max_bytes = part.wanted.params.max_bytes.max(0) as usize;
+            let Some(part) = part.answer.as_mut() else {
+                continue;
+            };
+            // Each owner sends its first batch completely, but only the first batch of the response may exceed the
+            // limit.
+            let bound = partition_max_bytes.min(self.max_bytes.saturating_sub(sent));
+            if sent > 0 && part.record_bytes > bound {
+                part.pieces.clear();
+                part.record_bytes = 0;
+            }
+            sent += part.record_bytes;
+        }
+    }
+}
+
+impl Part {
+    /// True for a wrong leader or topic id. Such a fetch is answered at once instead of long-polling.
+    pub(super) fn is_misdirected(&self) -> bool {
+        matches!(
+            self.place,
+            Err(ErrorCode::NotLeaderOrFollower | ErrorCode::InconsistentTopicId)
+        )
+    }
+
+    /// The end of what the client may read, if the partition was subscribed to.
+    pub(super) fn watched_end(&self) -> Option<i64> {
+        (self.end != Subscription::UNWATCHED).then_some(self.end.get())
+    }
+
+    pub(super) fn outcome(&self) -> FetchOutcome {
+        self.answer.as_ref().map_or(
+            FetchOutcome {
+                record_bytes: 0,
+                high_watermark: -1,
+                log_start_offset: -1,
+                failed: true,
+                redirects: false,
+            },
+            |part| FetchOutcome {
+                record_bytes: part.record_bytes,
+                high_watermark: part.high_watermark,
+                log_start_offset: part.log_start_offset,
+                failed: !part.error.is_none(),
+                redirects: part.redirects(),
+            },
+        )
+    }
+}
+
+/// The records that were too few for `min_bytes`. While there are some, a fetch reads only the partitions with news, to count
+/// theirs. Otherwise each new record would have all the others read again.
+#[derive(Default)]
+struct Gathered {
+    by_slot: HashMap<Slot, usize>,
+    bytes: usize,
+}
+
+impl Gathered {
+    fn is_empty(&self) -> bool {
+        self.by_slot.is_empty()
+    }
+
+    fn note(&mut self, slot: Slot, bytes: usize) {
+        if bytes > 0 {
+            let before = self.by_slot.insert(slot, bytes);
+            self.bytes = self.bytes + bytes - before.unwrap_or(0);
+        }
+    }
+}
+
+/// Waits for the first of the calls, and cancels the others.
+async fn first_of(mut calls: Vec<Pending<WatchJob>>) {
+    poll_fn(|cx| {
+        match calls
+            .iter_mut()
+            .any(|call| Pin::new(call).poll(cx).is_ready())
+        {
+            true => Poll::Ready(()),
+            false => Poll::Pending,
+        }
+    })
+    .await
+}

@@ -1,0 +1,330 @@
+//! Finds the batches of a read, in the tail or in files. Blocking threads look up ranges that are not in memory.
+
+use std::io;
+use std::path::Path;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use crate::base::defects::{Defect, has};
+use crate::base::{LeaderEpoch, Offset};
+use crate::io::segment_file::SegmentFile;
+use crate::io::send_queue::Piece;
+use crate::io::{blocking, residency};
+use crate::log::files::FileKind;
+use crate::log::index::OffsetIndexFile;
+use crate::log::locate::{ColdFound, Extent, ReadAt, end_offset, find_range, find_range_to_copy};
+use crate::log::scrub::{Damaged, around, search_start};
+use crate::log::{ColdRead, ReadPlan, ReadStep, ScanFrom};
+use crate::metadata::config::FetchZeroCopy;
+use crate::partition::{Isolation, Offsets, Partition};
+use crate::protocol::ErrorCode;
+use crate::shard::hosted::Hosted;
+use crate::shard::partitions::Partitions;
+use crate::shard::storage::open_files::segment_path;
+
+/// The byte limit of a read.
+#[derive(Clone, Copy)]
+pub(super) struct Bound {
+    pub max_bytes: u32,
+    pub min_one_batch: bool,
+    pub isolation: Isolation,
+}
+
+/// The batches of a read.
+pub(super) struct Found {
+    pub pieces: Vec<Piece>,
+    /// The end of the batches, or a later offset.
+    pub end: Offset,
+    /// The offsets that limited the read. They may be newer than those at its start.
+    pub offsets: Offsets,
+    pub rest: Rest,
+}
+
+/// The readable records after those of a read. A fetch does not wait for more if waiting cannot make its response larger, as
+/// in Kafka's `DelayedFetch`.
+#[derive(Clone, Copy)]
+pub(super) enum Rest {
+    None,
+    /// The byte limit has kept them out. The partition counts with that limit.
+    BeyondLimit,
+    /// A read covers only one segment.
+    InLaterSegments,
+}
+
+impl Rest {
+    /// The rest after a read from `from` that has ended at `end`.
+    fn after(state: &Partition, from: Offset, end: Offset, isolation: Isolation) -> Rest {
+        let readable_end = state.readable_end(isolation);
+        if end >= readable_end {
+            return Rest::None;
+        }
+        match state.log().next_segment(from) {
+            Some(next) if next < readable_end => Rest::InLaterSegments,
+            _ => Rest::BeyondLimit,
+        }
+    }
+
+    /// The same for a cold read, whose range ends at a position instead of an offset.
+    fn after_cold(cold: &ColdRead, found: ColdFound) -> Rest {
+        match found {
+            _ if cold.next_segment.is_some() => Rest::InLaterSegments,
+            ColdFound::Range { position, .. }
+                if u64::from(cold.end_position) <= position + u64::from(cold.max_bytes) =>
+            {
+                Rest::None
+            }
+            ColdFound::Range { .. } | ColdFound::Nothing => Rest::BeyondLimit,
+            ColdFound::NextSegment => Rest::None,
+        }
+    }
+}
+
+/// Reads the batches from an offset on. No truncation or compaction has changed them since, but retention may have deleted
+/// them.
+///
+/// A read that has waited for the disk may have to plan again. By then the log may be that of another leader epoch.
+pub(super) async fn read_pieces(
+    partitions: &Rc<Partitions>,
+    hosted: &Rc<Hosted>,
+    offset: Offset,
+    epoch: Option<LeaderEpoch>,
+    bound: Bound,
+) -> Result<Found, ErrorCode> {
+    let mut at = offset;
+    loop {
+        let changes = hosted.changes();
+        let (step, offsets) = {
+            let state = hosted.state.borrow();
+            state.check_leader_epoch(epoch)?;
+            let step = state.read(at, bound.max_bytes, bound.isolation, bound.min_one_batch)?;
+            (step, state.offsets())
+        };
+        let read = |pieces, end, rest| Found {
+            pieces,
+            end,
+            offsets,
+            rest,
+        };
+        let rest_after = |end| Rest::after(&hosted.state.borrow(), at, end, bound.isolation);
+        let damages = hosted.damages.get();
+        let step = around(&damages, at, step).map_err(|Damaged| {
+            // The disk may have failed only for a while.
+            let starts = damages.iter().map(|damage| damage.from.offset);
+            let start = starts.filter(|start| *start <= at).max();
+            partitions.storage.suspect(hosted, start.unwrap_or(at), 0);
+            ErrorCode::CorruptMessage
+        })?;
+        let failed = move |error: io::Error| {
+            partitions
+                .storage
+                .suspect(hosted, at, bound.max_bytes.into());
+            hosted.read_failed(&error)
+        };
+        match step {
+            ReadStep::Empty => return Ok(read(Vec::new(), at, rest_after(at))),
+            ReadStep::Plan(plan) => {
+                let rest = rest_after(plan.next_offset);
+                let pieces = planned(partitions, hosted, plan).await;
+                if hosted.changes() == changes {
+                    let found = pieces.map(|pieces| read(pieces, plan.next_offset, rest));
+                    return found.map_err(failed);
+                }
+            }
+            ReadStep::Cold(mut cold) => {
+                if has(Defect::ReadPastWatermark) {
+                    cold.end_position = hosted.written_end(cold.segment, u32::MAX);
+                }
+                let looked_up = looked_up(partitions, hosted, cold, bound.isolation).await;
+                if hosted.changes() != changes {
+                    continue;
+                }
+                let (file, found) = looked_up.map_err(failed)?;
+                let rest = Rest::after_cold(&cold, found);
+                match (found, cold.next_segment) {
+                    (ColdFound::Range { position, len }, _) => {
+                        let range = Extent {
+                            from: position,
+                            end: position + len,
+                        };
+                        let end = end_of(hosted, &file, at, range, bound).await;
+                        let pieces = from_disk(partitions, file, position, len).await;
+                        if hosted.changes() == changes {
+                            return pieces.map(|pieces| read(pieces, end, rest)).map_err(failed);
+                        }
+                    }
+                    // Compacted logs have gaps between offsets.
+                    (ColdFound::NextSegment, Some(next)) => at = next,
+                    (ColdFound::NextSegment, None) | (ColdFound::Nothing, _) => {
+                        return Ok(read(Vec::new(), at, rest));
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The end of the batches in a range of a file, if a consumer needs it to learn of aborted transactions. Otherwise a later
+/// offset.
+async fn end_of(
+    hosted: &Hosted,
+    file: &Arc<SegmentFile>,
+    from: Offset,
+    range: Extent,
+    bound: Bound,
+) -> Offset {
+    let end_max = Offset(i64::MAX);
+    let is_needed = bound.isolation == Isolation::ReadCommitted
+        && !hosted
+            .state
+            .borrow()
+            .transactions()
+            .aborted_from(from)
+            .is_empty();
+    if !is_needed {
+        return end_max;
+    }
+    let file = file.clone();
+    let end = blocking::read(move || end_offset(&*file, range).map_err(io::Error::other)).await;
+    end.unwrap_or(end_max)
+}
+
+/// Returns a range whose place is known, from the tail in memory or from the file.
+async fn planned(
+    partitions: &Rc<Partitions>,
+    hosted: &Rc<Hosted>,
+    plan: ReadPlan,
+) -> io::Result<Vec<Piece>> {
+    let (from, to) = (
+        u64::from(plan.position),
+        u64::from(plan.position) + u64::from(plan.len),
+    );
+    // Followers also read records that are not in the file yet.
+    let is_written = u64::from(hosted.written_end(plan.segment, u32::MAX)) >= to;
+    let prefers_file = partitions.config().fetch_zero_copy == FetchZeroCopy::Always
+        || partitions.storage.pool.is_over();
+    let from_file = is_written && prefers_file;
+    if !from_file && let Some(slices) = hosted.slices(plan.segment, from, to) {
+        return Ok(slices.into_iter().map(Piece::Chunk).collect());
+    }
+    let file = partitions.storage.file(hosted, plan.segment).await?;
+    from_disk(partitions, file, from, to - from).await
+}
+
+/// Finds the range of a cold read in its file, on a blocking thread.
+async fn looked_up(
+    partitions: &Rc<Partitions>,
+    hosted: &Rc<Hosted>,
+    cold: ColdRead,
+    isolation: Isolation,
+) -> io::Result<(Arc<SegmentFile>, ColdFound)> {
+    partitions.metrics.cold_reads.increment();
+    let file = partitions.storage.file(hosted, cold.segment).await?;
+    let index_path = segment_path(&hosted.directory(), cold.segment, FileKind::Index);
+    let searched = file.clone();
+    let is_follower = isolation == Isolation::Everything;
+    let epochs = is_follower.then(|| hosted.state.borrow().epochs_to_check());
+    let from_min = search_start(&hosted.damages.get(), cold.segment, cold.target);
+    let found = blocking::read(move || {
+        let from = match cold.scan_from {
+            ScanFrom::Position(position) => position,
+            ScanFrom::IndexFile => position_before(&index_path, &cold),
+        };
+        let found = match &epochs {
+            Some(epochs) => find_range_to_copy(&*searched, from.max(from_min), &cold, epochs),
+            None => find_range(&*searched, from.max(from_min), &cold),
+        };
+        found.map_err(io::Error::other)
+    })
+    .await?;
+    hosted.check_directory()?;
+    Ok((file, found))
+}
+
+/// The position from which to search, according to the index. If it is missing or damaged, the search begins at the
+/// front.
+fn position_before(index_path: &Path, cold: &ColdRead) -> u32 {
+    SegmentFile::open(index_path)
+        .and_then(|index| {
+            let len = index.len_bytes()?;
+            OffsetIndexFile::new(&index, len, cold.segment)
+                .and_then(|index| index.position_before(cold.target.plus(-1)))
+                .map_err(io::Error::other)
+        })
+        .unwrap_or(0)
+}
+
+/// Returns a range of a file. A blocking thread loads it into the page cache. Then sendfile sends it, or send if that
+/// is configured.
+async fn from_disk(
+    partitions: &Rc<Partitions>,
+    file: Arc<SegmentFile>,
+    position: u64,
+    len: u64,
+) -> io::Result<Vec<Piece>> {
+    if partitions.config().fetch_zero_copy == FetchZeroCopy::Never {
+        let bytes = read_range(file, position, len).await?;
+        if (bytes.len() as u64) < len {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+        partitions
+            .metrics
+            .fetch_copied_bytes
+            .add(bytes.len() as u64);
+        return Ok(vec![Piece::Vec(bytes)]);
+    }
+    if !residency::is_resident(&file, position, len) {
+        let warmed = file.clone();
+        blocking::read(move || residency::warm(&warmed, position, len)).await?;
+        partitions.metrics.disk_read_bytes.add(len);
+    }
+    Ok(vec![Piece::File {
+        file,
+        offset: position,
+        len,
+    }])
+}
+
+async fn read_range(file: Arc<SegmentFile>, position: u64, len: u64) -> io::Result<Vec<u8>> {
+    blocking::read(move || {
+        let mut bytes = vec![0; usize::try_from(len).map_err(io::Error::other)?];
+        let read = file.read_at(&mut bytes, position)?;
+        bytes.truncate(read);
+        Ok(bytes)
+    })
+    .await
+}
+
+impl Hosted {
+    /// Copies batches into memory, beginning with the batch with `offset`. For loading coordinators. Returns at least
+    /// one complete batch, or nothing at the end of the log.
+    pub async fn read_bytes(
+        self: &Rc<Self>,
+        partitions: &Rc<Partitions>,
+        offset: Offset,
+        max_bytes: usize,
+    ) -> io::Result<Vec<u8>> {
+        let bound = Bound {
+            max_bytes: max_bytes.min(u32::MAX as usize) as u32,
+            min_one_batch: true,
+            isolation: Isolation::ReadUncommitted,
+        };
+        let found = read_pieces(partitions, self, offset, None, bound)
+            .await
+            .map_err(|error| io::Error::other(error.name()))?;
+        let mut bytes = Vec::new();
+        for piece in found.pieces {
+            match piece {
+                Piece::File { file, offset, len } if bytes.is_empty() => {
+                    bytes = read_range(file, offset, len).await?;
+                }
+                Piece::Chunk(slice) => bytes.extend_from_slice(&slice),
+                Piece::Bytes(part) => bytes.extend_from_slice(&part),
+                Piece::Vec(part) => bytes.extend_from_slice(&part),
+                Piece::File { file, offset, len } => {
+                    bytes.extend_from_slice(&read_range(file, offset, len).await?);
+                }
+            }
+        }
+        Ok(bytes)
+    }
+}
