@@ -154,6 +154,8 @@ fn from_end_to_end_nothing_is_lost() {
         "--consumers 2 --partitions 3",
         "--rate 20000 --linger-ms 1 --keyed --partitions 4",
         "--compression lz4 --verify --share --consumers 2 --partitions 2",
+        "--idle-partitions 50 --partitions 3 --acks 1",
+        "--idle-partitions 5 --partitions 8 --rate 20000 --fetch-min-bytes 20000",
     ]
     .iter()
     .enumerate()

@@ -48,7 +48,7 @@ pub fn run(args: &CatchupArgs, watch: &mut Watch<'_>) -> Result<Outcome, BenchEr
         &cold,
         &reading,
     );
-    let tail = e2e::lanes(&site, &args.tail, &tail)?;
+    let tail = e2e::lanes(&mut site, &args.tail, &tail)?;
     let crew = Crew {
         threads: apart(&site.cores, tail, cold),
         kinds: vec![

@@ -15,7 +15,7 @@ use crate::site::Site;
 pub fn run(args: &EndToEndArgs, watch: &mut Watch<'_>) -> Result<Outcome, BenchError> {
     args.produce.records.shape(true)?;
     let mut site = Site::open(&args.produce.common, &args.produce.topics, true, watch)?;
-    let lanes = lanes(&site, args, &Counting::plain(Kind::EndToEnd))?;
+    let lanes = lanes(&mut site, args, &Counting::plain(Kind::EndToEnd))?;
     let length = args.produce.length.length();
     let crew = Crew {
         threads: deal(&site.cores, lanes),
@@ -30,7 +30,7 @@ pub fn run(args: &EndToEndArgs, watch: &mut Watch<'_>) -> Result<Outcome, BenchE
 
 /// The connections of producers and of the consumers that follow them.
 pub fn lanes(
-    site: &Site,
+    site: &mut Site,
     args: &EndToEndArgs,
     counting: &Counting,
 ) -> Result<Vec<Open>, BenchError> {
@@ -43,6 +43,10 @@ pub fn lanes(
         true,
         left.clone(),
     )?;
+    let written = site.cluster.clone();
+    if let Some(partitions) = args.idle_partitions {
+        site.add_idle(&args.produce.topics, partitions)?;
+    }
     // Sending starts only after all connections are open, so that the consumers know the end of the log.
     let span = Span::Tail(left);
     let mut lanes = site.consumers(
@@ -52,6 +56,7 @@ pub fn lanes(
         counting,
         &Arc::new(Reading::default()),
     );
+    site.cluster = written;
     lanes.extend(produce::lanes(producing, &site.cluster));
     Ok(lanes)
 }
@@ -91,6 +96,10 @@ pub fn compare(measured: &mut Measured, args: &EndToEndArgs, kinds: &[Kind]) {
 pub fn describe(args: &EndToEndArgs) -> What {
     let mut what = args.produce.records.describe();
     what.extend(args.reading.describe());
+    what.extend(
+        args.idle_partitions
+            .map(|count| ("idle-partitions", count.to_string())),
+    );
     what.extend(args.produce.length.describe());
     what
 }

@@ -239,6 +239,9 @@ pub struct EndToEndArgs {
     pub produce: ProduceArgs,
     #[command(flatten)]
     pub reading: ReadArgs,
+    /// The consumers also fetch this number of partitions that get no records. Their topic's name ends with "-idle".
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
+    pub idle_partitions: Option<i32>,
 }
 
 /// `catchup`.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::cluster::{self, Cluster, Place};
+use crate::cluster::{self, Cluster, Place, Wanted};
 use crate::crew::{self, Crew, Measured, Open};
 use crate::dialer::Dialer;
 use crate::error::BenchError;
@@ -69,6 +69,26 @@ impl Site {
             run: run_id(),
             to_delete,
         })
+    }
+
+    /// Adds a topic beside those of the run, and creates it if it is missing.
+    pub fn add_idle(&mut self, topics: &TopicArgs, partitions: i32) -> Result<(), BenchError> {
+        let wanted = Wanted {
+            names: vec![format!("{}-idle", topics.topic)],
+            partitions: Some(partitions),
+            ..topics.wanted(true)
+        };
+        let (idle, created) = cluster::prepare(&mut self.client, &wanted, &self.dialer)?;
+        if topics.delete {
+            self.to_delete.extend(created);
+        }
+        let topic = self.cluster.topics.len();
+        self.cluster.topics.extend(idle.topics);
+        for (address, places) in idle.led {
+            let places = places.into_iter().map(|place| Place { topic, ..place });
+            self.cluster.led.entry(address).or_default().extend(places);
+        }
+        Ok(())
     }
 
     /// The connections of all consumers: for each one, a connection to every node.
