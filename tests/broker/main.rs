@@ -13,6 +13,7 @@ mod compaction;
 mod deletion;
 mod disk;
 mod durability;
+mod fetch_sessions;
 mod host_limits;
 mod hostile;
 mod lifecycle;

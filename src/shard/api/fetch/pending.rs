@@ -199,9 +199,11 @@ impl PendingFetch {
                 return;
             }
             self.set_aside(shard, &mut gathered);
-            if !is_whole && (must_answer || gathered.bytes >= self.min_bytes) {
+            let is_enough = !is_whole && (must_answer || gathered.bytes >= self.min_bytes);
+            if is_enough || gathered.is_empty() {
                 gathered = Gathered::default();
-            } else {
+            }
+            if !is_enough {
                 let watch = Watch::of_session(&shard.partitions, shard.id, news);
                 watch.fired(self.deadline).await;
             }
@@ -221,14 +223,18 @@ impl PendingFetch {
         let Some(session) = sessions.partitions(self.context) else {
             return;
         };
+        let mut counted_limits = self.available_bytes;
         for part in std::mem::take(&mut self.parts) {
             let outcome = part.outcome();
+            counted_limits = counted_limits.saturating_sub(outcome.record_bytes);
             session.pass_over(part.slot, &part.wanted, &outcome, part.watched_end());
             // A replication quota counts each read, so a follower gets the first one that is enough.
             if self.follower.is_none() {
                 gathered.note(part.slot, outcome.record_bytes);
             }
         }
+        // Partitions count with their limit if it keeps records out. Counting one twice only causes a whole read too early.
+        gathered.bytes = gathered.bytes.saturating_add(counted_limits);
     }
 
     /// Reads from all owners at the same time.
