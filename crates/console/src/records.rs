@@ -13,7 +13,7 @@ use super::workers::{Brokers, Outcome, Reply};
 use crate::base::CollectMap;
 use crate::limits::CONSOLE_PARTITIONS_MAX;
 use crate::protocol::records::Record;
-use crate::tools::cluster::consume::Filter;
+use crate::protocol::records::search::Filter;
 use crate::tools::cluster::letters::{Extent, Stored};
 use crate::tools::cluster::nodes::{Cluster, Topic};
 use crate::tools::cluster::produce::{Line, write_one};

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use crate::base::CollectMap;
 use crate::limits::{CONSOLE_HEADERS_MAX, CONSOLE_SCAN_BYTES_MAX, CONSOLE_SCAN_MS_MAX};
+use crate::protocol::records::search::next_match;
 use crate::protocol::records::{BatchView, Record};
 use crate::tools::cluster::CommandError;
 use crate::tools::cluster::consume::{each_batch, fetch_up_to};
@@ -211,20 +212,25 @@ impl<'a> Scan<'a> {
         let inflated = batch.inflate(CONSOLE_SCAN_BYTES_MAX);
         let inflated = inflated.map_err(|why| unreadable(&why))?;
         self.bytes += inflated.len();
-        for record in batch.records(&inflated) {
-            let record = record.map_err(|why| unreadable(&why))?;
-            let offset = batch.offset_of(&record).get();
-            if !wanted.contains(&offset) {
-                continue;
-            }
+        let mut records = batch.records(&inflated);
+        loop {
             if window.found.len() == self.limit && self.direction == Direction::Forwards {
-                window.next = offset;
-                break;
+                let next = next_match(batch, &mut records, &wanted, &|_| true, &mut 0);
+                if let Some(record) = next.map_err(|why| unreadable(&why))? {
+                    window.next = batch.offset_of(&record).get();
+                }
+                return Ok(());
             }
-            self.scanned += 1;
-            if !(self.matches)(&record) {
-                continue;
-            }
+            let next = next_match(
+                batch,
+                &mut records,
+                &wanted,
+                self.matches,
+                &mut self.scanned,
+            );
+            let Some(record) = next.map_err(|why| unreadable(&why))? else {
+                return Ok(());
+            };
             // Backwards, the oldest match makes room, and belongs to the next search.
             if window.found.len() == self.limit
                 && let Some(oldest) = window.found.pop_front()
@@ -237,7 +243,6 @@ impl<'a> Scan<'a> {
             let stored = Stored::of(partition, batch, &record, CONSOLE_HEADERS_MAX);
             window.found.push_back(stored);
         }
-        Ok(())
     }
 }
 

@@ -11,6 +11,8 @@ mod control;
 mod fault;
 mod header;
 mod record;
+#[doc(hidden)]
+pub mod search;
 mod stored;
 mod validate;
 mod varint;

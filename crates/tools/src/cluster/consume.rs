@@ -22,6 +22,7 @@ use crate::net::client::{Answer, ClientError, check};
 use crate::progress::Bar;
 use crate::protocol::messages::fetch::{FetchPartition, FetchTopic};
 use crate::protocol::messages::{FetchRequest, FetchResponse};
+use crate::protocol::records::search::Filter;
 use crate::protocol::records::{BatchView, Batches, Record};
 use crate::protocol::{ApiKey, Records};
 
@@ -70,7 +71,7 @@ type Progress = BTreeMap<i32, (i64, i64)>;
 type Commit = fn(&mut Cluster, &str, &BTreeMap<Place, i64>) -> Result<(), CommandError>;
 
 pub fn run(args: &ConsumeArgs, commit: Commit) -> Result<ExitCode, CommandError> {
-    let filter = Filter::parse(args.filter.as_deref())?;
+    let filter = parse_filter(args.filter.as_deref())?;
     let mut cluster = args.server.connect()?;
     let mut topic = cluster.topic(&args.topic)?;
     if let Some(only) = args.partition {
@@ -322,46 +323,19 @@ fn shown(args: &ConsumeArgs, partition: i32, batch: &BatchView<'_>, record: &Rec
     format!("{object}\n")
 }
 
-/// The records to show.
-#[derive(Debug, Default)]
-pub struct Filter {
-    pub key: Option<String>,
-    pub value: Option<String>,
-    /// A part of the key, the value, or the name or the value of a header.
-    pub text: Option<String>,
-}
-
-impl Filter {
-    fn parse(text: Option<&str>) -> Result<Filter, CommandError> {
-        let mut filter = Filter::default();
-        match text.map(|text| text.split_once('=')) {
-            None => {}
-            Some(Some(("key", part))) => filter.key = Some(part.to_owned()),
-            Some(Some(("value", part))) => filter.value = Some(part.to_owned()),
-            Some(Some(("text", part))) => filter.text = Some(part.to_owned()),
-            Some(_) => {
-                let why = "--where: give key=TEXT, value=TEXT or text=TEXT".to_owned();
-                return Err(CommandError::Usage(why));
-            }
+fn parse_filter(text: Option<&str>) -> Result<Filter, CommandError> {
+    let mut filter = Filter::default();
+    match text.map(|text| text.split_once('=')) {
+        None => {}
+        Some(Some(("key", part))) => filter.key = Some(part.to_owned()),
+        Some(Some(("value", part))) => filter.value = Some(part.to_owned()),
+        Some(Some(("text", part))) => filter.text = Some(part.to_owned()),
+        Some(_) => {
+            let why = "--where: give key=TEXT, value=TEXT or text=TEXT".to_owned();
+            return Err(CommandError::Usage(why));
         }
-        Ok(filter)
     }
-
-    pub fn matches(&self, record: &Record<'_>) -> bool {
-        let has = |part: &Option<String>, bytes: Option<&[u8]>| {
-            part.as_ref().is_none_or(|part| {
-                bytes.is_some_and(|bytes| String::from_utf8_lossy(bytes).contains(part.as_str()))
-            })
-        };
-        let headers = record
-            .headers
-            .iter()
-            .flat_map(|it| [Some(it.key), it.value]);
-        let mut all = [record.key, record.value].into_iter().chain(headers);
-        has(&self.key, record.key)
-            && has(&self.value, record.value)
-            && all.any(|it| has(&self.text, it))
-    }
+    Ok(filter)
 }
 
 /// The timestamp of the first record at an offset or after it.
