@@ -113,11 +113,13 @@ impl Checkpoints {
     }
 
     /// True if the files are known to be about this very topic.
+    #[doc(hidden)]
     pub fn names(&self, topic: &Topic) -> bool {
         self.topics.get(&*topic.name) == Some(&topic.id)
     }
 
     /// Keeps the offsets of a partition that stays offline. The next start needs them to tell its loss from that of a crash.
+    #[doc(hidden)]
     pub fn carry_over(&self, topic: &Topic, partition: PartitionIndex) {
         let Some(recovery_point) = self.recovery_point(topic, partition) else {
             return;
@@ -212,6 +214,7 @@ impl Checkpoints {
     /// # Errors
     /// If its name has a directory here. A newer topic has taken it then, and these offsets would hide its records. That topic
     /// calls [`forget`](Self::forget) after it has made the directory, so the lock decides the order.
+    #[doc(hidden)]
     pub fn expect(
         &self,
         topic: &str,

@@ -91,6 +91,7 @@ impl LogDir {
 
     /// Writes the periodic checkpoints. As in Kafka, an error fails the directory. If it is deleted, emptied or unmounted, nothing else
     /// shows that before a segment is full, because writes to open files still succeed.
+    #[doc(hidden)]
     pub fn write_checkpoints(&self) -> io::Result<()> {
         let is_ours = std::fs::metadata(self.path.join(META_PROPERTIES));
         is_ours.and_then(|_| self.checkpoints.write_reported()).inspect_err(|error| {
@@ -177,11 +178,13 @@ impl LogDirs {
 
     /// The replicas that began without one of their segments, and leave the election to an intact one. Their files show that at
     /// each start, so the cluster need not remember it.
+    #[doc(hidden)]
     pub fn withheld(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
         self.withheld.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// True if a replica must not report its real directory yet.
+    #[doc(hidden)]
     pub fn must_not_lead(&self, id: &TopicPartition) -> bool {
         self.incomplete().contains(id) || self.withheld().contains(id)
     }

@@ -35,7 +35,6 @@ pub(crate) fn forwarded(api: ApiKey, version: i16, body: Vec<u8>) -> ForwardedRe
     }
 }
 
-/// Handles a request and returns the frame of the response.
 fn api_of<'a, M: Message<'a>>() -> ApiKey {
     M::API_KEY.and_then(ApiKey::from_code).expect("an API")
 }
@@ -44,6 +43,7 @@ pub(crate) fn encoded<'a, M: Message<'a>>(version: i16, body: &M) -> ForwardedRe
     forwarded(api_of::<M>(), version, body.to_bytes(version).unwrap())
 }
 
+/// Handles a request and returns the frame of the response.
 fn ask<'a>(draft: &mut Draft, version: i16, body: &impl Message<'a>) -> Vec<u8> {
     handle(draft, &encoded(version, body))
         .expect("a response")
