@@ -171,6 +171,16 @@ fn from_end_to_end_nothing_is_lost() {
         );
         assert!(has_latency(&result, "end-to-end"), "{line}\n{result}");
     }
+    let idle = broker.connect().metadata("t3-idle");
+    assert_eq!(idle.topics[0].partitions.len(), 50);
+    let told = fail(
+        broker.address(),
+        "e2e --topic t3 --records 1 --idle-partitions 51",
+    );
+    assert!(
+        told.contains("--idle-partitions 51: the topic t3-idle"),
+        "{told}"
+    );
 }
 
 #[test]

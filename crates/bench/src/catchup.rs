@@ -25,7 +25,7 @@ pub fn run(args: &CatchupArgs, watch: &mut Watch<'_>) -> Result<Outcome, BenchEr
     producing.records.shape(true)?;
     let length = producing.length.length();
     let quiet_s = quiet_s(args, &length)?;
-    let mut site = Site::open(&producing.common, &producing.topics, true, watch)?;
+    let mut site = Site::open_for_both(&args.tail, watch)?;
     if args.backlog > 0 {
         watch(Progress::Phase("sending the backlog"));
         send_backlog(&mut site, args)?;
@@ -48,7 +48,7 @@ pub fn run(args: &CatchupArgs, watch: &mut Watch<'_>) -> Result<Outcome, BenchEr
         &cold,
         &reading,
     );
-    let tail = e2e::lanes(&mut site, &args.tail, &tail)?;
+    let tail = e2e::lanes(&site, &args.tail, &tail)?;
     let crew = Crew {
         threads: apart(&site.cores, tail, cold),
         kinds: vec![

@@ -43,6 +43,19 @@ impl Cluster {
     pub fn partitions(&self) -> usize {
         self.led.values().map(Vec::len).sum()
     }
+
+    /// Adds other topics after its own.
+    pub fn add(&mut self, other: &Cluster) {
+        let first = self.topics.len();
+        self.topics.extend_from_slice(&other.topics);
+        for (address, places) in &other.led {
+            let places = places.iter().map(|place| Place {
+                topic: first + place.topic,
+                ..*place
+            });
+            self.led.entry(address.clone()).or_default().extend(places);
+        }
+    }
 }
 
 /// The topics that a run needs.

@@ -14,8 +14,8 @@ use crate::site::Site;
 
 pub fn run(args: &EndToEndArgs, watch: &mut Watch<'_>) -> Result<Outcome, BenchError> {
     args.produce.records.shape(true)?;
-    let mut site = Site::open(&args.produce.common, &args.produce.topics, true, watch)?;
-    let lanes = lanes(&mut site, args, &Counting::plain(Kind::EndToEnd))?;
+    let mut site = Site::open_for_both(args, watch)?;
+    let lanes = lanes(&site, args, &Counting::plain(Kind::EndToEnd))?;
     let length = args.produce.length.length();
     let crew = Crew {
         threads: deal(&site.cores, lanes),
@@ -30,7 +30,7 @@ pub fn run(args: &EndToEndArgs, watch: &mut Watch<'_>) -> Result<Outcome, BenchE
 
 /// The connections of producers and of the consumers that follow them.
 pub fn lanes(
-    site: &mut Site,
+    site: &Site,
     args: &EndToEndArgs,
     counting: &Counting,
 ) -> Result<Vec<Open>, BenchError> {
@@ -43,10 +43,6 @@ pub fn lanes(
         true,
         left.clone(),
     )?;
-    let written = site.cluster.clone();
-    if let Some(partitions) = args.idle_partitions {
-        site.add_idle(&args.produce.topics, partitions)?;
-    }
     // Sending starts only after all connections are open, so that the consumers know the end of the log.
     let span = Span::Tail(left);
     let mut lanes = site.consumers(
@@ -56,7 +52,6 @@ pub fn lanes(
         counting,
         &Arc::new(Reading::default()),
     );
-    site.cluster = written;
     lanes.extend(produce::lanes(producing, &site.cluster));
     Ok(lanes)
 }

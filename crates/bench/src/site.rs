@@ -10,7 +10,7 @@ use crate::error::BenchError;
 use crate::fetch::{self, Counting, Fetching, Reading, Span};
 use crate::lane::Bounds;
 use crate::net::client::Client;
-use crate::options::{CommonArgs, ReadArgs, TopicArgs, What};
+use crate::options::{CommonArgs, EndToEndArgs, ReadArgs, TopicArgs, What};
 use crate::outcome::{Outcome, Progress, Watch};
 
 /// The broker and the run's topics.
@@ -19,6 +19,8 @@ pub struct Site {
     pub client: Client,
     pub dialer: Dialer,
     pub cluster: Cluster,
+    /// A topic without records, which consumers at the end of the log also fetch.
+    idle: Cluster,
     /// The time limit for every response of the broker.
     pub timeout: Duration,
     /// The cores that generate the load.
@@ -46,11 +48,41 @@ impl Site {
             client,
             dialer,
             cluster,
+            idle: Cluster::default(),
             timeout,
             cores,
             run: run_id(),
             to_delete: if topics.delete { created } else { Vec::new() },
         })
+    }
+
+    /// The same for producers and the consumers that follow them.
+    pub fn open_for_both(args: &EndToEndArgs, watch: &mut Watch<'_>) -> Result<Site, BenchError> {
+        let topics = &args.produce.topics;
+        let mut site = Site::open(&args.produce.common, topics, true, watch)?;
+        let Some(partitions) = args.idle_partitions else {
+            return Ok(site);
+        };
+        let name = format!("{}-idle", topics.topic);
+        let wanted = Wanted {
+            names: vec![name.clone()],
+            partitions: Some(partitions),
+            ..topics.wanted(true)
+        };
+        let created;
+        (site.idle, created) = match cluster::prepare(&mut site.client, &wanted, &site.dialer) {
+            Err(BenchError::Options(_)) => {
+                site.delete()?;
+                return Err(BenchError::Options(format!(
+                    "--idle-partitions {partitions}: the topic {name} exists with another number of partitions; delete it, or choose another --topic"
+                )));
+            }
+            prepared => prepared?,
+        };
+        if topics.delete {
+            site.to_delete.extend(created);
+        }
+        Ok(site)
     }
 
     /// A site with existing topics.
@@ -64,31 +96,12 @@ impl Site {
             client,
             dialer: common.dialer(),
             cluster,
+            idle: Cluster::default(),
             timeout: common.timeout(),
             cores: common.cores()?,
             run: run_id(),
             to_delete,
         })
-    }
-
-    /// Adds a topic beside those of the run, and creates it if it is missing.
-    pub fn add_idle(&mut self, topics: &TopicArgs, partitions: i32) -> Result<(), BenchError> {
-        let wanted = Wanted {
-            names: vec![format!("{}-idle", topics.topic)],
-            partitions: Some(partitions),
-            ..topics.wanted(true)
-        };
-        let (idle, created) = cluster::prepare(&mut self.client, &wanted, &self.dialer)?;
-        if topics.delete {
-            self.to_delete.extend(created);
-        }
-        let topic = self.cluster.topics.len();
-        self.cluster.topics.extend(idle.topics);
-        for (address, places) in idle.led {
-            let places = places.into_iter().map(|place| Place { topic, ..place });
-            self.cluster.led.entry(address).or_default().extend(places);
-        }
-        Ok(())
     }
 
     /// The connections of all consumers: for each one, a connection to every node.
@@ -100,9 +113,13 @@ impl Site {
         counting: &Counting,
         reading: &Arc<Reading>,
     ) -> Vec<Open> {
+        let mut cluster = self.cluster.clone();
+        if matches!(span, Span::Tail(_)) {
+            cluster.add(&self.idle);
+        }
         let fetching = Arc::new(Fetching {
             dialer: self.dialer.clone(),
-            topics: self.cluster.topics.clone(),
+            topics: cluster.topics,
             max_bytes: args.fetch_max_bytes,
             max_wait_ms: args.fetch_max_wait_ms,
             min_bytes: args.fetch_min_bytes,
@@ -115,7 +132,7 @@ impl Site {
         });
         let mut lanes = Vec::new();
         for consumer in 0..count {
-            for (address, led) in &self.cluster.led {
+            for (address, led) in &cluster.led {
                 let is_its =
                     |(index, _): &(usize, &Place)| !args.share || index % count == consumer;
                 let places: Vec<Place> = led
