@@ -22,7 +22,7 @@ use crate::net::client::{Answer, ClientError, check};
 use crate::progress::Bar;
 use crate::protocol::messages::fetch::{FetchPartition, FetchTopic};
 use crate::protocol::messages::{FetchRequest, FetchResponse};
-use crate::protocol::records::search::Filter;
+use crate::protocol::records::search::{Filter, next_match};
 use crate::protocol::records::{BatchView, Batches, Record};
 use crate::protocol::{ApiKey, Records};
 
@@ -276,16 +276,16 @@ fn read(
             };
             let inflated = batch.inflate(STORED_INFLATED_BYTES_MAX);
             let inflated = inflated.map_err(|why| unreadable(&why))?;
-            for record in batch.records(&inflated) {
-                let record = record.map_err(|why| unreadable(&why))?;
-                let offset = batch.offset_of(&record).0;
-                if offset >= *next && filter.matches(&record) {
-                    text += &shown(args, partition, batch, &record);
-                    *left -= 1;
-                    if *left == 0 {
-                        *next = offset + 1;
-                        return Ok(());
-                    }
+            let (mut records, wanted) = (batch.records(&inflated), *next..i64::MAX);
+            let matches = |record: &Record<'_>| filter.matches(record);
+            while let Some(record) = next_match(batch, &mut records, &wanted, &matches, &mut 0)
+                .map_err(|why| unreadable(&why))?
+            {
+                text += &shown(args, partition, batch, &record);
+                *left -= 1;
+                if *left == 0 {
+                    *next = batch.offset_of(&record).0 + 1;
+                    return Ok(());
                 }
             }
         }
@@ -365,7 +365,7 @@ pub fn time_of_record(
 /// The timestamp of the first record of a batch at an offset or after it, unless the batch is very large.
 fn time_in(batch: &BatchView<'_>, offset: i64) -> Option<i64> {
     let inflated = batch.inflate(ANSWER_BYTES as usize).ok()?;
-    let mut records = batch.records(&inflated).map_while(Result::ok);
-    let record = records.find(|record| batch.offset_of(record).0 >= offset)?;
+    let (mut records, wanted) = (batch.records(&inflated), offset..i64::MAX);
+    let record = next_match(batch, &mut records, &wanted, &|_| true, &mut 0).ok()??;
     Some(batch.timestamp_of(&record).0)
 }
