@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::config::{DynamicConfigs, InvalidValue, TopicConfig, topic_config_def};
 use super::image::ClusterImage;
-use super::snapshot::resource;
+use super::resource;
 use super::topic::{PartitionInfo, Topic};
 use super::topic_name;
 use crate::base::{NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicPartition};

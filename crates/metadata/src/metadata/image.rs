@@ -9,7 +9,7 @@ use super::config::{
     BrokerConfig, ConsumerGroupSettings, InvalidValue, ShareGroupSettings, StreamsGroupSettings,
     TopicConfig,
 };
-use super::snapshot::resource;
+use super::resource;
 use super::spread::{Spread, spread};
 use super::tokens::Tokens;
 use super::topic::{PartitionInfo, Topic};

@@ -14,6 +14,7 @@ mod membership;
 mod nodes;
 mod partition_record;
 mod reconcile;
+mod resource;
 mod route;
 mod snapshot;
 mod spread;

@@ -1,19 +1,11 @@
 //! Turns an image into the records of a snapshot.
 
 use super::image::ClusterImage;
+use super::resource;
 use super::topic::Topic;
 use crate::base::{NodeId, PartitionIndex, ProducerId};
 use crate::kraft::{METADATA_VERSION, Record, feature};
 use crate::protocol::messages::metadata_records::{ConfigRecord, ProducerIdsRecord, TopicRecord};
-
-/// The resource types of Kafka's `ConfigResource.Type`, in requests and in a [`ConfigRecord`].
-pub(super) mod resource {
-    pub(crate) const TOPIC: i8 = 2;
-    pub(crate) const BROKER: i8 = 4;
-    pub(crate) const BROKER_LOGGER: i8 = 8;
-    pub(crate) const CLIENT_METRICS: i8 = 16;
-    pub(crate) const GROUP: i8 = 32;
-}
 
 impl ClusterImage {
     /// The records that create this image from an empty one, except for its version. `metadata.version` comes first,

@@ -51,7 +51,7 @@ pub use replicas::{check_election_type, elect_leader, reassign_partition};
 pub use start::{first_settings, start};
 pub use update_features::{FeatureUpdate, update_features, upgrade_type};
 
-use super::snapshot::resource;
+use super::resource;
 use crate::kraft::Record;
 use crate::limits::PARTITIONS_PER_REQUEST_MAX;
 use crate::protocol::ErrorCode;
