@@ -250,6 +250,8 @@ fn large_requests_behind_one_that_waits_leave_room_for_others() {
 fn fetches_of_many_partitions_hold_a_bounded_amount() {
     const PARTITIONS: i32 = 50_000;
     const WAITING: i32 = 30;
+    // From version 11 on, each request of a session ends the wait of the one before, so they do not pile up.
+    const VERSION: i16 = 10;
     if !is_ringlog() {
         return;
     }
@@ -268,7 +270,7 @@ fn fetches_of_many_partitions_hold_a_bounded_amount() {
         .with_topics(vec![topic])
         .with_session_epoch(0)
         .with_max_wait_ms(0);
-    let answer = connection.call(11, &first);
+    let answer = connection.call(VERSION, &first);
     assert_ne!(answer.session_id, 0);
     let before = broker.rss_kib();
     let mut last_sent = Instant::now();
@@ -282,7 +284,7 @@ fn fetches_of_many_partitions_hold_a_bounded_amount() {
                 .with_session_id(answer.session_id)
                 .with_session_epoch(epoch)
                 .with_max_wait_ms(LONG_MS);
-            waiting.send(11, &next);
+            waiting.send(VERSION, &next);
             connection.metadata("quiet");
             waiting
         })
