@@ -11,8 +11,8 @@ cd "$(dirname "$0")/.."
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
     StaleAbortsCount:31
-    OrphansCount:33
-    RepairKeepsPrefix:790
+    OrphansCount:62
+    RepairKeepsPrefix:1180
     AbsenceKeepsPrefix:1
     CutKeepsProducers:79
 )
