@@ -90,7 +90,8 @@ impl FetchSessions {
         }
     }
 
-    /// Begins a request. Returns its session and all partitions to fetch, in order.
+    /// Begins a request. Returns its session and all partitions to fetch, in order. This and [`finish`](Self::finish) are the
+    /// released interface; the broker itself reads only the partitions that have changed.
     pub fn begin(
         &mut self,
         now: MonoMs,
