@@ -12,6 +12,18 @@
 //!
 //! The CPU time is that of the process in the broker's role, from the same clock that `ringlog bench` uses. Work of the
 //! kernel's own threads is missing in both. On the loopback interface, the sender pays for most of the network's work.
+//!
+//! The command `serve` is the floor of whole loads instead: a bare server with a journal, which `ringlog bench` can measure
+//! like a broker. `commits` is a load of offset commits, for that server and for brokers.
+
+mod floor {
+    pub(crate) mod commits;
+    mod journal;
+    mod link;
+    mod requests;
+    pub(crate) mod serve;
+    mod wire;
+}
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
@@ -24,7 +36,7 @@ use std::process::{self, Child, Command};
 use std::thread;
 use std::time::Instant;
 
-use clap::{Parser, ValueEnum};
+use clap::{Parser, Subcommand, ValueEnum};
 use ringlog::io::cpu_clock;
 use ringlog::io::segment_file::SegmentFile;
 use ringlog::protocol::crc::crc32c;
@@ -74,8 +86,18 @@ impl Stage {
     }
 }
 
+#[derive(Subcommand)]
+enum Role {
+    /// Serve `ringlog bench` with only the necessary system calls.
+    Serve(floor::serve::Options),
+    /// Commit offsets to a broker, as fast as it answers.
+    Commits(floor::commits::Options),
+}
+
 #[derive(Parser)]
 struct Options {
+    #[command(subcommand)]
+    role: Option<Role>,
     /// Print one JSON object.
     #[arg(long)]
     json: bool,
@@ -103,7 +125,7 @@ struct Options {
     #[arg(long, hide = true)]
     client: Option<SocketAddr>,
     /// Cargo passes this to every benchmark.
-    #[arg(long, hide = true)]
+    #[arg(long, hide = true, global = true)]
     bench: bool,
 }
 
@@ -155,6 +177,11 @@ struct Cost {
 
 fn main() -> io::Result<()> {
     let mut options = Options::parse();
+    match options.role.take() {
+        Some(Role::Serve(options)) => return floor::serve::run(options),
+        Some(Role::Commits(options)) => return floor::commits::run(options),
+        None => {}
+    }
     if options.stages.is_empty() {
         options.stages = Stage::value_variants().to_vec();
     }
@@ -394,6 +421,10 @@ impl Pages {
 
     fn bytes(&mut self) -> &mut [u8] {
         &mut self.memory[self.from..self.from + self.len]
+    }
+
+    fn filled(&self) -> &[u8] {
+        &self.memory[self.from..self.from + self.len]
     }
 }
 
