@@ -1,8 +1,11 @@
 #!/bin/bash
 # Compares Ringlog with Apache Kafka on this machine.
 #
-#   ./scripts/vs-kafka.sh                                               everything, which takes hours
-#   ./scripts/vs-kafka.sh --rounds 3 --only batch-64k,acks-all --seconds 5    some of it, in minutes
+#   ./scripts/vs-kafka.sh                                               the overview, in about 15 minutes
+#   ./scripts/vs-kafka.sh --only steady-100,commits --broker FILE       some of its rows, with this binary
+#   ./scripts/vs-kafka.sh --scale                                       also 10 times the partitions, producers and groups
+#   ./scripts/vs-kafka.sh --all                                         all other scenarios, which takes hours
+#   ./scripts/vs-kafka.sh --rounds 3 --only batch-64k,acks-all --seconds 5    some of them, in minutes
 #   ./scripts/vs-kafka.sh --list                                        all scenarios
 #   ./scripts/vs-kafka.sh --help                                        all options
 #

@@ -2,7 +2,8 @@
 
     to see                                          look at
     the command line, and the order of all steps    __main__
-    the loads                                       scenarios
+    the default set of loads, and its table         overview
+    all other loads                                 scenarios
     how a load runs, and how its results are read   loads, bench, java_tools
     how a broker is started and stopped             brokers, kafka_jars
     the CPU time without a broker                   floor

@@ -13,6 +13,7 @@ from .bench import Bench
 from .brokers import Kafka, Ringlog
 from .floor import Floor
 from .loads import Length
+from .overview import contest, rows, sites, table
 from .scenarios import BENCH, FLOOR, JAVA, NONE, NoSuchScenario, scenarios, selected
 from .session import Session
 from .unloaded import Unloaded
@@ -20,27 +21,38 @@ from .unloaded import Unloaded
 ROOT = Path(__file__).resolve().parents[2]
 OUT = ROOT / "target" / "vs-kafka"
 DRIVERS = {"bench": BENCH, "java": JAVA}
+SCENARIO_DEFAULTS = {"rounds": 5, "seconds": 10, "warm_up": 10, "repeats": 3, "drivers": list(DRIVERS), "cold_gb": 5}
+OVERVIEW_DEFAULTS = {"rounds": 3, "seconds": 3, "warm_up": 0, "repeats": 0}
 
 
 def arguments():
     parser = argparse.ArgumentParser(
         prog="scripts/vs-kafka.sh", description="Compares Ringlog with Apache Kafka, in alternating rounds of the same loads.",
         epilog="Maven downloads Kafka (the newest 4.x, or KAFKA_VERSION), unless KAFKA_HOME names its directory, or KAFKA_JARS "
-               "that of its jars. All scenarios take hours; --rounds 3 --only batch-64k,acks-all --seconds 5 takes minutes.")
-    parser.add_argument("--list", action="store_true", help="print all scenarios")
-    parser.add_argument("--only", metavar="NAME,...", type=words, default=[], help="run only these scenarios")
-    parser.add_argument("--rounds", metavar="N", type=positive, default=5, help="the number of rounds [5]")
-    parser.add_argument("--seconds", metavar="N", type=positive, default=10, help="the length of each measurement in seconds [10]")
-    parser.add_argument("--warm-up", metavar="N", type=positive, default=10,
-                        help="the length of the warm-up before each run in seconds, for Kafka's JVM [10]")
-    parser.add_argument("--drivers", metavar="bench,java", type=words, default=list(DRIVERS),
-                        help="generate the loads with ringlog bench, with Kafka's own tools, or with both [both]")
-    parser.add_argument("--repeats", metavar="N", type=int, default=3,
-                        help="how often to repeat a run if the machine was busy, before the result is marked [3]")
+               "that of its jars. The overview takes about 15 minutes, and --all takes hours. Where two defaults are given, "
+               "the first is that of the overview.")
+    parser.add_argument("--list", action="store_true", help="print the rows of the overview, and all other scenarios")
+    parser.add_argument("--only", metavar="NAME,...", type=words, default=[], help="run only these rows or scenarios "
+                        "[the overview]")
+    parser.add_argument("--all", action="store_true", help="run all scenarios that are not in the overview")
+    parser.add_argument("--scale", action="store_true",
+                        help="add rows with 10 times the partitions, producers and consumer groups to the overview")
+    parser.add_argument("--without", metavar="kafka,floor", type=words, default=[], help="leave these out of the overview")
+    parser.add_argument("--rounds", metavar="N", type=positive, help="the number of rounds [3; 5]")
+    parser.add_argument("--seconds", metavar="N", type=positive, help="the length of each measurement in seconds [3; 10]")
+    parser.add_argument("--warm-up", metavar="N", type=positive, help="the length of the warm-up in seconds, for Kafka's JVM: "
+                        "the least before each row of the overview, or that before each other run [one run; 10]")
+    parser.add_argument("--warm-up-max", metavar="N", type=positive, default=90, help="the seconds after which the overview "
+                        "stops waiting for Kafka's CPU time to be steady, for each broker of a cluster [90]")
+    parser.add_argument("--drivers", metavar="bench,java", type=words,
+                        help="generate the loads with ringlog bench, with Kafka's own tools, or with both; not for the "
+                        "overview, so it implies --all without --only [both]")
+    parser.add_argument("--repeats", metavar="N", type=int,
+                        help="how often to repeat a run if the machine was busy, before the result is marked [0; 3]")
     parser.add_argument("--fdatasync-ms", metavar="MS", type=float, default=machine.Limits.fdatasync_ms,
                         help="the machine counts as busy if the median write with fdatasync takes longer [0.2]")
-    parser.add_argument("--cold-gb", metavar="N", type=positive, default=5,
-                        help="the size of the backlog for the cold consumer in GB [5]")
+    parser.add_argument("--cold-gb", metavar="N", type=positive,
+                        help="the size of the backlog for the cold consumer in GB; it implies --all without --only [5]")
     parser.add_argument("--broker", metavar="FILE", type=Path, help="the ringlog binary to measure, and to measure with "
                         "[builds target/dist/ringlog]")
     parser.add_argument("--floor", metavar="FILE", type=Path, help="the binary of benches/floor.rs [builds it]")
@@ -61,36 +73,86 @@ def positive(text):
 
 
 def main():
-    options = arguments()
-    everything = scenarios(options.cold_gb)
+    given = arguments()
+    options, overview = with_defaults(given, SCENARIO_DEFAULTS), with_defaults(given, OVERVIEW_DEFAULTS)
+    if not set(given.without) <= {"kafka", "floor"}:
+        sys.exit(f"--without {','.join(given.without)}: there are kafka, floor")
     try:
-        chosen = selected(everything, options.only)
+        chosen_rows, chosen = choice(given, scenarios(options.cold_gb))
         drivers = [NONE, *(DRIVERS[name] for name in options.drivers)]
     except NoSuchScenario as wrong:
-        sys.exit(f"--only {wrong}")
+        sys.exit(f"--only {wrong}, {', '.join(row.name for row in rows.ALL)}")
     except KeyError as wrong:
         sys.exit(f"--drivers {wrong}: there are {', '.join(DRIVERS)}")
     if options.list:
-        print("\n".join(f"{each.name:18} {each.what}" for each in chosen))
+        print("\n".join(f"{each.name:18} {each.what}" for each in [*chosen_rows, *chosen]))
         return
-    run(options, chosen, drivers)
+    run(options, chosen, drivers, overview, chosen_rows)
 
 
-def run(options, chosen, drivers):
+def with_defaults(given, defaults):
+    return argparse.Namespace(**vars(given) | {name: value for name, value in defaults.items() if getattr(given, name) is None})
+
+
+def choice(given, everything):
+    """The rows of the overview to run, and the other scenarios."""
+    row_names = [row.name for row in rows.ALL]
+    if given.only:
+        others = [name for name in given.only if name not in row_names]
+        named = selected(everything, others) if others else []
+        return rows.selected(given.only, given.scale), everything if given.all else named
+    wants_all = given.all or given.drivers or given.cold_gb
+    if given.list and not wants_all:
+        return rows.selected(row_names, True), everything
+    usual = [] if wants_all and not given.scale else [row.name for row in rows.USUAL]
+    return rows.selected(usual, given.scale), everything if wants_all else []
+
+
+def run(options, chosen, drivers, overview, chosen_rows):
     # Handle SIGTERM like Ctrl-C, so that no broker keeps running.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     data = options.out / "data"
     data.mkdir(parents=True, exist_ok=True)
     session = prepared(options, data, drivers, chosen)
-    told = report.Report(facts(options), {each.name: each.what for each in chosen}, session.runs)
+    about = facts(options) if chosen else facts(options)[:2]
+    about += overview_facts(overview) if chosen_rows else []
+    told = report.Report(about, {each.name: each.what for each in [*chosen_rows, *chosen]}, session.runs)
     try:
+        if chosen_rows:
+            run_overview(overview, chosen_rows, data, told)
         for scenario in chosen:
             session.carry_out(scenario)
             report.write(told, options.out)
     except KeyboardInterrupt:
         sys.exit(f"interrupted: the results so far are in {options.out}")
-    print((options.out / "table.md").read_text())
+    if chosen:
+        print((options.out / "table.md").read_text())
     print(f"{options.out}/table.md, index.html and results.json have the results", file=sys.stderr)
+
+
+def run_overview(options, chosen, data, told):
+    programs = sites.Programs(Ringlog.binary, (options.floor or built_floor()).resolve(), Path(Kafka.classpath).parent)
+    plan = contest.Plan([kind for kind in contest.KINDS if kind not in options.without], options.rounds, options.seconds,
+                        options.warm_up, options.warm_up_max, options.repeats, machine.Limits(fdatasync_ms=options.fdatasync_ms))
+    session = contest.Contest(plan, programs, data, told.runs)
+    path = options.out / "overview.md"
+
+    def write():
+        report.write(told, options.out)
+        path.write_text(table.document(told.facts[:2] + overview_facts(options), chosen, told.runs, session.notes), "utf-8")
+
+    write()
+    session.carry_out(chosen, write)
+    print(path.read_text("utf-8"))
+    print(f"{path} has this table", file=sys.stderr)
+
+
+def overview_facts(options):
+    return [f"The overview has medians of {options.rounds} rounds in turns, {options.seconds} s each, on brokers that keep "
+            "running; brokers and loads share the machine",
+            "Its records have acks=all, which Ringlog and the floor answer after a sync, and Kafka without one",
+            "Its floor is a bare server that makes only the necessary system calls for the same load",
+            "Machine CPU includes the load generator and the kernel's threads; machine bytes are those of the block device"]
 
 
 def prepared(options, data, drivers, chosen):

@@ -1,0 +1,191 @@
+"""Runs the rows of the overview: starts the contestants, warms them up, and lets them take turns."""
+
+import os
+import sys
+import time
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, ExitStack, suppress
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+
+from lab import Failed
+
+from .. import machine, rounds
+from ..loads import LoadFailed
+from ..rounds import Run
+from ..scenarios import BENCH
+from ..session import tell
+from . import rows, sites, turn, warmth
+from .meter import Meter
+from .rows import Row
+from .sites import Programs, Site
+from .turn import Player
+
+KINDS = ("kafka", "ringlog", "floor")
+# Reports give ratios only between runs with the same driver.
+COLD = f"{BENCH}, Kafka not steady"
+PROBE_SECONDS = 0.05
+FIRST_SECONDS = 1
+# OSError: the counters of a process that has ended.
+FAILURES = (LoadFailed, Failed, OSError)
+
+
+@dataclass(frozen=True)
+class Plan:
+    kinds: Sequence[str]
+    rounds: int
+    seconds: int
+    # The least and the most seconds of a warm-up. The second counts for each broker of a cluster.
+    warm_up: int
+    warm_up_max: int
+    repeats: int
+    limits: machine.Limits
+
+
+@dataclass
+class Entry:
+    """The state of one row on one contestant."""
+    kind: str
+    row: Row
+    player: Player | None = None
+    failed: str = ""
+    warm_up: list[warmth.Sample] = field(default_factory=list)
+    warm_up_seconds: float = 0
+
+
+@dataclass
+class Contest:
+    plan: Plan
+    programs: Programs
+    folder: Path
+    runs: list[Run]
+    # By row, how Kafka's warm-up has ended.
+    notes: dict[str, str] = field(default_factory=dict)
+    # By kind: the contestants that run, and their counters of written bytes after their last turns.
+    running: dict[str, tuple[Site, ExitStack]] = field(default_factory=dict)
+    written: dict[str, int] = field(default_factory=dict)
+    # The one after the last run.
+    probe: machine.Probe = field(init=False)
+
+    def carry_out(self, chosen: Sequence[Row], report: Callable[[], None]) -> None:
+        """Brokers live through all rows, so that Kafka stays warm. Commits come last, because their groups stay."""
+        try:
+            for group in sorted(rows.groups(chosen), key=lambda it: (it[0].load.replicas, it[0].load.mode == "commits")):
+                for kind, (site, _) in list(self.running.items()):
+                    if kind == "floor" or not site.is_alive() or len(site.brokers) != group[0].load.replicas:
+                        self.stop(kind)
+                self.compare(group)
+                report()
+        finally:
+            for kind in list(self.running):
+                self.stop(kind)
+
+    def compare(self, group: Sequence[Row]) -> None:
+        entries = [Entry(kind, row) for row in group for kind in self.plan.kinds]
+        for step in (partial(self.prepare, group), self.warm_up):
+            for entry in entries:
+                try:
+                    if not entry.failed:
+                        step(entry)
+                except FAILURES as failure:
+                    entry.failed = str(failure)
+        runs: list[Run] = []
+        self.probe = machine.probe(self.folder, PROBE_SECONDS)
+        for number, entry in rounds.in_turns(self.plan.rounds, entries):
+            runs += rounds.attempts(partial(self.attempt, entry, number), self.plan.repeats)
+        for entry in entries:
+            if entry.kind == "kafka" and entry.warm_up:
+                self.judge(entry, [run for run in runs if (run.scenario, run.contestant) == (entry.row.name, entry.kind)])
+        self.runs += runs
+        for entry in entries:
+            self.clean_up(entry)
+
+    def start(self, kind: str, group: Sequence[Row]) -> AbstractContextManager[Site]:
+        if kind == "floor":
+            return sites.floor(self.folder, self.programs, group)
+        if (replicas := group[0].load.replicas) > 1:
+            return sites.cluster(kind, self.folder, self.programs, replicas, len(os.sched_getaffinity(0)))
+        return sites.single(kind, self.folder)
+
+    def stop(self, kind: str) -> None:
+        self.written.pop(kind, None)
+        self.running.pop(kind)[1].close()
+
+    def prepare(self, group: Sequence[Row], entry: Entry) -> None:
+        if entry.kind not in self.running:
+            stack = ExitStack()
+            self.running[entry.kind] = stack.enter_context(self.start(entry.kind, group)), stack
+        site = self.running[entry.kind][0]
+        if entry.kind != "floor":
+            for topic, partitions in rows.topics(entry.row).items():
+                sites.administer(self.programs, site, "create", topic, "-p", partitions, "-r", entry.row.load.replicas)
+        entry.player = Player(self.programs, site, entry.row, self.folder)
+        entry.player.fill()
+
+    def clean_up(self, entry: Entry) -> None:
+        """A broker that has failed is in an unknown state, so the next row gets a new one."""
+        if entry.kind == "floor" or entry.kind not in self.running:
+            return
+        try:
+            if entry.failed:
+                raise Failed(entry.failed)
+            for topic in rows.topics(entry.row):
+                sites.administer(self.programs, self.running[entry.kind][0], "delete", topic, "--yes")
+        except Failed:
+            self.stop(entry.kind)
+
+    def play(self, entry: Entry, run_up: int, seconds: int) -> dict[str, float]:
+        assert entry.player
+        for node in entry.player.site.processes:
+            node.check_alive()
+        waiting = [node for kind, (site, _) in self.running.items() if kind != entry.kind for node in site.processes]
+        meter = Meter(sites.pids(entry.player.site.brokers), sites.pids(waiting), self.folder)
+        figures = entry.player.play(meter, run_up, seconds, self.written.get(entry.kind))
+        self.written[entry.kind] = meter.written().brokers
+        return figures
+
+    def warm_up(self, entry: Entry) -> None:
+        begin, most = time.monotonic(), self.plan.warm_up_max * entry.row.load.replicas
+        is_kafka = entry.kind == "kafka"
+        if is_kafka:
+            # A cold JVM may not answer in time at all.
+            with suppress(LoadFailed):
+                self.play(entry, 0, FIRST_SECONDS)
+        while True:
+            # Kafka's runs are those of the rounds, so that the CPU times can be compared.
+            entry.warm_up.append(sample(self.play(entry, turn.RUN_UP_SECONDS * is_kafka, self.plan.seconds)))
+            entry.warm_up_seconds = seconds = time.monotonic() - begin
+            last = entry.warm_up[-1]
+            print(f"{entry.row.name} warm-up {entry.kind}: {seconds:.0f} s, {last.cpu:.3g} µs a record"
+                  + f", {last.compilers:.0%} of it in compilers" * is_kafka, file=sys.stderr, flush=True)
+            if seconds >= self.plan.warm_up and (not is_kafka or seconds >= most or not warmth.why_cold(entry.warm_up)):
+                return
+
+    def attempt(self, entry: Entry, number: int) -> Run:
+        run = Run(entry.row.name, BENCH, entry.kind, number, failed=entry.failed)
+        if not run.failed:
+            try:
+                watch = machine.NoiseWatch()
+                run.figures = self.play(entry, turn.RUN_UP_SECONDS, self.plan.seconds)
+                noise = watch.noise()
+                before, self.probe = self.probe, machine.probe(self.folder, PROBE_SECONDS)
+                run.busy = machine.why_busy(before, noise, self.probe, self.plan.limits)
+                run.machine = machine.as_json(before, noise, self.probe)
+                if run.figures[turn.ERRORS]:
+                    run.failed = f"the load got {run.figures[turn.ERRORS]} errors"
+            except FAILURES as failure:
+                run.failed = entry.failed = str(failure)
+        tell(run)
+        return run
+
+    def judge(self, entry: Entry, runs: Sequence[Run]) -> None:
+        why = warmth.why_cold(entry.warm_up, [sample(run.figures) for run in runs if not run.failed and not run.discarded])
+        after = f"after {entry.warm_up_seconds:.0f} s"
+        self.notes[entry.row.name] = f"**not steady** {after}: {why}" if why else f"steady {after}"
+        for run in runs:
+            run.driver = COLD if why else BENCH
+
+
+def sample(figures: dict[str, float]) -> warmth.Sample:
+    return warmth.Sample(figures[rows.CPU], figures[turn.COMPILERS])

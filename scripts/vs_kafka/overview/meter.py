@@ -1,0 +1,75 @@
+"""The counters of a contestant and of the machine."""
+
+import contextlib
+import os
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from .. import process
+
+SECTOR_BYTES = 512
+# After a load, brokers have finished when they write nothing for a pause, or after so many pauses.
+PAUSE_SECONDS, PAUSES_MAX = 0.1, 30
+
+
+@dataclass(frozen=True)
+class Cpu:
+    """Seconds."""
+    brokers: float
+    # The part of `brokers` in the compiler threads of JVMs.
+    compilers: float
+    # All busy time, with the load generator and the kernel's threads, but without the contestants that wait.
+    machine: float
+
+
+@dataclass(frozen=True)
+class Written:
+    """Bytes."""
+    brokers: int
+    # With those of the file system. None if the directory is not on a block device.
+    device: int | None
+
+
+@dataclass(frozen=True)
+class Meter:
+    brokers: Sequence[int]
+    waiting: Sequence[int]
+    folder: Path
+
+    def cpu(self) -> Cpu:
+        return Cpu(sum(map(process.cpu_clock, self.brokers)), sum(map(compiler_seconds, self.brokers)),
+                   busy_seconds() - sum(map(process.cpu_clock, self.waiting)))
+
+    def written(self) -> Written:
+        own = sum(process.parse_named(Path(f"/proc/{pid}/io").read_text(), "write_bytes") for pid in self.brokers)
+        device = self.folder.stat().st_dev
+        counters = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+        return Written(own, int(counters.read_text().split()[6]) * SECTOR_BYTES if counters.exists() else None)
+
+    def settle(self) -> None:
+        """Waits for the writes that were put off, by the brokers or by the page cache."""
+        for _ in range(PAUSES_MAX):
+            before = self.written().brokers
+            time.sleep(PAUSE_SECONDS)
+            if self.written().brokers == before:
+                break
+        os.sync()
+
+
+def busy_seconds() -> float:
+    """The time in which the cores were neither idle nor taken by the host, from an arbitrary start. The kernel measures these
+    times, but only samples the busy ones, with a clock that a load of a fixed rate can be in step with."""
+    idle, io_wait, _, _, stolen = map(int, Path("/proc/stat").read_text().split()[4:9])
+    return (os.cpu_count() or 1) * time.monotonic() - (idle + io_wait + stolen) / process.TICKS_PER_SECOND
+
+
+def compiler_seconds(pid: int) -> float:
+    seconds = 0.0
+    for path in Path(f"/proc/{pid}/task").glob("*/stat"):
+        with contextlib.suppress(OSError):  # The thread has ended.
+            if " CompilerThre)" in (text := path.read_text()):
+                stat = process.parse_stat(text)
+                seconds += stat.user + stat.system
+    return seconds

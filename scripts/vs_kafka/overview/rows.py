@@ -1,0 +1,90 @@
+"""The loads of the overview, by name."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+MB, RATE, P50, P99 = "MB/s", "records a second", "end to end, p50 ms", "end to end, p99 ms"
+CPU, MACHINE_CPU = "broker CPU, µs a record", "machine CPU, µs a record"
+CPU_GB, MACHINE_CPU_GB = "broker CPU, s a GB", "machine CPU, s a GB"
+DISK, MACHINE_DISK = "broker bytes to disk for each byte", "machine bytes to disk for each byte"
+COST = (CPU, MACHINE_CPU, DISK, MACHINE_DISK)
+
+
+@dataclass(frozen=True)
+class Load:
+    """`mode` is one of `ringlog bench`, or `commits`. All records are sent with acks=all."""
+    mode: str
+    options: tuple[str, ...] = ()
+    partitions: int = 1
+    idle_partitions: int = 0
+    producers: int = 1
+    # For `e2e`, the consumers that each read everything. For `commits`, the groups that commit.
+    groups: int = 1
+    replicas: int = 1
+    has_tls: bool = False
+
+
+@dataclass(frozen=True)
+class Row:
+    name: str
+    what: str
+    load: Load
+    figures: tuple[str, ...]
+    # The row whose CPU time this one is compared with. Both run in the same rounds.
+    base: str = ""
+
+
+SPREAD = ("--keyed", "--batches-per-request", "64", "--idempotence", "--record-size", "512")
+FULL_SPEED = Load("produce", (*SPREAD, "--batch-size", "4096"), partitions=100, producers=8)
+STEADY = Load("e2e", (*SPREAD, "--rate", "10000"), partitions=100, producers=8)
+LARGE = Load("produce", ("--batch-size", "65536", "--batches-per-request", "6", "--idempotence"), partitions=6)
+SINGLE = Load("e2e", ("--rate", "1000", "--record-size", "200", "--linger-ms", "0"))
+COMMITS = Load("commits", ("--clients", "64"), groups=10_000)
+
+USUAL = (
+    Row("spread-1000", "1,000 partitions, 4 KB batches, full speed", replace(FULL_SPEED, partitions=1000), (MB, *COST)),
+    Row("spread-100", "100 partitions, 4 KB batches, full speed", FULL_SPEED, (MB, *COST)),
+    Row("steady-100", "100 partitions, 10,000 records/s, a consumer", STEADY, (P50, P99, *COST)),
+    Row("large-batches", "6 partitions, 64 KB batches, full speed", LARGE, (MB, *COST)),
+    Row("single-records", "1,000 single records/s, a consumer", SINGLE, (P50, P99, *COST)),
+    Row("idle-3000", "1,000 single records/s beside 3,000 idle partitions", replace(SINGLE, idle_partitions=3000),
+        (CPU, MACHINE_CPU), base="single-records"),
+    Row("replicas-3", "3 replicas, 100 partitions, 10,000 records/s, a consumer; all brokers", replace(STEADY, replicas=3),
+        (RATE, P50, P99, *COST)),
+    Row("commits", "offset commits, 64 clients, 10,000 groups; each is a record", COMMITS, (RATE, CPU, MACHINE_CPU)),
+    Row("consume-tls", "consume cached records over TLS", Load("consume", ("--repeat",), partitions=6, has_tls=True),
+        (MB, CPU_GB, MACHINE_CPU_GB)),
+)
+
+
+def tenfold(base: str, dimension: str) -> Row:
+    row = next(row for row in USUAL if row.name == base)
+    count = 10 * getattr(row.load, dimension)
+    what = f"{base} with {count:,} {dimension}"
+    if (dimension, row.load.mode) == ("groups", "e2e"):
+        what = f"{base} with {count} consumers that each read everything; each delivery is a record"
+    figures = tuple(figure for figure in row.figures if figure not in (DISK, MACHINE_DISK) or dimension != "groups")
+    return Row(f"{base}-{dimension}-x10", what, replace(row.load, **{dimension: count}), figures, base)
+
+
+SCALED = (tenfold("spread-100", "partitions"), tenfold("spread-100", "producers"), tenfold("steady-100", "partitions"),
+          tenfold("steady-100", "producers"), tenfold("steady-100", "groups"), tenfold("commits", "groups"))
+ALL = (*USUAL, *SCALED)
+
+
+def selected(names: Sequence[str], scale: bool) -> list[Row]:
+    """The rows with these names and their bases. Each row follows its base."""
+    wanted = {*names, *(row.base for row in ALL if row.name in names)}
+    wanted |= {row.name for row in SCALED if scale and row.base in wanted}
+    return [row for group in groups([row for row in ALL if row.name in wanted]) for row in group]
+
+
+def groups(rows: Sequence[Row]) -> list[list[Row]]:
+    """Each base with the rows that are compared with it."""
+    return [[base, *(row for row in rows if row.base == base.name)] for base in rows if not base.base]
+
+
+def topics(row: Row) -> dict[str, int]:
+    """The partitions by topic. `ringlog bench` derives the name of the idle topic."""
+    idle = {f"{row.name}-idle": row.load.idle_partitions} if row.load.idle_partitions else {}
+    return {row.name: row.load.partitions, **idle}

@@ -1,0 +1,164 @@
+"""The contestants: a broker, a cluster of brokers, or the floor's servers."""
+
+import shutil
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from lab import HEAL_LIMIT, Cluster, Failed, Process, free_port, serve_command
+
+from .. import brokers
+from .rows import Row, topics
+
+CERTIFICATES = Path(__file__).resolve().parents[3] / "tests" / "certificates"
+# The files of a finished row must not be removed during the next one.
+SETTINGS = "log.segment.delete.delay.ms=0\n"
+CLUSTER_SETTINGS = f"{SETTINGS}auto.leader.rebalance.enable=false\nmin.insync.replicas=2\n"
+
+
+@dataclass(frozen=True)
+class Programs:
+    ringlog: Path
+    floor: Path
+    # The directory with Kafka's jars.
+    jars: Path
+
+
+@dataclass(frozen=True)
+class Site:
+    address: str
+    tls_address: str
+    brokers: Sequence[Process]
+    controllers: Sequence[Process] = ()
+
+    @property
+    def processes(self) -> list[Process]:
+        return [*self.brokers, *self.controllers]
+
+    def is_alive(self) -> bool:
+        return all(node.process and node.process.poll() is None for node in self.processes)
+
+
+def pids(nodes: Sequence[Process]) -> list[int]:
+    """Those of the nodes that run."""
+    return [node.process.pid for node in nodes if node.process and node.process.poll() is None]
+
+
+def free_addresses(count: int) -> list[str]:
+    ports: set[int] = set()
+    while len(ports) < count:
+        ports.add(free_port())
+    return [f"127.0.0.1:{port}" for port in ports]
+
+
+@contextmanager
+def home_in(folder: Path, kind: str) -> Iterator[Path]:
+    home = Path(tempfile.mkdtemp(prefix=f"{kind}-", dir=folder)).resolve()
+    try:
+        yield home
+    finally:
+        shutil.rmtree(home, ignore_errors=True)
+
+
+def listeners(address: str, tls_address: str, more: str = "") -> str:
+    both = f"PLAINTEXT://{address},SSL://{tls_address}"
+    return f"""\
+listeners={both}{more}
+advertised.listeners={both}
+listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL
+ssl.keystore.type=PEM
+ssl.keystore.location={CERTIFICATES / "broker.pem"}
+{SETTINGS}"""
+
+
+class Kafka(brokers.Kafka):
+    def prepare(self) -> None:
+        self.tls_address, controller = free_addresses(2)
+        # The last value of a setting counts.
+        self.settings = (f"controller.quorum.bootstrap.servers={controller}",  # type: ignore[assignment]
+                         listeners(self.address, self.tls_address, f",CONTROLLER://{controller}"))
+        super().prepare()
+
+
+class Ringlog(brokers.Ringlog):
+    def prepare(self) -> None:
+        self.tls_address, = free_addresses(1)
+        (self.home / "server.properties").write_text(listeners(self.address, self.tls_address))
+
+    def command(self) -> list[object]:
+        return serve_command(self.binary, "--data-dir", self.data, "--config", self.home / "server.properties",
+                             "--log-level", "warn")
+
+
+@contextmanager
+def single(kind: str, folder: Path) -> Iterator[Site]:
+    with (Kafka if kind == "kafka" else Ringlog)(folder) as broker:
+        yield Site(broker.address, broker.tls_address, [broker])
+
+
+class PlainCluster(Cluster):
+    """Each broker has one data directory, like a single node."""
+
+    def start(self) -> None:
+        for node in self.brokers:
+            node.config.write_text(node.config.read_text().replace(f",{node.home}/more", ""))
+        try:
+            super().start()
+            for node in self.brokers:
+                self.await_ready(node)
+        except BaseException:
+            self.kill_nodes()
+            raise
+
+    @staticmethod
+    def await_ready(node: Process) -> None:
+        node.wait_until(lambda: any(line in node.output() for line in ("Kafka Server started", "ringlog ready")), 0.1, HEAL_LIMIT)
+
+
+@contextmanager
+def cluster(kind: str, folder: Path, programs: Programs, size: int, cores: int) -> Iterator[Site]:
+    with home_in(folder, kind) as home:
+        nodes = PlainCluster(str(home), programs.ringlog, [programs.jars], [kind] * size, 1, CLUSTER_SETTINGS, cores,
+                             brokers.KAFKA_JVM)
+        try:
+            yield Site(nodes.address.split(",")[0], "", nodes.brokers, nodes.controllers)
+        finally:
+            nodes.kill_nodes()
+
+
+@contextmanager
+def floor(folder: Path, programs: Programs, rows: Sequence[Row]) -> Iterator[Site]:
+    """It has the topics of these rows from its start."""
+    load = rows[0].load
+    addresses = free_addresses(load.replicas)
+    wanted = ",".join(f"{topic}={partitions}" for row in rows for topic, partitions in topics(row).items())
+    tls = ["--tls", CERTIFICATES / "broker.pem"] if load.has_tls else []
+    with home_in(folder, "floor") as home, ExitStack() as stack:
+        nodes = [Process(f"node {number} of the floor", home / f"log-{number}") for number in range(load.replicas)]
+        for number, node in enumerate(nodes):
+            stack.callback(node.kill)
+            node.launch([programs.floor, "serve", "--nodes", ",".join(addresses), "--node", number, "--topics", wanted,
+                         "--directory", home / str(number), *tls])
+
+        def is_ready() -> bool:
+            for node in nodes:
+                node.check_alive()
+            return all("floor ready" in node.output() for node in nodes)
+
+        nodes[0].wait_until(is_ready)
+        yield Site(addresses[0], addresses[0], nodes)
+
+
+def administer(programs: Programs, site: Site, *words: object) -> None:
+    """Runs `ringlog topic`. In a new cluster, a broker may not know all others yet."""
+    command = [str(word) for word in (programs.ringlog, "topic", *words, "--server", site.address, "--timeout", HEAL_LIMIT)]
+    for _ in range(5):
+        done = subprocess.run(command, check=False, capture_output=True, text=True)
+        if done.returncode == 0:
+            return
+        time.sleep(1)
+    raise Failed(f"{done.stderr.strip()}\n{' '.join(command)}")

@@ -1,0 +1,66 @@
+"""The overview as Markdown."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from statistics import median
+
+from .. import markdown
+from ..rounds import Run
+from ..summary import digits
+from .contest import COLD, KINDS
+from .rows import CPU, Row
+
+NOT_MEASURED, NOT_STEADY = "not measured", "Kafka not steady"
+COLUMNS = ("load", "figure", "Kafka", "Ringlog", "Ringlog / Kafka", "floor", "Ringlog / floor")
+
+
+@dataclass(frozen=True)
+class Cell:
+    value: float
+    is_busy: bool
+    is_cold: bool
+
+
+def document(facts: Sequence[str], rows: Sequence[Row], runs: Sequence[Run], notes: Mapping[str, str]) -> str:
+    runs = [run for run in runs if run.scenario in {row.name for row in rows}]
+    lines = ["# Ringlog beside Apache Kafka: overview", "", *(f"- {fact}" for fact in facts)]
+    if any(run.busy and not run.discarded for run in runs):
+        lines.append(f"- {markdown.BUSY} marks figures from a busy machine; results.json has the reasons")
+    lines += ["", markdown.line(COLUMNS), markdown.line(["---"] * 2 + ["--:"] * (len(COLUMNS) - 2))]
+    for row in rows:
+        title = f"`{row.name}`: {row.what}"
+        for figure in row.figures:
+            lines.append(line(title, figure, [cell(runs, row.name, kind, figure) for kind in KINDS]))
+            title = ""
+        if row.base:
+            times = [divided(cell(runs, row.name, kind, CPU), cell(runs, row.base, kind, CPU)) for kind in KINDS]
+            lines.append(line("", f"broker CPU, times that of `{row.base}`", times))
+    if notes:
+        lines += ["", "## Kafka's CPU time in the warm-up", "", *(f"- `{name}`: {note}" for name, note in notes.items())]
+    return "\n".join([*lines, *markdown.failures(runs), ""])
+
+
+def cell(runs: Sequence[Run], name: str, kind: str, figure: str) -> Cell | None:
+    """The median of the rounds."""
+    valid = [run for run in runs if (run.scenario, run.contestant) == (name, kind) and figure in run.figures
+             and not run.failed and not run.discarded]
+    if not valid:
+        return None
+    return Cell(median(run.figures[figure] for run in valid), any(run.busy for run in valid), valid[0].driver == COLD)
+
+
+def divided(one: Cell | None, other: Cell | None) -> Cell | None:
+    if one is None or other is None or other.value <= 0:
+        return None
+    return Cell(one.value / other.value, one.is_busy or other.is_busy, one.is_cold or other.is_cold)
+
+
+def line(title: str, figure: str, cells: Sequence[Cell | None]) -> str:
+    kafka, ringlog, floor = cells
+    ratio = divided(ringlog, kafka)
+    return str(markdown.line([title, figure, text(kafka), text(ringlog), NOT_STEADY if ratio and ratio.is_cold else text(ratio),
+                              text(floor), text(divided(ringlog, floor))]))
+
+
+def text(cell: Cell | None) -> str:
+    return NOT_MEASURED if cell is None else f"{digits(cell.value)}{markdown.BUSY * cell.is_busy}"

@@ -1,0 +1,131 @@
+"""Runs one load on one contestant, and turns the counters into figures."""
+
+import json
+import subprocess
+import tempfile
+import threading
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from ..loads import failure
+from . import rows
+from .meter import Cpu, Meter
+from .rows import Row
+from .sites import CERTIFICATES, Programs, Site
+
+# The time limit for preparing and ending a run, in addition to its own time.
+SLACK_SECONDS = 300
+# The seconds of each turn that do not count: connections and fetch sessions begin.
+RUN_UP_SECONDS = 1
+# The records of 1 KiB that a consumer reads again and again. They fit into the floor's memory.
+FILLED_RECORDS = 200_000
+
+ERRORS, COMPILERS = "errors", "share of the JVM's compilers in the CPU time"
+# Without the work after the end of the load.
+RUNNING_CPU = "broker CPU while the load runs, µs a record"
+
+Document = dict[str, Any]
+
+
+@dataclass
+class Player:
+    """A row on a contestant."""
+    programs: Programs
+    site: Site
+    row: Row
+    folder: Path
+
+    def bench(self, mode: str) -> list[object]:
+        load = self.row.load
+        words: list[object] = [self.programs.ringlog, "bench", mode, "--json", "--live", "--topic", self.row.name,
+                               "--bootstrap-server", self.site.tls_address if load.has_tls else self.site.address]
+        if load.has_tls:
+            config = self.folder / "tls.properties"
+            config.write_text(f"security.protocol=SSL\nssl.truststore.location={CERTIFICATES / 'authority.pem'}\n")
+            words += ["--command-config", config]
+        return words
+
+    def command(self, run_up: int, seconds: int) -> list[object]:
+        load = self.row.load
+        words = [*load.options, "--warm-up", run_up, "--duration", seconds]
+        if load.mode == "commits":
+            return [self.programs.floor, "commits", "--bootstrap-server", self.site.address, "--topic", self.row.name,
+                    "--groups", load.groups, *words]
+        if load.mode != "consume":
+            words += ["--producers", load.producers]
+        if load.mode == "e2e":
+            words += ["--consumers", load.groups]
+        if load.idle_partitions:
+            words += ["--idle-partitions", load.idle_partitions]
+        return [*self.bench(load.mode), "--partitions", load.partitions, *words]
+
+    def fill(self) -> None:
+        if self.row.load.mode == "consume":
+            call([*self.bench("produce"), "--batch-size", 65536, "--records", FILLED_RECORDS], 0, lambda _: None)
+
+    def play(self, meter: Meter, run_up: int, seconds: int, written_before: int | None = None) -> dict[str, float]:
+        """`written_before` is the brokers' counter after their last turn, so that bytes count however late they are written."""
+        marks: dict[str, Cpu] = {}
+        before = meter.written()
+        command = self.command(run_up, seconds)
+        *live, result = call(command, run_up + seconds, lambda phase: marks.update({phase: meter.cpu()}))
+        meter.settle()
+        settled, after = meter.cpu(), meter.written()
+        if not counted(result["totals"])["records"]:
+            raise failure(f"no record has arrived; errors: {result['errors']}", command)
+        # The work after the end is for the records of the run-up, too.
+        records = sum(counted(second["flows"])["records"] for second in live)
+        share = min(1, counted(result["totals"])["records"] / records) if records else seconds / (run_up + seconds)
+        found = figures(result, marks["measuring"], marks["measured"], settled, share)
+        if produced := sum(second["flows"].get("produce", {}).get("bytes", 0) for second in live):
+            found[rows.DISK] = (after.brokers - (before.brokers if written_before is None else written_before)) / produced
+            if after.device is not None and before.device is not None:
+                found[rows.MACHINE_DISK] = (after.device - before.device) / produced
+        return found
+
+
+def counted(flows: Document) -> Document:
+    """The flow whose records the costs are divided by: the consumers', if there are any."""
+    kinds = ("end-to-end", "consume", "produce", "commit")
+    return next((flows[kind] for kind in kinds if kind in flows), {"records": 0})
+
+
+def figures(result: Document, begin: Cpu, end: Cpu, settled: Cpu, share: float) -> dict[str, float]:
+    """`share` of the time between `end` and `settled` belongs to the measured records."""
+    flow, running = counted(result["totals"]), end.brokers - begin.brokers
+    own = running + share * (settled.brokers - end.brokers)
+    machine = end.machine - begin.machine + share * (settled.machine - end.machine)
+    found = {rows.CPU: own * 1e6 / flow["records"], rows.MACHINE_CPU: machine * 1e6 / flow["records"],
+             rows.RATE: flow["records"] / result["measured_s"]}
+    if flow["bytes"]:
+        found |= {rows.MB: flow["mb_per_s"], rows.CPU_GB: own * 1e9 / flow["bytes"],
+                  rows.MACHINE_CPU_GB: machine * 1e9 / flow["bytes"]}
+    if "end-to-end" in result["totals"]:
+        found |= {rows.P50: flow["latency_ms"]["p50"], rows.P99: flow["latency_ms"]["p99"]}
+    return found | {RUNNING_CPU: running * 1e6 / flow["records"], ERRORS: sum(result["errors"].values()),
+                    COMPILERS: (end.compilers - begin.compilers) / running if running else 0}
+
+
+def call(command: Sequence[object], seconds: int, hear: Callable[[str], None]) -> list[Document]:
+    """The lines of JSON from a load generator. `hear` gets the start and the end of the measurement at once."""
+    told = ""
+    with tempfile.TemporaryFile("w+") as out:
+        with subprocess.Popen(list(map(str, command)), stdout=out, stderr=subprocess.PIPE, text=True) as tool:
+            limit = threading.Timer(seconds + SLACK_SECONDS, tool.kill)
+            limit.start()
+            try:
+                for line in tool.stderr or ():
+                    told += line
+                    if line in ("measuring\n", "measured\n"):
+                        hear(line.strip())
+                tool.wait()
+            finally:
+                limit.cancel()
+                tool.kill()
+        out.seek(0)
+        documents = [json.loads(line) for line in out if line.endswith("\n")]
+    if not documents or "totals" not in documents[-1]:
+        raise failure(told, command)
+    return documents

@@ -1,0 +1,67 @@
+import unittest
+
+from vs_kafka.overview import rows, table, turn
+from vs_kafka.overview.contest import COLD
+from vs_kafka.overview.meter import Cpu
+from vs_kafka.overview.warmth import Sample, why_cold
+from vs_kafka.rounds import Run
+from vs_kafka.scenarios import BENCH, scenarios
+
+
+def samples(*cpu: float, compilers: float = 0) -> list[Sample]:
+    return [Sample(it, compilers) for it in cpu]
+
+
+def cells(runs: list[Run], name: str, figure: str) -> list[str]:
+    """Those of the last line with this figure."""
+    lines = table.document([], rows.selected([name], False), runs, {}).splitlines()
+    return [line for line in lines if f"| {figure}" in line][-1].strip("| ").split(" | ")[-5:]
+
+
+class RowsTest(unittest.TestCase):
+    def test_names_are_unique(self) -> None:
+        names = [it.name for it in (*rows.ALL, *scenarios(1))]
+        self.assertEqual(len(names), len(set(names)))
+
+    def test_a_row_brings_its_base(self) -> None:
+        self.assertEqual([it.name for it in rows.selected(["idle-3000"], False)], ["single-records", "idle-3000"])
+
+    def test_scale_adds_to_the_chosen_rows(self) -> None:
+        self.assertEqual([it.load.groups for it in rows.selected(["commits"], True)], [10_000, 100_000])
+
+
+class WarmthTest(unittest.TestCase):
+    def test_level_times_are_steady(self) -> None:
+        self.assertEqual(why_cold(samples(90, 10, 10, 14, 10, 10, 7), samples(10, 9, 11)), "")
+
+    def test_all_else_is_not(self) -> None:
+        level = samples(*[10] * 6)
+        self.assertIn("only 5", why_cold(level[1:]))
+        self.assertIn("-30%", why_cold(samples(11, 10, 9, 8, 7, 6)))
+        self.assertIn("compilers", why_cold(samples(*[10] * 6, compilers=0.4)))
+        self.assertIn("in the rounds", why_cold(level, samples(9, 8, 7)))
+
+
+class FiguresTest(unittest.TestCase):
+    def test_late_work_counts(self) -> None:
+        result = {"totals": {"commit": {"records": 1_000_000, "bytes": 0}}, "measured_s": 2, "errors": {}}
+        found = turn.figures(result, Cpu(1, 0, 10), Cpu(3, 1, 14), Cpu(4, 1, 16), 0.5)
+        names = (rows.CPU, rows.MACHINE_CPU, rows.RATE, turn.RUNNING_CPU, turn.COMPILERS)
+        self.assertEqual([found[name] for name in names], [2.5, 5, 500_000, 2, 0.5])
+
+
+class TableTest(unittest.TestCase):
+    def runs(self, driver: str, name: str = "single-records", ringlog: float = 2) -> list[Run]:
+        return [Run(name, driver, "kafka", 1, {rows.CPU: 8}), Run(name, BENCH, "ringlog", 1, {rows.CPU: ringlog}),
+                Run(name, BENCH, "floor", 1, {rows.CPU: 1}, failed="it got errors")]
+
+    def test_a_failed_run_is_not_measured(self) -> None:
+        self.assertEqual(cells(self.runs(BENCH), "single-records", rows.CPU),
+                         ["8.00", "2.00", "0.250", table.NOT_MEASURED, table.NOT_MEASURED])
+
+    def test_a_cold_kafka_has_no_ratio(self) -> None:
+        self.assertEqual(cells(self.runs(COLD), "single-records", rows.CPU)[:3], ["8.00", "2.00", table.NOT_STEADY])
+
+    def test_a_row_is_compared_with_its_base(self) -> None:
+        runs = self.runs(COLD) + self.runs(BENCH, "idle-3000", 3)
+        self.assertEqual(cells(runs, "idle-3000", "broker CPU, times")[:3], ["1.00", "1.50", table.NOT_STEADY])
