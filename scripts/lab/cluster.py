@@ -8,7 +8,7 @@ from pathlib import Path
 from namespaces import PORT, Network
 
 from .kafka import SMALL_JVM, format_storage, java_command, member_settings
-from .node import serve_command
+from .node import replay_for_kafka, serve_command
 from .process import Failed, Process
 
 # The time limit for a cluster to be complete after a fault. Followers that are late leave the ISR after 30 s.
@@ -96,6 +96,9 @@ class Member(Process):
         self.name = str(self)
         with open(self.log, "a") as log:
             log.write(f"-- {time.strftime('%H:%M:%S')} start of {self.kind}\n")
+        if self.kind == "kafka":
+            for name in ("data", "more"):
+                replay_for_kafka(self.ringlog[0], self.home / name)
         self.launch([*self.inside, *(self.ringlog if self.kind == "ringlog" else self.kafka)])
 
     def end(self, number: int = signal.SIGKILL) -> None:

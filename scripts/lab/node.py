@@ -4,6 +4,7 @@ import itertools
 import os
 import re
 import signal
+import subprocess
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -16,6 +17,12 @@ READY = re.compile(r"ringlog ready kafka=(\S+) admin=(\S+).*\n")
 
 def serve_command(ringlog: object, *flags: object, admin: str = "127.0.0.1:0") -> list[object]:
     return [ringlog, "serve", "--admin", admin, *flags]
+
+
+def replay_for_kafka(ringlog: object, data: Path) -> None:
+    """Does what the manual asks for after a crash. Kafka refuses a data directory that still has Ringlog's journal."""
+    if any(data.glob("journal.*")):
+        subprocess.run([str(ringlog), "log", "replay", "--data-dir", data], check=True, stdout=subprocess.DEVNULL)
 
 
 class Ringlog(Process):
@@ -58,6 +65,7 @@ class Node(Process):
         self.name, self.kind, self.starts, is_kafka = kind, kind, self.starts + 1, kind == "kafka"
         if is_kafka:
             self.jars = next(self.releases)
+            replay_for_kafka(self.ringlog, self.home / "data")
         if is_kafka and self.starts == 1:
             format_storage(self.java(), self.config, *self.voters)
         self.release = Path(self.jars if is_kafka else self.ringlog).name

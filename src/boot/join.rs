@@ -9,7 +9,10 @@ use super::data_dir::read_meta;
 use super::data_dirs::{DataDirs, DataPaths};
 use super::recover::groups::note_placed;
 use super::recover::places;
-use super::{BootError, Loaded, check_settings, load_partitions, warn_of_indirect, warn_of_lost};
+use super::{
+    BootError, Loaded, check_settings, load_partitions, replay_journals, warn_of_indirect,
+    warn_of_lost,
+};
 use crate::control::member::{Member, MemberError, Registration, ask_for_cluster, find_cluster};
 use crate::control::run::MetadataLeader;
 use crate::io::supervisor;
@@ -58,6 +61,7 @@ impl Joining {
         let paths = DataPaths::of(config);
         let data_dirs = DataDirs::open_in(&paths, config.node_id, cluster, fresh_id)?;
         warn_of_indirect(&data_dirs);
+        replay_journals(&data_dirs, shards)?;
         let log_dirs = Arc::new(data_dirs.log_dirs());
         let ids = log_dirs.iter().map(|it| it.id).collect();
         let empty = ClusterImage::empty(config.clone());

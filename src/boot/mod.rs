@@ -1,7 +1,7 @@
 //! Starts the broker from the command line, and reports the error if it cannot start.
 //!
 //! Steps that can fail without leaving a trace come first: [`config`], [`topology`], [`checks`] and the listening
-//! sockets. Then come the data directories ([`data_dirs`]), the metadata log, recovery ([`recover`]) and the shards'
+//! sockets. Then come the data directories ([`data_dirs`]), their journals ([`replay`]), the metadata log, recovery ([`recover`]) and the shards'
 //! threads.
 
 pub(crate) mod address;
@@ -12,6 +12,7 @@ pub(crate) mod environment;
 pub(crate) mod join;
 pub(crate) mod preview;
 pub mod recover;
+pub(crate) mod replay;
 mod summary;
 pub(crate) mod users;
 
@@ -98,6 +99,10 @@ pub enum BootError {
     /// A data directory cannot be used.
     #[error(transparent)]
     DataDir(#[from] DataDirError),
+    /// A journal cannot be replayed.
+    #[doc(hidden)]
+    #[error(transparent)]
+    Replay(#[from] replay::ReplayError),
     /// A partition has no clear data directory.
     #[error(transparent)]
     Place(#[from] PlaceError),
@@ -279,6 +284,7 @@ pub fn load(config: BrokerConfig, broker: Broker, shards: usize) -> Result<Loade
         );
     }
     warn_of_indirect(&data_dirs);
+    replay_journals(&data_dirs, shards)?;
     let log_dirs = Arc::new(data_dirs.log_dirs());
     let settings = Arc::new(config);
     let is_kafkas = MetadataLog::is_kafkas(&data_dirs.metadata().path.join(METADATA_DIRECTORY))?;
@@ -314,6 +320,19 @@ fn warn_of_indirect(data_dirs: &DataDirs) {
             "the file system does not support O_DIRECT, so writes need more CPU and memory: use ext4 or XFS"
         );
     }
+}
+
+fn replay_journals(data_dirs: &DataDirs, threads: usize) -> Result<(), BootError> {
+    for data_dir in data_dirs.iter() {
+        let began = clock::now().mono;
+        if let Some(replayed) = replay::replay(&data_dir.path, threads, replay::OnDamage::Refuse)? {
+            tracing::info!(
+                directory = %data_dir.path.display(), partitions = replayed.partitions, bytes = replayed.bytes,
+                ms = clock::now().mono.0 - began.0, "replayed the journal"
+            );
+        }
+    }
+    Ok(())
 }
 
 /// Recovers all partitions of this node.

@@ -1,6 +1,7 @@
-//! `ringlog log dump` and `ringlog log verify`.
+//! `ringlog log dump`, `ringlog log verify` and `ringlog log replay`.
 
 mod internal;
+mod replay;
 
 use std::fmt::Write as _;
 use std::fs;
@@ -40,6 +41,8 @@ pub(super) enum LogCommand {
     },
     /// Check all batches of log segments. Fails if one is damaged, or if a segment is missing.
     Verify(Logs),
+    /// After a crash, move the records in the journal to their segments, so that Kafka can start. Ringlog does that itself.
+    Replay(replay::ReplayArgs),
 }
 
 #[derive(Clone, Debug, Args)]
@@ -68,6 +71,9 @@ pub enum LogFileError {
     Missing { name: PathBuf, directories: String },
     #[error("{} has no segments: give the folder of a partition, or a data directory", .0.display())]
     Empty(PathBuf),
+    #[doc(hidden)]
+    #[error("{} is not a data directory: name one with --data-dir or --config", .0.display())]
+    NoDataDirectory(PathBuf),
     #[error(transparent)]
     Settings(#[from] BootError),
     /// The disk's error.
@@ -84,6 +90,7 @@ pub(super) fn log(command: &LogCommand) -> Result<ExitCode, LogFileError> {
     let ended = match command {
         LogCommand::Dump { records, logs } => dump(logs, *records, &mut is_damaged),
         LogCommand::Verify(logs) => verify(logs, &mut is_damaged),
+        LogCommand::Replay(args) => replay::run(args),
     };
     match ended {
         Err(LogFileError::Output(why)) if why.kind() == io::ErrorKind::BrokenPipe => {}
@@ -184,6 +191,7 @@ impl Logs {
             } else {
                 self.partition(name)?
             };
+            replay::note_journal(&path);
             if !path.is_dir() {
                 base_of(&path).ok_or_else(|| LogFileError::NotASegment(path.clone()))?;
                 segments.push(path);

@@ -49,7 +49,7 @@ enum Command {
     Tune(tune::TuneArgs),
     /// Ask a Ringlog broker if it serves clients. Exits with 0 if it does, otherwise with 1.
     Health(health::HealthArgs),
-    /// Read log segments.
+    /// Read log segments, or complete them after a crash.
     #[command(subcommand)]
     Log(log::LogCommand),
     /// Add, list and remove users, with the rules for what they may do.

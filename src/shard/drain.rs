@@ -95,6 +95,8 @@ async fn settle(shard: Rc<Shard>, deadline: MonoMs) {
             }
         }
     }
+    let left_ms = deadline.0.saturating_sub(shard.now().mono.0);
+    in_time(left_ms, partitions.storage.close_journals()).await;
     for log_dir in partitions.log_dirs.iter() {
         let path = log_dir.path.clone();
         if let Err(error) = blocking::run(move || files::sync_file_system(&path)).await {

@@ -63,6 +63,7 @@ pub fn start(process: Process, data_dir: &Path, shards: usize) -> Result<Running
         ("log.roll.ms", roll_ms),
         ("log.cleaner.min.cleanable.ratio", "0.01"),
         ("log.cleaner.backoff.ms", "3000"),
+        journal_setting(),
     ];
     let (config, _) = BrokerConfig::parse(&settings).expect("the settings are valid");
     let node = Broker {
@@ -99,6 +100,13 @@ pub fn start(process: Process, data_dir: &Path, shards: usize) -> Result<Running
         _data_dirs: data_dirs,
         stop,
     })
+}
+
+/// The journal of one start: mostly two to eight files, and sometimes none.
+pub fn journal_setting() -> (&'static str, &'static str) {
+    let sizes = ["0", "131072", "131072", "262144", "262144", "524288"];
+    let bytes = sizes[random::below(sizes.len() as u64) as usize];
+    ("ringlog.journal.bytes", bytes)
 }
 
 /// Everything that the shards of a broker need at their start, and the control thread's end of the mesh.

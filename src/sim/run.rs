@@ -55,7 +55,6 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
     let world = Rc::new(World::draw(0, 9..=13));
     executor::start(OUTSIDE, join_all(world.clone()));
     let end_us = (hours * 3600.0 * SECOND_US as f64) as u64;
-    let shards = random::between(1, 3) as usize;
     let data_dir = directory.join("data");
     let (mut starts, mut power_cuts) = (0, 0);
     while clock::mono_us() < end_us {
@@ -68,7 +67,6 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
                 life: starts,
             },
             &data_dir,
-            shards,
             end,
         );
         if end == End::PowerCut {
@@ -83,7 +81,7 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         host: 0,
         life: starts + 1,
     };
-    let _running = start(last, &data_dir, shards).expect("nothing ends the last process");
+    let _running = start(last, &data_dir).expect("nothing ends the last process");
     let calm_us = clock::mono_us() + CALM_US;
     executor::run(|| world.clients.get() == 0 || clock::mono_us() > calm_us);
     assert_eq!(world.clients.get(), 0, "clients do not come to their end");
@@ -102,13 +100,13 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
 }
 
 /// Runs one process from its start to its end.
-fn live(world: &World, process: Process, data_dir: &Path, shards: usize, mut end: End) -> End {
+fn live(world: &World, process: Process, data_dir: &Path, mut end: End) -> End {
     if end != End::Stop && random::one_in(4) {
         // The process may end during its start.
         fs::end_after(Some(random::below(1 << random::between(2, 9))));
     }
     let until_us = clock::mono_us() + random::below(random::between(1, 200) * SECOND_US);
-    if let Some(running) = start(process, data_dir, shards) {
+    if let Some(running) = start(process, data_dir) {
         if disturb(process) {
             // Reboot a host after a disk error, because its page cache may have bytes that are not on the disk.
             end = End::PowerCut;
@@ -161,8 +159,9 @@ fn disturb(process: Process) -> bool {
     trouble.broken_until_us > 0
 }
 
-/// Starts a broker. `None` if it is killed before it is ready.
-fn start(process: Process, data_dir: &Path, shards: usize) -> Option<Running> {
+/// Starts a broker with any number of cores. `None` if it is killed before it is ready.
+fn start(process: Process, data_dir: &Path) -> Option<Running> {
+    let shards = random::between(1, 3) as usize;
     match broker::start(process, data_dir, shards) {
         Ok(running) => Some(running),
         Err(_) if fs::has_ended() => None,

@@ -16,6 +16,7 @@ mod durability;
 mod fetch_sessions;
 mod host_limits;
 mod hostile;
+mod journal;
 mod lifecycle;
 mod log_dirs;
 mod neighbours;

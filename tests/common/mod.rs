@@ -16,6 +16,7 @@ pub mod deps;
 pub mod files;
 pub mod groups;
 pub mod history;
+pub mod journal;
 pub mod kafka;
 pub mod kdc;
 pub mod metrics;

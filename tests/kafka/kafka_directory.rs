@@ -21,7 +21,9 @@ use crate::common::groups::{
 };
 use crate::common::transactions::init_request;
 use crate::common::wire::{Connection, LATEST, batch, metadata_request, text};
-use crate::common::{Broker, Options, deps, kafka, quotas, refusal, topics, wait_for, wait_until};
+use crate::common::{
+    Broker, Options, deps, journal, kafka, quotas, refusal, topics, wait_for, wait_until,
+};
 
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);
 
@@ -198,9 +200,18 @@ fn kafka_continues_a_cluster_that_ringlog_began() {
     }
     assert_eq!(topics::delete(&mut ringlog, "again"), 0);
     ringlog.create_topic("again", 1, &[]);
+    journal::warm_up(&broker);
     continue_topic(&mut ringlog, "again", 0);
     broker.kill();
 
+    // The segments lack acknowledged records, so Kafka must not start.
+    let kafka = broker.kafka_command().output().expect("java starts");
+    let said = String::from_utf8_lossy(&kafka.stdout);
+    assert!(
+        !kafka.status.success() && said.contains(journal::FOLDER),
+        "{said}"
+    );
+    assert!(journal::replay(&broker.data_dir(), &[]).status.success());
     broker.restart_as(Kind::Kafka);
     let mut kafka = broker.connect();
     continue_topic(&mut kafka, "kept", 1);

@@ -50,6 +50,17 @@ defects! {
     RepairedStaysUncleanable: "A log whose compaction has failed is not compacted after its repair.";
     UnsentRecordsRest: "A fetch session waits for news of a partition whose records did not fit into the response.";
     CommitsAreNoNews: "A partition does not tell fetch sessions that its high watermark has moved.";
+    JournalIsNotSynced: "An entry of the journal counts as durable when it is written.";
+    JournalSyncsLastBlockOnly: "A durable write to the journal counts for earlier blocks that were not synced.";
+    JournalLeavesGap: "An entry begins where the written part of the segment ends, not the synced one.";
+    CheckpointIsNotSynced: "A file of the journal is used again once its records are written to their segments.";
+    FailedPartitionsFreeTheJournal: "The journal gives up the entries of a partition that cannot write its segment.";
+    TruncationKeepsEntries: "A truncation does not wait until the journal has given up the partition's entries.";
+    TornBlocksCount: "A replay does not verify the checksums of blocks.";
+    EarlierLapsCount: "A replay takes blocks from earlier uses of a file.";
+    ReplayPassesHoles: "A replay takes blocks after one that a power cut has lost.";
+    ReplayIsNotSynced: "A replay removes the journal before the segments are synced.";
+    ReplayIntoSealed: "A replay also writes to segments that are sealed, and may be compacted.";
 }
 
 impl Defect {
@@ -74,6 +85,7 @@ impl Defect {
         Defect::CutKeepsProducers,
         Defect::RepairKeepsPrefix,
         Defect::AbsenceKeepsPrefix,
+        Defect::TruncationKeepsEntries,
     ];
 }
 

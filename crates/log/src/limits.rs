@@ -58,3 +58,10 @@ pub const COMPACTION_LEAD: u64 = 8;
 /// Producers of one partition whose refused batches are remembered, with 64 bytes each. Beyond that, some are forgotten, and
 /// get Kafka's answers.
 pub const POSTPONED_PRODUCERS_MAX: usize = 256;
+
+/// The bytes of a partition that wait for their write to the segment while the journal has them. A larger write is not cheaper
+/// for each byte, and delays the journal's own writes for longer.
+pub(crate) const DEFERRED_BYTES_MAX: u32 = 256 << 10;
+
+/// After so many small writes in a row, a partition syncs its segment, so that it can use the journal again.
+pub(crate) const SMALL_WRITES_MAX: u32 = 16;

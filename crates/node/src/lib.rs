@@ -3,7 +3,7 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | what crosses between threads | [`calls`], [`mailbox`] |
-//! | the data directories | [`log_dirs`], [`checkpoints`], [`turns`] |
+//! | the data directories | [`log_dirs`], [`checkpoints`], [`journal_folder`], [`turns`] |
 //! | the counters of the shards | [`metrics`] |
 //! | the audit log | [`audit`] |
 #![forbid(unsafe_code)]
@@ -12,6 +12,7 @@ pub mod audit;
 pub mod calls;
 pub mod checkpoints;
 pub mod ids;
+pub mod journal_folder;
 pub mod log_dirs;
 pub mod mailbox;
 pub mod metrics;

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::checkpoints::{Checkpoints, PartitionCheckpoint};
+use super::journal_folder;
 use super::turns::{Inflows, Turns};
 use crate::base::{ShardId, TopicId, TopicPartition};
 use crate::io::files::is_shortage;
@@ -119,6 +120,9 @@ impl LogDir {
         match self.is_abandoned(image) {
             true => self.leave_open(),
             false => self.checkpoints.close()?,
+        }
+        if !journal_folder::remove_if_empty(&self.path).unwrap_or(false) {
+            self.leave_open();
         }
         // Kafka does not start if it finds a mark although a log was not closed.
         let is_left_open = self.is_left_open.load(Ordering::Acquire);
@@ -278,6 +282,10 @@ impl LogDirs {
                 target: "ringlog::control::log_dirs",
                 "the controller does not know yet that some replicas lack records: the next start recovers all partitions"
             );
+            for log_dir in &self.all {
+                // A folder that stays is replayed by the next start.
+                let _ = journal_folder::remove_if_empty(&log_dir.path);
+            }
             return Ok(());
         }
         let closed = self.all.iter().map(|log_dir| {

@@ -251,12 +251,18 @@ pub struct ShardMetrics {
     pub record_bytes_in: Cell,
     /// Batches that were already stored, so only the answer was repeated.
     pub duplicate_batches: Cell,
-    /// Writes to segments.
+    /// Writes to segments and journals.
     pub disk_writes: Cell,
     /// Bytes of those writes, including padding.
     pub disk_write_bytes: Cell,
-    /// Syncs of segments.
+    /// Syncs of segments and journals.
     pub disk_syncs: Cell,
+    /// The part of the written bytes that went to journals.
+    #[doc(hidden)]
+    pub journal_bytes: Cell,
+    /// Small pieces for which no journal had room.
+    #[doc(hidden)]
+    pub journal_misses: Cell,
     pub disk_write_time: Histogram,
     pub disk_sync_time: Histogram,
     /// Reads that needed a file.

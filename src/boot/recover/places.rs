@@ -173,7 +173,7 @@ fn was_moved(directory: &Path) -> bool {
 }
 
 /// True if a segment has bytes, or if the files cannot be read.
-pub(super) fn has_records(directory: &Path) -> bool {
+pub(crate) fn has_records(directory: &Path) -> bool {
     let is_filled = |entry: io::Result<fs::DirEntry>| {
         entry.is_ok_and(|entry| {
             let is_log = entry.path().extension().is_some_and(|it| it == "log");

@@ -23,6 +23,7 @@ use crate::io::segment_file::SegmentFile;
 use crate::limits::WRITE_BYTES_MAX;
 use crate::log::compaction::Compacted;
 use crate::log::files::{format_leader_epochs, partition_directory};
+use crate::log::journal::Lap;
 use crate::log::transactions::Fate;
 use crate::metadata::Topic;
 use crate::node::checkpoints::PartitionCheckpoint;
@@ -60,6 +61,8 @@ pub struct Hosted {
     pub has_directory: Cell<bool>,
     /// The bytes that are only in memory, as last reported to the shard.
     pub unwritten_bytes: Cell<u64>,
+    /// The lap of the journal that has its last entry.
+    pub(crate) lap: Cell<Lap>,
     /// The time of the last append.
     pub last_append: Cell<MonoMs>,
     /// The bytes that were appended since the last upkeep.
@@ -175,6 +178,7 @@ impl Hosted {
             dirty: Cell::new(false),
             has_directory: Cell::new(active.size_bytes > 0),
             unwritten_bytes: Cell::default(),
+            lap: Cell::default(),
             last_append: Cell::default(),
             epoch_file: Cell::default(),
             point_moved: Cell::default(),
@@ -245,7 +249,7 @@ impl Hosted {
             topic_id: self.id.topic,
             partition: self.id.partition,
             log_dir: self.log_dir().id,
-            recovery_point: state.writes().synced_offset(),
+            recovery_point: state.writes().durable_offset(),
             high_watermark: state.high_watermark(),
             log_start: (first < Some(start)).then_some(start),
         }

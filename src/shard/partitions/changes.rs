@@ -175,6 +175,7 @@ impl Partitions {
     }
 
     fn insert(&self, hosted: Rc<Hosted>) {
+        self.storage.admit(&hosted);
         self.hosted.borrow_mut().insert(hosted.id, hosted);
     }
 

@@ -94,7 +94,7 @@ impl Partitions {
     /// records would count as deleted. Only `ringlog.durability=write` lets consumers read records that are not synced.
     async fn sync_below_start(self: &Rc<Self>, moved: &Moved) -> Result<(), ErrorCode> {
         let hosted = &moved.hosted;
-        let is_synced = || hosted.state.borrow().writes().synced_offset() >= moved.start;
+        let is_synced = || hosted.state.borrow().writes().durable_offset() >= moved.start;
         let refusal = || hosted.state.borrow().refusal().filter(|_| !is_synced());
         if !is_synced() {
             self.storage.change(hosted, Partition::flush);
@@ -122,7 +122,7 @@ impl Partitions {
             let state = hosted.state.borrow();
             let start = state.log().log_start_offset();
             let is_inside =
-                state.log().first_base() < start && start <= state.writes().synced_offset();
+                state.log().first_base() < start && start <= state.writes().durable_offset();
             let is_due = is_inside && !state.is_truncating() && !hosted.is_closed();
             drop(state);
             let job = is_due.then(|| hosted.begin_job())??;

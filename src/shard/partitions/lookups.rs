@@ -232,7 +232,11 @@ async fn searched(
     hosted: &Rc<Hosted>,
     search: TimeSearch,
 ) -> io::Result<Option<RecordAt>> {
-    let file = partitions.storage.file(hosted, search.segment).await?;
+    let storage = &partitions.storage;
+    storage
+        .complete_file(hosted, search.segment, search.end_position)
+        .await?;
+    let file = storage.file(hosted, search.segment).await?;
     let directory = hosted.directory().to_owned();
     let written = hosted.written_end(search.segment, search.end_position);
     let found = blocking::search(move || {

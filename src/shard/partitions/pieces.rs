@@ -218,7 +218,11 @@ async fn looked_up(
     isolation: Isolation,
 ) -> io::Result<(Arc<SegmentFile>, ColdFound)> {
     partitions.metrics.cold_reads.increment();
-    let file = partitions.storage.file(hosted, cold.segment).await?;
+    let storage = &partitions.storage;
+    storage
+        .complete_file(hosted, cold.segment, cold.end_position)
+        .await?;
+    let file = storage.file(hosted, cold.segment).await?;
     let index_path = segment_path(&hosted.directory(), cold.segment, FileKind::Index);
     let searched = file.clone();
     let is_follower = isolation == Isolation::Everything;

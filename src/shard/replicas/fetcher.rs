@@ -492,7 +492,8 @@ impl Asked {
         // Retention leaves the last segment. A truncation removes that one, but needs some space, so it comes second.
         let log = state.log();
         let is_obsolete = log.log_end_offset() < start && log.segments().count() == 1;
-        let begins_anew = is_obsolete && log.size_bytes() > 0 && state.writes().is_at_rest();
+        let is_at_rest = state.writes().is_at_rest() || state.has_deferred() && state.is_still();
+        let begins_anew = is_obsolete && log.size_bytes() > 0 && is_at_rest;
         drop(state);
         partitions.storage.apply(&self.hosted, &mut effects);
         if begins_anew {

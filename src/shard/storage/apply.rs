@@ -85,6 +85,7 @@ impl Storage {
             match effect {
                 Effect::Reserve(op) => self.reserve(hosted, op),
                 Effect::Write(op) => self.write(hosted, op),
+                Effect::Journal => self.journal(hosted),
                 Effect::Sync(op) => self.sync(hosted, op),
                 Effect::Seal(seal) => self.seal(hosted, *seal),
                 Effect::Delete(segment) => self.delete(hosted, segment),
@@ -140,7 +141,8 @@ impl Storage {
     /// The age of the oldest write or sync in flight.
     pub fn disk_wait_us(&self) -> u64 {
         let open = self.disk_ops.open.borrow();
-        let oldest_us = open.values().map(|it| it.at_us).min();
+        let journals = self.journals.iter().filter_map(|it| it.busy_since_us());
+        let oldest_us = open.values().map(|it| it.at_us).chain(journals).min();
         oldest_us.map_or(0, |at_us| mono_us() - at_us)
     }
 

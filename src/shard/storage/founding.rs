@@ -51,6 +51,8 @@ impl Storage {
             }
             sleep(Duration::from_millis(PAUSE_MS_MAX)).await;
         }
+        // And a replay would write its records to them.
+        self.journal_in(&hosted.log_dir()).forget(hosted.id).await?;
         let _opening = self.files.room().await;
         let until = clock::now().mono.plus_ms(DIRECTORY_WAIT_MS_MAX);
         let mut backoff = RETRIES;

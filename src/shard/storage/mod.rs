@@ -4,6 +4,7 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | how effects become I/O | [`apply`], [`syncs`], [`truncation`] |
+//! | how small appends become durable together | [`journal`] |
 //! | who waits for them | [`acks`], [`watchers`] |
 //! | a partition's first and last files | [`founding`], [`removal`] |
 //! | the small files beside a log | [`epochs`], [`recovery_points`] |
@@ -15,6 +16,7 @@ pub(crate) mod checks;
 mod epochs;
 pub(crate) mod files;
 mod founding;
+mod journal;
 pub(crate) mod open_files;
 mod recovery_points;
 pub(crate) mod removal;
@@ -53,6 +55,7 @@ pub struct Storage {
     syncs: syncs::SyncRounds,
     /// One for each data directory, so that none has to wait for another disk.
     founding: Vec<Rc<founding::Founding>>,
+    journals: Vec<Rc<journal::Journal>>,
     pub leaving: removal::Leaving,
     epoch_files: epochs::EpochFiles,
     recovery_points: recovery_points::RecoveryPoints,
@@ -66,16 +69,23 @@ pub struct Storage {
 
 impl Storage {
     pub fn new(start: &ShardStart, metrics: Metrics) -> Rc<Storage> {
+        let journals = start
+            .log_dirs
+            .iter()
+            .map(|it| journal::Journal::new(start, it));
+        let journals: Vec<_> = journals.collect();
+        let journal_files = journal::Journal::files_max(start) * journals.len();
         Rc::new(Storage {
             metrics,
             dirty: RefCell::default(),
             dirty_bell: TaskBell::default(),
-            files: open_files::OpenFiles::new(start.descriptors.segment_files),
+            files: open_files::OpenFiles::new(start.descriptors.segment_files - journal_files),
             pool: ChunkPool::new(TAIL_POOL_BYTES_MAX),
             disk: DiskRing::new(DISK_RING_ENTRIES),
             disk_ops: Default::default(),
             syncs: Default::default(),
             founding: start.log_dirs.iter().map(founding::Founding::of).collect(),
+            journals,
             leaving: Default::default(),
             epoch_files: Default::default(),
             recovery_points: Default::default(),
@@ -96,6 +106,7 @@ impl Storage {
         for founding in &self.founding {
             spawn(founding.clone().run_rounds());
         }
+        self.journals.iter().for_each(|journal| journal.start(self));
         spawn(self.clone().complete_disk_ops());
     }
 

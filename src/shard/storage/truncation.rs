@@ -10,6 +10,7 @@ use std::io;
 use std::path::Path;
 use std::rc::Rc;
 
+use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TimestampMs};
 use crate::io::blocking;
 use crate::io::clock;
@@ -94,6 +95,9 @@ impl Storage {
         hosted: &Rc<Hosted>,
         truncate: Truncate,
     ) -> io::Result<Truncated> {
+        if !has(Defect::TruncationKeepsEntries) {
+            self.journal_in(&hosted.log_dir()).forget(hosted.id).await?;
+        }
         // A job that began earlier may still write an old recovery point.
         hosted.progress.until(|| !hosted.has_jobs()).await;
         let _job = hosted.begin_job();

@@ -25,6 +25,7 @@ use crate::io::{clock, fs};
 use crate::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, Endpoint};
+use crate::sim::broker::journal_setting;
 use crate::sim::broker::shard_starts;
 use crate::sim::client::within;
 
@@ -104,6 +105,7 @@ fn settings(process: Process, plan: &Plan) -> BrokerConfig {
         ("log.initial.task.delay.ms", "2000"),
         ("log.retention.check.interval.ms", "3000"),
         ("log.cleaner.backoff.ms", "3000"),
+        journal_setting(),
     ];
     if plan.mix.has(Ingredient::Damage) {
         // About two segments a second.

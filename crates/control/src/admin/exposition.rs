@@ -190,15 +190,31 @@ const COUNTERS: &[Row] = &[
         "Records that their dead-letter topic did not take",
         |m| &m.dropped_dead_letters,
     ),
-    ("ringlog_disk_writes", "Writes to segments", |m| {
-        &m.disk_writes
-    }),
+    (
+        "ringlog_disk_writes",
+        "Writes to segments and journals",
+        |m| &m.disk_writes,
+    ),
     (
         "ringlog_disk_written_bytes",
-        "Bytes written to segments, padding included",
+        "Bytes written to segments and journals, padding included",
         |m| &m.disk_write_bytes,
     ),
-    ("ringlog_disk_syncs", "Syncs of segments", |m| &m.disk_syncs),
+    (
+        "ringlog_disk_syncs",
+        "Syncs of segments and journals",
+        |m| &m.disk_syncs,
+    ),
+    (
+        "ringlog_journal_written_bytes",
+        "Bytes written to journals, padding included",
+        |m| &m.journal_bytes,
+    ),
+    (
+        "ringlog_journal_misses",
+        "Small appends for which no journal had room",
+        |m| &m.journal_misses,
+    ),
     ("ringlog_compactions", "Logs compacted", |m| &m.compactions),
     (
         "ringlog_compaction_read_bytes",

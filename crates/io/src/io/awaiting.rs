@@ -27,6 +27,14 @@ impl DiskRing {
     pub async fn completions(&self, out: &mut Vec<Completion>) {
         poll_fn(|cx| self.poll_completions(cx, out)).await;
     }
+
+    /// Waits for the only operation in flight.
+    #[doc(hidden)]
+    pub async fn completion(&self) -> io::Result<()> {
+        let mut ended = Vec::new();
+        self.completions(&mut ended).await;
+        ended.into_iter().try_for_each(|it| it.result.map(drop))
+    }
 }
 
 impl Alarm {

@@ -136,6 +136,19 @@ impl ChunkPool {
         }
     }
 
+    /// Copies bytes to whole pages for a write, and pads the last one with zeros.
+    #[doc(hidden)]
+    pub fn pages_of(self: &Arc<Self>, bytes: &[u8]) -> Vec<WritePiece> {
+        let piece = |part: &[u8]| {
+            let mut chunk = self.take(ChunkClass::holding(part.len()));
+            let end = page_up(chunk.append(part));
+            chunk.append(&[0; PAGE][..end - part.len()]);
+            WritePiece(chunk.slice(0, end))
+        };
+        let parts = bytes.chunks(ChunkClass::LARGEST.bytes());
+        parts.map(piece).collect()
+    }
+
     fn give_back(&self, memory: Memory) {
         let class = memory.class;
         self.held_bytes.fetch_sub(class.bytes(), Ordering::Relaxed);

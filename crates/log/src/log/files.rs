@@ -14,6 +14,10 @@ pub use names::{
     is_passing_file, is_topic_name, parse_future_directory, parse_partition_directory,
     partition_directory, stray_directory,
 };
+#[doc(hidden)]
+pub use names::{JOURNAL_FOLDER, JOURNAL_SUFFIX};
+#[doc(hidden)]
+pub use texts::JOURNAL_MARK;
 pub use texts::{
     MetaProperties, OffsetCheckpoint, TextError, format_clean_shutdown, format_damage,
     format_leader_epochs, format_offset_checkpoints, format_partition_metadata,

@@ -23,6 +23,8 @@ pub mod files;
 pub mod index;
 mod inherited;
 mod joining;
+#[doc(hidden)]
+pub mod journal;
 mod leader_epochs;
 pub mod locate;
 mod producer_snapshot;

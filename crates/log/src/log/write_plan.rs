@@ -5,6 +5,11 @@
 //! zeros, and the next write repeats it. A rolled segment is sealed after its last write: the file is cut to its size,
 //! its indexes are written, and it is synced. Only then does the next segment begin. So the disk always holds a prefix
 //! of the log, and a sync of the current segment covers everything before it.
+//!
+//! Small appends may go to a journal first, and to the segment later; see [`journaling`].
+
+mod journaling;
+mod space;
 
 use std::collections::VecDeque;
 
@@ -12,7 +17,10 @@ use thiserror::Error;
 
 use crate::base::Offset;
 use crate::base::defects::{Defect, has};
-use crate::limits::{PAGE_BYTES, RESERVE_STEP_MAX_BYTES, RESERVE_STEP_MIN_BYTES};
+use crate::limits::{PAGE_BYTES, RESERVE_STEP_MAX_BYTES};
+use journaling::Journaling;
+#[doc(hidden)]
+pub use journaling::{JournalOp, Journaled};
 
 /// A write of whole pages. The bytes from `data_end` to `file_to` are padding. Zeros are best, since recovery treats
 /// them as the end of the log. Appends may change the padding while the write is in flight, but never the bytes below
@@ -124,6 +132,7 @@ pub struct WriteQueue {
     synced_offset: Offset,
     /// The place of the synced offset: a segment, and a position in its file.
     synced_place: (Offset, u32),
+    journal: Journaling,
 }
 
 impl WriteQueue {
@@ -145,6 +154,7 @@ impl WriteQueue {
             written_offset: end_offset,
             synced_offset: end_offset,
             synced_place: (segment, position),
+            journal: Journaling::new(end_offset, (segment, position)),
         };
         queue.lanes.push_back(Lane {
             written: position,
@@ -180,9 +190,9 @@ impl WriteQueue {
         self.lanes.push_back(Lane::new(new_segment, 0, new_segment));
     }
 
-    /// Requests a sync of all records below `offset`.
+    /// Requests that all records below `offset` become durable.
     pub fn want_sync(&mut self, offset: Offset) {
-        if offset <= self.synced_offset {
+        if offset <= self.durable_offset() {
             return;
         }
         let at = self.wanted.partition_point(|&w| w < offset);
@@ -198,7 +208,7 @@ impl WriteQueue {
             return None;
         }
         let lane = self.lanes.front()?;
-        if lane.written == lane.appended {
+        if lane.written == lane.appended || self.defers_write(lane) {
             return None;
         }
         let file_from = page_down(u64::from(lane.written));
@@ -214,6 +224,7 @@ impl WriteQueue {
             file_to,
             data_end,
         });
+        self.note_write(data_end - lane.written);
         self.write
     }
 
@@ -244,9 +255,10 @@ impl WriteQueue {
         }
         let lane = self.lanes.front()?;
         let written = self.written_offset;
-        let wanted = self.wanted.front();
+        let wanted = self.wanted.front().filter(|_| !self.is_for_journal(lane));
         let awaited = wanted
-            .is_some_and(|&w| w <= written || (written > self.synced_offset && self.is_stuck()));
+            .is_some_and(|&w| w <= written || (written > self.synced_offset && self.is_stuck()))
+            || self.is_segment_sync_due();
         if !awaited || (lane.complete && lane.written == lane.appended) {
             return None;
         }
@@ -316,104 +328,6 @@ impl WriteQueue {
         }
     }
 
-    /// The next reservation: its steps double, and it comes early enough that writes rarely wait for it. `None` while
-    /// one is in flight, or after the disk was found full until [`retry_reserve`](Self::retry_reserve).
-    pub fn next_reserve(&mut self) -> Option<ReserveOp> {
-        let waits = self.reserve.is_some() || self.seal.is_some();
-        if self.poisoned || self.space == Space::None || waits {
-            return None;
-        }
-        // A segment that waits for its seal needs space, too. The seal itself shows whether the disk has some.
-        let lane = self.lanes.front().filter(|lane| !lane.is_to_seal())?;
-        let needed = page_up(u64::from(lane.appended));
-        let limit = self.segment_bytes.max(needed);
-        // After a clean shutdown, a file ends with its records. Leave it so until new ones arrive.
-        let low = u64::from(lane.appended) != lane.reserved
-            && needed > lane.reserved - (lane.reserved / 4).min(RESERVE_STEP_MAX_BYTES / 4);
-        let to = if lane.complete {
-            needed
-        } else if self.reserve_whole {
-            limit
-        } else {
-            let step = lane.reserved.clamp(RESERVE_STEP_MIN_BYTES, self.step_max);
-            page_up(lane.reserved.max(needed).saturating_add(step)).min(limit)
-        };
-        if !low || to <= lane.reserved {
-            // No reservation is waiting, so none could report that space is free again.
-            self.space = Space::Enough;
-            return None;
-        }
-        self.reserve = Some(ReserveOp {
-            segment: lane.segment,
-            from: lane.reserved,
-            to,
-        });
-        self.reserve
-    }
-
-    /// The reservation completed. The disk counts as full once it has no room for the smallest step.
-    pub fn on_reserved(&mut self, result: Result<(), ReserveError>) {
-        let Some(op) = self.reserve.take() else {
-            return;
-        };
-        match result {
-            Ok(()) => {
-                let lane = self.lanes.iter_mut().find(|l| l.segment == op.segment);
-                if let Some(lane) = lane {
-                    lane.reserved = op.to;
-                }
-                self.space = Space::Enough;
-                self.step_max = (self.step_max * 2).min(RESERVE_STEP_MAX_BYTES);
-            }
-            // The next attempt reserves less.
-            Err(ReserveError::NoSpace) if self.step_max > RESERVE_STEP_MIN_BYTES => {
-                let half = self.step_max.min(op.to - op.from) / 2;
-                self.step_max = half.max(RESERVE_STEP_MIN_BYTES);
-            }
-            Err(ReserveError::NoSpace) => self.space = Space::None,
-            Err(ReserveError::Failed) => self.poison(),
-        }
-    }
-
-    /// Space may be free again: [`next_reserve`](Self::next_reserve) or [`next_seal`](Self::next_seal) tries again.
-    pub fn retry_reserve(&mut self) {
-        if self.space == Space::None {
-            self.space = Space::Sought;
-        }
-    }
-
-    /// The disk was full at the last reservation or seal. Until one succeeds, only what is reserved already can be used.
-    pub fn is_out_of_space(&self) -> bool {
-        self.space != Space::Enough
-    }
-
-    /// True if `bytes` more can be written: the disk is not full, or the newest segment has reserved enough.
-    pub fn has_place(&self, bytes: u32) -> bool {
-        let fits =
-            |lane: &Lane| page_up(u64::from(lane.appended) + u64::from(bytes)) <= lane.reserved;
-        !self.is_out_of_space() || self.lanes.len() == 1 && self.lanes.iter().all(fits)
-    }
-
-    /// Everything below this offset is written, or has its place on the disk.
-    pub fn reserved_offset(&self) -> Offset {
-        let has_place = |lane: &Lane, end: u32| u64::from(end) <= lane.reserved;
-        let placed = self.lanes.front().and_then(|lane| {
-            let ends = lane.ends.iter();
-            ends.take_while(|(end, _)| has_place(lane, *end)).last()
-        });
-        placed.map_or(self.written_offset, |&(_, offset)| offset)
-    }
-
-    /// True if the disk is full, and all records with reserved space are written.
-    fn is_stuck(&self) -> bool {
-        self.is_out_of_space() && self.reserved_offset() == self.written_offset
-    }
-
-    /// True if all remaining work waits for disk space.
-    pub fn waits_for_space(&self) -> bool {
-        self.is_idle() && self.is_stuck() && self.synced_offset == self.written_offset
-    }
-
     /// Refuses all further work, because the contents of the disk are unknown.
     pub fn poison(&mut self) {
         self.poisoned = true;
@@ -426,7 +340,8 @@ impl WriteQueue {
 
     /// True if no I/O is in flight.
     pub fn is_idle(&self) -> bool {
-        self.write.is_none() && self.sync.is_none() && self.seal.is_none() && self.reserve.is_none()
+        let has_none = self.write.is_none() && self.sync.is_none() && self.seal.is_none();
+        has_none && self.reserve.is_none() && self.journal.is_idle()
     }
 
     /// True if all records are in the files, all full segments are sealed, and no I/O is in flight.
@@ -434,12 +349,12 @@ impl WriteQueue {
         self.is_idle() && self.lanes.len() == 1 && self.unwritten_bytes() == 0
     }
 
-    /// Everything below this offset is written.
+    /// Everything below this offset is written to its segment.
     pub fn written_offset(&self) -> Offset {
         self.written_offset
     }
 
-    /// Everything below this offset is durable.
+    /// Everything below this offset is durable in its segment.
     pub fn synced_offset(&self) -> Offset {
         self.synced_offset
     }
@@ -457,7 +372,8 @@ impl WriteQueue {
 
     /// Everything below this offset is durable, or will be after the syncs that were already requested.
     pub fn sync_target(&self) -> Offset {
-        self.wanted.back().copied().unwrap_or(self.synced_offset)
+        let wanted = self.wanted.back().copied();
+        wanted.unwrap_or_else(|| self.durable_offset())
     }
 
     /// The size of all batches that are appended but not written.
@@ -491,13 +407,12 @@ impl WriteQueue {
             self.synced_offset = up_to;
             self.synced_place = place;
         }
-        while self
-            .wanted
-            .front()
-            .is_some_and(|&w| w <= self.synced_offset)
-        {
-            self.wanted.pop_front();
-        }
+        self.forget_wanted();
+    }
+
+    fn forget_wanted(&mut self) {
+        let durable = self.durable_offset();
+        while self.wanted.pop_front_if(|w| *w <= durable).is_some() {}
     }
 
     /// Asserts what must hold between events.

@@ -227,7 +227,7 @@ impl Partition {
             Acks::All if has(Defect::AckBeforeSync) => {
                 self.park(end, Acks::Leader, token, out);
             }
-            Acks::Leader if end <= self.writes.written_offset() => out.ack(token, Ok(())),
+            Acks::Leader if end <= self.writes.kept().0 => out.ack(token, Ok(())),
             Acks::Leader => self.wait_written.park(end, token),
             Acks::All if end <= self.high_watermark => out.ack(token, self.committed_by_enough()),
             Acks::All => {

@@ -11,13 +11,16 @@ impl Partition {
     /// Starts all I/O that can start now.
     pub fn pump(&mut self, out: &mut Effects) {
         if self.is_held {
-            return;
+            return self.write_before_move(out);
         }
         if self.truncating.is_some() && self.begin_truncation(out) {
             return; // The files are about to change.
         }
         if let Some(op) = self.writes.next_reserve() {
             out.push(Effect::Reserve(op));
+        }
+        if self.writes.next_entry() {
+            out.push(Effect::Journal);
         }
         if let Some(op) = self.writes.next_write(self.write_bytes_max) {
             out.push(Effect::Write(op));
@@ -114,7 +117,7 @@ impl Partition {
         }
         self.commit();
         self.begin_like_leader(out);
-        while let Some(token) = self.wait_written.pop_reached(self.writes.written_offset()) {
+        while let Some(token) = self.wait_written.pop_reached(self.writes.kept().0) {
             out.ack(token, Ok(()));
         }
         while let Some(token) = self.wait_committed.pop_reached(self.high_watermark) {

@@ -13,6 +13,9 @@ pub enum Effect {
     Reserve(ReserveOp),
     /// Write a range of pages from the tail buffer.
     Write(WriteOp),
+    /// Give the partition a place in the journal's next block.
+    #[doc(hidden)]
+    Journal,
     /// Fdatasync a segment's file.
     Sync(SyncOp),
     /// Finish a segment's files.

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use super::{Acks, AppendError, Appended, Effect, Effects, Isolation, Partition};
 use crate::base::{LeaderEpoch, MonoMs, Now, Offset, ProducerEpoch, ProducerId, TimestampMs};
-use crate::log::write_plan::{IoFailed, ReserveError};
+use crate::log::write_plan::{IoFailed, Journaled, ReserveError};
 use crate::log::{BatchInfo, Durability, LogConfig, ReadPlan, ReadStep, ScanFrom, Truncation};
 use crate::protocol::ErrorCode;
 use disk::Disk;
@@ -77,6 +77,7 @@ struct Waiting {
 struct World {
     partition: Partition,
     config: LogConfig,
+    entry_bytes_max: u32,
     now: Now,
     batches: Vec<Stored>,
     producers: NaiveProducers,
@@ -116,9 +117,12 @@ impl World {
         };
         let mut partition = Partition::new(now, config.clone(), LeaderEpoch(0));
         partition.set_write_bytes_max(12_000);
+        let entry_bytes_max = if input.one_in(3) { 0 } else { 10_000 };
+        partition.use_journal(entry_bytes_max);
         World {
             partition,
             config,
+            entry_bytes_max,
             now,
             batches: Vec::new(),
             producers: NaiveProducers::default(),
@@ -246,6 +250,7 @@ impl World {
                 Effect::Truncate(truncate) => self.truncation = Some(truncate.op),
                 Effect::WriteEpochs | Effect::Date(_) => {}
                 Effect::Write(op) => self.disk.start_write(op),
+                Effect::Journal => self.disk.request_entry(),
                 Effect::Sync(op) => self.disk.start_sync(op),
                 Effect::Seal(seal) => {
                     let closed = self.partition.log().segments();
@@ -298,7 +303,13 @@ impl World {
     /// Completes the operation in flight with the index `which`, or submits the sync.
     fn finish_io(&mut self, which: u8) {
         let (partition, out) = (&mut self.partition, &mut self.effects);
-        match which % 6 {
+        match which % 8 {
+            7 => {
+                if let Some(result) = self.disk.finish_entry() {
+                    partition.on_journaled(result, out);
+                }
+            }
+            6 if self.disk.has_request() => self.disk.begin_entry(partition.begin_entry(out)),
             5 => self.finish_truncation(),
             4 => {
                 partition.sync_begins();
@@ -313,7 +324,7 @@ impl World {
     }
 
     fn finish_io_all(&mut self) {
-        for which in 0..6 {
+        for which in 0..8 {
             self.finish_io(which);
             self.apply();
         }
@@ -321,7 +332,10 @@ impl World {
 
     fn fail_io(&mut self, input: &mut Input<'_>) {
         let (partition, out) = (&mut self.partition, &mut self.effects);
-        match input.byte() % 8 {
+        match input.byte() % 12 {
+            8..=9 if self.disk.lose_entry() => partition.on_journaled(Journaled::Refused, out),
+            10 => partition.write_journaled(out),
+            11 => partition.sync_journaled(out),
             0 if self.disk.lose_write() => partition.on_written(Err(IoFailed), out),
             1 if self.disk.lose_sync() => partition.on_synced(Err(IoFailed), out),
             2 if self.disk.lose_seal() => partition.on_sealed(Err(IoFailed), out),
@@ -466,9 +480,9 @@ impl World {
 
     fn evict(&mut self, input: &mut Input<'_>) {
         let (segment, written) = self.partition.writes().position();
-        self.partition
-            .log
-            .evict_recent(segment, input.below(written + 1));
+        let position = input.below(written + 1);
+        self.partition.evict_recent(segment, position);
+        self.disk.evict(segment, position);
     }
 
     /// Completes all I/O. Then no request may be waiting.
@@ -477,6 +491,14 @@ impl World {
             return;
         }
         self.partition.retry_reserve(&mut self.effects);
+        self.apply();
+        while !self.disk.is_idle() || self.truncation.is_some() {
+            self.finish_io_all();
+        }
+        assert!(
+            self.waiting.is_empty(),
+            "nobody needs a flush for an answer"
+        );
         self.partition.flush(&mut self.effects);
         self.apply();
         for _ in 0..10_000 {
@@ -486,7 +508,6 @@ impl World {
             self.finish_io_all();
         }
         assert!(self.partition.is_settled(), "the I/O comes to an end");
-        assert!(self.waiting.is_empty(), "everyone is answered");
         // A follower waits for its leader's high watermark.
         let end = match self.partition.leads() {
             true => self.partition.log().log_end_offset(),

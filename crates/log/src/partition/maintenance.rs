@@ -38,15 +38,16 @@ impl Partition {
         self.log.count_producer_for(id, writer);
     }
 
-    /// Starts to sync all appended records. [`is_settled`](Self::is_settled) returns true once they are durable.
+    /// Starts to sync all appended records in their segments. [`is_settled`](Self::is_settled) returns true once they are durable.
     pub fn flush(&mut self, out: &mut Effects) {
         if self.unavailable().is_none() {
             self.writes.want_sync(self.log.log_end_offset());
+            self.writes.want_segment_sync(self.log.log_end_offset());
             self.pump(out);
         }
     }
 
-    /// True if all records are durable and no I/O is in flight. A closed partition only has to have no I/O in flight.
+    /// True if all records are durable in their segments and no I/O is in flight. A closed partition only has to have no I/O in flight.
     pub fn is_settled(&self) -> bool {
         let durable = self.writes.synced_offset() == self.log.log_end_offset();
         self.is_still() && (durable || self.unavailable().is_some())
@@ -58,14 +59,17 @@ impl Partition {
         self.writes.is_idle() && !truncating && self.replacing.is_none()
     }
 
-    /// Begins no I/O until [`resume`](Self::resume), because the files are about to move. Appends stay in memory.
+    /// Begins no I/O until [`resume`](Self::resume), because the files are about to move. Appends stay in memory. Only records
+    /// that the journal has are still written to their segment.
     pub fn hold(&mut self) {
         self.is_held = true;
+        self.admit_to_journal();
     }
 
     /// Begins I/O again.
     pub fn resume(&mut self, out: &mut Effects) {
         self.is_held = false;
+        self.admit_to_journal();
         self.progress(out);
     }
 
@@ -91,10 +95,11 @@ impl Partition {
         }
         let epochs = self.log.epochs().entries().first().copied();
         // Nobody reads expired records, so they need no sync for readers.
-        let written = self.role.committed(self.writes.written_offset());
+        let written = self.role.committed(self.writes.kept().0);
         let bound = written.map_or(self.high_watermark, |end| end.max(self.high_watermark));
         let Retention { roll, deleted } = self.log.retention(now, bound);
-        if let Some(dating) = self.log.begin_dating(now, bound) {
+        let in_files = bound.min(self.writes.written_offset());
+        if let Some(dating) = self.log.begin_dating(now, in_files) {
             out.push(Effect::Date(Box::new(dating)));
         }
         let start = self.log.log_start_offset();
@@ -143,6 +148,7 @@ impl Partition {
     /// flight.
     pub fn close(&mut self, code: ErrorCode, out: &mut Effects) {
         self.closed.get_or_insert(code);
+        self.admit_to_journal();
         self.release_all(code, out);
     }
 

@@ -5,8 +5,8 @@
 //! watermark, complete produce requests and wake fetches.
 //!
 //! Three offsets say how safe a record is:
-//! - below **written**, records are in the files, and `acks=1` is answered;
-//! - below **durable**, they are synced, so a power cut cannot take them;
+//! - below **written**, records are in their segment or in the journal, and `acks=1` is answered;
+//! - below **durable**, they are synced in one of the two, so a power cut cannot take them;
 //! - below **committed**, the high watermark, all in-sync replicas have them. Then consumers read them, and `acks=all` is
 //!   answered.
 //!
@@ -21,6 +21,7 @@ mod compaction;
 mod completion;
 mod effects;
 mod fuzz;
+mod journaling;
 mod maintenance;
 mod offsets;
 mod parked;
@@ -55,6 +56,8 @@ pub struct Partition {
     log: Log,
     writes: WriteQueue,
     write_bytes_max: u64,
+    /// The largest entry of the journal. 0 without one.
+    entry_bytes_max: u32,
     leader_epoch: LeaderEpoch,
     leader_epoch_start: Offset,
     role: Role,
@@ -108,6 +111,7 @@ impl Partition {
             writes: WriteQueue::new(active.base_offset, active.size_bytes, end, reserved),
             log,
             write_bytes_max: u64::MAX,
+            entry_bytes_max: 0,
             leader_epoch,
             leader_epoch_start: end,
             role: Role::Leader(leader),
@@ -169,6 +173,7 @@ impl Partition {
         self.writes
             .set_segment_size(config.segment_bytes, config.preallocate);
         self.role.set_limits(roles::limits(config));
+        self.admit_to_journal();
     }
 
     pub fn log(&self) -> &Log {
@@ -197,6 +202,7 @@ impl Partition {
     /// Forgets the exact positions of batches whose bytes have left memory; see [`Log::evict_recent`].
     pub fn evict_recent(&mut self, segment: Offset, below_position: u32) {
         self.log.evict_recent(segment, below_position);
+        self.writes.evicted((segment, below_position));
     }
 
     /// The number of waiting produce requests.
@@ -261,12 +267,9 @@ impl Partition {
 
     /// The end of the records that are as durable as the topic requires for readers, and its place in the log.
     fn safe_end(&self) -> (Offset, (Offset, u32)) {
-        let writes = &self.writes;
         match self.log.config().durability {
-            Durability::Fsync if !has(Defect::ReadBeforeSync) => {
-                (writes.synced_offset(), writes.synced_place())
-            }
-            _ => (writes.written_offset(), writes.written_place()),
+            Durability::Fsync if !has(Defect::ReadBeforeSync) => self.writes.durable_end(),
+            _ => self.writes.kept(),
         }
     }
 
@@ -300,9 +303,9 @@ impl Partition {
         // After a disk error, the high watermark stands still, whatever the role is.
         let is_raised = committed.is_none_or(|committed| committed <= self.high_watermark);
         assert!(is_raised || self.unavailable().is_some());
-        assert!(self.high_watermark <= self.writes.written_offset());
+        assert!(self.high_watermark <= self.writes.kept().0);
         assert!(self.last_stable_offset() <= self.high_watermark);
-        self.wait_written.invariants(self.writes.written_offset());
+        self.wait_written.invariants(self.writes.kept().0);
         self.wait_committed.invariants(self.high_watermark);
         self.wait_safe.invariants(self.safe_end().0);
         self.watchers.invariants(self.high_watermark);

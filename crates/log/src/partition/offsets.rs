@@ -62,7 +62,9 @@ impl Partition {
         let mut step = step.map_err(|error| error.code())?;
         if let ReadStep::Cold(cold) = &mut step {
             let place = match isolation {
-                Isolation::Everything => Some(self.writes.position()),
+                Isolation::Everything => {
+                    Some(self.writes.position().max(self.writes.journaled_place()))
+                }
                 _ => self.high_watermark_place,
             };
             if let Some((segment, position)) = place

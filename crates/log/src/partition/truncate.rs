@@ -72,6 +72,7 @@ impl Partition {
             is_under_way: false,
             leads_next: None,
         });
+        self.admit_to_journal();
         self.pump(out);
     }
 
@@ -96,8 +97,12 @@ impl Partition {
 
     /// Begins a truncation once no I/O is in flight. Returns true if no other I/O may begin.
     pub(super) fn begin_truncation(&mut self, out: &mut Effects) -> bool {
+        // The driver has to get rid of the journal's entries, or a replay would bring the records back.
+        let journaled = self.writes.journaled_offset();
+        self.writes.want_segment_sync(journaled);
         let is_at_rest = self.writes.is_at_rest() && self.replacing.is_none();
-        let may_begin = self.unavailable().is_none() && is_at_rest;
+        let is_synced = journaled <= self.writes.synced_offset();
+        let may_begin = self.unavailable().is_none() && is_at_rest && is_synced;
         let Some(truncating) = &mut self.truncating else {
             return false;
         };

@@ -29,7 +29,7 @@ use crate::log::files::partition_directory;
 use crate::node::calls::control::MovedReplicas;
 use crate::node::calls::shard::{MoveReplica, Reply};
 use crate::node::log_dirs::LogDir;
-use crate::partition::Effects;
+use crate::partition::{Effects, Partition};
 use crate::protocol::ErrorCode;
 use crate::quota::Copies;
 use crate::shard::hosted::Hosted;
@@ -240,6 +240,8 @@ impl Maintenance {
                 return Ok(());
             }
         }
+        // The partition may have been there before, and was perhaps truncated since.
+        self.storage.journal_in(&this.to).forget(hosted.id).await?;
         loop {
             // A request may still be removing an earlier copy.
             self.until(hosted, this, || !hosted.has_jobs()).await?;
@@ -348,7 +350,11 @@ impl Maintenance {
     async fn hold(self: &Rc<Self>, hosted: &Rc<Hosted>, this: &Rc<Move>) -> Result<(), Halt> {
         self.until(hosted, this, || hosted.begin_change_of_place())
             .await?;
-        let still = self.until(hosted, this, || hosted.state.borrow().is_still());
+        self.storage.change(hosted, Partition::pump);
+        let still = self.until(hosted, this, || {
+            let state = hosted.state.borrow();
+            state.is_still() && !state.has_deferred()
+        });
         still.await.inspect_err(|_| self.release(hosted))
     }
 

@@ -51,6 +51,26 @@ impl DiskRing {
         pieces: Vec<WritePiece>,
         position: u64,
     ) -> OpId {
+        self.write(file, pieces, position, false)
+    }
+
+    /// The same for a write that is durable when it completes. It does nothing for earlier writes.
+    pub fn submit_durable_write(
+        &self,
+        file: &Arc<SegmentFile>,
+        pieces: Vec<WritePiece>,
+        position: u64,
+    ) -> OpId {
+        self.write(file, pieces, position, true)
+    }
+
+    fn write(
+        &self,
+        file: &Arc<SegmentFile>,
+        pieces: Vec<WritePiece>,
+        position: u64,
+        is_durable: bool,
+    ) -> OpId {
         let total = pieces.iter().map(WritePiece::len_bytes).sum();
         let mut at = position;
         let mut parts: Vec<Part> = Vec::with_capacity(pieces.len());
@@ -59,7 +79,11 @@ impl DiskRing {
             at += piece.len_bytes() as u64;
         }
         self.begin(fs::delay_us(), file, move |file, is_last| {
-            write_some(file, &mut parts, is_last).map(|is_done| is_done.then_some(total))
+            let is_done = write_some(file, &mut parts, is_last)?;
+            if is_done && is_durable {
+                file.writer()?.sync_range(position..at)?;
+            }
+            Ok(is_done.then_some(total))
         })
     }
 

@@ -12,6 +12,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
@@ -576,6 +577,17 @@ impl WriteFile {
     /// Makes contents and metadata durable.
     pub fn sync_all(&self) -> io::Result<()> {
         self.sync_until(changes())
+    }
+
+    /// Makes the writes within a range durable.
+    pub(super) fn sync_range(&self, range: Range<u64>) -> io::Result<()> {
+        with(|disk| {
+            disk.step()?;
+            disk.file(self.id)
+                .into_iter()
+                .for_each(|it| it.sync_range(&range));
+            Ok(())
+        })
     }
 
     /// Makes the first `until` changes durable.

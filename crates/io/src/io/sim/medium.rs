@@ -1,6 +1,7 @@
 //! The contents of a directory or a file on a simulated disk, with and without a sync.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use super::random;
 
@@ -89,6 +90,16 @@ impl Contents {
                 Change::Write(at, bytes) => place(&mut self.synced, at, &bytes),
             }
         }
+    }
+
+    pub(super) fn sync_range(&mut self, range: &Range<u64>) {
+        self.unsynced.retain(|(_, change)| match change {
+            Change::Write(at, bytes) if range.contains(at) => {
+                place(&mut self.synced, *at, bytes);
+                false
+            }
+            _ => true,
+        });
     }
 
     pub(super) fn lose(&mut self) {

@@ -51,12 +51,34 @@ impl DiskRing {
         pieces: Vec<WritePiece>,
         position: u64,
     ) -> OpId {
+        self.write(file, pieces, position, 0)
+    }
+
+    /// The same for a write that is durable when it completes. It does nothing for earlier writes.
+    #[doc(hidden)]
+    pub fn submit_durable_write(
+        &self,
+        file: &Arc<SegmentFile>,
+        pieces: Vec<WritePiece>,
+        position: u64,
+    ) -> OpId {
+        self.write(file, pieces, position, libc::RWF_DSYNC)
+    }
+
+    fn write(
+        &self,
+        file: &Arc<SegmentFile>,
+        pieces: Vec<WritePiece>,
+        position: u64,
+        flags: i32,
+    ) -> OpId {
         let total = pieces.iter().map(WritePiece::len_bytes).sum();
         self.enqueue(
             file,
             Work::Write(Write {
                 pieces,
                 position,
+                flags,
                 total,
                 written: 0,
                 stalled: 0,
@@ -126,6 +148,8 @@ enum Work {
 struct Write {
     pieces: Vec<WritePiece>,
     position: u64,
+    /// The flags of pwritev2(2).
+    flags: i32,
     total: usize,
     written: usize,
     /// The number of consecutive short writes that did not complete a page.
@@ -178,10 +202,12 @@ impl Write {
             [one] if u32::try_from(one.iov_len).is_ok() => {
                 opcode::Write::new(fd, one.iov_base.cast(), one.iov_len as u32)
                     .offset(position)
+                    .rw_flags(self.flags)
                     .build()
             }
             many => opcode::Writev::new(fd, many.as_ptr(), many.len() as u32)
                 .offset(position)
+                .rw_flags(self.flags)
                 .build(),
         }
     }

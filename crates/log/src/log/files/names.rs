@@ -54,6 +54,14 @@ pub const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 /// Locked while a broker uses the data directory.
 pub const LOCK: &str = ".lock";
 
+/// In a data directory: the folder of the journals. Kafka does not start with a folder that is not a partition, and prints its name.
+#[doc(hidden)]
+pub const JOURNAL_FOLDER: &str = "journal.run-ringlog-log-replay-before-kafka";
+
+/// The end of the names of their files.
+#[doc(hidden)]
+pub const JOURNAL_SUFFIX: &str = ".journal";
+
 /// The suffix of files that will be deleted.
 pub const DELETED_SUFFIX: &str = ".deleted";
 

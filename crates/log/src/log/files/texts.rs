@@ -207,6 +207,13 @@ pub struct MetaProperties {
     pub directory_id: Option<TopicId>,
 }
 
+/// The end of `meta.properties` while its directory has a journal. Releases without one refuse a file that repeats a property.
+#[doc(hidden)]
+pub const JOURNAL_MARK: &str = "
+# The next line keeps out releases of Ringlog that would lose the records in the journal. To remove it, run `ringlog log replay`.
+version=1
+";
+
 impl MetaProperties {
     pub fn format(&self) -> String {
         let mut out = String::from("#\n");
@@ -233,6 +240,7 @@ impl MetaProperties {
                 .zip(&mut found)
                 .find(|(known, _)| **known == name.trim());
             match known {
+                Some((&"version", Some(_))) if text.contains(JOURNAL_MARK) => {}
                 Some((_, Some(_))) => return Err(TextError::Line(number)),
                 Some((_, slot)) => *slot = Some(value.trim()),
                 None => {}

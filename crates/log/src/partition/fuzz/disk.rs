@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Stored;
 use crate::base::Offset;
-use crate::log::write_plan::{ReserveOp, SealOp, SyncOp, WriteOp};
+use crate::log::write_plan::{JournalOp, Journaled, ReserveOp, SealOp, SyncOp, WriteOp};
 
 type Files = BTreeMap<Offset, Vec<u8>>;
 
@@ -19,6 +19,13 @@ pub(super) struct Disk {
     sync: Option<(SyncOp, Vec<u8>)>,
     seal: Option<SealOp>,
     reserve: Option<ReserveOp>,
+    /// A request for an entry, and its range once it has begun.
+    entry: Option<Option<JournalOp>>,
+    /// The entries of the journal, and how many of them are durable.
+    entries: Vec<JournalOp>,
+    durable_entries: usize,
+    /// Earlier bytes have left the memory.
+    in_memory: Option<(Offset, u32)>,
 }
 
 impl Disk {
@@ -34,15 +41,70 @@ impl Disk {
     }
 
     pub(super) fn is_written(&self, batch: &Stored) -> bool {
-        holds(&self.written, batch)
+        holds(&self.written, batch) || covers(&self.entries, batch)
     }
 
     pub(super) fn is_durable(&self, batch: &Stored) -> bool {
-        holds(&self.durable, batch)
+        holds(&self.durable, batch) || covers(&self.entries[..self.durable_entries], batch)
     }
 
     pub(super) fn is_idle(&self) -> bool {
-        self.write.is_none() && self.sync.is_none() && self.seal.is_none() && self.reserve.is_none()
+        let has_none = self.write.is_none() && self.sync.is_none() && self.seal.is_none();
+        has_none && self.reserve.is_none() && self.entry.is_none()
+    }
+
+    pub(super) fn evict(&mut self, segment: Offset, below: u32) {
+        self.in_memory = self.in_memory.max(Some((segment, below)));
+    }
+
+    pub(super) fn request_entry(&mut self) {
+        assert!(self.entry.replace(None).is_none(), "one entry at a time");
+    }
+
+    pub(super) fn has_request(&self) -> bool {
+        self.entry == Some(None)
+    }
+
+    pub(super) fn begin_entry(&mut self, op: Option<JournalOp>) {
+        assert!(op.is_none_or(|op| self.in_memory <= Some((op.segment, op.from))));
+        self.entry = op.map(Some);
+    }
+
+    pub(super) fn finish_entry(&mut self) -> Option<Journaled> {
+        let op = self.entry.take_if(|begun| begun.is_some())??;
+        self.entries.push(op);
+        if !op.wants_sync {
+            return Some(Journaled::Written);
+        }
+        self.durable_entries = self.entries.len();
+        Some(Journaled::Durable)
+    }
+
+    pub(super) fn lose_entry(&mut self) -> bool {
+        self.entry.take().is_some()
+    }
+
+    /// A checkpoint. The segments must have all that the journal has.
+    pub(super) fn forget_entries(&mut self) {
+        for op in self.entries.drain(..) {
+            let range = op.from as usize..op.to as usize;
+            if let Some(memory) = self.memory.get(&op.segment).filter(|_| op.from < op.to) {
+                assert_eq!(self.durable[&op.segment][range.clone()], memory[range]);
+            }
+        }
+        self.durable_entries = 0;
+    }
+
+    fn replay(&mut self) {
+        for op in self.entries.drain(..) {
+            let range = op.from as usize..op.to as usize;
+            if let Some(memory) = self.memory.get(&op.segment) {
+                let file = self.written.entry(op.segment).or_default();
+                file.resize(file.len().max(range.end), 0);
+                file[range.clone()].copy_from_slice(&memory[range]);
+            }
+        }
+        (self.entry, self.durable_entries) = (None, 0);
     }
 
     pub(super) fn start_write(&mut self, op: WriteOp) {
@@ -148,6 +210,7 @@ impl Disk {
         file.truncate(size_bytes as usize);
         self.memory.insert(segment, file.clone());
         self.durable.insert(segment, file.clone());
+        self.in_memory = None;
     }
 
     /// Drops all operations in flight. A power cut also drops all bytes that were not synced.
@@ -155,7 +218,10 @@ impl Disk {
         (self.write, self.sync, self.seal, self.reserve) = (None, None, None, None);
         if power {
             self.written = self.durable.clone();
+            self.entries.truncate(self.durable_entries);
         }
+        self.replay();
+        self.in_memory = None;
     }
 
     /// Recovery has found that the log ends at `size_bytes` of `active`, and has synced it. Returns the allocated
@@ -180,4 +246,9 @@ fn holds(files: &Files, batch: &Stored) -> bool {
         .get(&batch.segment)
         .and_then(|f| f.get(from..from + len));
     bytes.is_some_and(|bytes| bytes.iter().all(|&b| b == tag(batch.base_offset)))
+}
+
+fn covers(entries: &[JournalOp], batch: &Stored) -> bool {
+    let mut entries = entries.iter();
+    entries.any(|op| op.segment == batch.segment && (op.from..op.to).contains(&batch.position))
 }

@@ -23,6 +23,7 @@ impl World {
             return;
         };
         assert!(self.disk.is_idle(), "nothing else touches the files");
+        self.disk.forget_entries();
         for segment in &op.deleted {
             self.disk.delete(*segment);
         }
@@ -91,6 +92,7 @@ impl World {
         let reserved = self.disk.recovered(active, log.active().segment.size_bytes);
         self.partition = Partition::recovered(self.now, log, epoch, reserved);
         self.partition.set_write_bytes_max(12_000);
+        self.partition.use_journal(self.entry_bytes_max);
         self.acked_written = log_end;
         self.acked_durable = log_end;
         self.waiting.clear();

@@ -386,6 +386,12 @@ impl BrokerConfig {
         })
     }
 
+    /// The size of all journals of a core.
+    #[doc(hidden)]
+    pub fn journal_bytes(&self) -> u64 {
+        self.values.number("ringlog.journal.bytes").unsigned_abs()
+    }
+
     /// Checks the rules for several settings together (`KafkaConfig.validateValues`).
     fn check_together(&self) -> Result<(), String> {
         self.check_cluster()?;

@@ -1,0 +1,198 @@
+//! The format of a journal's file. All numbers are big-endian.
+//!
+//! | part | fields |
+//! | --- | --- |
+//! | the first page | `RLJOURNL`, version (4), lap (8), CRC-32C of these (4) |
+//! | a block, padded to whole pages | lap (8), CRC-32C of the rest (4), durable end of the file (4), length of the entries (4), entries |
+//! | an entry | topic id (16), partition (4), segment (8), position (4), end offset (8), length (4), bytes of the segment |
+//!
+//! A file is used again and again. Each use is a **lap** with a random number, and only blocks with the number of the first page
+//! count. A counter would not do: a producer could guess it, and hide a forged block of a later lap in its records.
+//!
+//! A page is written once in a lap, so a torn write never harms an earlier block.
+
+use thiserror::Error;
+
+use crate::base::defects::{Defect, has};
+use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
+use crate::limits::PAGE_BYTES;
+use crate::protocol::crc::crc32c;
+
+const MAGIC: [u8; 8] = *b"RLJOURNL";
+const VERSION: u32 = 1;
+const PAGE: usize = PAGE_BYTES as usize;
+const BLOCK_HEADER_BYTES: usize = 20;
+/// The checksum of a block covers what follows its first two fields.
+const CHECKED_FROM: usize = 12;
+
+/// The bytes of an entry before its records.
+pub const ENTRY_HEADER_BYTES: usize = 44;
+
+/// One use of a file, from its first block to its last one.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Lap(pub u64);
+
+/// The place of an entry's bytes.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Target {
+    pub partition: TopicPartition,
+    /// The segment, by base offset.
+    pub segment: Offset,
+    pub position: u32,
+    /// The offset after the last batch.
+    pub up_to: Offset,
+}
+
+/// Whole batches, with their place.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Entry<'a> {
+    pub target: Target,
+    pub bytes: &'a [u8],
+}
+
+/// The entries of a file's present lap.
+#[derive(PartialEq, Eq, Debug, Default)]
+pub struct Contents<'a> {
+    pub entries: Vec<Entry<'a>>,
+    /// The position of a block that was durable and is not intact. The entries include those after it.
+    pub damaged_at: Option<usize>,
+}
+
+/// The reasons why a file has no readable lap.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
+pub enum HeadError {
+    #[error("its first page is damaged")]
+    Damaged,
+    #[error("it has version {0}, which a later release has written")]
+    Version(u32),
+}
+
+/// The first page of a file, which begins a lap. Its fields are in one sector, which a disk writes completely or not at all.
+pub fn head(lap: Lap) -> Vec<u8> {
+    let mut page = [&MAGIC[..], &VERSION.to_be_bytes(), &lap.0.to_be_bytes()].concat();
+    page.extend(crc32c(&page).to_be_bytes());
+    page.resize(PAGE, 0);
+    page
+}
+
+/// A block that is being filled. Its memory serves many blocks.
+#[derive(Debug, Default)]
+pub struct Block(Vec<u8>);
+
+impl Block {
+    /// Begins without entries.
+    pub fn clear(&mut self) {
+        self.0.clear();
+        self.0.resize(BLOCK_HEADER_BYTES, 0);
+    }
+
+    /// Its size without padding.
+    pub fn len_bytes(&self) -> usize {
+        self.0.len()
+    }
+
+    pub fn has_entries(&self) -> bool {
+        self.0.len() > BLOCK_HEADER_BYTES
+    }
+
+    /// Adds an entry whose bytes are these parts.
+    pub fn push(&mut self, target: &Target, parts: &[impl std::ops::Deref<Target = [u8]>]) {
+        let len: usize = parts.iter().map(|part| part.len()).sum();
+        let out = &mut self.0;
+        out.extend_from_slice(&target.partition.topic.0);
+        out.extend_from_slice(&target.partition.partition.0.to_be_bytes());
+        out.extend_from_slice(&target.segment.0.to_be_bytes());
+        out.extend_from_slice(&target.position.to_be_bytes());
+        out.extend_from_slice(&target.up_to.0.to_be_bytes());
+        out.extend_from_slice(&(len as u32).to_be_bytes());
+        parts.iter().for_each(|part| out.extend_from_slice(part));
+    }
+
+    /// Completes the block, and returns it without padding. The file is durable up to `durable_end` before it is written.
+    pub fn finish(&mut self, lap: Lap, durable_end: u32) -> &[u8] {
+        let len = (self.0.len() - BLOCK_HEADER_BYTES) as u32;
+        self.0[..8].copy_from_slice(&lap.0.to_be_bytes());
+        self.0[12..16].copy_from_slice(&durable_end.to_be_bytes());
+        self.0[16..20].copy_from_slice(&len.to_be_bytes());
+        let checksum = crc32c(&self.0[CHECKED_FROM..]);
+        self.0[8..12].copy_from_slice(&checksum.to_be_bytes());
+        &self.0
+    }
+}
+
+/// Reads a file.
+///
+/// The lap ends at the first place without an intact block. A power cut may have kept later blocks, which nobody was told to be
+/// durable. But if one of them says that this place was durable, it is damaged.
+pub fn read(file: &[u8]) -> Result<Contents<'_>, HeadError> {
+    let lap = read_head(file)?;
+    let mut contents = Contents::default();
+    // The first place without a block, and the number of entries before it.
+    let mut end = None;
+    let mut at = PAGE;
+    while let Some(rest) = file.get(at..).filter(|rest| !rest.is_empty()) {
+        let Some((durable_end, mut entries)) = read_block(rest, lap) else {
+            end.get_or_insert((at, contents.entries.len()));
+            at += PAGE;
+            continue;
+        };
+        if let Some((end, _)) = end.take_if(|(end, _)| *end < durable_end) {
+            contents.damaged_at.get_or_insert(end);
+        }
+        at += (BLOCK_HEADER_BYTES + entries.len()).next_multiple_of(PAGE);
+        (contents.entries).extend(std::iter::from_fn(|| read_entry(&mut entries)));
+    }
+    if let Some((_, count)) = end.filter(|_| !has(Defect::ReplayPassesHoles)) {
+        contents.entries.truncate(count);
+    }
+    Ok(contents)
+}
+
+fn read_head(file: &[u8]) -> Result<Lap, HeadError> {
+    let mut rest = file;
+    let mut fields = || {
+        let (magic, version, lap) = (take(&mut rest)?, take(&mut rest)?, take(&mut rest)?);
+        let checksum = crc32c(&file[..file.len() - rest.len()]);
+        let is_intact = magic == MAGIC && take(&mut rest)? == checksum.to_be_bytes();
+        is_intact.then(|| (u32::from_be_bytes(version), Lap(u64::from_be_bytes(lap))))
+    };
+    match fields().ok_or(HeadError::Damaged)? {
+        (VERSION, lap) => Ok(lap),
+        (other, _) => Err(HeadError::Version(other)),
+    }
+}
+
+/// The durable end and the entries of an intact block of this lap.
+fn read_block(bytes: &[u8], lap: Lap) -> Option<(usize, &[u8])> {
+    let mut rest = bytes;
+    if take(&mut rest)? != lap.0.to_be_bytes() && !has(Defect::EarlierLapsCount) {
+        return None;
+    }
+    let mut number = || take(&mut rest).map(u32::from_be_bytes);
+    let (checksum, durable_end, len) = (number()?, number()?, number()? as usize);
+    let entries = rest.get(..len)?;
+    let is_intact = crc32c(&bytes[CHECKED_FROM..BLOCK_HEADER_BYTES + len]) == checksum;
+    (is_intact || has(Defect::TornBlocksCount)).then_some((durable_end as usize, entries))
+}
+
+fn read_entry<'a>(rest: &mut &'a [u8]) -> Option<Entry<'a>> {
+    let target = Target {
+        partition: TopicPartition {
+            topic: TopicId(take(rest)?),
+            partition: PartitionIndex(i32::from_be_bytes(take(rest)?)),
+        },
+        segment: Offset(i64::from_be_bytes(take(rest)?)),
+        position: u32::from_be_bytes(take(rest)?),
+        up_to: Offset(i64::from_be_bytes(take(rest)?)),
+    };
+    let len = u32::from_be_bytes(take(rest)?) as usize;
+    let bytes = rest.split_off(..len)?;
+    Some(Entry { target, bytes })
+}
+
+fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
+    rest.split_off(..N)?.try_into().ok()
+}
+
+#[cfg(test)]
+mod tests;

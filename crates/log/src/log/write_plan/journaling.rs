@@ -1,0 +1,235 @@
+//! Decides which appends go to the journal, and knows how far it has them.
+//!
+//! An entry begins where the synced part of the segment or the previous entry ends. So segment and journal together never
+//! have a gap. A piece that is too large for an entry is written to the segment, with all earlier bytes, and synced there.
+//!
+//! The segment gets journaled bytes once they are many, or when the driver asks for that.
+
+use super::{Lane, WriteQueue};
+use crate::base::Offset;
+use crate::base::defects::{Defect, has};
+use crate::limits::{DEFERRED_BYTES_MAX, SMALL_WRITES_MAX};
+
+/// A range of a segment for the journal. It is empty if only earlier entries have to become durable.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct JournalOp {
+    /// The segment, by base offset.
+    pub segment: Offset,
+    pub from: u32,
+    pub to: u32,
+    /// The offset after the last batch.
+    pub up_to: Offset,
+    /// True if somebody waits until these records are durable.
+    pub wants_sync: bool,
+}
+
+/// What has become of an entry.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Journaled {
+    /// The journal has no room, or has failed. The segment has to take the records.
+    Refused,
+    /// It survives the end of the process.
+    Written,
+    /// It survives a power cut, and so do all earlier entries.
+    Durable,
+}
+
+/// An offset, with its segment and its position there.
+pub(crate) type Mark = (Offset, (Offset, u32));
+
+#[derive(Clone, Debug)]
+pub(super) struct Journaling {
+    /// The largest entry. 0 without a journal.
+    bytes_max: u32,
+    entry: Entry,
+    written: Mark,
+    durable: Mark,
+    /// Earlier bytes have left the memory, from which an entry is copied.
+    in_memory: (Offset, u32),
+    /// The segment has to get the records below this offset.
+    write_wanted: Offset,
+    /// And it has to be synced up to this one.
+    sync_wanted: Offset,
+    /// The writes to the segment since the last one that was too large for an entry.
+    small_writes: u32,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Entry {
+    None,
+    /// The partition waits for the journal's next block.
+    Requested,
+    Begun(JournalOp),
+}
+
+impl Journaling {
+    pub(super) fn new(end: Offset, place: (Offset, u32)) -> Journaling {
+        Journaling {
+            bytes_max: 0,
+            entry: Entry::None,
+            written: (end, place),
+            durable: (end, place),
+            in_memory: place,
+            write_wanted: end,
+            sync_wanted: end,
+            small_writes: 0,
+        }
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.entry == Entry::None
+    }
+}
+
+impl Lane {
+    /// The position of a place in this segment. It is 0 for an earlier segment.
+    fn position_of(&self, (segment, position): (Offset, u32)) -> u32 {
+        if segment == self.segment { position } else { 0 }
+    }
+}
+
+#[doc(hidden)]
+impl WriteQueue {
+    /// Sets the size of the largest entry. With 0, the segment gets all records at once.
+    pub fn set_entry_bytes_max(&mut self, bytes: u32) {
+        self.journal.bytes_max = bytes;
+    }
+
+    /// The bytes before this place are no longer in memory.
+    pub fn evicted(&mut self, place: (Offset, u32)) {
+        self.journal.in_memory = self.journal.in_memory.max(place);
+    }
+
+    /// True if the partition now needs a place in the journal's next block.
+    pub fn next_entry(&mut self) -> bool {
+        let is_needed = self.journal.is_idle() && self.plan_entry().is_some();
+        if is_needed {
+            self.journal.entry = Entry::Requested;
+        }
+        is_needed
+    }
+
+    /// Begins the requested entry, with everything that was appended until now. `None` if it is no longer needed or possible.
+    pub fn begin_entry(&mut self) -> Option<JournalOp> {
+        let op = self.plan_entry();
+        self.journal.entry = op.map_or(Entry::None, Entry::Begun);
+        op
+    }
+
+    /// The journal has dealt with the entry.
+    pub fn on_journaled(&mut self, result: Journaled) {
+        let entry = std::mem::replace(&mut self.journal.entry, Entry::None);
+        let Entry::Begun(op) = entry else { return };
+        if result == Journaled::Refused || self.poisoned {
+            return;
+        }
+        self.journal.written = (op.up_to, (op.segment, op.to));
+        if result == Journaled::Durable {
+            self.journal.durable = self.journal.written;
+            self.forget_wanted();
+        }
+    }
+
+    /// Requests that the segment gets the records below `offset`.
+    pub fn want_in_segment(&mut self, offset: Offset) {
+        self.journal.write_wanted = self.journal.write_wanted.max(offset);
+    }
+
+    /// Requests that the segment gets them, and is synced.
+    pub fn want_segment_sync(&mut self, offset: Offset) {
+        self.want_in_segment(offset);
+        self.journal.sync_wanted = self.journal.sync_wanted.max(offset);
+    }
+
+    /// The end of the last entry. If the synced offset is below it, the partition depends on the journal.
+    pub fn journaled_offset(&self) -> Offset {
+        self.journal.written.0
+    }
+
+    /// The place of that offset.
+    pub fn journaled_place(&self) -> (Offset, u32) {
+        self.journal.written.1
+    }
+
+    /// The end of the records that survive the end of the process, and its place.
+    pub fn kept(&self) -> Mark {
+        (self.written_offset, self.written_place()).max(self.journal.written)
+    }
+
+    /// The end of the records that survive a power cut, and its place.
+    pub fn durable_end(&self) -> Mark {
+        (self.synced_offset, self.synced_place).max(self.journal.durable)
+    }
+
+    /// Everything below this offset survives a power cut.
+    pub fn durable_offset(&self) -> Offset {
+        self.synced_offset.max(self.journal.durable.0)
+    }
+
+    fn plan_entry(&self) -> Option<JournalOp> {
+        let lane = self.lanes.front().filter(|it| self.is_for_journal(it))?;
+        let is_syncing = |wanted: &Offset| self.sync.is_some_and(|sync| *wanted <= sync.up_to);
+        let wants_sync = self.wanted.back().is_some_and(|it| !is_syncing(it));
+        let is_needed = wants_sync || self.kept().0 < lane.end_offset;
+        // Neither the later write to the segment nor a replay may fail for lack of space.
+        let has_place = u64::from(lane.appended) <= lane.reserved;
+        (is_needed && has_place && !self.poisoned).then(|| JournalOp {
+            segment: lane.segment,
+            from: self.next_entry_from(lane),
+            to: lane.appended,
+            up_to: lane.end_offset,
+            wants_sync,
+        })
+    }
+
+    fn next_entry_from(&self, lane: &Lane) -> u32 {
+        let in_segment = match has(Defect::JournalLeavesGap) {
+            true => self.written_place(),
+            false => self.synced_place,
+        };
+        let in_journal = match self.journal.entry {
+            Entry::Begun(op) => (op.segment, op.to),
+            Entry::None | Entry::Requested => self.journal.written.1,
+        };
+        lane.position_of(in_segment.max(in_journal))
+    }
+
+    /// True if the journal can make all records of the segment durable.
+    pub(super) fn is_for_journal(&self, lane: &Lane) -> bool {
+        if self.journal.bytes_max == 0 || lane.complete || self.is_out_of_space() {
+            return false;
+        }
+        let from = self.next_entry_from(lane);
+        lane.appended - from <= self.journal.bytes_max
+            && lane.position_of(self.journal.in_memory) <= from
+    }
+
+    /// True if the segment does not need its unwritten bytes yet.
+    pub(super) fn defers_write(&self, lane: &Lane) -> bool {
+        self.is_for_journal(lane)
+            && self.journal.write_wanted <= self.written_offset
+            && lane.appended - lane.written < DEFERRED_BYTES_MAX
+    }
+
+    pub(super) fn is_segment_sync_due(&self) -> bool {
+        let wanted = self.journal.sync_wanted;
+        self.synced_offset < wanted && wanted <= self.written_offset
+    }
+
+    /// Only a sync leads back to the journal after a large write. With `acks=1`, nobody else may ever ask for one.
+    pub(super) fn note_write(&mut self, bytes: u32) {
+        let is_excluded = self
+            .lanes
+            .front()
+            .is_some_and(|it| !self.is_for_journal(it));
+        let journal = &mut self.journal;
+        journal.small_writes = match is_excluded && bytes <= journal.bytes_max {
+            true => journal.small_writes + 1,
+            false => 0,
+        };
+        if journal.small_writes > SMALL_WRITES_MAX {
+            journal.small_writes = 0;
+            journal.sync_wanted = journal.sync_wanted.max(self.written_offset);
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Reserves disk space ahead of the writes, and knows whether the disk is full.
+
+use super::{Lane, ReserveError, ReserveOp, Space, WriteQueue, page_up};
+use crate::base::Offset;
+use crate::limits::{RESERVE_STEP_MAX_BYTES, RESERVE_STEP_MIN_BYTES};
+
+impl WriteQueue {
+    /// The next reservation: its steps double, and it comes early enough that writes rarely wait for it. `None` while
+    /// one is in flight, or after the disk was found full until [`retry_reserve`](Self::retry_reserve).
+    pub fn next_reserve(&mut self) -> Option<ReserveOp> {
+        let waits = self.reserve.is_some() || self.seal.is_some();
+        if self.poisoned || self.space == Space::None || waits {
+            return None;
+        }
+        // A segment that waits for its seal needs space, too. The seal itself shows whether the disk has some.
+        let lane = self.lanes.front().filter(|lane| !lane.is_to_seal())?;
+        let needed = page_up(u64::from(lane.appended));
+        let limit = self.segment_bytes.max(needed);
+        // After a clean shutdown, a file ends with its records. Leave it so until new ones arrive.
+        let low = u64::from(lane.appended) != lane.reserved
+            && needed > lane.reserved - (lane.reserved / 4).min(RESERVE_STEP_MAX_BYTES / 4);
+        let to = if lane.complete {
+            needed
+        } else if self.reserve_whole {
+            limit
+        } else {
+            let step = lane.reserved.clamp(RESERVE_STEP_MIN_BYTES, self.step_max);
+            page_up(lane.reserved.max(needed).saturating_add(step)).min(limit)
+        };
+        if !low || to <= lane.reserved {
+            // No reservation is waiting, so none could report that space is free again.
+            self.space = Space::Enough;
+            return None;
+        }
+        self.reserve = Some(ReserveOp {
+            segment: lane.segment,
+            from: lane.reserved,
+            to,
+        });
+        self.reserve
+    }
+
+    /// The reservation completed. The disk counts as full once it has no room for the smallest step.
+    pub fn on_reserved(&mut self, result: Result<(), ReserveError>) {
+        let Some(op) = self.reserve.take() else {
+            return;
+        };
+        match result {
+            Ok(()) => {
+                let lane = self.lanes.iter_mut().find(|l| l.segment == op.segment);
+                if let Some(lane) = lane {
+                    lane.reserved = op.to;
+                }
+                self.space = Space::Enough;
+                self.step_max = (self.step_max * 2).min(RESERVE_STEP_MAX_BYTES);
+            }
+            // The next attempt reserves less.
+            Err(ReserveError::NoSpace) if self.step_max > RESERVE_STEP_MIN_BYTES => {
+                let half = self.step_max.min(op.to - op.from) / 2;
+                self.step_max = half.max(RESERVE_STEP_MIN_BYTES);
+            }
+            Err(ReserveError::NoSpace) => self.space = Space::None,
+            Err(ReserveError::Failed) => self.poison(),
+        }
+    }
+
+    /// Space may be free again: [`next_reserve`](Self::next_reserve) or [`next_seal`](Self::next_seal) tries again.
+    pub fn retry_reserve(&mut self) {
+        if self.space == Space::None {
+            self.space = Space::Sought;
+        }
+    }
+
+    /// The disk was full at the last reservation or seal. Until one succeeds, only what is reserved already can be used.
+    pub fn is_out_of_space(&self) -> bool {
+        self.space != Space::Enough
+    }
+
+    /// True if `bytes` more can be written: the disk is not full, or the newest segment has reserved enough.
+    pub fn has_place(&self, bytes: u32) -> bool {
+        let fits =
+            |lane: &Lane| page_up(u64::from(lane.appended) + u64::from(bytes)) <= lane.reserved;
+        !self.is_out_of_space() || self.lanes.len() == 1 && self.lanes.iter().all(fits)
+    }
+
+    /// Everything below this offset is written, or has its place on the disk.
+    pub fn reserved_offset(&self) -> Offset {
+        let has_place = |lane: &Lane, end: u32| u64::from(end) <= lane.reserved;
+        let placed = self.lanes.front().and_then(|lane| {
+            let ends = lane.ends.iter();
+            ends.take_while(|(end, _)| has_place(lane, *end)).last()
+        });
+        placed.map_or(self.written_offset, |&(_, offset)| offset)
+    }
+
+    /// True if the disk is full, and all records with reserved space are written.
+    pub(super) fn is_stuck(&self) -> bool {
+        self.is_out_of_space() && self.reserved_offset() == self.written_offset
+    }
+
+    /// True if all remaining work waits for disk space.
+    pub fn waits_for_space(&self) -> bool {
+        self.is_idle() && self.is_stuck() && self.synced_offset == self.written_offset
+    }
+}

@@ -1,0 +1,36 @@
+//! The bounds of the journal. The simulation has small ones, so that its few records go round many times.
+
+const IS_SIMULATED: bool = cfg!(feature = "sim");
+
+/// The size of a file. It is filled with zeros once, which takes a disk some tens of milliseconds.
+pub(crate) const JOURNAL_FILE_BYTES: u32 = if IS_SIMULATED { 64 << 10 } else { 8 << 20 };
+
+/// The largest entry. A larger piece goes to its segment at once: writing it twice would cost more than a sync of its own.
+pub(crate) const JOURNAL_ENTRY_BYTES_MAX: u32 = if IS_SIMULATED { 6 << 10 } else { 32 << 10 };
+
+/// The largest block. Further entries wait for the next one.
+pub(crate) const JOURNAL_BLOCK_BYTES_MAX: u32 = 1 << 20;
+
+/// The small pieces after which a core creates a journal. A broker that gets only a handful of records needs none.
+pub(crate) const JOURNAL_DEMAND_MIN: u32 = if IS_SIMULATED { 2 } else { 64 };
+
+/// A file is created only if the disk has this much space left. Records need the rest more.
+pub(crate) const JOURNAL_FREE_BYTES_MIN: u64 = if IS_SIMULATED { 0 } else { 128 << 20 };
+
+/// The pause after a file could not be created.
+pub(crate) const JOURNAL_RETRY_MS: i64 = 10_000;
+
+/// A checkpoint syncs each partition once. So it waits until the journal has this many bytes for each, or is half full.
+pub(crate) const CHECKPOINT_BYTES_PER_PARTITION: u64 =
+    if IS_SIMULATED { 32 << 10 } else { 256 << 10 };
+
+/// The partitions that write or sync their segments for the journal at the same time. Acknowledgements share the disk with them.
+pub(crate) const CHECKPOINT_PARTITIONS_AT_ONCE: usize = 32;
+
+/// The interval at which segments get the records that only the journal has. Tools that read the files see them only then.
+pub(crate) const JOURNAL_WRITE_BACK_MS: i64 = 5_000;
+
+/// The age at which a file gets its checkpoint, however little it holds.
+pub(crate) const JOURNAL_AGE_MS_MAX: i64 = 60_000;
+
+const _: () = assert!(4 * JOURNAL_ENTRY_BYTES_MAX < JOURNAL_FILE_BYTES);

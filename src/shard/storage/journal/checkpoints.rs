@@ -1,0 +1,214 @@
+//! Has the segments take over the records of a journal, and frees its files.
+//!
+//! A checkpoint writes and syncs the segments of all partitions in the oldest file. That also covers their entries in later files,
+//! which then become free without another sync. No acknowledgement waits for any of this.
+
+use std::io;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Journal;
+use super::files::{Free, Member, State, Used, renew};
+use crate::base::MonoMs;
+use crate::base::defects::{Defect, has};
+use crate::io::disk::DiskRing;
+use crate::io::segment_file::SegmentFile;
+use crate::io::{blocking, clock, files};
+use crate::limits::{
+    CHECKPOINT_BYTES_PER_PARTITION, CHECKPOINT_PARTITIONS_AT_ONCE, JOURNAL_AGE_MS_MAX,
+    JOURNAL_FILE_BYTES, JOURNAL_WRITE_BACK_MS,
+};
+use crate::partition::Partition;
+use crate::shard::calls::oneshot::join_all;
+use crate::shard::hosted::Hosted;
+use crate::shard::storage::Storage;
+
+/// What a partition still needs of a file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Need {
+    Nothing,
+    /// Its segment has to be synced first.
+    Sync,
+    /// It cannot write its segment any more, so only the next start can save the records.
+    Replay,
+}
+
+impl Member {
+    fn need(&self) -> Need {
+        let Some(hosted) = self.hosted.upgrade() else {
+            return Need::Nothing;
+        };
+        let state = hosted.state.borrow();
+        let writes = state.writes();
+        let safe = match has(Defect::CheckpointIsNotSynced) {
+            true => writes.written_offset(),
+            false => writes.synced_offset(),
+        };
+        // After a move, the log may have been truncated in another data directory.
+        if self.up_to.min(writes.journaled_offset()) <= safe {
+            return Need::Nothing;
+        }
+        let is_lost = writes.is_poisoned() && !has(Defect::FailedPartitionsFreeTheJournal);
+        match state.unavailable() {
+            None => Need::Sync,
+            Some(_) if is_lost && hosted.check_directory().is_ok() => Need::Replay,
+            Some(_) => Need::Nothing, // It is deleted.
+        }
+    }
+}
+
+impl Journal {
+    pub(super) async fn run_checkpoints(self: Rc<Self>, storage: Rc<Storage>) {
+        let disk = DiskRing::new(1);
+        let mut write_back = None;
+        loop {
+            let left = write_back.map(|at: MonoMs| at.0.saturating_sub(clock::now().mono.0));
+            self.checkpoint_bell
+                .rung_within(left.map(Duration::from_millis))
+                .await;
+            if write_back.take_if(|at| *at <= clock::now().mono).is_some() {
+                self.write_back(&storage).await;
+                self.end_old_laps();
+            }
+            while let Some(number) = self.next_checkpoint() {
+                self.checkpoint(&storage, &disk, number).await;
+                self.progress.notify();
+            }
+            if self.is_ending.get() {
+                self.remove_free().await;
+            }
+            if write_back.is_none() && !self.files.borrow().used.is_empty() {
+                write_back = Some(clock::now().mono.plus_ms(JOURNAL_WRITE_BACK_MS));
+            }
+        }
+    }
+
+    /// Writes all records that only the journal has.
+    async fn write_back(&self, storage: &Rc<Storage>) {
+        let mut all: Vec<Rc<Hosted>> = {
+            let files = self.files.borrow();
+            let members = files.used.iter().flat_map(|used| used.members.values());
+            members.filter_map(|it| it.hosted.upgrade()).collect()
+        };
+        all.retain(|hosted| hosted.state.borrow().has_deferred());
+        all.sort_by_key(|hosted| hosted.id);
+        all.dedup_by_key(|hosted| hosted.id);
+        for step in all.chunks(CHECKPOINT_PARTITIONS_AT_ONCE) {
+            if self.next_checkpoint().is_some() {
+                return; // It is more urgent, and writes them too.
+            }
+            let writes = step.iter().map(|it| storage.write_journaled(it));
+            // A partition that fails reports that itself.
+            join_all(writes).await;
+        }
+    }
+
+    /// An idle broker should not depend on its journal for ever. And a failed partition may be deleted by now.
+    fn end_old_laps(&self) {
+        let mut files = self.files.borrow_mut();
+        let now = clock::now().mono;
+        for used in files.used.iter_mut() {
+            if used.began.plus_ms(JOURNAL_AGE_MS_MAX) <= now {
+                self.end_laps_below(used.number + 1);
+                used.began = now;
+                if used.state == State::Kept {
+                    used.state = State::Closed;
+                }
+            }
+        }
+    }
+
+    /// The number of the lap that has to end next.
+    fn next_checkpoint(&self) -> Option<u64> {
+        let files = self.files.borrow();
+        let oldest = files.used.iter().find(|it| it.state == State::Closed)?;
+        let is_full = |used: &&Used| used.state != State::Open;
+        let full = files.used.iter().filter(is_full).count();
+        let bytes = full as u64 * u64::from(JOURNAL_FILE_BYTES);
+        let is_due = oldest.number < self.must_end_below.get()
+            || 2 * full >= self.files_max
+            || bytes >= oldest.members.len() as u64 * CHECKPOINT_BYTES_PER_PARTITION
+            || oldest.members.values().all(|it| it.need() != Need::Sync);
+        is_due.then_some(oldest.number)
+    }
+
+    async fn checkpoint(&self, storage: &Rc<Storage>, disk: &DiskRing, number: u64) {
+        let place = || {
+            let files = self.files.borrow();
+            let at = files.used.iter().position(|it| it.number == number);
+            at.expect("only a checkpoint ends a lap")
+        };
+        let (file, members) = {
+            let used = &self.files.borrow().used[place()];
+            let members: Vec<_> = used.members.values().cloned().collect();
+            (used.file.clone(), members)
+        };
+        sync_segments(storage, &members).await;
+        let is_needed = members.iter().any(|it| it.need() != Need::Nothing);
+        let freed = match is_needed {
+            true => None,
+            false => self.free(storage, disk, file).await.ok(),
+        };
+        let at = place();
+        let mut files = self.files.borrow_mut();
+        match freed {
+            Some(free) => {
+                files.used.remove(at);
+                files.free.extend(free);
+            }
+            None => files.used[at].state = State::Kept,
+        }
+    }
+
+    /// Voids the entries of a file. Returns it, unless it was removed for that.
+    async fn free(
+        &self,
+        storage: &Storage,
+        disk: &DiskRing,
+        file: Arc<SegmentFile>,
+    ) -> io::Result<Option<Free>> {
+        if !self.is_ending.get() {
+            match renew(disk, &file, &storage.pool).await {
+                Ok(lap) => return Ok(Some(Free { file, lap })),
+                Err(error) => self.fail(&error),
+            }
+        }
+        remove(file).await.map(|()| None)
+    }
+
+    async fn remove_free(&self) {
+        loop {
+            let Some(free) = self.files.borrow().free.first().cloned() else {
+                return self.progress.notify();
+            };
+            // A file that stays has no entries, and the next start removes it.
+            let _ = remove(free.file).await;
+            self.files.borrow_mut().free.remove(0);
+        }
+    }
+}
+
+/// Syncs the segments of these partitions, a few at a time.
+async fn sync_segments(storage: &Rc<Storage>, members: &[Member]) {
+    let mut unsynced = members.iter().filter(|it| it.need() == Need::Sync);
+    loop {
+        let step = unsynced.by_ref().take(CHECKPOINT_PARTITIONS_AT_ONCE);
+        let step: Vec<_> = step
+            .filter_map(|it| Some((it, it.hosted.upgrade()?)))
+            .collect();
+        if step.is_empty() {
+            return;
+        }
+        for (_, hosted) in &step {
+            storage.change(hosted, Partition::sync_journaled);
+        }
+        for (member, hosted) in &step {
+            hosted.progress.until(|| member.need() != Need::Sync).await;
+        }
+    }
+}
+
+async fn remove(file: Arc<SegmentFile>) -> io::Result<()> {
+    blocking::run(move || files::remove_file(file.path())).await
+}

@@ -1,0 +1,216 @@
+//! The files of a journal. Each one is free, takes entries, or waits for its checkpoint.
+//!
+//! A file is filled with zeros once, and then used in laps. A durable write to blocks that exist changes nothing that the file
+//! system has to commit, so it costs the disk a single operation.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::io;
+use std::path::Path;
+use std::rc::{Rc, Weak};
+use std::sync::Arc;
+
+use super::Journal;
+use crate::base::{MonoMs, Offset, TopicPartition};
+use crate::io::chunk::ChunkPool;
+use crate::io::disk::DiskRing;
+use crate::io::segment_file::SegmentFile;
+use crate::io::volume::volume_of;
+use crate::io::{blocking, clock, files, random};
+use crate::limits::{
+    JOURNAL_BLOCK_BYTES_MAX, JOURNAL_FILE_BYTES, JOURNAL_FREE_BYTES_MIN, JOURNAL_RETRY_MS,
+    PAGE_BYTES,
+};
+use crate::log::files::{FRESH_SUFFIX, JOURNAL_SUFFIX};
+use crate::log::journal::{Lap, head};
+use crate::node::journal_folder;
+use crate::shard::calls::spawn;
+use crate::shard::hosted::Hosted;
+
+#[derive(Default)]
+pub(super) struct Files {
+    pub free: Vec<Free>,
+    /// The files with entries, oldest first. Only the last one may be open.
+    pub used: VecDeque<Used>,
+    /// The number of files that were created.
+    created: usize,
+    is_growing: bool,
+    /// The number of laps that have begun.
+    laps: u64,
+}
+
+/// A file whose first page names a lap without blocks.
+#[derive(Clone)]
+pub(super) struct Free {
+    pub file: Arc<SegmentFile>,
+    pub lap: Lap,
+}
+
+pub(super) struct Used {
+    pub file: Arc<SegmentFile>,
+    pub lap: Lap,
+    /// The number of earlier laps of the journal.
+    pub number: u64,
+    pub began: MonoMs,
+    /// The position of the next block.
+    pub end: u32,
+    pub durable_end: u32,
+    pub state: State,
+    /// The partitions with entries.
+    pub members: BTreeMap<TopicPartition, Member>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum State {
+    Open,
+    /// It waits for its checkpoint.
+    Closed,
+    /// Its checkpoint has failed. It is tried again from time to time, and otherwise left to the next start.
+    Kept,
+}
+
+#[derive(Clone)]
+pub(super) struct Member {
+    pub hosted: Weak<Hosted>,
+    /// The end of its last entry, once the file is closed.
+    pub up_to: Offset,
+}
+
+impl Files {
+    pub(super) fn open(&mut self) -> Option<&mut Used> {
+        self.used.back_mut().filter(|it| it.state == State::Open)
+    }
+
+    /// Opens a free file. False if there is none.
+    pub(super) fn begin_lap(&mut self) -> bool {
+        let Some(Free { file, lap }) = self.free.pop() else {
+            return false;
+        };
+        self.used.push_back(Used {
+            file,
+            lap,
+            number: self.laps,
+            began: clock::now().mono,
+            end: PAGE_BYTES as u32,
+            durable_end: PAGE_BYTES as u32,
+            state: State::Open,
+            members: BTreeMap::new(),
+        });
+        self.laps += 1;
+        true
+    }
+
+    /// The number of the last lap with an entry of a partition.
+    pub(super) fn last_lap_with(&self, id: TopicPartition) -> Option<u64> {
+        let last = self.used.iter().rfind(|it| it.members.contains_key(&id));
+        last.map(|it| it.number)
+    }
+
+    /// True while one of these laps has not had its checkpoint.
+    pub(super) fn is_ending_laps_below(&self, number: u64) -> bool {
+        let mut below = self.used.iter().filter(|it| it.number < number);
+        below.any(|it| it.state != State::Kept)
+    }
+
+    pub(super) fn is_closed(&self) -> bool {
+        self.free.is_empty() && !self.is_growing && !self.is_ending_laps_below(u64::MAX)
+    }
+}
+
+impl Journal {
+    /// Starts to create another file, if none is free and the journal may have more.
+    pub(super) fn grow(self: &Rc<Self>, pool: &Arc<ChunkPool>) {
+        let mut files = self.files.borrow_mut();
+        let is_needed = files.free.is_empty() && !files.is_growing && !self.is_ending.get();
+        if !is_needed
+            || files.created == self.files_max
+            || clock::now().mono < self.next_growth.get()
+        {
+            return;
+        }
+        files.is_growing = true;
+        let name = format!("{}-{}{JOURNAL_SUFFIX}", self.shard, files.created);
+        let (journal, pool) = (self.clone(), pool.clone());
+        spawn(async move {
+            let created = create(&journal.log_dir.path, name, &pool).await;
+            let mut files = journal.files.borrow_mut();
+            files.is_growing = false;
+            match created {
+                Ok(free) => {
+                    files.free.push(free);
+                    files.created += 1;
+                }
+                Err(error) => journal.postpone_growth(&error),
+            }
+            journal.checkpoint_bell.ring();
+        });
+    }
+
+    fn postpone_growth(&self, error: &io::Error) {
+        let next = clock::now().mono.plus_ms(JOURNAL_RETRY_MS);
+        if self.next_growth.replace(next) == MonoMs::default() {
+            tracing::info!(
+                directory = %self.log_dir.path.display(), %error,
+                "cannot create a file for the journal: small appends are slower until a later attempt succeeds"
+            );
+        }
+    }
+}
+
+/// Creates a file. It gets its name when it is complete, so a replay can trust its first page.
+async fn create(data_dir: &Path, name: String, pool: &Arc<ChunkPool>) -> io::Result<Free> {
+    let data_dir = data_dir.to_owned();
+    let (path, fresh) = blocking::run(move || {
+        if volume_of(&data_dir)?.usable_bytes < JOURNAL_FREE_BYTES_MIN {
+            let why = format!("less than {} MiB are free", JOURNAL_FREE_BYTES_MIN >> 20);
+            return Err(io::Error::new(io::ErrorKind::StorageFull, why));
+        }
+        let folder = journal_folder::create(&data_dir)?;
+        Ok((folder.join(&name), folder.join(name + FRESH_SUFFIX)))
+    })
+    .await?;
+    let filled = fill(&fresh, pool).await;
+    blocking::run(move || {
+        let placed = filled.and_then(|lap| {
+            files::rename(&fresh, &path)?;
+            let file = Arc::new(SegmentFile::open_for_append(&path)?);
+            Ok(Free { file, lap })
+        });
+        // A replay removes what is left.
+        placed.inspect_err(|_| {
+            [fresh, path]
+                .iter()
+                .for_each(|it| drop(files::remove_file(it)))
+        })
+    })
+    .await
+}
+
+async fn fill(path: &Path, pool: &Arc<ChunkPool>) -> io::Result<Lap> {
+    let path = path.to_owned();
+    let file = blocking::run(move || {
+        let file = SegmentFile::create(&path)?;
+        file.allocate(0, JOURNAL_FILE_BYTES.into())?;
+        Ok(Arc::new(file))
+    });
+    let (file, disk) = (file.await?, DiskRing::new(1));
+    let step = JOURNAL_BLOCK_BYTES_MAX.min(JOURNAL_FILE_BYTES) as usize;
+    let zeros = pool.pages_of(&vec![0; step]);
+    for position in (0..JOURNAL_FILE_BYTES.into()).step_by(step) {
+        disk.submit_write(&file, zeros.clone(), position);
+        disk.completion().await?;
+    }
+    disk.submit_fdatasync(&file);
+    disk.completion().await?;
+    renew(&disk, &file, pool).await
+}
+
+/// Begins a new lap in a file, durably. Its entries then no longer count.
+pub(super) async fn renew(
+    disk: &DiskRing,
+    file: &Arc<SegmentFile>,
+    pool: &Arc<ChunkPool>,
+) -> io::Result<Lap> {
+    let lap = Lap(u64::from_be_bytes(random::bytes()));
+    disk.submit_durable_write(file, pool.pages_of(&head(lap)), 0);
+    disk.completion().await.map(|()| lap)
+}

@@ -1,0 +1,211 @@
+//! The journal of a shard in one data directory. One write makes the small appends of all its partitions durable.
+//!
+//! | to see | look at |
+//! | --- | --- |
+//! | how entries are written | [`rounds`] |
+//! | how segments get the records, and files become free | [`checkpoints`] |
+//! | the states of its files, and how they are made | [`files`] |
+//! | which appends become entries | [`write_plan`](crate::log::write_plan) |
+//! | the format, and the next start | [`journal`](crate::log::journal), [`replay`](crate::boot::replay) |
+//!
+//! An entry names a place in a segment's file. So a replay is right for as long as the bytes of that place do not change. Whatever
+//! could change them [waits](Journal::forget) until the journal has no entry of the partition.
+
+mod checkpoints;
+mod files;
+mod rounds;
+
+use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
+use std::io;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use crate::base::{MonoMs, Offset, ShardId, TopicPartition};
+use crate::io::timer::TaskBell;
+use crate::limits::{JOURNAL_ENTRY_BYTES_MAX, JOURNAL_FILE_BYTES};
+use crate::node::log_dirs::LogDir;
+use crate::partition::Partition;
+use crate::shard::calls::condition::Condition;
+use crate::shard::calls::spawn;
+use crate::shard::hosted::Hosted;
+use crate::shard::start::ShardStart;
+use crate::shard::storage::Storage;
+use files::Files;
+
+pub(crate) struct Journal {
+    log_dir: Arc<LogDir>,
+    shard: ShardId,
+    files_max: usize,
+    files: RefCell<Files>,
+    /// The partitions that wait for the next block.
+    waiting: RefCell<VecDeque<Rc<Hosted>>>,
+    round_bell: TaskBell,
+    checkpoint_bell: TaskBell,
+    /// Notified when a file is created, and after each checkpoint.
+    progress: Condition,
+    /// The laps that began before this one have to end without delay. They are counted from 0.
+    must_end_below: Cell<u64>,
+    /// It takes no more entries, and its files are removed: it has failed, or the shard ends.
+    is_ending: Cell<bool>,
+    /// The small pieces that found no room.
+    misses: Cell<u32>,
+    /// No file is created before this time.
+    next_growth: Cell<MonoMs>,
+    /// The start of the write that is in flight.
+    busy_since_us: Cell<Option<u64>>,
+}
+
+impl Journal {
+    /// The number of files of each of a shard's journals. It is 0 if the settings or the limit of open files allow none.
+    pub(super) fn files_max(start: &ShardStart) -> usize {
+        let bytes = start.image.settings().journal_bytes();
+        let directories = start.log_dirs.iter().count();
+        let wanted = bytes.div_ceil(JOURNAL_FILE_BYTES.into()) as usize / directories;
+        // One file takes entries while the other has its checkpoint.
+        let files = wanted
+            .max(2)
+            .min(start.descriptors.segment_files / 4 / directories);
+        if bytes == 0 || files < 2 { 0 } else { files }
+    }
+
+    pub(super) fn new(start: &ShardStart, log_dir: &Arc<LogDir>) -> Rc<Journal> {
+        Rc::new(Journal {
+            log_dir: log_dir.clone(),
+            shard: start.id,
+            files_max: Journal::files_max(start),
+            files: RefCell::default(),
+            waiting: RefCell::default(),
+            round_bell: TaskBell::default(),
+            checkpoint_bell: TaskBell::default(),
+            progress: Condition::default(),
+            must_end_below: Cell::default(),
+            is_ending: Cell::default(),
+            misses: Cell::default(),
+            next_growth: Cell::default(),
+            busy_since_us: Cell::default(),
+        })
+    }
+
+    /// Starts its tasks. They run until the shard ends.
+    pub(super) fn start(self: &Rc<Self>, storage: &Rc<Storage>) {
+        spawn(self.clone().run_rounds(storage.clone()));
+        spawn(self.clone().run_checkpoints(storage.clone()));
+    }
+
+    pub(super) fn busy_since_us(&self) -> Option<u64> {
+        self.busy_since_us.get()
+    }
+
+    /// Waits until no replay can find an entry of the partition. It must get no new ones meanwhile.
+    ///
+    /// # Errors
+    /// If the entries have to stay, because they share a file with those of a partition whose disk has failed.
+    pub(crate) async fn forget(&self, id: TopicPartition) -> io::Result<()> {
+        let Some(last) = self.files.borrow().last_lap_with(id) else {
+            return Ok(());
+        };
+        self.end_laps_below(last + 1);
+        let is_over = || !self.files.borrow().is_ending_laps_below(last + 1);
+        self.progress.until(is_over).await;
+        match self.files.borrow().last_lap_with(id) {
+            None => Ok(()),
+            Some(_) => Err(io::Error::other(
+                "the journal cannot give up its entries after a disk error",
+            )),
+        }
+    }
+
+    /// Removes all files, except those with records that no segment has.
+    async fn close(&self) {
+        self.end();
+        self.progress
+            .until(|| self.files.borrow().is_closed())
+            .await;
+    }
+
+    fn end(&self) {
+        self.is_ending.set(true);
+        self.end_laps_below(u64::MAX);
+    }
+
+    fn end_laps_below(&self, number: u64) {
+        self.must_end_below.update(|before| before.max(number));
+        self.round_bell.ring();
+        self.checkpoint_bell.ring();
+    }
+
+    /// Gives the journal up after a failed write. Its records are still in memory, so the segments can take them.
+    fn fail(&self, error: &io::Error) {
+        if !self.is_ending.get() {
+            tracing::error!(
+                directory = %self.log_dir.path.display(), %error,
+                "cannot write the journal, so each partition syncs its own segment: check the disk, and restart the broker"
+            );
+        }
+        self.end();
+    }
+}
+
+impl Storage {
+    /// Lets a partition send its small appends to the journal of its data directory.
+    pub(crate) fn admit(&self, hosted: &Hosted) {
+        if self.journal_in(&hosted.log_dir()).files_max > 0 {
+            let mut state = hosted.state.borrow_mut();
+            state.use_journal(JOURNAL_ENTRY_BYTES_MAX);
+        }
+    }
+
+    pub(crate) fn journal_in(&self, log_dir: &Arc<LogDir>) -> &Journal {
+        let mut all = self.journals.iter();
+        let journal = all.find(|journal| Arc::ptr_eq(&journal.log_dir, log_dir));
+        journal.expect("each data directory has its journal")
+    }
+
+    /// Gives a partition a place in the next block.
+    pub(super) fn journal(&self, hosted: &Rc<Hosted>) {
+        let journal = self.journal_in(&hosted.log_dir());
+        journal.waiting.borrow_mut().push_back(hosted.clone());
+        journal.round_bell.ring();
+    }
+
+    /// Waits until a segment's file has the records before this position that so far only the journal has. Searches need that,
+    /// because they read nothing but files.
+    pub(crate) async fn complete_file(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        segment: Offset,
+        end: u32,
+    ) -> io::Result<()> {
+        match hosted.written_end(segment, end) < end {
+            true => self.write_journaled(hosted).await,
+            false => Ok(()),
+        }
+    }
+
+    async fn write_journaled(self: &Rc<Self>, hosted: &Rc<Hosted>) -> io::Result<()> {
+        if !hosted.state.borrow().has_deferred() {
+            return Ok(());
+        }
+        let journaled = hosted.state.borrow().writes().journaled_offset();
+        let is_complete = || {
+            let state = hosted.state.borrow();
+            !state.has_deferred() || journaled <= state.writes().written_offset()
+        };
+        self.change(hosted, Partition::write_journaled);
+        let is_over = || is_complete() || hosted.is_closed();
+        hosted.progress.until(is_over).await;
+        match is_complete() {
+            true => Ok(()),
+            false => Err(io::Error::other("the partition has ended")),
+        }
+    }
+
+    /// Ends the journals at a shutdown.
+    pub(crate) async fn close_journals(&self) {
+        self.journals.iter().for_each(|journal| journal.end());
+        for journal in &self.journals {
+            journal.close().await;
+        }
+    }
+}

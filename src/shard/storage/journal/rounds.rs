@@ -1,0 +1,258 @@
+//! Writes the blocks of a journal, one at a time. A block has the entries of all partitions that wait at its start.
+
+use std::io;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use super::Journal;
+use super::files::{Member, State, Used};
+use crate::base::Offset;
+use crate::base::defects::{Defect, has};
+use crate::io::clock::mono_us;
+use crate::io::disk::DiskRing;
+use crate::io::segment_file::SegmentFile;
+use crate::limits::{
+    JOURNAL_BLOCK_BYTES_MAX, JOURNAL_DEMAND_MIN, JOURNAL_ENTRY_BYTES_MAX, JOURNAL_FILE_BYTES,
+    PAGE_BYTES,
+};
+use crate::log::journal::{Block, ENTRY_HEADER_BYTES, Target};
+use crate::log::write_plan::{JournalOp, Journaled};
+use crate::partition::Effects;
+use crate::shard::hosted::Hosted;
+use crate::shard::storage::Storage;
+
+/// The room that any entry fits into.
+const ENTRY_ROOM: usize = ENTRY_HEADER_BYTES + JOURNAL_ENTRY_BYTES_MAX as usize;
+
+/// The task that writes blocks.
+struct Writer {
+    journal: Rc<Journal>,
+    storage: Rc<Storage>,
+    disk: DiskRing,
+    block: Block,
+    /// The partitions with an entry in the block.
+    begun: Vec<Rc<Hosted>>,
+    effects: Effects,
+}
+
+impl Journal {
+    pub(super) async fn run_rounds(self: Rc<Self>, storage: Rc<Storage>) {
+        let mut writer = Writer {
+            journal: self.clone(),
+            storage,
+            disk: DiskRing::new(1),
+            block: Block::default(),
+            begun: Vec::new(),
+            effects: Effects::new(),
+        };
+        loop {
+            writer.close_if_due().await;
+            if self.waiting.borrow().is_empty() {
+                self.round_bell.rung().await;
+            } else if writer.open() {
+                writer.round().await;
+            } else {
+                writer.refuse();
+            }
+        }
+    }
+
+    fn with_open<T>(&self, work: impl FnOnce(&mut Used) -> T) -> T {
+        work(
+            self.files
+                .borrow_mut()
+                .open()
+                .expect("only its writer closes a file"),
+        )
+    }
+}
+
+impl Writer {
+    /// True if a file takes entries.
+    fn open(&self) -> bool {
+        let journal = &self.journal;
+        let mut files = journal.files.borrow_mut();
+        if files.open().is_none() && !journal.is_ending.get() && files.begin_lap() {
+            journal.checkpoint_bell.ring();
+        }
+        files.open().is_some()
+    }
+
+    /// Sends the waiting partitions to their segments.
+    fn refuse(&mut self) {
+        let waiting = self.journal.waiting.take();
+        self.storage
+            .metrics
+            .journal_misses
+            .add(waiting.len() as u64);
+        let misses = &self.journal.misses;
+        misses.update(|before| before.saturating_add(waiting.len() as u32));
+        if misses.get() >= JOURNAL_DEMAND_MIN {
+            self.journal.grow(&self.storage.pool);
+        }
+        self.begun.extend(waiting);
+        self.tell(Journaled::Refused);
+    }
+
+    async fn round(&mut self) {
+        let wants_sync = self.fill();
+        let result = match self.write(wants_sync).await {
+            Ok(()) if wants_sync => Journaled::Durable,
+            Ok(()) => Journaled::Written,
+            Err(error) => {
+                self.journal.fail(&error);
+                Journaled::Refused
+            }
+        };
+        self.tell(result);
+        // The next file should be ready in time.
+        if self
+            .journal
+            .with_open(|used| used.end > JOURNAL_FILE_BYTES / 2)
+        {
+            self.journal.grow(&self.storage.pool);
+        }
+    }
+
+    /// Copies the entries of waiting partitions to the block. Returns true if one of them has to become durable.
+    fn fill(&mut self) -> bool {
+        let (lap, left) = self
+            .journal
+            .with_open(|it| (it.lap, JOURNAL_FILE_BYTES - it.end));
+        let room = left.min(JOURNAL_BLOCK_BYTES_MAX) as usize;
+        let mut wants_sync = false;
+        self.block.clear();
+        while self.block.len_bytes() + ENTRY_ROOM <= room {
+            let Some(hosted) = self.journal.waiting.borrow_mut().pop_front() else {
+                break;
+            };
+            let op = hosted.state.borrow_mut().begin_entry(&mut self.effects);
+            let Some(op) = op else {
+                self.storage.apply(&hosted, &mut self.effects);
+                continue;
+            };
+            wants_sync |= op.wants_sync;
+            if op.from < op.to {
+                self.copy(&hosted, op);
+            }
+            if hosted.lap.replace(lap) != lap {
+                let member = Member {
+                    hosted: Rc::downgrade(&hosted),
+                    up_to: Offset::ZERO,
+                };
+                self.journal
+                    .with_open(|it| it.members.insert(hosted.id, member));
+            }
+            self.begun.push(hosted);
+        }
+        wants_sync
+    }
+
+    fn copy(&mut self, hosted: &Hosted, op: JournalOp) {
+        let Some(parts) = hosted.slices(op.segment, op.from.into(), op.to.into()) else {
+            unreachable!("an entry begins within the tail");
+        };
+        let target = Target {
+            partition: hosted.id,
+            segment: op.segment,
+            position: op.from,
+            up_to: op.up_to,
+        };
+        self.block.push(&target, &parts);
+    }
+
+    /// Writes the block. With `wants_sync`, it is then durable, and so are all earlier ones.
+    async fn write(&mut self, wants_sync: bool) -> io::Result<()> {
+        let wants_sync = wants_sync && !has(Defect::JournalIsNotSynced);
+        let open = |it: &mut Used| (it.file.clone(), it.lap, it.end, it.durable_end);
+        let (file, lap, at, durable_end) = self.journal.with_open(open);
+        if self.block.has_entries() {
+            let bytes = self.block.finish(lap, durable_end);
+            let len = bytes.len().next_multiple_of(PAGE_BYTES as usize) as u32;
+            let pages = self.storage.pool.pages_of(bytes);
+            let follows_durable = durable_end == at || has(Defect::JournalSyncsLastBlockOnly);
+            let is_durable = wants_sync && follows_durable;
+            match is_durable {
+                true => self.disk.submit_durable_write(&file, pages, at.into()),
+                false => self.disk.submit_write(&file, pages, at.into()),
+            };
+            let metrics = &self.storage.metrics;
+            metrics.disk_writes.increment();
+            metrics.disk_write_bytes.add(len.into());
+            metrics.journal_bytes.add(len.into());
+            let us = self.completed().await?;
+            metrics.disk_write_time.observe(us);
+            if is_durable {
+                metrics.disk_syncs.increment();
+                metrics.disk_sync_time.observe(us);
+            }
+            self.journal.with_open(|used| {
+                used.end += len;
+                used.durable_end = if is_durable { used.end } else { durable_end };
+            });
+        }
+        match wants_sync {
+            true => self.sync(&file).await,
+            false => Ok(()),
+        }
+    }
+
+    /// Makes all blocks durable.
+    async fn sync(&self, file: &Arc<SegmentFile>) -> io::Result<()> {
+        if self.journal.with_open(|used| used.durable_end < used.end) {
+            self.storage.metrics.disk_syncs.increment();
+            self.disk.submit_fdatasync(file);
+            let us = self.completed().await?;
+            self.storage.metrics.disk_sync_time.observe(us);
+            self.journal.with_open(|used| used.durable_end = used.end);
+        }
+        Ok(())
+    }
+
+    /// Waits for the disk. Returns the microseconds that it took.
+    async fn completed(&self) -> io::Result<u64> {
+        let began_us = mono_us();
+        self.journal.busy_since_us.set(Some(began_us));
+        let result = self.disk.completion().await;
+        self.journal.busy_since_us.set(None);
+        result.map(|()| mono_us().saturating_sub(began_us))
+    }
+
+    fn tell(&mut self, result: Journaled) {
+        for hosted in self.begun.drain(..) {
+            (hosted.state.borrow_mut()).on_journaled(result, &mut self.effects);
+            self.storage.apply(&hosted, &mut self.effects);
+        }
+    }
+
+    /// Leaves a file that is full, or has to end, to its checkpoint.
+    async fn close_if_due(&mut self) {
+        let journal = &self.journal;
+        let is_due = |used: &&mut Used| {
+            let left = (JOURNAL_FILE_BYTES - used.end) as usize;
+            left < ENTRY_ROOM + PAGE_BYTES as usize || used.number < journal.must_end_below.get()
+        };
+        let due = journal
+            .files
+            .borrow_mut()
+            .open()
+            .filter(is_due)
+            .map(|it| it.file.clone());
+        let Some(file) = due else { return };
+        // An entry in the next file vouches for all earlier ones.
+        if !journal.is_ending.get()
+            && let Err(error) = self.sync(&file).await
+        {
+            journal.fail(&error);
+        }
+        journal.with_open(|used| {
+            used.state = State::Closed;
+            for member in used.members.values_mut() {
+                if let Some(hosted) = member.hosted.upgrade() {
+                    member.up_to = hosted.state.borrow().writes().journaled_offset();
+                }
+            }
+        });
+        journal.checkpoint_bell.ring();
+    }
+}
