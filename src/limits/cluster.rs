@@ -30,6 +30,13 @@ pub const PEER_RESPONSE_BYTES_MAX: usize = 1 << 30;
 /// The pause after a fetch that the leader has refused. After an election, the leader may need a moment.
 pub const FOLLOWER_RETRY_MS: u64 = 100;
 
+/// The time between two looks of a follower at all its partitions. In between, it looks only at those that may have changed.
+pub(crate) const FOLLOWER_SURVEY_MS: i64 = 500;
+
+/// The partitions, and the bytes, that a follower copies before other tasks of the core get their turn. Each takes about 0.2 ms.
+pub(crate) const COPIED_PARTITIONS_PER_TURN: usize = 128;
+pub(crate) const COPIED_BYTES_PER_TURN: usize = 512 << 10;
+
 /// The time between two looks at replicas whose disk is full or damaged. It is longer than the fetches that their leader may
 /// still have of them.
 pub const ASIDE_CHECK_MS: u64 = 750;

@@ -1,29 +1,27 @@
 //! Copies partitions from their leaders. A shard has one fetcher for each broker that leads some of its partitions. It has
 //! one request at a time, with all partitions that are ready.
 
+mod asked;
+mod ready;
+
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::io;
-use std::ops::Bound;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::{LeaderEpoch, LogLimit, MonoMs, NodeId, Offset, TopicPartition};
+use crate::base::{LeaderEpoch, LogLimit, MonoMs, NodeId, Offset, PartitionIndex, TopicPartition};
 use crate::io::clock;
 use crate::io::executor::yield_to_io;
-use crate::io::timer::in_time;
 use crate::io::timer::{TaskBell, sleep};
 use crate::kraft::follower_fetch_version;
 use crate::limits::{
-    ASIDE_CHECK_MS, FOLLOWER_RESTART_MS_MAX, FOLLOWER_RETRY_MS, FOLLOWER_SAFE_MS_MAX,
+    ASIDE_CHECK_MS, COPIED_BYTES_PER_TURN, COPIED_PARTITIONS_PER_TURN, FOLLOWER_RETRY_MS,
+    FOLLOWER_SAFE_MS_MAX,
 };
-use crate::log::EpochEnd;
 use crate::metadata::ClusterImage;
-use crate::partition::Effects;
 use crate::protocol::ErrorCode;
-use crate::protocol::messages::fetch::{
-    FetchPartition, FetchRequest, FetchResponse, PartitionData, ReplicaState,
-};
+use crate::protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, ReplicaState};
 use crate::quota::Copies;
 use crate::replication::last_epoch;
 use crate::shard::calls::link::{Link, within};
@@ -31,15 +29,16 @@ use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 use crate::shard::replicas::Replication;
-use crate::shard::replicas::copy::FetchedRecords;
-use crate::shard::replicas::offsets::{EARLIEST, LATEST, leaders_offsets};
+use crate::shard::replicas::offsets::{EARLIEST, leaders_offsets};
 use crate::shard::replicas::session::Session;
+use asked::Asked;
+use ready::Ready;
 
 pub(super) struct Leader {
     node: NodeId,
     followed: RefCell<BTreeMap<TopicPartition, Followed>>,
-    /// The last partition with records in the last response. The next request begins after it.
-    last_served: Cell<Option<TopicPartition>>,
+    /// The partitions that need a look before the next request: they have come or gone, had an answer, or were not ready.
+    unsettled: RefCell<Vec<TopicPartition>>,
     /// Rings when a partition is added.
     bell: TaskBell,
     /// True while the leader cannot be reached. Only the first failure is logged.
@@ -57,14 +56,6 @@ struct Followed {
     /// The last error that was logged. Its repetitions are not.
     failure: Option<(ErrorCode, Offset)>,
     warnings: LogLimit<1, 60_000>,
-}
-
-/// A partition in a request.
-struct Asked {
-    id: TopicPartition,
-    hosted: Rc<Hosted>,
-    epoch: LeaderEpoch,
-    offset: Offset,
 }
 
 impl Replication {
@@ -85,12 +76,12 @@ impl Replication {
             let leader = Rc::new(Leader {
                 node: leader,
                 followed: RefCell::default(),
-                last_served: Cell::default(),
+                unsettled: RefCell::default(),
                 bell: TaskBell::default(),
                 is_lost: Cell::new(false),
                 stalled_due: Cell::default(),
             });
-            spawn(leader.clone().run(self.partitions.clone()));
+            spawn(leader.clone().run(self.clone()));
             leader
         });
         let followed = Followed {
@@ -101,34 +92,41 @@ impl Replication {
             warnings: LogLimit::default(),
         };
         leader.followed.borrow_mut().insert(hosted.id, followed);
+        leader.unsettled.borrow_mut().push(hosted.id);
         leader.bell.ring();
     }
 
     /// Ends the copying of a partition.
     pub(crate) fn stop_fetching(&self, id: TopicPartition) {
         for leader in self.leaders.borrow().values() {
-            leader.followed.borrow_mut().remove(&id);
+            if leader.followed.borrow_mut().remove(&id).is_some() {
+                leader.unsettled.borrow_mut().push(id);
+            }
         }
     }
 }
 
 impl Leader {
-    async fn run(self: Rc<Self>, partitions: Rc<Partitions>) {
-        let mut link = None;
+    async fn run(self: Rc<Self>, replication: Rc<Replication>) {
+        let (mut link, mut ready) = (None, Ready::default());
         loop {
             if self.followed.borrow().is_empty() {
-                link = None;
+                (link, ready) = (None, Ready::default());
                 self.bell.rung().await;
             }
-            let (asked, stalled) = (self.ready(&partitions), self.stalled());
-            if asked.is_empty() && stalled.is_empty() {
+            self.refresh(&replication, &mut ready);
+            let stalled = self.stalled();
+            if ready.all.is_empty() && stalled.is_empty() {
                 // All are refused, held up by a quota, or wait for their disk.
                 self.bell
                     .rung_within(Some(Duration::from_millis(FOLLOWER_RETRY_MS)))
                     .await;
                 continue;
             }
-            match self.ask(&partitions, &mut link, &asked, &stalled).await {
+            match self
+                .ask(&replication.partitions, &mut link, &mut ready, &stalled)
+                .await
+            {
                 Ok(()) => self.is_lost.set(false),
                 Err(error) => {
                     link = None;
@@ -144,14 +142,13 @@ impl Leader {
         }
     }
 
-    /// The partitions that can be fetched now. The size of a response is limited, so those that had nothing in the last one
-    /// come first.
-    fn ready(&self, partitions: &Partitions) -> Vec<Asked> {
+    /// Brings the list of partitions that can be fetched up to date. Mostly it looks only at those that may have changed.
+    fn refresh(&self, replication: &Replication, ready: &mut Ready) {
+        let partitions = &replication.partitions;
         let (now, me) = (clock::now().mono, partitions.config().node_id);
-        let followed = self.followed.borrow();
         // They are about to go offline. A fetch until then could bring them back into the ISR.
         let failed = partitions.abandoned_directories();
-        let ready = in_turn(&followed, self.last_served.get()).filter(|(_, it)| {
+        let is_ready = |it: &Followed| {
             let state = it.hosted.state.borrow();
             let is_ready = it.not_before <= now
                 && state.may_fetch()
@@ -164,8 +161,26 @@ impl Leader {
                 return false;
             }
             is_ready
-        });
-        ready.map(|(_, it)| it.asked()).collect()
+        };
+        let (followed, mut ids) = (self.followed.borrow(), self.unsettled.take());
+        if !failed.is_empty() || ready.is_survey_due(now) {
+            ready.begin_survey(now);
+            ids = followed.keys().copied().collect();
+        } else {
+            // Only these rest, or lose records, without an answer of the leader.
+            ids.extend(replication.watched.borrow().keys());
+            ids.extend(partitions.storage.unfit.borrow().keys());
+            ids.sort_unstable();
+            ids.dedup();
+        }
+        for id in ids {
+            let followed = followed.get(&id);
+            let asked = followed.filter(|it| is_ready(it)).map(Followed::asked);
+            if followed.is_some() && asked.is_none() {
+                self.unsettled.borrow_mut().push(id);
+            }
+            ready.set(id, asked);
+        }
     }
 
     /// From time to time, the partitions that do not fetch because their disk is full or damaged. They must still hear which
@@ -189,7 +204,7 @@ impl Leader {
         &self,
         partitions: &Rc<Partitions>,
         link: &mut Option<(Link, Session)>,
-        asked: &[Asked],
+        ready: &mut Ready,
         stalled: &[Asked],
     ) -> io::Result<()> {
         let (link, session) = match link {
@@ -199,8 +214,8 @@ impl Leader {
                 link.insert((opened, Session::default()))
             }
         };
-        if !asked.is_empty() {
-            self.fetch(partitions, link, session, asked).await?;
+        if !ready.all.is_empty() {
+            self.fetch(partitions, link, session, ready).await?;
         }
         if !stalled.is_empty() {
             let ids: Vec<_> = stalled.iter().map(|it| (it.id, it.epoch)).collect();
@@ -219,12 +234,16 @@ impl Leader {
         partitions: &Rc<Partitions>,
         link: &mut Link,
         session: &mut Session,
-        asked: &[Asked],
+        ready: &mut Ready,
     ) -> io::Result<()> {
-        let version = follower_fetch_version(partitions.image().metadata_version());
-        let mut request = request(partitions, version, session, asked);
+        let image = partitions.image();
+        let version = follower_fetch_version(image.metadata_version());
+        let wanted = |it: &Asked| wanted_from(&image, &it.hosted, it.epoch, it.offset);
+        let (request, is_whole) = ready.request(session, wanted);
+        let mut request = follower_request(&image, version, request);
+        drop(image);
         // Some may wait for their disk, and should be fetched as soon as it has answered.
-        if asked.len() < self.followed.borrow().len() {
+        if ready.all.len() < self.followed.borrow().len() {
             request.max_wait_ms = request.max_wait_ms.min(FOLLOWER_RETRY_MS as i32);
         }
         let answer = link.call(version, &request).await?;
@@ -240,32 +259,48 @@ impl Leader {
         if response.error_code != 0 {
             return Err(io::Error::other(format!("the leader answers {error:?}")));
         }
-        let mut results = BTreeMap::new();
+        let mut results = Vec::new();
         for topic in &response.responses {
-            for data in &topic.partitions {
-                results.insert((topic.topic_id, data.partition_index), data);
-            }
+            results.extend(topic.partitions.iter().map(|data| {
+                let (topic, partition) = (topic.topic_id, PartitionIndex(data.partition_index));
+                (TopicPartition { topic, partition }, data)
+            }));
         }
+        self.unsettled
+            .borrow_mut()
+            .extend(results.iter().map(|it| it.0));
         let (mut unsafe_yet, mut out_of_range) = (Vec::new(), Vec::new());
-        for asked in asked {
-            let key = (asked.id.topic, asked.id.partition.get());
-            let Some(data) = results.get(&key) else {
-                asked.hosted.continue_whole_copy();
+        let (mut count, mut bytes) = (0, 0);
+        for &(id, data) in &results {
+            let Some(asked) = ready.all.get(&id) else {
                 continue;
             };
             if !asked.is_current() {
                 session.restart(); // The leader would not repeat the high watermark.
                 continue;
             }
-            if data.records.is_some_and(|it| !it.inline().is_empty()) {
-                self.last_served.set(Some(asked.id));
+            let len = data.records.map_or(0, |it| it.inline().len());
+            if len > 0 {
+                ready.last_served = Some(id);
             }
             match asked.take_in(partitions, data).await {
                 Ok(receiver) => unsafe_yet.extend(receiver),
                 Err((ErrorCode::OffsetOutOfRange, _)) => out_of_range.push(asked),
                 Err((error, why)) => self.pause(asked, error, why),
             }
-            yield_to_io().await;
+            // The partitions of one turn share a block of the journal.
+            (count, bytes) = (count + 1, bytes + len);
+            if count == COPIED_PARTITIONS_PER_TURN || bytes >= COPIED_BYTES_PER_TURN {
+                (count, bytes) = (0, 0);
+                yield_to_io().await;
+            }
+        }
+        if is_whole {
+            results.sort_unstable_by_key(|it| it.0);
+            let is_quiet = |it: &&Asked| results.binary_search_by_key(&it.id, |it| it.0).is_err();
+            for asked in ready.all.values().filter(is_quiet) {
+                asked.hosted.continue_whole_copy();
+            }
         }
         // A slow disk delays only its own partitions: others are fetched again.
         let all_safe = async {
@@ -322,32 +357,6 @@ impl Followed {
     }
 }
 
-/// All entries, beginning after `last`.
-fn in_turn<K: Ord + Copy, V>(
-    all: &BTreeMap<K, V>,
-    last: Option<K>,
-) -> impl Iterator<Item = (&K, &V)> {
-    let after = last.map_or(Bound::Unbounded, Bound::Excluded);
-    let others = last.map(|last| all.range(..=last));
-    let after = all.range((after, Bound::Unbounded));
-    after.chain(others.into_iter().flatten())
-}
-
-/// The request for these partitions.
-fn request(
-    partitions: &Partitions,
-    version: i16,
-    session: &mut Session,
-    asked: &[Asked],
-) -> FetchRequest<'static> {
-    let image = partitions.image();
-    let wanted = asked.iter().map(|asked| {
-        let partition = wanted_from(&image, &asked.hosted, asked.epoch, asked.offset);
-        (asked.id.topic, partition)
-    });
-    follower_request(&image, version, session.request(wanted.collect()))
-}
-
 /// A partition in a request, for the records from an offset on.
 pub(super) fn wanted_from(
     image: &ClusterImage,
@@ -393,130 +402,5 @@ pub(super) fn follower_request(
         max_bytes: limits.bytes_max,
         max_wait_ms: limits.wait_ms_max,
         ..request
-    }
-}
-
-type Safe = crate::shard::calls::oneshot::Receiver<Result<(), ErrorCode>>;
-
-impl Asked {
-    /// False if the partition has another role or another end by now.
-    fn is_current(&self) -> bool {
-        let end = self.hosted.state.borrow().log().log_end_offset();
-        end == self.offset && self.is_followed()
-    }
-
-    fn is_followed(&self) -> bool {
-        let state = self.hosted.state.borrow();
-        state.may_fetch() && state.leader_epoch() == self.epoch
-    }
-
-    /// DeleteRecords may have moved the start of the leader's log into a batch. A new replica begins at that offset, but it
-    /// stores only whole batches. So its empty log moves back to the start of the batch.
-    async fn begin_with_batch(&self, partitions: &Rc<Partitions>, fetched: &FetchedRecords<'_>) {
-        let Some(first) = fetched.first() else {
-            return;
-        };
-        let (begin, end) = (first.header().base_offset, first.header().next_offset());
-        let is_empty = self.hosted.log_start() == self.offset.get();
-        if is_empty && (begin < self.offset && self.offset < end) {
-            self.hosted.continue_at(partitions, begin);
-            let has_moved = || !self.hosted.state.borrow().is_truncating();
-            in_time(
-                FOLLOWER_RESTART_MS_MAX,
-                self.hosted.progress.until(has_moved),
-            )
-            .await;
-        }
-    }
-
-    /// Takes the leader's answer. The receiver hears when new records are safe. Refused records come with the reason.
-    async fn take_in(
-        &self,
-        partitions: &Rc<Partitions>,
-        data: &PartitionData<'_>,
-    ) -> Result<Option<Safe>, (ErrorCode, Option<String>)> {
-        match ErrorCode::from_code(data.error_code) {
-            Some(ErrorCode::None) => {}
-            error => return Err((error.unwrap_or(ErrorCode::UnknownServerError), None)),
-        }
-        if data.diverging_epoch.epoch >= 0 {
-            let end = EpochEnd {
-                epoch: LeaderEpoch(data.diverging_epoch.epoch),
-                end_offset: Offset(data.diverging_epoch.end_offset),
-            };
-            self.hosted
-                .cut_to_leader(partitions, end, Offset(data.log_start_offset));
-            return Ok(None);
-        }
-        let records = data.records.map_or(&[][..], |records| records.inline());
-        partitions.count_copied(&self.hosted, Copies::FromLeaders, records.len() as u64);
-        let (committed, start) = (Offset(data.high_watermark), Offset(data.log_start_offset));
-        let fetched = self.hosted.check_fetched(records, committed, start);
-        let fetched = fetched.map_err(|why| (ErrorCode::CorruptMessage, Some(why.to_string())))?;
-        self.begin_with_batch(partitions, &fetched).await;
-        if !self.is_followed() {
-            return Ok(None);
-        }
-        if self.hosted.cut_unconfirmed(partitions, &fetched) {
-            return Ok(None);
-        }
-        let copied = self.hosted.copy_from_leader(partitions, &fetched);
-        copied.map(Some).map_err(|error| (error.code(), None))
-    }
-
-    /// The leader does not have the offset after this log. Continues at the closest one that it has. False if there is
-    /// no other one, for instance because the leader does not know the epoch of the last batch.
-    async fn find_place(&self, partitions: &Rc<Partitions>, link: &mut Link) -> io::Result<bool> {
-        let (image, asked) = (partitions.image(), [(self.id, self.epoch)]);
-        let firsts = leaders_offsets(&image, link, &asked, EARLIEST).await?;
-        let ends = leaders_offsets(&image, link, &asked, LATEST).await?;
-        if let (Some(&first), Some(&end)) = (firsts.get(&self.id), ends.get(&self.id))
-            && self.is_current()
-        {
-            let place = self.offset.clamp(first.min(end), end);
-            if place == self.offset {
-                return Ok(false);
-            }
-            self.hosted.continue_at(partitions, place);
-        }
-        Ok(true)
-    }
-
-    /// Takes over the start of the leader's log without a fetch. The next retention pass deletes the segments below it.
-    fn delete_below(&self, partitions: &Rc<Partitions>, start: Offset) {
-        let (mut state, mut effects) = (self.hosted.state.borrow_mut(), Effects::new());
-        if state.leads() || state.leader_epoch() != self.epoch || state.is_truncating() {
-            return;
-        }
-        state.take_over_start(start, &mut effects);
-        // Retention leaves the last segment. A truncation removes that one, but needs some space, so it comes second.
-        let log = state.log();
-        let is_obsolete = log.log_end_offset() < start && log.segments().count() == 1;
-        let is_at_rest = state.writes().is_at_rest() || state.has_deferred() && state.is_still();
-        let begins_anew = is_obsolete && log.size_bytes() > 0 && is_at_rest;
-        drop(state);
-        partitions.storage.apply(&self.hosted, &mut effects);
-        if begins_anew {
-            self.hosted.continue_at(partitions, start);
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_partition_has_its_turn() {
-        let all: BTreeMap<i32, ()> = (1..=4).map(|id| (id, ())).collect();
-        for (last, expected) in [
-            (None, [1, 2, 3, 4]),
-            (Some(2), [3, 4, 1, 2]),
-            (Some(4), [1, 2, 3, 4]),
-            (Some(0), [1, 2, 3, 4]),
-        ] {
-            let order: Vec<i32> = in_turn(&all, last).map(|(id, _)| *id).collect();
-            assert_eq!(order, expected, "after {last:?}");
-        }
     }
 }

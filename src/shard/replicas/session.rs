@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use crate::base::TopicId;
+use crate::base::{TopicId, TopicPartition};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, ForgottenTopic};
 
@@ -25,11 +25,7 @@ impl Session {
         &mut self,
         wanted: Vec<(TopicId, FetchPartition)>,
     ) -> FetchRequest<'static> {
-        let mut request = FetchRequest {
-            session_id: self.id,
-            session_epoch: self.epoch,
-            ..FetchRequest::default()
-        };
+        let mut request = self.empty_request();
         let mut known = std::mem::take(&mut self.known);
         if self.epoch == 0 {
             known.clear();
@@ -45,6 +41,41 @@ impl Session {
             forget(&mut request.forgotten_topics_data, topic_id, partition);
         }
         request
+    }
+
+    /// True if the leader knows the partitions of the last request.
+    pub(crate) fn is_incremental(&self) -> bool {
+        self.epoch != 0
+    }
+
+    /// Such a session's request for the same partitions as before, except these. One with `None` leaves the session.
+    pub(crate) fn change(
+        &mut self,
+        changes: impl Iterator<Item = (TopicPartition, Option<FetchPartition>)>,
+    ) -> FetchRequest<'static> {
+        let mut request = self.empty_request();
+        for (id, wanted) in changes {
+            let key = (id.topic, id.partition.get());
+            match wanted {
+                Some(wanted) if self.known.get(&key) != Some(&wanted) => {
+                    self.known.insert(key, wanted.clone());
+                    add(&mut request.topics, key.0, wanted);
+                }
+                None if self.known.remove(&key).is_some() => {
+                    forget(&mut request.forgotten_topics_data, key.0, key.1);
+                }
+                _ => {}
+            }
+        }
+        request
+    }
+
+    fn empty_request(&self) -> FetchRequest<'static> {
+        FetchRequest {
+            session_id: self.id,
+            session_epoch: self.epoch,
+            ..FetchRequest::default()
+        }
     }
 
     /// Takes the outcome of the last request. Returns false if the leader no longer knows the session: the next request
@@ -136,6 +167,30 @@ mod tests {
         assert_eq!(ask(&mut session, &changed), (9, 2, vec![2, 3], vec![1]));
         assert!(session.answered(ErrorCode::None, 9));
         assert_eq!(ask(&mut session, &all), (9, 3, vec![1, 2], vec![3]));
+    }
+
+    #[test]
+    fn changes_leave_the_other_partitions_in_the_session() {
+        let mut session = Session::default();
+        ask(&mut session, &[(0, 5), (1, 5), (2, 5), (3, 5)]);
+        assert!(!session.is_incremental());
+        session.answered(ErrorCode::None, 9);
+        assert!(session.is_incremental());
+        let changes = [(0, Some(5)), (1, Some(6)), (2, None), (4, None)].map(|(index, offset)| {
+            let (topic, partition) = (TOPIC, crate::base::PartitionIndex(index));
+            let wanted = offset.map(|fetch_offset| FetchPartition {
+                partition: index,
+                fetch_offset,
+                ..FetchPartition::default()
+            });
+            (TopicPartition { topic, partition }, wanted)
+        });
+        let request = session.change(changes.into_iter());
+        let named = request.topics[0].partitions.iter().map(|it| it.partition);
+        assert!(named.eq([1]) && request.forgotten_topics_data[0].partitions == [2]);
+        session.answered(ErrorCode::None, 9);
+        let same = ask(&mut session, &[(0, 5), (1, 6), (3, 5)]);
+        assert_eq!(same, (9, 2, vec![], vec![]));
     }
 
     #[test]
