@@ -129,6 +129,7 @@ impl Journal {
         }
         files.is_growing = true;
         let name = format!("{}-{}{JOURNAL_SUFFIX}", self.shard, files.created);
+        drop(files); // The task may run at once.
         let (journal, pool) = (self.clone(), pool.clone());
         spawn(async move {
             let created = create(&journal.log_dir.path, name, &pool).await;
