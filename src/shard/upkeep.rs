@@ -252,7 +252,7 @@ fn look_after(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>, tasks: Tasks) {
     }
     partitions.storage.apply(hosted, &mut effects);
     // A follower that lags behind has to leave the ISR.
-    partitions.propose_isr(hosted);
+    partitions.propose_isr(hosted, now);
     let (state, mut timeline) = (hosted.state.borrow(), hosted.meter.timeline.borrow_mut());
     timeline.note(now.wall, state.log(), state.high_watermark());
     drop(state);

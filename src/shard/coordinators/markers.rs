@@ -117,7 +117,14 @@ fn append(partitions: &Rc<Partitions>, asked: &TxnMarker) -> Result<Written, Err
     if let Some((plan, _)) = appended {
         header.base_offset = plan.base_offset;
         header.leader_epoch = plan.leader_epoch;
-        put(partitions, &hosted, &plan, &header, &bytes[HEADER_BYTES..]);
+        put(
+            partitions,
+            &hosted,
+            &plan,
+            &header,
+            &bytes[HEADER_BYTES..],
+            now,
+        );
     }
     partitions.storage.apply(&hosted, &mut effects);
     Ok(Written {

@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 
-use crate::base::{PartitionIndex, TimestampMs};
+use crate::base::{Now, PartitionIndex, TimestampMs};
 use crate::io::clock;
 use crate::io::timer::in_time;
 use crate::limits::{INFLATED_BATCH_BYTES_MAX, LOG_BATCH_BYTES_MAX, RECORD_ERRORS_PER_REQUEST_MAX};
@@ -49,6 +49,7 @@ pub(crate) fn produce_for(
         done: RefCell::new(Some(sender)),
     });
     let mut errors_left = RECORD_ERRORS_PER_REQUEST_MAX;
+    let now = clock::now();
     let first_token = partitions.storage.acks.next_token();
     for (place, item) in std::mem::take(&mut job.items).into_iter().enumerate() {
         let token = partitions
@@ -58,7 +59,7 @@ pub(crate) fn produce_for(
         // The acknowledgement may come during the append. If it is an error, that stays.
         (gather.results.borrow_mut()).push(ProduceResult::failed(ErrorCode::None));
         let mut result =
-            append_item(partitions, writer, &job, item, token).unwrap_or_else(|refused| {
+            append_item(partitions, writer, &job, item, token, now).unwrap_or_else(|refused| {
                 partitions.storage.acks.forget(token);
                 gather.close_one();
                 refused
@@ -111,6 +112,7 @@ fn append_item(
     job: &ProduceJob,
     item: ProduceItem,
     token: u64,
+    now: Now,
 ) -> Result<ProduceResult, ProduceResult> {
     let hosted = partitions
         .get(item.partition)
@@ -125,13 +127,13 @@ fn append_item(
             ..ProduceResult::failed(ErrorCode::RequestTimedOut)
         });
     }
-    let (partition, now) = (item.partition.partition, clock::now().wall);
+    let partition = item.partition.partition;
     let checked = item.checked.map_or_else(
-        || check(&topic, partition, now, job.version, &item.records),
+        || check(&topic, partition, now.wall, job.version, &item.records),
         |checked| *checked,
     );
     let (mut batch, bytes) = checked.map_err(|error| refused(&hosted, error))?;
-    batch.appended_at(now);
+    batch.appended_at(now.wall);
     // With acks=0, the client gets no response. But its request stays in flight until the batch is written, which
     // limits the memory that a client can use.
     let acks = if job.acks == -1 {
@@ -139,7 +141,7 @@ fn append_item(
     } else {
         Acks::Leader
     };
-    let stored = store(partitions, &hosted, &batch, &bytes, acks, token)?;
+    let stored = store(partitions, &hosted, &batch, &bytes, acks, token, now)?;
     if writer != Writer::default() {
         (hosted.state.borrow_mut()).count_producer_for(batch.header.producer_id, writer);
     }
@@ -238,9 +240,9 @@ fn store(
     bytes: &[u8],
     acks: Acks,
     token: u64,
+    now: Now,
 ) -> Result<ProduceResult, ProduceResult> {
     let mut effects = Effects::new();
-    let now = clock::now();
     let info = BatchInfo::from(batch);
     let appended = hosted
         .state
@@ -261,7 +263,7 @@ fn store(
         Appended::Stored { plan, .. } => {
             let payload = &bytes[HEADER_BYTES..];
             let header = batch.stamped_header(payload, plan.base_offset, plan.leader_epoch);
-            put(partitions, hosted, &plan, &header, payload);
+            put(partitions, hosted, &plan, &header, payload, now);
             stored(
                 hosted,
                 plan.base_offset.get(),
@@ -285,6 +287,7 @@ pub(crate) fn put(
     plan: &AppendPlan,
     header: &BatchHeader,
     payload: &[u8],
+    now: Now,
 ) {
     hosted.copy_in(plan.segment, plan.position, &[&header.encode(), payload]);
     let bytes = HEADER_BYTES + payload.len();
@@ -293,7 +296,7 @@ pub(crate) fn put(
         hosted.meter.appended(bytes, header.record_count);
     }
     partitions.storage.count_unwritten(hosted);
-    hosted.last_append.set(clock::now().mono);
+    hosted.last_append.set(now.mono);
     partitions.storage.mark_dirty(hosted);
 }
 
@@ -314,14 +317,14 @@ impl Hosted {
         bytes: &[u8],
     ) -> Result<Receiver<Result<(), ErrorCode>>, ErrorCode> {
         let topic = self.topic.borrow().clone();
-        let (partition, now) = (self.id.partition, clock::now().wall);
-        let mut options = options(&topic, partition, now, Origin::Coordinator);
+        let (partition, now) = (self.id.partition, clock::now());
+        let mut options = options(&topic, partition, now.wall, Origin::Coordinator);
         // The broker's own records are stored as they are.
         options.compression = Default::default();
         let batch = validate(bytes, &options).map_err(|error| error.code)?;
         let (sender, receiver) = oneshot();
         let token = partitions.storage.acks.open(AckSink::Own(sender));
-        match store(partitions, self, &batch, bytes, Acks::All, token) {
+        match store(partitions, self, &batch, bytes, Acks::All, token, now) {
             Ok(_) => Ok(receiver),
             Err(refused) => {
                 partitions.storage.acks.forget(token);

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use crate::base::LeaderEpoch;
+use crate::base::{LeaderEpoch, Now};
 use crate::io::clock;
 use crate::io::timer::TaskBell;
 use crate::node::calls::control::IsrChange;
@@ -37,17 +37,18 @@ impl Partitions {
             synced_end: None,
             log_start: item.log_start,
         };
+        let now = clock::now();
         let check = self.storage.change(hosted, |state, out| {
-            state.fetched(clock::now(), &fetched, last_epoch, out)
+            state.fetched(now, &fetched, last_epoch, out)
         });
-        self.propose_isr(hosted);
+        self.propose_isr(hosted, now);
         check
     }
 
     /// Has the controller change the ISR of a partition, if that is necessary.
-    pub fn propose_isr(&self, hosted: &Hosted) {
+    pub fn propose_isr(&self, hosted: &Hosted, now: Now) {
         let mut state = hosted.state.borrow_mut();
-        if let Some(proposal) = state.propose_isr(clock::now()) {
+        if let Some(proposal) = state.propose_isr(now) {
             let change = IsrChange {
                 partition: hosted.id,
                 leader_epoch: state.leader_epoch(),

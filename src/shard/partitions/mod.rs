@@ -13,9 +13,10 @@ mod throttle;
 pub(crate) mod watch;
 
 use std::cell::{Ref, RefCell};
-use std::collections::HashMap;
 use std::rc::Rc;
 use std::sync::Arc;
+
+use rustc_hash::FxHashMap;
 
 use crate::base::{PartitionIndex, TopicPartition};
 use crate::metadata::config::BrokerConfig;
@@ -37,7 +38,7 @@ pub struct Partitions {
     /// The cluster's state. It changes in one step with the hosted partitions, so a request that it routes to this shard
     /// finds its partition.
     image: RefCell<Arc<ClusterImage>>,
-    hosted: RefCell<HashMap<TopicPartition, Rc<Hosted>>>,
+    hosted: RefCell<FxHashMap<TopicPartition, Rc<Hosted>>>,
     pub isr_changes: followers::IsrChanges,
     /// The usage of all quotas, on all shards.
     pub quota_buckets: Arc<Buckets>,
@@ -90,7 +91,7 @@ impl Partitions {
     }
 
     /// The same without a copy. Do not keep this while you wait.
-    pub fn by_id(&self) -> Ref<'_, HashMap<TopicPartition, Rc<Hosted>>> {
+    pub fn by_id(&self) -> Ref<'_, FxHashMap<TopicPartition, Rc<Hosted>>> {
         self.hosted.borrow()
     }
 

@@ -2,9 +2,8 @@
 
 use std::rc::Rc;
 
-use crate::base::Offset;
-use crate::base::TimestampMs;
 use crate::base::defects::{Defect, has};
+use crate::base::{Now, Offset, TimestampMs};
 use crate::io::clock;
 use crate::log::EpochEnd;
 use crate::log::fetched::{Refused, Wanted};
@@ -70,8 +69,9 @@ impl Hosted {
             self.note_outdated(partitions);
             records = &[];
         }
+        let now = clock::now();
         let mut batches = Batches::new(records).flatten();
-        let copied = batches.try_for_each(|it| self.copy_batch(&it, &mut effects));
+        let copied = batches.try_for_each(|it| self.copy_batch(&it, now, &mut effects));
         let (sender, receiver) = oneshot();
         let token = partitions.storage.acks.open(AckSink::Own(sender));
         let mut state = self.state.borrow_mut();
@@ -140,14 +140,14 @@ impl Hosted {
     fn copy_batch(
         self: &Rc<Self>,
         batch: &BatchView<'_>,
+        now: Now,
         effects: &mut Effects,
     ) -> Result<(), AppendError> {
         let next_bridge = || self.state.borrow().log().bridge_to(batch.header());
         while let Some(bridge) = next_bridge() {
             let bridge = BatchView::first(&bridge).map_err(|_| AppendError::NotNext)?;
-            self.copy_batch(&bridge, effects)?;
+            self.copy_batch(&bridge, now, effects)?;
         }
-        let now = clock::now();
         let plan = self.state.borrow_mut().replicate(now, batch, effects)?;
         self.copy_in(plan.segment, plan.position, &[batch.bytes()]);
         self.last_append.set(now.mono);

@@ -1,8 +1,9 @@
 //! Produce requests that wait until their records are written or synced.
 
 use std::cell::{Cell, RefCell};
-use std::collections::HashMap;
 use std::rc::Rc;
+
+use rustc_hash::FxHashMap;
 
 use crate::node::calls::shard::ProduceResult;
 use crate::protocol::ErrorCode;
@@ -46,7 +47,7 @@ impl Gather {
 #[derive(Default)]
 pub struct WaitingProduces {
     next: Cell<u64>,
-    open: RefCell<HashMap<u64, AckSink>>,
+    open: RefCell<FxHashMap<u64, AckSink>>,
 }
 
 impl WaitingProduces {

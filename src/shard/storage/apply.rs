@@ -1,12 +1,13 @@
 //! Turns the effects of partitions into I/O, and completed I/O into events. No other module does either.
 
 use std::cell::RefCell;
-use std::collections::HashMap;
 use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
+
+use rustc_hash::FxHashMap;
 
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicId};
@@ -38,7 +39,7 @@ pub(crate) const SPACE_RETRY: Duration = Duration::from_secs(1);
 /// The disk operations in flight.
 #[derive(Default)]
 pub(crate) struct DiskOps {
-    open: RefCell<HashMap<OpId, Begun>>,
+    open: RefCell<FxHashMap<OpId, Begun>>,
 }
 
 struct Begun {

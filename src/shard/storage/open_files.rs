@@ -1,11 +1,12 @@
 //! The open segment files of a shard. Their number is bounded: the least recently used file is closed first.
 
 use std::cell::RefCell;
-use std::collections::HashMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+
+use rustc_hash::FxHashMap;
 
 use crate::base::{Offset, TopicPartition};
 use crate::io::segment_file::SegmentFile;
@@ -28,7 +29,7 @@ pub struct OpenFiles {
 
 #[derive(Default)]
 struct Open {
-    files: HashMap<SegmentKey, (Arc<SegmentFile>, u64)>,
+    files: FxHashMap<SegmentKey, (Arc<SegmentFile>, u64)>,
     uses: u64,
     /// Files that are being opened.
     opening: usize,

@@ -1,8 +1,9 @@
 //! Fetches that wait for new records.
 
 use std::cell::{Cell, RefCell};
-use std::collections::HashMap;
 use std::rc::Rc;
+
+use rustc_hash::FxHashMap;
 
 use crate::fetch_session::news::Waiter;
 use crate::io::timer::TaskBell;
@@ -11,7 +12,7 @@ use crate::io::timer::TaskBell;
 #[derive(Default)]
 pub struct Watchers {
     next: Cell<u64>,
-    waiting: RefCell<HashMap<u64, Rc<TaskBell>>>,
+    waiting: RefCell<FxHashMap<u64, Rc<TaskBell>>>,
     /// Fetches, here or on other shards, whose sessions have got news.
     with_news: RefCell<Vec<Waiter>>,
     news_bell: TaskBell,

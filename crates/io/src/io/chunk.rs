@@ -136,17 +136,21 @@ impl ChunkPool {
         }
     }
 
-    /// Copies bytes to whole pages for a write, and pads the last one with zeros.
+    /// Copies `len` bytes to whole pages for a write, and pads the last one with zeros.
+    ///
+    /// # Panics
+    /// If they are more than the largest chunk holds, which is a megabyte.
     #[doc(hidden)]
-    pub fn pages_of(self: &Arc<Self>, bytes: &[u8]) -> Vec<WritePiece> {
-        let piece = |part: &[u8]| {
-            let mut chunk = self.take(ChunkClass::holding(part.len()));
-            let end = page_up(chunk.append(part));
-            chunk.append(&[0; PAGE][..end - part.len()]);
-            WritePiece(chunk.slice(0, end))
-        };
-        let parts = bytes.chunks(ChunkClass::LARGEST.bytes());
-        parts.map(piece).collect()
+    pub fn pages_of<'a>(
+        self: &Arc<Self>,
+        len: usize,
+        parts: impl IntoIterator<Item = &'a [u8]>,
+    ) -> Vec<WritePiece> {
+        let mut chunk = self.take(ChunkClass::holding(len));
+        let copied: usize = parts.into_iter().map(|part| chunk.append(part)).sum();
+        assert_eq!(copied, len);
+        chunk.append(&[0; PAGE][..page_up(len) - len]);
+        vec![WritePiece(chunk.slice(0, page_up(len)))]
     }
 
     fn give_back(&self, memory: Memory) {

@@ -11,12 +11,14 @@
 //!
 //! A page is written once in a lap, so a torn write never harms an earlier block.
 
+use std::ops::Deref;
+
+use crc32c::{crc32c, crc32c_append};
 use thiserror::Error;
 
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
 use crate::limits::PAGE_BYTES;
-use crate::protocol::crc::crc32c;
 
 const MAGIC: [u8; 8] = *b"RLJOURNL";
 const VERSION: u32 = 1;
@@ -75,49 +77,82 @@ pub fn head(lap: Lap) -> Vec<u8> {
     page
 }
 
-/// A block that is being filled. Its memory serves many blocks.
-#[derive(Debug, Default)]
-pub struct Block(Vec<u8>);
+/// A block that is being filled. It keeps the parts of its entries where they are, so that they are copied only once.
+#[derive(Debug)]
+pub struct Block<P> {
+    header: [u8; BLOCK_HEADER_BYTES],
+    parts: Vec<Part<P>>,
+    entries_bytes: usize,
+}
 
-impl Block {
-    /// Begins without entries.
+#[derive(Debug)]
+enum Part<P> {
+    Header([u8; ENTRY_HEADER_BYTES]),
+    Records(P),
+}
+
+impl<P> Default for Block<P> {
+    fn default() -> Self {
+        Block {
+            header: [0; BLOCK_HEADER_BYTES],
+            parts: Vec::new(),
+            entries_bytes: 0,
+        }
+    }
+}
+
+impl<P: Deref<Target = [u8]>> Block<P> {
+    /// Begins again without entries.
     pub fn clear(&mut self) {
-        self.0.clear();
-        self.0.resize(BLOCK_HEADER_BYTES, 0);
+        self.parts.clear();
+        self.entries_bytes = 0;
     }
 
     /// Its size without padding.
     pub fn len_bytes(&self) -> usize {
-        self.0.len()
+        BLOCK_HEADER_BYTES + self.entries_bytes
     }
 
     pub fn has_entries(&self) -> bool {
-        self.0.len() > BLOCK_HEADER_BYTES
+        self.entries_bytes > 0
     }
 
     /// Adds an entry whose bytes are these parts.
-    pub fn push(&mut self, target: &Target, parts: &[impl std::ops::Deref<Target = [u8]>]) {
+    pub fn push(&mut self, target: &Target, parts: Vec<P>) {
         let len: usize = parts.iter().map(|part| part.len()).sum();
-        let out = &mut self.0;
-        out.extend_from_slice(&target.partition.topic.0);
-        out.extend_from_slice(&target.partition.partition.0.to_be_bytes());
-        out.extend_from_slice(&target.segment.0.to_be_bytes());
-        out.extend_from_slice(&target.position.to_be_bytes());
-        out.extend_from_slice(&target.up_to.0.to_be_bytes());
-        out.extend_from_slice(&(len as u32).to_be_bytes());
-        parts.iter().for_each(|part| out.extend_from_slice(part));
+        self.parts.push(Part::Header(joined(&[
+            &target.partition.topic.0,
+            &target.partition.partition.0.to_be_bytes(),
+            &target.segment.0.to_be_bytes(),
+            &target.position.to_be_bytes(),
+            &target.up_to.0.to_be_bytes(),
+            &(len as u32).to_be_bytes(),
+        ])));
+        self.parts.extend(parts.into_iter().map(Part::Records));
+        self.entries_bytes += ENTRY_HEADER_BYTES + len;
     }
 
-    /// Completes the block, and returns it without padding. The file is durable up to `durable_end` before it is written.
-    pub fn finish(&mut self, lap: Lap, durable_end: u32) -> &[u8] {
-        let len = (self.0.len() - BLOCK_HEADER_BYTES) as u32;
-        self.0[..8].copy_from_slice(&lap.0.to_be_bytes());
-        self.0[12..16].copy_from_slice(&durable_end.to_be_bytes());
-        self.0[16..20].copy_from_slice(&len.to_be_bytes());
-        let checksum = crc32c(&self.0[CHECKED_FROM..]);
-        self.0[8..12].copy_from_slice(&checksum.to_be_bytes());
-        &self.0
+    /// Completes the block, and returns its bytes without padding. The file is durable up to `durable_end` before it is written.
+    pub fn finish(&mut self, lap: Lap, durable_end: u32) -> impl Iterator<Item = &[u8]> {
+        let len = self.entries_bytes as u32;
+        let checked: [u8; 8] = joined(&[&durable_end.to_be_bytes(), &len.to_be_bytes()]);
+        let parts = self.parts.iter().map(|part| match part {
+            Part::Header(header) => header.as_slice(),
+            Part::Records(records) => records,
+        });
+        let checksum = parts.clone().fold(crc32c(&checked), crc32c_append);
+        self.header = joined(&[&lap.0.to_be_bytes(), &checksum.to_be_bytes(), &checked]);
+        std::iter::once(self.header.as_slice()).chain(parts)
     }
+}
+
+fn joined<const N: usize>(fields: &[&[u8]]) -> [u8; N] {
+    let (mut all, mut at) = ([0; N], 0);
+    for field in fields {
+        all[at..at + field.len()].copy_from_slice(field);
+        at += field.len();
+    }
+    all
 }
 
 /// Reads a file.

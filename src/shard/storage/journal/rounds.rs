@@ -8,6 +8,7 @@ use super::Journal;
 use super::files::{Member, State, Used};
 use crate::base::Offset;
 use crate::base::defects::{Defect, has};
+use crate::io::chunk::ChunkSlice;
 use crate::io::clock::mono_us;
 use crate::io::disk::DiskRing;
 use crate::io::segment_file::SegmentFile;
@@ -29,7 +30,7 @@ struct Writer {
     journal: Rc<Journal>,
     storage: Rc<Storage>,
     disk: DiskRing,
-    block: Block,
+    block: Block<ChunkSlice>,
     /// The partitions with an entry in the block.
     begun: Vec<Rc<Hosted>>,
     effects: Effects,
@@ -121,7 +122,6 @@ impl Writer {
             .with_open(|it| (it.lap, JOURNAL_FILE_BYTES - it.end));
         let room = left.min(JOURNAL_BLOCK_BYTES_MAX) as usize;
         let mut wants_sync = false;
-        self.block.clear();
         while self.block.len_bytes() + ENTRY_ROOM <= room {
             let Some(hosted) = self.journal.waiting.borrow_mut().pop_front() else {
                 break;
@@ -158,7 +158,7 @@ impl Writer {
             position: op.from,
             up_to: op.up_to,
         };
-        self.block.push(&target, &parts);
+        self.block.push(&target, parts);
     }
 
     /// Writes the block. With `wants_sync`, it is then durable, and so are all earlier ones.
@@ -167,9 +167,13 @@ impl Writer {
         let open = |it: &mut Used| (it.file.clone(), it.lap, it.end, it.durable_end);
         let (file, lap, at, durable_end) = self.journal.with_open(open);
         if self.block.has_entries() {
-            let bytes = self.block.finish(lap, durable_end);
-            let len = bytes.len().next_multiple_of(PAGE_BYTES as usize) as u32;
-            let pages = self.storage.pool.pages_of(bytes);
+            let len = self.block.len_bytes();
+            let pages = self
+                .storage
+                .pool
+                .pages_of(len, self.block.finish(lap, durable_end));
+            self.block.clear();
+            let len = len.next_multiple_of(PAGE_BYTES as usize) as u32;
             let follows_durable = durable_end == at || has(Defect::JournalSyncsLastBlockOnly);
             let is_durable = wants_sync && follows_durable;
             match is_durable {
