@@ -323,12 +323,27 @@ fn warn_of_indirect(data_dirs: &DataDirs) {
 }
 
 fn replay_journals(data_dirs: &DataDirs, threads: usize) -> Result<(), BootError> {
-    for data_dir in data_dirs.iter() {
+    let paths: Vec<_> = data_dirs.iter().map(|it| &*it.path).collect();
+    for path in &paths {
         let began = clock::now().mono;
-        if let Some(replayed) = replay::replay(&data_dir.path, threads, replay::OnDamage::Refuse)? {
-            tracing::info!(
-                directory = %data_dir.path.display(), partitions = replayed.partitions, bytes = replayed.bytes,
-                ms = clock::now().mono.0 - began.0, "replayed the journal"
+        let Some(replayed) = replay::replay(path, &paths, threads, replay::OnDamage::Refuse)?
+        else {
+            continue;
+        };
+        tracing::info!(
+            directory = %path.display(), partitions = replayed.partitions, bytes = replayed.bytes,
+            ms = clock::now().mono.0 - began.0, "replayed the journal"
+        );
+        for (directory, why) in &replayed.left {
+            tracing::error!(
+                directory = %directory.display(), why,
+                "cannot write the journal's records to a partition: repair that, and restart the broker"
+            );
+        }
+        for directory in &replayed.skipped {
+            tracing::error!(
+                directory = %directory.display(),
+                "the journal had records of a partition that has gone on without them: they are lost"
             );
         }
     }

@@ -14,6 +14,7 @@ use super::{BootConfig, BootError, check_settings, join, listen_options};
 use crate::control::metadata_log::MetadataLog;
 use crate::io::checks::{self, HostError};
 use crate::kraft::METADATA_VERSIONS;
+use crate::log::files::JOURNAL_FOLDER;
 use crate::metadata::{Broker, ClusterImage, Places};
 use crate::net::kerberos;
 use crate::net::provider;
@@ -42,6 +43,8 @@ pub(crate) struct Preview {
     pub offline: Vec<String>,
     /// Features that the cluster's clients may use, and that do not work in Ringlog.
     pub missing_features: Vec<String>,
+    /// True if a data directory has a journal, with which Kafka does not start.
+    pub has_journal: bool,
 }
 
 /// Runs all checks that [`run`](super::run) does before it creates anything.
@@ -68,6 +71,10 @@ pub(crate) fn preview(config: &BootConfig) -> Preview {
     refusals.extend(config.broker.audit().err().map(BootError::Audit));
     refusals.extend(listen(config).err().map(AddressError::into));
     for (path, probed) in DataPaths::of(&config.broker).probe(config.broker.node_id) {
+        found.has_journal |= path.join(JOURNAL_FOLDER).exists();
+        if probed.is_ok() {
+            refusals.extend(super::replay::check(path).err().map(BootError::from));
+        }
         match probed {
             Ok(true) => {}
             Ok(false) => found.indirect.push(path.to_owned()),

@@ -65,7 +65,11 @@ impl Report {
                 .collect(),
             data: seen.metadata_version.map(|version| {
                 let directories = config.broker.log_dirs.join(",");
-                describe(&directories, seen.topics, oldest_kafka(version))
+                let journal = match seen.has_journal {
+                    true => "Kafka first needs a clean shutdown of Ringlog, or `ringlog log replay` after a crash.\n",
+                    false => "",
+                };
+                describe(&directories, seen.topics, oldest_kafka(version)) + journal
             }),
             has_kernel_tls: Some(host.has_kernel_tls()),
             findings,

@@ -72,7 +72,7 @@ pub enum LogFileError {
     #[error("{} has no segments: give the folder of a partition, or a data directory", .0.display())]
     Empty(PathBuf),
     #[doc(hidden)]
-    #[error("{} is not a data directory: name one with --data-dir or --config", .0.display())]
+    #[error("{} is not a data directory: mount its disk, or name the right ones with --data-dir", .0.display())]
     NoDataDirectory(PathBuf),
     #[error(transparent)]
     Settings(#[from] BootError),
@@ -90,7 +90,7 @@ pub(super) fn log(command: &LogCommand) -> Result<ExitCode, LogFileError> {
     let ended = match command {
         LogCommand::Dump { records, logs } => dump(logs, *records, &mut is_damaged),
         LogCommand::Verify(logs) => verify(logs, &mut is_damaged),
-        LogCommand::Replay(args) => replay::run(args),
+        LogCommand::Replay(args) => replay::run(args).map(|is_complete| is_damaged = !is_complete),
     };
     match ended {
         Err(LogFileError::Output(why)) if why.kind() == io::ErrorKind::BrokenPipe => {}

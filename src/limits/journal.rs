@@ -27,6 +27,12 @@ pub(crate) const CHECKPOINT_BYTES_PER_PARTITION: u64 =
 /// The partitions that write or sync their segments for the journal at the same time. Acknowledgements share the disk with them.
 pub(crate) const CHECKPOINT_PARTITIONS_AT_ONCE: usize = 32;
 
+/// The same once the journal is three quarters full. More syncs then share a commit of the file system.
+pub(crate) const CHECKPOINT_PARTITIONS_IN_HASTE: usize = 128;
+
+/// How long entries wait for a checkpoint if the journal is full. Their own syncs would only slow it down, unless it hangs.
+pub(crate) const JOURNAL_WAIT_MS_MAX: u64 = 200;
+
 /// The interval at which segments get the records that only the journal has. Tools that read the files see them only then.
 pub(crate) const JOURNAL_WRITE_BACK_MS: i64 = 5_000;
 

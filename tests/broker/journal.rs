@@ -13,11 +13,12 @@ use ringlog::base::TimestampMs;
 use ringlog::protocol::records::BatchBuilder;
 
 use crate::common::broker::ringlog_binary;
+use crate::common::codes::KAFKA_STORAGE_ERROR;
 use crate::common::files::{log_bytes, overwrite, segments};
 use crate::common::history::{now_ms, read_all};
 use crate::common::journal::{FOLDER, files, replay, warm_up};
 use crate::common::refusal::{one_line_and_exit_one, refused};
-use crate::common::wire::{Connection, batch, produce_to_all};
+use crate::common::wire::{Connection, batch, fetch_request, produce_to_all};
 use crate::common::{Broker, Options, is_ringlog, topics, wait_until};
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -191,6 +192,90 @@ fn a_partition_takes_its_journaled_records_to_another_data_directory() {
     check(&broker, 1, 0..20);
 }
 
+/// A broker with two data directories was killed. Returns the one with `t-0`, and the other one.
+fn killed_with_two_directories(disks: &Path) -> Option<(Broker, [PathBuf; 2])> {
+    let mut paths = ["a", "b"].map(|name| disks.join(name));
+    let both = format!("{},{}", paths[0].display(), paths[1].display());
+    let options = Options::default().set("log.dirs", both);
+    let (mut broker, mut connection) = start(
+        options.set("metadata.log.dir", disks.join("m").display()),
+        1,
+    )?;
+    produce(&mut connection, 1, -1, 0..10);
+    broker.kill();
+    paths.sort_by_key(|it| !it.join("t-0").exists());
+    Some((broker, paths))
+}
+
+#[test]
+fn the_records_follow_a_partition_that_is_moved_by_hand() {
+    let disks = tempfile::tempdir().expect("a directory");
+    let Some((mut broker, [from, to])) = killed_with_two_directories(disks.path()) else {
+        return;
+    };
+    fs::rename(from.join("t-0"), to.join("t-0")).expect("a directory");
+    broker.restart();
+    check(&broker, 1, 0..10);
+}
+
+#[test]
+fn a_journal_that_comes_back_late_replaces_no_records() {
+    let disks = tempfile::tempdir().expect("a directory");
+    let Some((mut broker, [from, to])) = killed_with_two_directories(disks.path()) else {
+        return;
+    };
+    fs::rename(from.join("t-0"), to.join("t-0")).expect("a directory");
+    broker.configure("log.dirs", &to.display().to_string());
+    broker.restart();
+    produce(&mut broker.connect(), 1, -1, 20..30);
+    let before = values(&mut broker.connect(), 0);
+    broker.terminate("TERM");
+    broker.configure("log.dirs", &format!("{},{}", to.display(), from.display()));
+    broker.restart();
+    assert!(values(&mut broker.connect(), 0) == before);
+}
+
+#[test]
+fn a_partition_that_cannot_take_its_records_waits_alone_for_its_repair() {
+    let Some((mut broker, mut connection)) = start(Options::default(), 2) else {
+        return;
+    };
+    produce(&mut connection, 2, -1, 0..10);
+    broker.kill();
+    let metadata = broker.data_dir().join("t-1/partition.metadata");
+    let intact = fs::read(&metadata).expect("a file");
+    fs::write(&metadata, "junk").expect("a file");
+    let said = replay(&broker.data_dir(), &[]);
+    assert!(!said.status.success() && String::from_utf8_lossy(&said.stderr).contains("t-1"));
+    broker.restart();
+    check(&broker, 1, 0..10);
+    assert_eq!(broker.connect().fetch("t", 1, 0).0, KAFKA_STORAGE_ERROR);
+    broker.terminate("TERM");
+    assert!(broker.data_dir().join(FOLDER).exists());
+    fs::write(&metadata, intact).expect("a file");
+    broker.restart();
+    check(&broker, 2, 0..10);
+}
+
+#[test]
+fn a_reader_far_behind_causes_no_writes() {
+    let Some((mut broker, mut connection)) = start(Options::default(), 1) else {
+        return;
+    };
+    produce(&mut connection, 1, -1, 0..100);
+    broker.stop_and_restart();
+    warm_up(&broker);
+    let mut connection = broker.connect();
+    let before = broker.metric("ringlog_disk_writes_total");
+    for number in 100..200 {
+        produce(&mut connection, 1, -1, number..number + 1);
+        connection.call(11, &fetch_request("t", 0, 0, 1000));
+        assert_eq!(connection.list_offset("t", 0, 1), 0);
+    }
+    let writes = broker.metric("ringlog_disk_writes_total") - before;
+    assert!(writes < 150, "{writes} for 100 appends");
+}
+
 #[test]
 fn a_command_replays_the_journal_without_a_start() {
     let Some((mut broker, mut connection)) = start(Options::default(), 2) else {
@@ -239,13 +324,16 @@ fn no_start_gives_up_records_of_the_journal_by_itself() {
     assert_eq!(connection.produce("t", 1, batch(&[b"intact"])), (0, 0));
     broker.kill();
 
-    let (metadata, aside) = (data.join("t-1/partition.metadata"), data.join("t-1/aside"));
-    fs::rename(&metadata, &aside).expect("a file");
-    assert!(refusal(&data).contains("t-1, but its topic is unknown"));
-    fs::rename(&aside, &metadata).expect("a file");
+    let (folder, aside) = (data.join(FOLDER), data.with_file_name("aside"));
+    fs::rename(&folder, &aside).expect("a folder");
+    assert!(refusal(&data).contains("is missing in"));
+    fs::rename(&aside, &folder).expect("a folder");
 
     let journal = &files(&data)[0];
     let bytes = fs::read(journal).expect("a journal");
+    fs::write(journal, &bytes[..bytes.len() / 2]).expect("a file");
+    assert!(refusal(&data).contains("is damaged at position"));
+    fs::write(journal, &bytes).expect("a file");
     let at = bytes.windows(9).position(|it| it == b"record 5 ");
     overwrite(journal, at.expect("the record") as u64, b"R");
     assert!(refusal(&data).contains("is damaged at position"));

@@ -23,6 +23,9 @@ pub struct LogDir {
     /// True if the last shutdown was clean.
     pub was_clean: bool,
     pub checkpoints: Checkpoints,
+    /// The partitions whose entries the start has left in the folder of the journals.
+    #[doc(hidden)]
+    pub unreplayed: BTreeSet<TopicPartition>,
     has_failed: AtomicBool,
     is_gone: AtomicBool,
     is_left_open: AtomicBool,
@@ -45,6 +48,7 @@ impl LogDir {
             path: path.to_owned(),
             was_clean,
             checkpoints: Checkpoints::read(path, was_clean),
+            unreplayed: journal_folder::left(path),
             has_failed: AtomicBool::new(false),
             is_gone: AtomicBool::new(false),
             is_left_open: AtomicBool::new(false),

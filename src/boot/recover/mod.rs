@@ -358,7 +358,15 @@ impl Recovery<'_> {
         if topic.is_some_and(|topic| topic.is_tiered()) {
             return Some(self.offline(job)); // Its files stay as Kafka has left them. Its shard logs why.
         }
-        let refusal = match partition::recover(job, self.now) {
+        let found = match self
+            .log_dirs
+            .iter()
+            .find(|it| it.unreplayed.contains(&job.id))
+        {
+            Some(log_dir) => Err(Refusal::Unreplayed(log_dir.path.display().to_string())),
+            None => partition::recover(job, self.now),
+        };
+        let refusal = match found {
             Ok(Found::Partition(log, tail)) => {
                 let mut state =
                     Partition::recovered(self.now, *log, job.leader_epoch, tail.reserved);

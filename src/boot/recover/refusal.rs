@@ -73,6 +73,12 @@ pub(super) enum Refusal {
          its directory to accept the loss"
     )]
     GroupsLeft,
+    /// The replay could not write its newest records.
+    #[error(
+        "its newest records are still in the journal of {0}: an earlier line says why. To accept their loss, stop the broker and \
+         run `ringlog log replay --skip-damage --data-dir {0}`"
+    )]
+    Unreplayed(String),
     /// The segments do not form one log.
     #[error(transparent)]
     Disordered(#[from] DisorderedSegments),

@@ -23,7 +23,7 @@ pub(in crate::cli) struct ReplayArgs {
     /// Take the data directories from this server.properties.
     #[arg(long, value_name = "FILE", env = "RINGLOG_CONFIG")]
     config: Option<PathBuf>,
-    /// Leave out damaged blocks. Their records may be lost.
+    /// Leave out what cannot be read or written. These records may be lost.
     #[arg(long)]
     skip_damage: bool,
     /// Print JSON: one object for each data directory.
@@ -31,7 +31,8 @@ pub(in crate::cli) struct ReplayArgs {
     json: bool,
 }
 
-pub(super) fn run(args: &ReplayArgs) -> Result<(), LogFileError> {
+/// Returns false if Kafka cannot open all directories now.
+pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
     let config = serve::settle(ServeArgs {
         data_dir: args.data_dir.clone(),
         config: args.config.clone(),
@@ -41,43 +42,60 @@ pub(super) fn run(args: &ReplayArgs) -> Result<(), LogFileError> {
         true => OnDamage::Skip,
         false => OnDamage::Refuse,
     };
-    let mut lines = Vec::new();
-    for path in config.broker.log_dirs.iter().map(Path::new) {
-        if !path.join(META_PROPERTIES).exists() {
-            return Err(LogFileError::NoDataDirectory(path.to_owned()));
-        }
-        let _lock = take_lock(path).map_err(BootError::from)?;
-        let replayed = replay(path, config.cores.len(), on_damage).map_err(BootError::from)?;
-        lines.push(match args.json {
-            true => object(path, replayed),
-            false => sentence(path, replayed),
-        });
+    // A partition may be in any of them, so nothing changes unless all can be used.
+    let paths: Vec<_> = config.broker.log_dirs.iter().map(Path::new).collect();
+    if let Some(path) = paths.iter().find(|it| !it.join(META_PROPERTIES).exists()) {
+        return Err(LogFileError::NoDataDirectory(path.to_path_buf()));
     }
-    // A closed output must not keep a directory from its replay.
-    Ok(writeln!(io::stdout(), "{}", lines.join("\n"))?)
+    let locks = paths.iter().map(|path| take_lock(path));
+    let _locks: Vec<_> = locks.collect::<Result<_, _>>().map_err(BootError::from)?;
+    let mut is_complete = true;
+    for path in &paths {
+        let replayed =
+            replay(path, &paths, config.cores.len(), on_damage).map_err(BootError::from)?;
+        let line = match args.json {
+            true => object(path, replayed.as_ref()),
+            false => sentence(path, replayed.as_ref()),
+        };
+        // A closed output must not keep a directory from its replay.
+        let _ = writeln!(io::stdout(), "{line}");
+        for (directory, why) in replayed.iter().flat_map(|it| &it.left) {
+            is_complete = false;
+            terminal::note(format!(
+                "ringlog: cannot write the journal's records to {}: {why}: repair that, or give them up with --skip-damage",
+                directory.display()
+            ));
+        }
+    }
+    Ok(is_complete)
 }
 
-fn sentence(path: &Path, replayed: Option<Replayed>) -> String {
-    let path = escaped(&path.to_string_lossy()).to_string();
+fn sentence(path: &Path, replayed: Option<&Replayed>) -> String {
+    let shown = |path: &Path| escaped(&path.to_string_lossy()).to_string();
     let Some(replayed) = replayed else {
-        return format!("{path}: no journal");
+        return format!("{}: no journal", shown(path));
     };
     let (bytes, partitions) = (replayed.bytes, replayed.partitions);
-    let skipped = match replayed.damaged_files {
-        0 => "",
-        _ => ", without the damaged blocks",
-    };
-    format!("{path}: replayed the journal{skipped} (partitions: {partitions}, bytes: {bytes})")
+    let mut lines = vec![format!(
+        "{}: replayed the journal (partitions: {partitions}, bytes: {bytes})",
+        shown(path)
+    )];
+    let skipped = replayed.skipped.iter();
+    lines.extend(skipped.map(|it| format!("{}: some records were left out", shown(it))));
+    lines.join("\n")
 }
 
-fn object(path: &Path, replayed: Option<Replayed>) -> String {
-    let counts = replayed.unwrap_or_default();
+fn object(path: &Path, replayed: Option<&Replayed>) -> String {
+    let nothing = Replayed::default();
+    let counts = replayed.unwrap_or(&nothing);
+    let text = |path: &PathBuf| path.to_string_lossy().into_owned();
     let object = json!({
         "directory": path.to_string_lossy(),
         "had_journal": replayed.is_some(),
         "partitions": counts.partitions,
         "bytes": counts.bytes,
-        "damaged_files": counts.damaged_files,
+        "skipped": counts.skipped.iter().map(text).collect::<Vec<_>>(),
+        "left": counts.left.keys().map(text).collect::<Vec<_>>(),
     });
     object.to_string()
 }
@@ -89,8 +107,8 @@ pub(super) fn note_journal(path: &Path) {
     let mut above = path.ancestors().take(3);
     if let Some(data_dir) = above.find(|it| it.join(JOURNAL_FOLDER).is_dir()) {
         terminal::note(format!(
-            "ringlog: the records of the last seconds may be only in the journal of {}: if the broker has crashed, run \
-             `ringlog log replay` first",
+            "ringlog: the records of the last seconds may be only in the journal of {0}: if the broker has crashed, run \
+             `ringlog log replay --data-dir {0}` first",
             data_dir.display()
         ));
     }

@@ -23,7 +23,7 @@ use crate::io::segment_file::SegmentFile;
 use crate::limits::WRITE_BYTES_MAX;
 use crate::log::compaction::Compacted;
 use crate::log::files::{format_leader_epochs, partition_directory};
-use crate::log::journal::Lap;
+use crate::log::journal::{Lap, NameHash};
 use crate::log::transactions::Fate;
 use crate::metadata::Topic;
 use crate::node::checkpoints::PartitionCheckpoint;
@@ -63,6 +63,7 @@ pub struct Hosted {
     pub unwritten_bytes: Cell<u64>,
     /// The lap of the journal that has its last entry.
     pub(crate) lap: Cell<Lap>,
+    pub(crate) name_hash: NameHash,
     /// The time of the last append.
     pub last_append: Cell<MonoMs>,
     /// The bytes that were appended since the last upkeep.
@@ -168,6 +169,7 @@ impl Hosted {
         Rc::new(Hosted {
             id,
             place: RefCell::new(Place::new(log_dir, &topic, id.partition)),
+            name_hash: NameHash::of(&topic.name),
             moving: RefCell::default(),
             residence: Cell::default(),
             progress: Condition::default(),

@@ -232,11 +232,21 @@ async fn searched(
     hosted: &Rc<Hosted>,
     search: TimeSearch,
 ) -> io::Result<Option<RecordAt>> {
-    let storage = &partitions.storage;
-    storage
-        .complete_file(hosted, search.segment, search.end_position)
-        .await?;
-    let file = storage.file(hosted, search.segment).await?;
+    let is_partial = hosted.written_end(search.segment, search.end_position) < search.end_position;
+    let found = searched_in_file(partitions, hosted, search).await?;
+    if found.is_some() || !is_partial {
+        return Ok(found);
+    }
+    partitions.storage.write_journaled(hosted).await?;
+    searched_in_file(partitions, hosted, search).await
+}
+
+async fn searched_in_file(
+    partitions: &Rc<Partitions>,
+    hosted: &Rc<Hosted>,
+    search: TimeSearch,
+) -> io::Result<Option<RecordAt>> {
+    let file = partitions.storage.file(hosted, search.segment).await?;
     let directory = hosted.directory().to_owned();
     let written = hosted.written_end(search.segment, search.end_position);
     let found = blocking::search(move || {

@@ -218,11 +218,8 @@ async fn looked_up(
     isolation: Isolation,
 ) -> io::Result<(Arc<SegmentFile>, ColdFound)> {
     partitions.metrics.cold_reads.increment();
-    let storage = &partitions.storage;
-    storage
-        .complete_file(hosted, cold.segment, cold.end_position)
-        .await?;
-    let file = storage.file(hosted, cold.segment).await?;
+    let cold = within_file(partitions, hosted, cold).await?;
+    let file = partitions.storage.file(hosted, cold.segment).await?;
     let index_path = segment_path(&hosted.directory(), cold.segment, FileKind::Index);
     let searched = file.clone();
     let is_follower = isolation == Isolation::Everything;
@@ -242,6 +239,33 @@ async fn looked_up(
     .await?;
     hosted.check_directory()?;
     Ok((file, found))
+}
+
+/// Keeps a search from the records that only the journal has. They are written first if the read may need them.
+async fn within_file(
+    partitions: &Partitions,
+    hosted: &Rc<Hosted>,
+    mut cold: ColdRead,
+) -> io::Result<ColdRead> {
+    let (written, (segment, end)) = {
+        let state = hosted.state.borrow();
+        (
+            state.writes().written_offset(),
+            state.writes().written_place(),
+        )
+    };
+    if cold.segment != segment || cold.end_position <= end {
+        return Ok(cold);
+    }
+    match cold.scan_from {
+        ScanFrom::Position(from)
+            if cold.target < written && from.saturating_add(cold.max_bytes) < end =>
+        {
+            cold.end_position = end;
+        }
+        _ => partitions.storage.write_journaled(hosted).await?,
+    }
+    Ok(cold)
 }
 
 /// The position from which to search, according to the index. If it is missing or damaged, the search begins at the

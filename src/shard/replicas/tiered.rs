@@ -7,7 +7,6 @@ use std::rc::Rc;
 
 use crate::metadata::{Change, INCOMPLETE, LOST, Step};
 use crate::node::calls::control::MovedReplicas;
-use crate::partition::Partition;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::replicas::Replication;
@@ -20,7 +19,7 @@ impl Replication {
             "the topic has tiered storage (remote.storage.enable), which Ringlog lacks, so this replica is offline: move it to \
              a broker of Kafka, or restart this broker once the topic has no tiered storage"
         );
-        self.partitions.storage.change(hosted, Partition::poison);
+        self.partitions.storage.stop(hosted);
     }
 
     /// Reports a lost directory for such replicas, so that the controller takes them out of the ISR and never elects them. The

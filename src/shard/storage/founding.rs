@@ -52,7 +52,7 @@ impl Storage {
             sleep(Duration::from_millis(PAUSE_MS_MAX)).await;
         }
         // And a replay would write its records to them.
-        self.journal_in(&hosted.log_dir()).forget(hosted.id).await?;
+        self.forget_entries(hosted).await?;
         let _opening = self.files.room().await;
         let until = clock::now().mono.plus_ms(DIRECTORY_WAIT_MS_MAX);
         let mut backoff = RETRIES;

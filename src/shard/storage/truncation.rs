@@ -96,7 +96,7 @@ impl Storage {
         truncate: Truncate,
     ) -> io::Result<Truncated> {
         if !has(Defect::TruncationKeepsEntries) {
-            self.journal_in(&hosted.log_dir()).forget(hosted.id).await?;
+            self.forget_entries(hosted).await?;
         }
         // A job that began earlier may still write an old recovery point.
         hosted.progress.until(|| !hosted.has_jobs()).await;

@@ -17,7 +17,7 @@ pub use names::{
 #[doc(hidden)]
 pub use names::{JOURNAL_FOLDER, JOURNAL_SUFFIX};
 #[doc(hidden)]
-pub use texts::JOURNAL_MARK;
+pub use texts::JOURNAL_MARK_COMMENT;
 pub use texts::{
     MetaProperties, OffsetCheckpoint, TextError, format_clean_shutdown, format_damage,
     format_leader_epochs, format_offset_checkpoints, format_partition_metadata,

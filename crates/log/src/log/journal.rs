@@ -2,9 +2,9 @@
 //!
 //! | part | fields |
 //! | --- | --- |
-//! | the first page | `RLJOURNL`, version (4), lap (8), CRC-32C of these (4) |
+//! | the first page | `RLJOURNL`, version (4), lap (8), size of the file (4), CRC-32C of these (4) |
 //! | a block, padded to whole pages | lap (8), CRC-32C of the rest (4), durable end of the file (4), length of the entries (4), entries |
-//! | an entry | topic id (16), partition (4), segment (8), position (4), end offset (8), length (4), bytes of the segment |
+//! | an entry | topic id (16), CRC-32C of its name (4), partition (4), segment (8), position (4), end offset (8), length (4), bytes of the segment |
 //!
 //! A file is used again and again. Each use is a **lap** with a random number, and only blocks with the number of the first page
 //! count. A counter would not do: a producer could guess it, and hide a forged block of a later lap in its records.
@@ -28,16 +28,28 @@ const BLOCK_HEADER_BYTES: usize = 20;
 const CHECKED_FROM: usize = 12;
 
 /// The bytes of an entry before its records.
-pub const ENTRY_HEADER_BYTES: usize = 44;
+pub const ENTRY_HEADER_BYTES: usize = 48;
 
 /// One use of a file, from its first block to its last one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Lap(pub u64);
 
+/// Stands for the name of a topic.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct NameHash(u32);
+
+impl NameHash {
+    pub fn of(topic: &str) -> NameHash {
+        NameHash(crc32c(topic.as_bytes()))
+    }
+}
+
 /// The place of an entry's bytes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Target {
     pub partition: TopicPartition,
+    /// It finds the partition's directory, also if that cannot be read.
+    pub name: NameHash,
     /// The segment, by base offset.
     pub segment: Offset,
     pub position: u32,
@@ -56,7 +68,7 @@ pub struct Entry<'a> {
 #[derive(PartialEq, Eq, Debug, Default)]
 pub struct Contents<'a> {
     pub entries: Vec<Entry<'a>>,
-    /// The position of a block that was durable and is not intact. The entries include those after it.
+    /// The position of a block that was durable and is not intact, or the end of a file that is too short. The entries include those after it.
     pub damaged_at: Option<usize>,
 }
 
@@ -70,11 +82,36 @@ pub enum HeadError {
 }
 
 /// The first page of a file, which begins a lap. Its fields are in one sector, which a disk writes completely or not at all.
-pub fn head(lap: Lap) -> Vec<u8> {
-    let mut page = [&MAGIC[..], &VERSION.to_be_bytes(), &lap.0.to_be_bytes()].concat();
+pub fn head(lap: Lap, file_bytes: u32) -> Vec<u8> {
+    let mut page = [
+        &MAGIC[..],
+        &VERSION.to_be_bytes(),
+        &lap.0.to_be_bytes(),
+        &file_bytes.to_be_bytes(),
+    ]
+    .concat();
     page.extend(crc32c(&page).to_be_bytes());
     page.resize(PAGE, 0);
     page
+}
+
+/// A whole file with these entries.
+pub fn file_of(entries: &[Entry<'_>]) -> Vec<u8> {
+    let mut block = Block::default();
+    for entry in entries {
+        block.push(&entry.target, vec![entry.bytes]);
+    }
+    // The block is durable once the file has its name. An empty one after it says so.
+    let (lap, end) = (Lap(1), PAGE + block.len_bytes().next_multiple_of(PAGE));
+    let mut file = head(lap, (end + PAGE) as u32);
+    block
+        .finish(lap, PAGE as u32)
+        .for_each(|it| file.extend(it));
+    file.resize(end, 0);
+    block.clear();
+    block.finish(lap, end as u32).for_each(|it| file.extend(it));
+    file.resize(end + PAGE, 0);
+    file
 }
 
 /// A block that is being filled. It keeps the parts of its entries where they are, so that they are copied only once.
@@ -122,6 +159,7 @@ impl<P: Deref<Target = [u8]>> Block<P> {
         let len: usize = parts.iter().map(|part| part.len()).sum();
         self.parts.push(Part::Header(joined(&[
             &target.partition.topic.0,
+            &target.name.0.to_be_bytes(),
             &target.partition.partition.0.to_be_bytes(),
             &target.segment.0.to_be_bytes(),
             &target.position.to_be_bytes(),
@@ -160,8 +198,11 @@ fn joined<const N: usize>(fields: &[&[u8]]) -> [u8; N] {
 /// The lap ends at the first place without an intact block. A power cut may have kept later blocks, which nobody was told to be
 /// durable. But if one of them says that this place was durable, it is damaged.
 pub fn read(file: &[u8]) -> Result<Contents<'_>, HeadError> {
-    let lap = read_head(file)?;
-    let mut contents = Contents::default();
+    let (lap, file_bytes) = read_head(file)?;
+    let mut contents = Contents {
+        damaged_at: (file.len() < file_bytes).then_some(file.len()),
+        ..Contents::default()
+    };
     // The first place without a block, and the number of entries before it.
     let mut end = None;
     let mut at = PAGE;
@@ -183,17 +224,20 @@ pub fn read(file: &[u8]) -> Result<Contents<'_>, HeadError> {
     Ok(contents)
 }
 
-fn read_head(file: &[u8]) -> Result<Lap, HeadError> {
+/// The lap, and the size of the file.
+fn read_head(file: &[u8]) -> Result<(Lap, usize), HeadError> {
     let mut rest = file;
     let mut fields = || {
-        let (magic, version, lap) = (take(&mut rest)?, take(&mut rest)?, take(&mut rest)?);
+        let (magic, version) = (take(&mut rest)?, u32::from_be_bytes(take(&mut rest)?));
+        let lap = Lap(u64::from_be_bytes(take(&mut rest)?));
+        let file_bytes = u32::from_be_bytes(take(&mut rest)?) as usize;
         let checksum = crc32c(&file[..file.len() - rest.len()]);
         let is_intact = magic == MAGIC && take(&mut rest)? == checksum.to_be_bytes();
-        is_intact.then(|| (u32::from_be_bytes(version), Lap(u64::from_be_bytes(lap))))
+        is_intact.then_some((version, lap, file_bytes))
     };
     match fields().ok_or(HeadError::Damaged)? {
-        (VERSION, lap) => Ok(lap),
-        (other, _) => Err(HeadError::Version(other)),
+        (VERSION, lap, file_bytes) => Ok((lap, file_bytes)),
+        (other, ..) => Err(HeadError::Version(other)),
     }
 }
 
@@ -211,9 +255,11 @@ fn read_block(bytes: &[u8], lap: Lap) -> Option<(usize, &[u8])> {
 }
 
 fn read_entry<'a>(rest: &mut &'a [u8]) -> Option<Entry<'a>> {
+    let topic = TopicId(take(rest)?);
     let target = Target {
+        name: NameHash(u32::from_be_bytes(take(rest)?)),
         partition: TopicPartition {
-            topic: TopicId(take(rest)?),
+            topic,
             partition: PartitionIndex(i32::from_be_bytes(take(rest)?)),
         },
         segment: Offset(i64::from_be_bytes(take(rest)?)),

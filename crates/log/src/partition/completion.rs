@@ -11,7 +11,7 @@ impl Partition {
     /// Starts all I/O that can start now.
     pub fn pump(&mut self, out: &mut Effects) {
         if self.is_held {
-            return self.write_before_move(out);
+            return;
         }
         if self.truncating.is_some() && self.begin_truncation(out) {
             return; // The files are about to change.

@@ -1,6 +1,6 @@
 //! The partition's side of the journal: its entries, and the later writes to its segment.
 
-use super::{Effect, Effects, Partition};
+use super::{Effects, Partition};
 use crate::log::write_plan::{JournalOp, Journaled};
 
 #[doc(hidden)]
@@ -11,14 +11,14 @@ impl Partition {
         self.admit_to_journal();
     }
 
-    /// Files that are about to change their contents, their place or their owner get no more entries.
+    /// Files that are about to change their contents or their owner get no more entries.
     pub(super) fn admit_to_journal(&mut self) {
-        let is_steady = self.truncating.is_none() && !self.is_held && self.closed.is_none();
+        let is_steady = self.truncating.is_none() && self.closed.is_none();
         let bytes = if is_steady { self.entry_bytes_max } else { 0 };
         self.writes.set_entry_bytes_max(bytes);
     }
 
-    /// The journal's next block has room for the entry that [`Effect::Journal`] has requested. With `None`, the request has ended.
+    /// The journal's next block has room for the entry that [`Effect::Journal`](super::Effect::Journal) has requested. With `None`, the request has ended.
     pub fn begin_entry(&mut self, out: &mut Effects) -> Option<JournalOp> {
         let op = self.writes.begin_entry();
         if op.is_none() {
@@ -59,14 +59,5 @@ impl Partition {
     /// True if the journal has records that the segment lacks.
     pub fn has_deferred(&self) -> bool {
         self.writes.written_offset() < self.writes.journaled_offset()
-    }
-
-    /// A replay does not follow a partition to another data directory. So the copy must have what the journal has.
-    pub(super) fn write_before_move(&mut self, out: &mut Effects) {
-        if self.has_deferred()
-            && let Some(op) = self.writes.next_write(self.write_bytes_max)
-        {
-            out.push(Effect::Write(op));
-        }
     }
 }

@@ -59,17 +59,14 @@ impl Partition {
         self.writes.is_idle() && !truncating && self.replacing.is_none()
     }
 
-    /// Begins no I/O until [`resume`](Self::resume), because the files are about to move. Appends stay in memory. Only records
-    /// that the journal has are still written to their segment.
+    /// Begins no I/O until [`resume`](Self::resume), because the files are about to move. Appends stay in memory.
     pub fn hold(&mut self) {
         self.is_held = true;
-        self.admit_to_journal();
     }
 
     /// Begins I/O again.
     pub fn resume(&mut self, out: &mut Effects) {
         self.is_held = false;
-        self.admit_to_journal();
         self.progress(out);
     }
 

@@ -29,7 +29,7 @@ use crate::log::files::partition_directory;
 use crate::node::calls::control::MovedReplicas;
 use crate::node::calls::shard::{MoveReplica, Reply};
 use crate::node::log_dirs::LogDir;
-use crate::partition::{Effects, Partition};
+use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::quota::Copies;
 use crate::shard::hosted::Hosted;
@@ -192,6 +192,7 @@ impl Maintenance {
         let topic = hosted.topic.borrow().name.clone();
         let copy = this.to.future_directory(&topic, hosted.id);
         let moved = self.moved(hosted, this, &copy).await;
+        self.storage.admit(hosted);
         // After a shutdown, an empty copy makes the next start continue.
         let goes_on = moved.is_err() && self.ends.get();
         remove_copy(move || {
@@ -230,6 +231,7 @@ impl Maintenance {
     ) -> Result<(), Halt> {
         while !hosted.has_directory.get() {
             // It has no records. Its files will be created in the new place.
+            self.storage.leave_journal(hosted).await;
             self.hold(hosted, this).await?;
             let is_empty = !hosted.has_directory.get();
             if is_empty {
@@ -240,8 +242,6 @@ impl Maintenance {
                 return Ok(());
             }
         }
-        // The partition may have been there before, and was perhaps truncated since.
-        self.storage.journal_in(&this.to).forget(hosted.id).await?;
         loop {
             // A request may still be removing an earlier copy.
             self.until(hosted, this, || !hosted.has_jobs()).await?;
@@ -284,6 +284,7 @@ impl Maintenance {
                 continue; // More remains to copy.
             }
             if !is_prepared {
+                self.storage.leave_journal(hosted).await;
                 // The disk may have much to write, also for others. Writes are not held back for that.
                 let prepare = move || copy.prepare().map(|()| copy);
                 copy = blocking::read(prepare).await?;
@@ -350,11 +351,7 @@ impl Maintenance {
     async fn hold(self: &Rc<Self>, hosted: &Rc<Hosted>, this: &Rc<Move>) -> Result<(), Halt> {
         self.until(hosted, this, || hosted.begin_change_of_place())
             .await?;
-        self.storage.change(hosted, Partition::pump);
-        let still = self.until(hosted, this, || {
-            let state = hosted.state.borrow();
-            state.is_still() && !state.has_deferred()
-        });
+        let still = self.until(hosted, this, || hosted.state.borrow().is_still());
         still.await.inspect_err(|_| self.release(hosted))
     }
 

@@ -1,7 +1,7 @@
 //! Has the segments take over the records of a journal, and frees its files.
 //!
 //! A checkpoint writes and syncs the segments of all partitions in the oldest file. That also covers their entries in later files,
-//! which then become free without another sync. No acknowledgement waits for any of this.
+//! which then become free without another sync. Acknowledgements wait for this only if the journal is full.
 
 use std::io;
 use std::rc::Rc;
@@ -16,8 +16,8 @@ use crate::io::disk::DiskRing;
 use crate::io::segment_file::SegmentFile;
 use crate::io::{blocking, clock, files};
 use crate::limits::{
-    CHECKPOINT_BYTES_PER_PARTITION, CHECKPOINT_PARTITIONS_AT_ONCE, JOURNAL_AGE_MS_MAX,
-    JOURNAL_FILE_BYTES, JOURNAL_WRITE_BACK_MS,
+    CHECKPOINT_BYTES_PER_PARTITION, CHECKPOINT_PARTITIONS_AT_ONCE, CHECKPOINT_PARTITIONS_IN_HASTE,
+    JOURNAL_AGE_MS_MAX, JOURNAL_FILE_BYTES, JOURNAL_WRITE_BACK_MS,
 };
 use crate::partition::Partition;
 use crate::shard::calls::oneshot::join_all;
@@ -45,7 +45,7 @@ impl Member {
             true => writes.written_offset(),
             false => writes.synced_offset(),
         };
-        // After a move, the log may have been truncated in another data directory.
+        // A partition that has left a failed disk may have been truncated since.
         if self.up_to.min(writes.journaled_offset()) <= safe {
             return Need::Nothing;
         }
@@ -53,6 +53,7 @@ impl Member {
         match state.unavailable() {
             None => Need::Sync,
             Some(_) if is_lost && hosted.check_directory().is_ok() => Need::Replay,
+            Some(_) if !writes.is_poisoned() && !state.is_still() => Need::Sync,
             Some(_) => Need::Nothing, // It is deleted.
         }
     }
@@ -68,13 +69,10 @@ impl Journal {
                 .rung_within(left.map(Duration::from_millis))
                 .await;
             if write_back.take_if(|at| *at <= clock::now().mono).is_some() {
-                self.write_back(&storage).await;
+                self.write_back(&storage, &disk).await;
                 self.end_old_laps();
             }
-            while let Some(number) = self.next_checkpoint() {
-                self.checkpoint(&storage, &disk, number).await;
-                self.progress.notify();
-            }
+            self.run_due(&storage, &disk).await;
             if self.is_ending.get() {
                 self.remove_free().await;
             }
@@ -84,8 +82,15 @@ impl Journal {
         }
     }
 
+    async fn run_due(&self, storage: &Rc<Storage>, disk: &DiskRing) {
+        while let Some(number) = self.next_checkpoint() {
+            self.checkpoint(storage, disk, number).await;
+            self.progress.notify();
+        }
+    }
+
     /// Writes all records that only the journal has.
-    async fn write_back(&self, storage: &Rc<Storage>) {
+    async fn write_back(&self, storage: &Rc<Storage>, disk: &DiskRing) {
         let mut all: Vec<Rc<Hosted>> = {
             let files = self.files.borrow();
             let members = files.used.iter().flat_map(|used| used.members.values());
@@ -95,27 +100,26 @@ impl Journal {
         all.sort_by_key(|hosted| hosted.id);
         all.dedup_by_key(|hosted| hosted.id);
         for step in all.chunks(CHECKPOINT_PARTITIONS_AT_ONCE) {
-            if self.next_checkpoint().is_some() {
-                return; // It is more urgent, and writes them too.
-            }
+            self.run_due(storage, disk).await; // They are more urgent.
             let writes = step.iter().map(|it| storage.write_journaled(it));
             // A partition that fails reports that itself.
             join_all(writes).await;
         }
     }
 
-    /// An idle broker should not depend on its journal for ever. And a failed partition may be deleted by now.
+    /// An idle broker should not depend on its journal for ever.
     fn end_old_laps(&self) {
-        let mut files = self.files.borrow_mut();
         let now = clock::now().mono;
-        for used in files.used.iter_mut() {
-            if used.began.plus_ms(JOURNAL_AGE_MS_MAX) <= now {
-                self.end_laps_below(used.number + 1);
-                used.began = now;
-                if used.state == State::Kept {
-                    used.state = State::Closed;
-                }
-            }
+        let is_old = |used: &&Used| used.began.plus_ms(JOURNAL_AGE_MS_MAX) <= now;
+        let last = self
+            .files
+            .borrow()
+            .used
+            .iter()
+            .rfind(is_old)
+            .map(|it| it.number);
+        if let Some(last) = last {
+            self.end_laps_below(last + 1);
         }
     }
 
@@ -128,6 +132,7 @@ impl Journal {
         let bytes = full as u64 * u64::from(JOURNAL_FILE_BYTES);
         let is_due = oldest.number < self.must_end_below.get()
             || 2 * full >= self.files_max
+            || full == files.used.len() && files.free.is_empty() && !files.is_growing
             || bytes >= oldest.members.len() as u64 * CHECKPOINT_BYTES_PER_PARTITION
             || oldest.members.values().all(|it| it.need() != Need::Sync);
         is_due.then_some(oldest.number)
@@ -144,7 +149,7 @@ impl Journal {
             let members: Vec<_> = used.members.values().cloned().collect();
             (used.file.clone(), members)
         };
-        sync_segments(storage, &members).await;
+        self.sync_segments(storage, &members).await;
         let is_needed = members.iter().any(|it| it.need() != Need::Nothing);
         let freed = match is_needed {
             true => None,
@@ -158,6 +163,31 @@ impl Journal {
                 files.free.extend(free);
             }
             None => files.used[at].state = State::Kept,
+        }
+    }
+
+    /// Syncs the segments of these partitions, a few at a time.
+    async fn sync_segments(&self, storage: &Rc<Storage>, members: &[Member]) {
+        let mut unsynced = members.iter().filter(|it| it.need() == Need::Sync);
+        loop {
+            let is_tight = 4 * self.files.borrow().used.len() >= 3 * self.files_max;
+            let at_once = match is_tight {
+                true => CHECKPOINT_PARTITIONS_IN_HASTE,
+                false => CHECKPOINT_PARTITIONS_AT_ONCE,
+            };
+            let step = unsynced.by_ref().take(at_once);
+            let step: Vec<_> = step
+                .filter_map(|it| Some((it, it.hosted.upgrade()?)))
+                .collect();
+            if step.is_empty() {
+                return;
+            }
+            for (_, hosted) in &step {
+                storage.change(hosted, Partition::sync_journaled);
+            }
+            for (member, hosted) in &step {
+                hosted.progress.until(|| member.need() != Need::Sync).await;
+            }
         }
     }
 
@@ -185,26 +215,6 @@ impl Journal {
             // A file that stays has no entries, and the next start removes it.
             let _ = remove(free.file).await;
             self.files.borrow_mut().free.remove(0);
-        }
-    }
-}
-
-/// Syncs the segments of these partitions, a few at a time.
-async fn sync_segments(storage: &Rc<Storage>, members: &[Member]) {
-    let mut unsynced = members.iter().filter(|it| it.need() == Need::Sync);
-    loop {
-        let step = unsynced.by_ref().take(CHECKPOINT_PARTITIONS_AT_ONCE);
-        let step: Vec<_> = step
-            .filter_map(|it| Some((it, it.hosted.upgrade()?)))
-            .collect();
-        if step.is_empty() {
-            return;
-        }
-        for (_, hosted) in &step {
-            storage.change(hosted, Partition::sync_journaled);
-        }
-        for (member, hosted) in &step {
-            hosted.progress.until(|| member.need() != Need::Sync).await;
         }
     }
 }

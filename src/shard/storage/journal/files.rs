@@ -33,7 +33,7 @@ pub(super) struct Files {
     pub used: VecDeque<Used>,
     /// The number of files that were created.
     created: usize,
-    is_growing: bool,
+    pub is_growing: bool,
     /// The number of laps that have begun.
     laps: u64,
 }
@@ -143,6 +143,7 @@ impl Journal {
                 Err(error) => journal.postpone_growth(&error),
             }
             journal.checkpoint_bell.ring();
+            journal.progress.notify();
         });
     }
 
@@ -212,7 +213,7 @@ pub(super) async fn renew(
     pool: &Arc<ChunkPool>,
 ) -> io::Result<Lap> {
     let lap = Lap(u64::from_be_bytes(random::bytes()));
-    let head = head(lap);
+    let head = head(lap, JOURNAL_FILE_BYTES);
     disk.submit_durable_write(file, pool.pages_of(head.len(), [&*head]), 0);
     disk.completion().await.map(|()| lap)
 }

@@ -21,17 +21,21 @@ use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::base::{MonoMs, Offset, ShardId, TopicPartition};
+use crate::base::{MonoMs, ShardId, TopicPartition};
+use crate::io::blocking;
+use crate::io::files::remove_file;
 use crate::io::timer::TaskBell;
 use crate::limits::{JOURNAL_ENTRY_BYTES_MAX, JOURNAL_FILE_BYTES};
+use crate::node::journal_folder;
 use crate::node::log_dirs::LogDir;
 use crate::partition::Partition;
+use crate::protocol::ErrorCode;
 use crate::shard::calls::condition::Condition;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::start::ShardStart;
 use crate::shard::storage::Storage;
-use files::Files;
+use files::{Files, State};
 
 pub(crate) struct Journal {
     log_dir: Arc<LogDir>,
@@ -101,7 +105,12 @@ impl Journal {
     ///
     /// # Errors
     /// If the entries have to stay, because they share a file with those of a partition whose disk has failed.
-    pub(crate) async fn forget(&self, id: TopicPartition) -> io::Result<()> {
+    async fn forget(&self, id: TopicPartition) -> io::Result<()> {
+        if self.log_dir.unreplayed.contains(&id) {
+            // That replica was offline, so this is another one.
+            let path = journal_folder::left_file(&self.log_dir.path, id);
+            blocking::run(move || remove_file(&path)).await?;
+        }
         let Some(last) = self.files.borrow().last_lap_with(id) else {
             return Ok(());
         };
@@ -131,6 +140,12 @@ impl Journal {
 
     fn end_laps_below(&self, number: u64) {
         self.must_end_below.update(|before| before.max(number));
+        // The failed partition may be deleted by now.
+        for used in &mut self.files.borrow_mut().used {
+            if used.number < number && used.state == State::Kept {
+                used.state = State::Closed;
+            }
+        }
         self.round_bell.ring();
         self.checkpoint_bell.ring();
     }
@@ -156,7 +171,50 @@ impl Storage {
         }
     }
 
-    pub(crate) fn journal_in(&self, log_dir: &Arc<LogDir>) -> &Journal {
+    /// Waits until no replay can write to a partition, whose files are about to be cut or created.
+    pub(super) async fn forget_entries(&self, hosted: &Hosted) -> io::Result<()> {
+        for journal in &self.journals {
+            let forgotten = journal.forget(hosted.id).await;
+            // The failure of another disk must not spread. Its entries never replace other records.
+            if Arc::ptr_eq(&journal.log_dir, &hosted.log_dir()) {
+                forgotten?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Has the segments take all records of a partition that is about to move, until it is [admitted](Self::admit) again.
+    pub(crate) async fn leave_journal(self: &Rc<Self>, hosted: &Rc<Hosted>) {
+        self.change(hosted, |state, effects| {
+            state.use_journal(0);
+            state.sync_journaled(effects);
+        });
+        // Entries may stay on a disk that fails, but the segment has them. A move is how the partition gets away from it.
+        let _ = self.forget_entries(hosted).await;
+    }
+
+    /// Takes a partition offline although its disk works. Its segment first gets what the journal has.
+    pub(crate) fn stop(self: &Rc<Self>, hosted: &Rc<Hosted>) {
+        let needs_journal =
+            |state: &Partition| state.writes().synced_offset() < state.writes().journaled_offset();
+        if !needs_journal(&hosted.state.borrow()) && hosted.state.borrow().is_still() {
+            return self.change(hosted, Partition::poison);
+        }
+        self.change(hosted, |state, effects| {
+            state.flush(effects);
+            state.close(ErrorCode::KafkaStorageError, effects);
+        });
+        let (storage, hosted) = (self.clone(), hosted.clone());
+        spawn(async move {
+            hosted
+                .progress
+                .until(|| hosted.state.borrow().is_still())
+                .await;
+            storage.change(&hosted, Partition::poison);
+        });
+    }
+
+    fn journal_in(&self, log_dir: &Arc<LogDir>) -> &Journal {
         let mut all = self.journals.iter();
         let journal = all.find(|journal| Arc::ptr_eq(&journal.log_dir, log_dir));
         journal.expect("each data directory has its journal")
@@ -169,21 +227,8 @@ impl Storage {
         journal.round_bell.ring();
     }
 
-    /// Waits until a segment's file has the records before this position that so far only the journal has. Searches need that,
-    /// because they read nothing but files.
-    pub(crate) async fn complete_file(
-        self: &Rc<Self>,
-        hosted: &Rc<Hosted>,
-        segment: Offset,
-        end: u32,
-    ) -> io::Result<()> {
-        match hosted.written_end(segment, end) < end {
-            true => self.write_journaled(hosted).await,
-            false => Ok(()),
-        }
-    }
-
-    async fn write_journaled(self: &Rc<Self>, hosted: &Rc<Hosted>) -> io::Result<()> {
+    /// Waits until the segment has the records that so far only the journal has. Searches read nothing but files.
+    pub(crate) async fn write_journaled(self: &Rc<Self>, hosted: &Rc<Hosted>) -> io::Result<()> {
         if !hosted.state.borrow().has_deferred() {
             return Ok(());
         }

@@ -12,9 +12,10 @@ use crate::io::chunk::ChunkSlice;
 use crate::io::clock::mono_us;
 use crate::io::disk::DiskRing;
 use crate::io::segment_file::SegmentFile;
+use crate::io::timer::in_time;
 use crate::limits::{
     JOURNAL_BLOCK_BYTES_MAX, JOURNAL_DEMAND_MIN, JOURNAL_ENTRY_BYTES_MAX, JOURNAL_FILE_BYTES,
-    PAGE_BYTES,
+    JOURNAL_WAIT_MS_MAX, PAGE_BYTES,
 };
 use crate::log::journal::{Block, ENTRY_HEADER_BYTES, Target};
 use crate::log::write_plan::{JournalOp, Journaled};
@@ -34,6 +35,8 @@ struct Writer {
     /// The partitions with an entry in the block.
     begun: Vec<Rc<Hosted>>,
     effects: Effects,
+    /// False once it has waited in vain, until a block is written again.
+    is_patient: bool,
 }
 
 impl Journal {
@@ -45,6 +48,7 @@ impl Journal {
             block: Block::default(),
             begun: Vec::new(),
             effects: Effects::new(),
+            is_patient: false,
         };
         loop {
             writer.close_if_due().await;
@@ -52,7 +56,7 @@ impl Journal {
                 self.round_bell.rung().await;
             } else if writer.open() {
                 writer.round().await;
-            } else {
+            } else if !writer.wait_for_room().await {
                 writer.refuse();
             }
         }
@@ -79,6 +83,19 @@ impl Writer {
         files.open().is_some()
     }
 
+    /// True if a checkpoint has freed a file in time.
+    async fn wait_for_room(&mut self) -> bool {
+        let journal = &self.journal;
+        let has_room = || !journal.files.borrow().free.is_empty() && !journal.is_ending.get();
+        let is_over = || has_room() || !journal.files.borrow().is_ending_laps_below(u64::MAX);
+        if self.is_patient {
+            journal.grow(&self.storage.pool);
+            in_time(JOURNAL_WAIT_MS_MAX, journal.progress.until(is_over)).await;
+        }
+        self.is_patient = false;
+        has_room()
+    }
+
     /// Sends the waiting partitions to their segments.
     fn refuse(&mut self) {
         let waiting = self.journal.waiting.take();
@@ -96,6 +113,7 @@ impl Writer {
     }
 
     async fn round(&mut self) {
+        self.is_patient = true;
         let wants_sync = self.fill();
         let result = match self.write(wants_sync).await {
             Ok(()) if wants_sync => Journaled::Durable,
@@ -154,6 +172,7 @@ impl Writer {
         };
         let target = Target {
             partition: hosted.id,
+            name: hosted.name_hash,
             segment: op.segment,
             position: op.from,
             up_to: op.up_to,

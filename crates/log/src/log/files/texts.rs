@@ -207,12 +207,10 @@ pub struct MetaProperties {
     pub directory_id: Option<TopicId>,
 }
 
-/// The end of `meta.properties` while its directory has a journal. Releases without one refuse a file that repeats a property.
+/// In `meta.properties`, while its directory has a journal: the comment before a second `version=1`. Releases without a journal
+/// refuse a file that repeats a property.
 #[doc(hidden)]
-pub const JOURNAL_MARK: &str = "
-# The next line keeps out releases of Ringlog that would lose the records in the journal. To remove it, run `ringlog log replay`.
-version=1
-";
+pub const JOURNAL_MARK_COMMENT: &str = "# The next line keeps out releases of Ringlog that would lose the records in the journal. To remove it, run `ringlog log replay`.";
 
 impl MetaProperties {
     pub fn format(&self) -> String {
@@ -240,7 +238,7 @@ impl MetaProperties {
                 .zip(&mut found)
                 .find(|(known, _)| **known == name.trim());
             match known {
-                Some((&"version", Some(_))) if text.contains(JOURNAL_MARK) => {}
+                Some((&"version", Some(_))) if text.contains(JOURNAL_MARK_COMMENT) => {}
                 Some((_, Some(_))) => return Err(TextError::Line(number)),
                 Some((_, slot)) => *slot = Some(value.trim()),
                 None => {}

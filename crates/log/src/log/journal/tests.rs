@@ -11,6 +11,7 @@ fn target(number: usize) -> Target {
             topic: TopicId([number as u8; 16]),
             partition: PartitionIndex(number as i32),
         },
+        name: NameHash::of("t"),
         segment: Offset(1 << 40),
         position: 3 * number as u32,
         up_to: Offset(number as i64),
@@ -19,7 +20,7 @@ fn target(number: usize) -> Target {
 
 /// Writes one block for each of these records over the start of a file. Returns their positions, and the end.
 fn write(file: &mut Vec<u8>, lap: Lap, records: &[Vec<u8>], are_synced: bool) -> Vec<usize> {
-    let (mut bytes, mut block, mut positions) = (head(lap), Block::default(), Vec::new());
+    let (mut bytes, mut block, mut positions) = (head(lap, 0), Block::default(), Vec::new());
     for (number, records) in records.iter().enumerate() {
         positions.push(bytes.len());
         block.clear();
@@ -86,24 +87,25 @@ proptest! {
     }
 
     #[test]
-    fn a_file_that_is_cut_has_its_whole_blocks(records in some_records(), end: prop::sample::Index) {
-        let mut file = Vec::new();
-        write(&mut file, LAP, &records, true);
-        file.truncate(end.index(file.len()));
-        match read(&file) {
-            Ok(contents) => prop_assert!(entries(&records).starts_with(&contents.entries)),
-            Err(error) => prop_assert!(error == HeadError::Damaged && file.len() < 24),
+    fn a_file_that_is_cut_is_damaged(records in some_records(), end: prop::sample::Index) {
+        let entries = entries(&records);
+        let file = file_of(&entries);
+        prop_assert_eq!(read(&file), Ok(Contents { entries, damaged_at: None }));
+        let end = end.index(file.len());
+        match read(&file[..end]) {
+            Ok(contents) => prop_assert_eq!(contents.damaged_at, Some(end)),
+            Err(error) => prop_assert!(error == HeadError::Damaged && end < 28),
         }
     }
 }
 
 #[test]
 fn the_first_page_tells_damage_from_a_later_release() {
-    let mut page = head(LAP);
+    let mut page = head(LAP, PAGE as u32);
     assert_eq!(read(&page), Ok(Contents::default()));
     page[11] = 2;
     assert_eq!(read(&page), Err(HeadError::Damaged));
-    let checksum = crc32c(&page[..20]);
-    page[20..24].copy_from_slice(&checksum.to_be_bytes());
+    let checksum = crc32c(&page[..24]);
+    page[24..28].copy_from_slice(&checksum.to_be_bytes());
     assert_eq!(read(&page), Err(HeadError::Version(2)));
 }

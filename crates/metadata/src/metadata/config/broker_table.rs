@@ -477,7 +477,7 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     boolean "ringlog.ssl.kernel.enable" = "true",
         in_effect("Lets the kernel encrypt responses with TLS 1.3, if it can.");
     long "ringlog.journal.bytes" = "67108864", between(0, 268435456),
-        in_effect("The most disk space, and memory, for the journals of each core. 0: each partition syncs its own segment.");
+        in_effect("The disk space, and memory, for the journals of each core. At least 16 MiB for each data directory. 0: no journals.");
     long "ringlog.scrub.interval.ms" = "2419200000",
         in_effect("The time in which all segments are checked for damage once. 0 or less: only after failures.");
     long "ringlog.scrub.max.bytes.per.second" = "2097152", at_least(1),

@@ -1,0 +1,52 @@
+//! Finds the directory that an entry of the journal belongs to.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::paths_in;
+use crate::base::PartitionIndex;
+use crate::boot::recover::places::has_records;
+use crate::log::files::{PARTITION_METADATA, parse_partition_directory, partition_directory};
+use crate::log::journal::{NameHash, Target};
+use crate::shard::storage::files::owner;
+
+/// The directories of partitions by their names, first those beside the journal.
+#[derive(Default)]
+pub(super) struct Directories(BTreeMap<(NameHash, PartitionIndex), Vec<PathBuf>>);
+
+impl Directories {
+    pub(super) fn list(data_dir: &Path, others: &[&Path]) -> io::Result<Directories> {
+        let mut paths = paths_in(data_dir)?;
+        for other in others.iter().filter(|it| **it != data_dir) {
+            paths.extend(paths_in(other)?);
+        }
+        let mut all = Directories::default();
+        for path in paths {
+            let name = path.file_name().and_then(|name| name.to_str());
+            if let Some((topic, index)) = name.and_then(parse_partition_directory)
+                && path.ends_with(partition_directory(topic, index))
+            {
+                let key = (NameHash::of(topic), index);
+                all.0.entry(key).or_default().push(path);
+            }
+        }
+        Ok(all)
+    }
+
+    /// The directory of an entry's partition. It comes with an error if only its name shows that.
+    pub(super) fn find(&self, target: &Target) -> Option<(&Path, io::Result<()>)> {
+        let named = self.0.get(&(target.name, target.partition.partition))?;
+        named.iter().find_map(|path| {
+            let checked = match owner(path) {
+                Ok(Some(topic)) if topic == target.partition.topic => Ok(()),
+                Ok(Some(_)) => return None, // The name belongs to a later topic.
+                Ok(None) if !has_records(path) => return None,
+                Ok(None) if !path.exists() => Err(io::Error::other("the link leads nowhere")),
+                Ok(None) => Err(io::Error::other(format!("{PARTITION_METADATA} is missing"))),
+                Err(why) => Err(why),
+            };
+            Some((path.as_path(), checked))
+        })
+    }
+}

@@ -1,0 +1,248 @@
+//! Writes the records in the journals of a data directory to their segments, and removes the journals. A start does that before it
+//! looks at any partition. It needs no metadata, and works with any number of cores.
+//!
+//! All entries for a place have the same bytes, so their order does not matter, and a replay may be repeated. If a partition cannot
+//! take its entries, they get a file of their own for the next replay, and all other partitions go on.
+
+mod directories;
+mod segments;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+
+use thiserror::Error;
+
+use crate::base::TopicPartition;
+use crate::io::blocking::side_by_side;
+use crate::io::files::replace;
+use crate::io::fs::remove_file;
+use crate::log::files::{JOURNAL_FOLDER, JOURNAL_SUFFIX};
+use crate::log::journal::{self, Entry, HeadError, Target};
+use crate::node::journal_folder;
+use directories::Directories;
+use segments::Written;
+
+/// The reasons why a journal cannot be replayed. It then stays as it is.
+#[derive(Debug, Error)]
+pub enum ReplayError {
+    #[error("cannot replay the journal: {}: {why}: repair that, and try again", path.display())]
+    Io { path: PathBuf, why: io::Error },
+    #[error(
+        "the journal {} is damaged at position {position}, so acknowledged records may be lost: restore the data directory, or go \
+         on without them with `ringlog log replay --skip-damage --data-dir {}`",
+        path.display(),
+        path.ancestors().nth(2).unwrap_or(path).display()
+    )]
+    Damaged { path: PathBuf, position: usize },
+    #[error(
+        "the folder {JOURNAL_FOLDER} is missing in {0}, so acknowledged records may be lost: restore it, or go on without them with \
+         `ringlog log replay --skip-damage --data-dir {0}`"
+    )]
+    Missing(String),
+    #[error("cannot replay the journal {}: {why}: use that release", path.display())]
+    Unknown { path: PathBuf, why: HeadError },
+}
+
+/// What to do about records that cannot be read or written.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum OnDamage {
+    Refuse,
+    Skip,
+}
+
+/// The result of a replay.
+#[derive(PartialEq, Eq, Debug, Default)]
+pub(crate) struct Replayed {
+    pub partitions: usize,
+    pub bytes: u64,
+    /// The files and partitions of which records were left out for good.
+    pub skipped: Vec<PathBuf>,
+    /// The directories of the partitions whose entries are left for the next replay, with the reasons.
+    pub left: BTreeMap<PathBuf, String>,
+}
+
+/// The work on some files, until it is durable.
+#[derive(Default)]
+struct Progress {
+    written: Vec<Written>,
+    /// The entries that stay. A replay that was interrupted may have left those of one partition in several files.
+    left: Vec<(Target, Vec<u8>)>,
+    replayed: Replayed,
+}
+
+fn at(path: &Path) -> impl Fn(io::Error) -> ReplayError {
+    move |why| {
+        let path = path.to_owned();
+        ReplayError::Io { path, why }
+    }
+}
+
+/// Replays the journals of a data directory. `None` if it has none. `others` are the data directories to which an operator may have
+/// moved its partitions. The caller has locked them all.
+pub(crate) fn replay(
+    data_dir: &Path,
+    others: &[&Path],
+    threads: usize,
+    on_damage: OnDamage,
+) -> Result<Option<Replayed>, ReplayError> {
+    let Some(files) = files_of(data_dir, on_damage)? else {
+        return Ok(None);
+    };
+    let directories = Directories::list(data_dir, others).map_err(at(data_dir))?;
+    let mut progress = apply(&files, &directories, threads, on_damage)?;
+    segments::complete(data_dir, &progress.written)?;
+    progress.replayed.partitions = progress.written.len();
+    let left = leave(data_dir, &progress.left)?;
+    for file in files.iter().filter(|file| !left.contains(file)) {
+        remove_file(file).map_err(at(file))?;
+    }
+    journal_folder::remove_if_empty(data_dir).map_err(at(data_dir))?;
+    Ok(Some(progress.replayed))
+}
+
+/// Checks that the journals of a data directory are intact, and changes nothing. No broker may run on it.
+pub(crate) fn check(data_dir: &Path) -> Result<(), ReplayError> {
+    let files = files_of(data_dir, OnDamage::Refuse)?.unwrap_or_default();
+    for path in journals(&files).flatten() {
+        let bytes = fs::read(path).map_err(at(path))?;
+        entries_of(path, &bytes, OnDamage::Refuse, &mut Vec::new())?;
+    }
+    Ok(())
+}
+
+fn files_of(data_dir: &Path, on_damage: OnDamage) -> Result<Option<Vec<PathBuf>>, ReplayError> {
+    let folder = data_dir.join(JOURNAL_FOLDER);
+    match paths_in(&folder) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            match (journal_folder::is_marked(data_dir), on_damage) {
+                (false, _) => Ok(None),
+                (true, OnDamage::Skip) => Ok(Some(Vec::new())),
+                (true, OnDamage::Refuse) => {
+                    Err(ReplayError::Missing(data_dir.display().to_string()))
+                }
+            }
+        }
+        files => files.map(Some).map_err(at(&folder)),
+    }
+}
+
+/// The files of each core. With all of them at once, a partition needs a single write.
+fn journals(files: &[PathBuf]) -> impl ExactSizeIterator<Item = Vec<&Path>> + Send {
+    let mut journals: BTreeMap<&str, Vec<&Path>> = BTreeMap::new();
+    for path in files {
+        let name = path.file_name().and_then(|name| name.to_str());
+        if let Some(name) = name.and_then(|name| name.strip_suffix(JOURNAL_SUFFIX)) {
+            let core = name.split_once('-').map_or(name, |(core, _)| core);
+            journals.entry(core).or_default().push(path);
+        }
+    }
+    journals.into_values()
+}
+
+fn apply(
+    files: &[PathBuf],
+    directories: &Directories,
+    threads: usize,
+    on_damage: OnDamage,
+) -> Result<Progress, ReplayError> {
+    let journals = journals(files);
+    let threads = threads.min(journals.len());
+    let (journals, results) = (Mutex::new(journals), Mutex::new(Vec::new()));
+    let next = || journals.lock().expect("no worker panicked").next();
+    side_by_side(threads, || {
+        while let Some(paths) = next() {
+            let result = apply_files(&paths, directories, on_damage);
+            results.lock().expect("no worker panicked").push(result);
+        }
+    });
+    let mut all = Progress::default();
+    for progress in results.into_inner().expect("no worker panicked") {
+        let Progress {
+            written,
+            left,
+            replayed,
+        } = progress?;
+        all.replayed.bytes += written.iter().map(|it| it.bytes).sum::<u64>();
+        all.written.extend(written);
+        all.left.extend(left);
+        all.replayed.skipped.extend(replayed.skipped);
+        all.replayed.left.extend(replayed.left);
+    }
+    Ok(all)
+}
+
+fn apply_files(
+    paths: &[&Path],
+    directories: &Directories,
+    on_damage: OnDamage,
+) -> Result<Progress, ReplayError> {
+    let files = paths.iter().map(|path| fs::read(path).map_err(at(path)));
+    let files: Vec<Vec<u8>> = files.collect::<Result<_, _>>()?;
+    let (mut entries, mut progress) = (Vec::new(), Progress::default());
+    let replayed = &mut progress.replayed;
+    for (path, bytes) in paths.iter().zip(&files) {
+        entries.extend(entries_of(path, bytes, on_damage, &mut replayed.skipped)?);
+    }
+    entries.sort_unstable_by_key(|entry| entry.target);
+    for entries in entries.chunk_by(|one, next| one.target.partition == next.target.partition) {
+        // It has none if it was deleted.
+        let Some((directory, checked)) = directories.find(&entries[0].target) else {
+            continue;
+        };
+        match checked.and_then(|()| segments::write(directory, entries)) {
+            Ok(Some(written)) => progress.written.push(written),
+            Err(why) if on_damage == OnDamage::Refuse => {
+                replayed.left.insert(directory.to_owned(), why.to_string());
+                let copies = entries.iter().map(|it| (it.target, it.bytes.to_vec()));
+                progress.left.extend(copies);
+            }
+            Ok(None) | Err(_) => replayed.skipped.push(directory.to_owned()),
+        }
+    }
+    Ok(progress)
+}
+
+fn entries_of<'a>(
+    path: &Path,
+    bytes: &'a [u8],
+    on_damage: OnDamage,
+    skipped: &mut Vec<PathBuf>,
+) -> Result<Vec<Entry<'a>>, ReplayError> {
+    let path = path.to_owned();
+    let (entries, damaged_at) = match journal::read(bytes) {
+        Ok(contents) => (contents.entries, contents.damaged_at),
+        Err(HeadError::Damaged) => (Vec::new(), Some(0)),
+        Err(why) => return Err(ReplayError::Unknown { path, why }),
+    };
+    match (damaged_at, on_damage) {
+        (Some(position), OnDamage::Refuse) => return Err(ReplayError::Damaged { path, position }),
+        (Some(_), OnDamage::Skip) => skipped.push(path),
+        (None, _) => {}
+    }
+    Ok(entries)
+}
+
+/// Stores the entries that stay. Returns their files.
+fn leave(data_dir: &Path, left: &[(Target, Vec<u8>)]) -> Result<Vec<PathBuf>, ReplayError> {
+    let mut by_partition: BTreeMap<TopicPartition, Vec<Entry<'_>>> = BTreeMap::new();
+    for &(target, ref bytes) in left {
+        let entries = by_partition.entry(target.partition).or_default();
+        entries.push(Entry { target, bytes });
+    }
+    let store = |(id, entries): (TopicPartition, Vec<Entry<'_>>)| {
+        let path = journal_folder::left_file(data_dir, id);
+        replace(&path, &journal::file_of(&entries)).map_err(at(&path))?;
+        Ok(path)
+    };
+    by_partition.into_iter().map(store).collect()
+}
+
+fn paths_in(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    let paths = fs::read_dir(directory)?.map(|entry| Ok(entry?.path()));
+    let mut paths: Vec<PathBuf> = paths.collect::<io::Result<_>>()?;
+    paths.sort();
+    Ok(paths)
+}

@@ -1,0 +1,164 @@
+//! Writes the entries of a partition to its newest segment. The others were synced before their successors were created, and may be
+//! compacted by now.
+
+use std::fs;
+use std::io;
+use std::os::unix::fs::{MetadataExt, chown};
+use std::path::{Path, PathBuf};
+
+use super::{ReplayError, at, paths_in};
+use crate::base::defects::{Defect, has};
+use crate::base::{Offset, ReadAt};
+use crate::io::files::{SINGLE_SYNCS_MAX, overwrite, sync_file_system};
+use crate::io::fs::{WriteFile, sync};
+use crate::io::segment_file::SegmentFile;
+use crate::log::files::{
+    FileKind, FileName, RECOVERY_POINT, format_recovery_point, parse_recovery_point,
+};
+use crate::log::journal::Entry;
+use crate::log::locate::{Extent, Scan};
+use crate::protocol::records::{BatchHeader, Batches};
+use crate::shard::storage::open_files::segment_path;
+
+/// A partition that has its entries, but not durably yet.
+pub(super) struct Written {
+    directory: PathBuf,
+    segments: Vec<PathBuf>,
+    /// The offset up to which its log has to be intact.
+    end: Offset,
+    pub bytes: u64,
+}
+
+/// Entries that follow each other.
+struct Run {
+    path: PathBuf,
+    position: u64,
+    bytes: Vec<u8>,
+}
+
+/// Takes entries in the order of their places. `None` if the log has gone on without them, because their data directory was missing
+/// at an earlier start.
+pub(super) fn write(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Option<Written>> {
+    let mut runs = Vec::new();
+    for run in runs_of(directory, entries)? {
+        let mut present = vec![0; run.bytes.len()];
+        let file = SegmentFile::open(&run.path)?;
+        file.read_at(&mut present, run.position)?;
+        let is_there = present == run.bytes;
+        if !is_there && has_other_batch(&file, &run, &present)? {
+            return Ok(None);
+        }
+        runs.push((run, is_there));
+    }
+    let end = entries.iter().map(|entry| entry.target.up_to).max();
+    let mut written = Written {
+        directory: directory.to_owned(),
+        segments: Vec::new(),
+        end: end.unwrap_or(Offset::ZERO),
+        bytes: 0,
+    };
+    for (run, is_there) in runs {
+        if !is_there {
+            WriteFile::open(&run.path)?.write_all_at(&run.bytes, run.position)?;
+        }
+        written.bytes += run.bytes.len() as u64;
+        written.segments.push(run.path);
+    }
+    written.segments.dedup();
+    Ok(Some(written))
+}
+
+fn runs_of(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Vec<Run>> {
+    let paths = paths_in(directory)?;
+    let names = paths
+        .iter()
+        .filter_map(|it| FileName::parse(it.file_name()?.to_str()?));
+    let logs = names.filter(|name| name.kind == FileKind::Log && !name.deleted);
+    let bases: Vec<Offset> = logs.map(|name| name.offset).collect();
+    let is_open = |run: &&[Entry<'_>]| match has(Defect::ReplayIntoSealed) {
+        true => bases.contains(&run[0].target.segment),
+        false => bases.last() == Some(&run[0].target.segment),
+    };
+    let follows = |one: &Entry<'_>, next: &Entry<'_>| {
+        let end = one.target.position as usize + one.bytes.len();
+        one.target.segment == next.target.segment && end == next.target.position as usize
+    };
+    let joined = |run: &[Entry<'_>]| Run {
+        path: segment_path(directory, run[0].target.segment, FileKind::Log),
+        position: run[0].target.position.into(),
+        bytes: run.iter().map(|it| it.bytes).collect::<Vec<_>>().concat(),
+    };
+    Ok(entries
+        .chunk_by(follows)
+        .filter(is_open)
+        .map(joined)
+        .collect())
+}
+
+/// True if another intact batch begins where one of the journal's does. A crash leaves only zeros, garbage or the same batch there.
+fn has_other_batch(file: &SegmentFile, run: &Run, present: &[u8]) -> io::Result<bool> {
+    let (mut at, end) = (0, file.len_bytes()?);
+    for batch in Batches::new(&run.bytes).map_while(Result::ok) {
+        let from = run.position + at as u64;
+        let differs =
+            BatchHeader::parse(&present[at..]).is_ok_and(|it| it.crc != batch.header().crc);
+        let is_intact = || {
+            Scan::new(file, Extent { from, end })
+                .next_whole()
+                .is_ok_and(|it| it.is_some())
+        };
+        if differs && is_intact() {
+            return Ok(true);
+        }
+        at += batch.bytes().len();
+    }
+    Ok(false)
+}
+
+/// Makes the segments durable, and notes how far they are.
+pub(super) fn complete(data_dir: &Path, all: &[Written]) -> Result<(), ReplayError> {
+    if !has(Defect::ReplayIsNotSynced) {
+        sync_segments(data_dir, all)?;
+    }
+    all.iter().for_each(raise_recovery_point);
+    Ok(())
+}
+
+fn sync_segments(data_dir: &Path, all: &[Written]) -> Result<(), ReplayError> {
+    let is_many = all.len() > SINGLE_SYNCS_MAX;
+    if is_many {
+        sync_file_system(data_dir).map_err(at(data_dir))?;
+    }
+    // XFS may not have flushed the disk's cache, which the sync of any file does.
+    let mut is_flushed = false;
+    for Written {
+        directory,
+        segments,
+        ..
+    } in all
+    {
+        let is_here = directory.parent() == Some(data_dir) && !directory.is_symlink();
+        for path in segments {
+            if !(is_many && is_here && is_flushed) {
+                sync(path).map_err(at(path))?;
+                is_flushed |= is_here;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// An entry proves that its log was complete up to its end. Recovery must not take a hole before it for the work of a crash.
+fn raise_recovery_point(written: &Written) {
+    let path = written.directory.join(RECOVERY_POINT);
+    let stored = fs::read_to_string(&path).ok();
+    if stored.as_deref().and_then(parse_recovery_point) >= Some(written.end) {
+        return;
+    }
+    // An older point is also correct.
+    let _ = overwrite(&path, format_recovery_point(written.end).as_bytes());
+    if let (None, Ok(directory)) = (stored, written.directory.metadata()) {
+        // The command may run as root, and the broker has to write the file later.
+        let _ = chown(&path, Some(directory.uid()), Some(directory.gid()));
+    }
+}
