@@ -1,8 +1,10 @@
 //! Runs a coordinator on the shard that leads its partition. Passes events to it, and carries out its effects.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::rc::Rc;
+
+use rustc_hash::FxHashMap;
 
 use crate::base::{LogLimit, MonoMs, Offset, ProducerId};
 use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Effects, Machine, ReplyToken};
@@ -60,7 +62,7 @@ pub struct Host<M: Machine> {
     /// Producers with records that the load has read before their transaction ended.
     pub(super) open_while_loading: RefCell<HashSet<ProducerId>>,
     next_token: Cell<u64>,
-    pub(super) replies: RefCell<HashMap<ReplyToken, Sender<Answer<M>>>>,
+    pub(super) replies: RefCell<FxHashMap<ReplyToken, Sender<Answer<M>>>>,
     /// While many requests wait: an end of the log, and the time at which it should be committed.
     due: Cell<(Offset, MonoMs)>,
     too_large: RefCell<LogLimit<1, STORY_WINDOW_MS>>,

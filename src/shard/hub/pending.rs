@@ -3,12 +3,13 @@
 //! A call to the shard itself works in the same way, without messages.
 
 use std::cell::{Cell, RefCell};
-use std::collections::HashMap;
 use std::future::Future;
 use std::marker::PhantomData;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll};
+
+use rustc_hash::FxHashMap;
 
 use crate::base::ShardId;
 use crate::io::executor;
@@ -22,10 +23,10 @@ use crate::shard::hub::Hub;
 #[derive(Default)]
 pub struct Calls {
     next_token: Cell<u64>,
-    to_shards: RefCell<HashMap<u64, Sender<Reply>>>,
-    to_control: RefCell<HashMap<u64, Sender<ControlReply>>>,
+    to_shards: RefCell<FxHashMap<u64, Sender<Reply>>>,
+    to_control: RefCell<FxHashMap<u64, Sender<ControlReply>>>,
     /// Calls of other shards that are being served.
-    serving: RefCell<HashMap<(ShardId, u64), executor::Task<()>>>,
+    serving: RefCell<FxHashMap<(ShardId, u64), executor::Task<()>>>,
 }
 
 impl Calls {
