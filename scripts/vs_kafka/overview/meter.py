@@ -59,10 +59,11 @@ class Meter:
 
 
 def busy_seconds() -> float:
-    """The time in which the cores were neither idle nor taken by the host, from an arbitrary start. The kernel measures these
-    times, but only samples the busy ones, with a clock that a load of a fixed rate can be in step with."""
-    idle, io_wait, _, _, stolen = map(int, Path("/proc/stat").read_text().split()[4:9])
-    return (os.cpu_count() or 1) * time.monotonic() - (idle + io_wait + stolen) / process.TICKS_PER_SECOND
+    """The time in which the cores were not idle, from an arbitrary start. The kernel measures that, but only samples the busy
+    times, with a clock that a load of a fixed rate can be in step with. Time that the host takes counts as busy: the kernel's own
+    figure for it overlaps the idle time."""
+    idle, io_wait = map(int, Path("/proc/stat").read_text().split()[4:6])
+    return (os.cpu_count() or 1) * time.monotonic() - (idle + io_wait) / process.TICKS_PER_SECOND
 
 
 def compiler_seconds(pid: int) -> float:
