@@ -332,12 +332,12 @@ fn replay_journals(data_dirs: &DataDirs, threads: usize) -> Result<(), BootError
         };
         tracing::info!(
             directory = %path.display(), partitions = replayed.partitions, bytes = replayed.bytes,
-            ms = clock::now().mono.0 - began.0, "replayed the journal"
+            deleted = replayed.absent, ms = clock::now().mono.0 - began.0, "replayed the journal"
         );
         for (directory, why) in &replayed.left {
             tracing::error!(
                 directory = %directory.display(), why,
-                "cannot write the journal's records to a partition: repair that, and restart the broker"
+                "cannot write the journal's records to a partition: unless it is copied from its leader, repair that and restart the broker"
             );
         }
         for directory in &replayed.skipped {

@@ -43,11 +43,11 @@ pub fn is_marked(data_dir: &Path) -> bool {
     text.is_ok_and(|text| text.contains(JOURNAL_MARK_COMMENT) && text.contains("directory.id"))
 }
 
-/// Removes the folder and the mark, if the folder has no files. Returns false otherwise.
+/// Removes the folder and the mark, if the folder has no files. Returns false otherwise. Files that were removed from it stay away.
 pub fn remove_if_empty(data_dir: &Path) -> io::Result<bool> {
     let folder = data_dir.join(JOURNAL_FOLDER);
     match std::fs::read_dir(&folder).map(|mut entries| entries.next()) {
-        Ok(Some(_)) => return Ok(false),
+        Ok(Some(_)) => return sync_directory(&folder).map(|()| false),
         Ok(None) => sync_directory(&folder)?,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         Err(error) => return Err(error),

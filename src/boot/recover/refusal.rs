@@ -76,7 +76,7 @@ pub(super) enum Refusal {
     /// The replay could not write its newest records.
     #[error(
         "its newest records are still in the journal of {0}: an earlier line says why. To accept their loss, stop the broker and \
-         run `ringlog log replay --skip-damage --data-dir {0}`"
+         run `ringlog log replay --skip-damage --data-dir <all of log.dirs>`"
     )]
     Unreplayed(String),
     /// The segments do not form one log.

@@ -11,9 +11,13 @@ use crate::log::files::{PARTITION_METADATA, parse_partition_directory, partition
 use crate::log::journal::{NameHash, Target};
 use crate::shard::storage::files::owner;
 
-/// The directories of partitions by their names, first those beside the journal.
 #[derive(Default)]
-pub(super) struct Directories(BTreeMap<(NameHash, PartitionIndex), Vec<PathBuf>>);
+pub(super) struct Directories {
+    /// The directories of partitions by their names, first those beside the journal.
+    named: BTreeMap<(NameHash, PartitionIndex), Vec<PathBuf>>,
+    /// Those in which a sync has failed, with the reasons. A second one would succeed without saving anything.
+    pub failed: BTreeMap<PathBuf, String>,
+}
 
 impl Directories {
     pub(super) fn list(data_dir: &Path, others: &[&Path]) -> io::Result<Directories> {
@@ -28,18 +32,21 @@ impl Directories {
                 && path.ends_with(partition_directory(topic, index))
             {
                 let key = (NameHash::of(topic), index);
-                all.0.entry(key).or_default().push(path);
+                all.named.entry(key).or_default().push(path);
             }
         }
         Ok(all)
     }
 
-    /// The directory of an entry's partition. It comes with an error if only its name shows that.
+    /// The directory of an entry's partition. It comes with an error if only its name shows that, or if it has failed.
     pub(super) fn find(&self, target: &Target) -> Option<(&Path, io::Result<()>)> {
-        let named = self.0.get(&(target.name, target.partition.partition))?;
+        let named = self.named.get(&(target.name, target.partition.partition))?;
         named.iter().find_map(|path| {
             let checked = match owner(path) {
-                Ok(Some(topic)) if topic == target.partition.topic => Ok(()),
+                Ok(Some(topic)) if topic == target.partition.topic => {
+                    let failure = self.failed.get(path).cloned();
+                    failure.map_or(Ok(()), |why| Err(io::Error::other(why)))
+                }
                 Ok(Some(_)) => return None, // The name belongs to a later topic.
                 Ok(None) if !has_records(path) => return None,
                 Ok(None) if !path.exists() => Err(io::Error::other("the link leads nowhere")),

@@ -32,14 +32,13 @@ pub enum ReplayError {
     Io { path: PathBuf, why: io::Error },
     #[error(
         "the journal {} is damaged at position {position}, so acknowledged records may be lost: restore the data directory, or go \
-         on without them with `ringlog log replay --skip-damage --data-dir {}`",
-        path.display(),
-        path.ancestors().nth(2).unwrap_or(path).display()
+         on without them with `ringlog log replay --skip-damage --data-dir <all of log.dirs>`",
+        path.display()
     )]
     Damaged { path: PathBuf, position: usize },
     #[error(
         "the folder {JOURNAL_FOLDER} is missing in {0}, so acknowledged records may be lost: restore it, or go on without them with \
-         `ringlog log replay --skip-damage --data-dir {0}`"
+         `ringlog log replay --skip-damage --data-dir <all of log.dirs>`"
     )]
     Missing(String),
     #[error("cannot replay the journal {}: {why}: use that release", path.display())]
@@ -58,6 +57,8 @@ pub(crate) enum OnDamage {
 pub(crate) struct Replayed {
     pub partitions: usize,
     pub bytes: u64,
+    /// The partitions with entries that have no directory. They were deleted, or are in a data directory that was not named.
+    pub absent: usize,
     /// The files and partitions of which records were left out for good.
     pub skipped: Vec<PathBuf>,
     /// The directories of the partitions whose entries are left for the next replay, with the reasons.
@@ -91,9 +92,22 @@ pub(crate) fn replay(
     let Some(files) = files_of(data_dir, on_damage)? else {
         return Ok(None);
     };
-    let directories = Directories::list(data_dir, others).map_err(at(data_dir))?;
-    let mut progress = apply(&files, &directories, threads, on_damage)?;
-    segments::complete(data_dir, &progress.written)?;
+    let mut directories = Directories::list(data_dir, others).map_err(at(data_dir))?;
+    let mut progress = loop {
+        let progress = apply(&files, &directories, threads, on_damage)?;
+        let failed = segments::complete(data_dir, &progress.written);
+        if failed.is_empty() {
+            break progress;
+        }
+        // That is rare, so reading the entries again is better than keeping them all.
+        directories.failed.extend(failed);
+    };
+    if files.is_empty() && !data_dir.join(JOURNAL_FOLDER).exists() {
+        progress
+            .replayed
+            .skipped
+            .push(data_dir.join(JOURNAL_FOLDER));
+    }
     progress.replayed.partitions = progress.written.len();
     let left = leave(data_dir, &progress.left)?;
     for file in files.iter().filter(|file| !left.contains(file)) {
@@ -166,6 +180,7 @@ fn apply(
             replayed,
         } = progress?;
         all.replayed.bytes += written.iter().map(|it| it.bytes).sum::<u64>();
+        all.replayed.absent += replayed.absent;
         all.written.extend(written);
         all.left.extend(left);
         all.replayed.skipped.extend(replayed.skipped);
@@ -188,8 +203,8 @@ fn apply_files(
     }
     entries.sort_unstable_by_key(|entry| entry.target);
     for entries in entries.chunk_by(|one, next| one.target.partition == next.target.partition) {
-        // It has none if it was deleted.
         let Some((directory, checked)) = directories.find(&entries[0].target) else {
+            replayed.absent += 1;
             continue;
         };
         match checked.and_then(|()| segments::write(directory, entries)) {

@@ -6,7 +6,7 @@ use std::io;
 use std::os::unix::fs::{MetadataExt, chown};
 use std::path::{Path, PathBuf};
 
-use super::{ReplayError, at, paths_in};
+use super::paths_in;
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, ReadAt};
 use crate::io::files::{SINGLE_SYNCS_MAX, overwrite, sync_file_system};
@@ -44,11 +44,10 @@ pub(super) fn write(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Optio
         let mut present = vec![0; run.bytes.len()];
         let file = SegmentFile::open(&run.path)?;
         file.read_at(&mut present, run.position)?;
-        let is_there = present == run.bytes;
-        if !is_there && has_other_batch(&file, &run, &present)? {
+        if present != run.bytes && has_other_batch(&file, &run, &present)? {
             return Ok(None);
         }
-        runs.push((run, is_there));
+        runs.push(run);
     }
     let end = entries.iter().map(|entry| entry.target.up_to).max();
     let mut written = Written {
@@ -57,10 +56,9 @@ pub(super) fn write(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Optio
         end: end.unwrap_or(Offset::ZERO),
         bytes: 0,
     };
-    for (run, is_there) in runs {
-        if !is_there {
-            WriteFile::open(&run.path)?.write_all_at(&run.bytes, run.position)?;
-        }
+    for run in runs {
+        // Also if the file seems to have them. After a failed sync, only the page cache does.
+        WriteFile::open(&run.path)?.write_all_at(&run.bytes, run.position)?;
         written.bytes += run.bytes.len() as u64;
         written.segments.push(run.path);
     }
@@ -115,37 +113,27 @@ fn has_other_batch(file: &SegmentFile, run: &Run, present: &[u8]) -> io::Result<
     Ok(false)
 }
 
-/// Makes the segments durable, and notes how far they are.
-pub(super) fn complete(data_dir: &Path, all: &[Written]) -> Result<(), ReplayError> {
-    if !has(Defect::ReplayIsNotSynced) {
-        sync_segments(data_dir, all)?;
-    }
-    all.iter().for_each(raise_recovery_point);
-    Ok(())
-}
-
-fn sync_segments(data_dir: &Path, all: &[Written]) -> Result<(), ReplayError> {
-    let is_many = all.len() > SINGLE_SYNCS_MAX;
-    if is_many {
-        sync_file_system(data_dir).map_err(at(data_dir))?;
-    }
+/// Makes the segments durable, and notes how far they are. Returns the directories in which that fails, with the reasons.
+pub(super) fn complete(data_dir: &Path, all: &[Written]) -> Vec<(PathBuf, String)> {
+    let is_synced = all.len() > SINGLE_SYNCS_MAX
+        && !has(Defect::ReplayIsNotSynced)
+        && sync_file_system(data_dir).is_ok();
     // XFS may not have flushed the disk's cache, which the sync of any file does.
-    let mut is_flushed = false;
-    for Written {
-        directory,
-        segments,
-        ..
-    } in all
-    {
+    let (mut is_flushed, mut failed) = (false, Vec::new());
+    for written in all {
+        let directory = &written.directory;
         let is_here = directory.parent() == Some(data_dir) && !directory.is_symlink();
-        for path in segments {
-            if !(is_many && is_here && is_flushed) {
-                sync(path).map_err(at(path))?;
-                is_flushed |= is_here;
+        let is_durable = is_synced && is_here && is_flushed || has(Defect::ReplayIsNotSynced);
+        let mut unsynced = written.segments.iter().filter(|_| !is_durable);
+        match unsynced.try_for_each(|path| sync(path)) {
+            Ok(()) => {
+                is_flushed |= is_here && !written.segments.is_empty();
+                raise_recovery_point(written);
             }
+            Err(why) => failed.push((directory.clone(), why.to_string())),
         }
     }
-    Ok(())
+    failed
 }
 
 /// An entry proves that its log was complete up to its end. Recovery must not take a hole before it for the work of a crash.

@@ -17,7 +17,7 @@ use crate::log::files::{JOURNAL_FOLDER, META_PROPERTIES};
 
 #[derive(Clone, Debug, Args)]
 pub(in crate::cli) struct ReplayArgs {
-    /// The data directories, separated by commas [default: ./ringlog-data].
+    /// All data directories of the broker, separated by commas [default: ./ringlog-data].
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
     /// Take the data directories from this server.properties.
@@ -80,6 +80,13 @@ fn sentence(path: &Path, replayed: Option<&Replayed>) -> String {
         "{}: replayed the journal (partitions: {partitions}, bytes: {bytes})",
         shown(path)
     )];
+    if replayed.absent > 0 {
+        let absent = replayed.absent;
+        lines.push(format!(
+            "{}: left out the records of partitions that no longer exist (partitions: {absent})",
+            shown(path)
+        ));
+    }
     let skipped = replayed.skipped.iter();
     lines.extend(skipped.map(|it| format!("{}: some records were left out", shown(it))));
     lines.join("\n")
@@ -94,6 +101,7 @@ fn object(path: &Path, replayed: Option<&Replayed>) -> String {
         "had_journal": replayed.is_some(),
         "partitions": counts.partitions,
         "bytes": counts.bytes,
+        "absent": counts.absent,
         "skipped": counts.skipped.iter().map(text).collect::<Vec<_>>(),
         "left": counts.left.keys().map(text).collect::<Vec<_>>(),
     });
@@ -108,7 +116,7 @@ pub(super) fn note_journal(path: &Path) {
     if let Some(data_dir) = above.find(|it| it.join(JOURNAL_FOLDER).is_dir()) {
         terminal::note(format!(
             "ringlog: the records of the last seconds may be only in the journal of {0}: if the broker has crashed, run \
-             `ringlog log replay --data-dir {0}` first",
+             `ringlog log replay --data-dir <all of log.dirs>` first",
             data_dir.display()
         ));
     }

@@ -37,7 +37,7 @@ use ready::Ready;
 pub(super) struct Leader {
     node: NodeId,
     followed: RefCell<BTreeMap<TopicPartition, Followed>>,
-    /// The partitions that need a look before the next request: they have come or gone, had an answer, or were not ready.
+    /// The partitions that need a look before the next request: they have come or gone, had an answer, were not ready, or have a quota.
     unsettled: RefCell<Vec<TopicPartition>>,
     /// Rings when a partition is added.
     bell: TaskBell,
@@ -176,7 +176,9 @@ impl Leader {
         for id in ids {
             let followed = followed.get(&id);
             let asked = followed.filter(|it| is_ready(it)).map(Followed::asked);
-            if followed.is_some() && asked.is_none() {
+            // The records of other partitions use up its quota, too.
+            let is_limited = |it: &Followed| partitions.is_limited(&it.hosted, Copies::FromLeaders);
+            if followed.is_some_and(|it| asked.is_none() || is_limited(it)) {
                 self.unsettled.borrow_mut().push(id);
             }
             ready.set(id, asked);

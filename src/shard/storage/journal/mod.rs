@@ -173,14 +173,12 @@ impl Storage {
 
     /// Waits until no replay can write to a partition, whose files are about to be cut or created.
     pub(super) async fn forget_entries(&self, hosted: &Hosted) -> io::Result<()> {
+        // A replay looks for the partition in all data directories.
+        let mut result = Ok(());
         for journal in &self.journals {
-            let forgotten = journal.forget(hosted.id).await;
-            // The failure of another disk must not spread. Its entries never replace other records.
-            if Arc::ptr_eq(&journal.log_dir, &hosted.log_dir()) {
-                forgotten?;
-            }
+            result = result.and(journal.forget(hosted.id).await);
         }
-        Ok(())
+        result
     }
 
     /// Has the segments take all records of a partition that is about to move, until it is [admitted](Self::admit) again.
