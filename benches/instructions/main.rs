@@ -9,12 +9,14 @@
 mod cluster;
 mod inputs;
 mod partition;
+mod spread;
 mod wire;
 
 use gungraun::{Callgrind, LibraryBenchmarkConfig, main};
 
 use cluster::cluster_scenarios;
 use partition::partition_scenarios;
+use spread::spread_scenarios;
 use wire::wire_scenarios;
 
 /// The allocator of the broker.
@@ -24,5 +26,10 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 main!(
     // Do not simulate caches. Only instructions are compared, and their number is the same in every run.
     config = LibraryBenchmarkConfig::default().tool(Callgrind::with_args(["--cache-sim=no"])),
-    library_benchmark_groups = [wire_scenarios, partition_scenarios, cluster_scenarios]
+    library_benchmark_groups = [
+        wire_scenarios,
+        partition_scenarios,
+        spread_scenarios,
+        cluster_scenarios
+    ]
 );

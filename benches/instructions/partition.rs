@@ -23,7 +23,7 @@ fn partition_of(config: LogConfig) -> Partition {
 }
 
 /// A batch of 64 records, from one of several idempotent producers. With 0 producers, from one without idempotence.
-fn batch_info(number: i32, producers: i32) -> BatchInfo {
+pub(crate) fn batch_info(number: i32, producers: i32) -> BatchInfo {
     let producer = number.checked_rem(producers);
     BatchInfo {
         size_bytes: BATCH_BYTES as u32,

@@ -36,7 +36,7 @@ pub(super) struct SimArgs {
     /// A defect that the simulation should find, such as AckBeforeSync.
     #[arg(long, value_name = "NAME", value_parser = parse_defect)]
     defect: Option<Defect>,
-    /// Check for each defect of replication, or only for that of --defect, that one of so many seeds finds it in a cluster.
+    /// Check for each defect of replication, or only for that of --defect, that one of so many seeds finds it.
     #[arg(long, value_name = "SEEDS")]
     prove: Option<u64>,
     /// The log level of the simulated broker. With it, a seed that fails also leaves its files behind.
@@ -168,10 +168,11 @@ fn many(args: &SimArgs, is_enough: impl Fn(u64) -> bool) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// Gives a cluster each defect of replication in turn, and prints the first seed that finds it.
+/// Gives a cluster each defect of replication in turn, or a broker the one that is named, and prints the first seed that finds it.
 fn prove(args: &SimArgs, seeds: u64) -> ExitCode {
+    let needs_cluster = |defect| Defect::OF_CLUSTERS.contains(&defect);
     let args = SimArgs {
-        cluster: true,
+        cluster: args.cluster || args.defect.is_none_or(needs_cluster),
         ..args.clone()
     };
     let mut missed = 0;
@@ -185,7 +186,8 @@ fn prove(args: &SimArgs, seeds: u64) -> ExitCode {
             // A seed that also fails without the defect proves nothing.
             failure(&args, seed, None).is_none().then_some((seed, why))
         };
-        let suitable = (args.seed..).filter(|seed| Mix::draw(*seed).may_show(defect));
+        let suitable =
+            (args.seed..).filter(|seed| !args.cluster || Mix::draw(*seed).may_show(defect));
         match suitable.take(seeds as usize).find_map(finds) {
             Some((seed, why)) => println!("{defect:?} was found by seed {seed}: {why}"),
             None => {
