@@ -45,7 +45,7 @@ impl RecentBatches {
         if offset < first.base_offset {
             return None;
         }
-        let at = self.first_after(|b| b.last_offset < offset);
+        let at = self.batches.partition_point(|b| b.last_offset < offset);
         (at < self.batches.len()).then_some(at)
     }
 
@@ -55,18 +55,7 @@ impl RecentBatches {
 
     /// The number of batches from `from` on that satisfy `inside`. These must be consecutive.
     pub(crate) fn end_of(&self, from: usize, inside: impl Fn(&RecentBatch) -> bool) -> usize {
-        self.first_after(inside).max(from)
-    }
-
-    /// The index after the first batches, which satisfy `is_before`. Most readers want one of the last few, and a binary search
-    /// would miss the processor's cache at each step.
-    fn first_after(&self, is_before: impl Fn(&RecentBatch) -> bool) -> usize {
-        const LAST_FEW: usize = 4;
-        let mut last = self.batches.iter().rev().take(LAST_FEW);
-        match last.position(&is_before) {
-            Some(later) => self.batches.len() - later,
-            None => self.batches.partition_point(is_before),
-        }
+        self.batches.partition_point(inside).max(from)
     }
 
     /// Forgets batches that are no longer in memory according to `gone`, oldest first.
