@@ -44,7 +44,9 @@ pub(super) fn write(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Optio
         let mut present = vec![0; run.bytes.len()];
         let file = SegmentFile::open(&run.path)?;
         file.read_at(&mut present, run.position)?;
-        if present != run.bytes && has_other_batch(&file, &run, &present)? {
+        // In most compacted segments, this check would hide that defect.
+        let differs = present != run.bytes && !has(Defect::ReplayIntoSealed);
+        if differs && has_other_batch(&file, &run, &present)? {
             return Ok(None);
         }
         runs.push(run);
