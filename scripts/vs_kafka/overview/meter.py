@@ -59,9 +59,11 @@ class Meter:
 
 
 def busy_seconds() -> float:
-    """The time in which the cores were not idle, from an arbitrary start. The kernel measures that, but only samples the busy
-    times, with a clock that a load of a fixed rate can be in step with. Time that the host takes counts as busy: the kernel's own
-    figure for it overlaps the idle time."""
+    """The time in which the cores worked, from an arbitrary start. The scheduler counts it exactly, but only version 1 of cgroups
+    shows that. Otherwise it is the time that is not idle: the busy times in /proc/stat are sampled, with a clock that a load of a
+    fixed rate can be in step with."""
+    with contextlib.suppress(OSError):
+        return int(Path("/sys/fs/cgroup/cpuacct/cpuacct.usage").read_text()) / 1e9
     idle, io_wait = map(int, Path("/proc/stat").read_text().split()[4:6])
     return (os.cpu_count() or 1) * time.monotonic() - (idle + io_wait) / process.TICKS_PER_SECOND
 

@@ -102,6 +102,8 @@ def figures(result: Document, begin: Cpu, end: Cpu, settled: Cpu, share: float) 
     if flow["bytes"]:
         found |= {rows.MB: flow["mb_per_s"], rows.CPU_GB: own * 1e9 / flow["bytes"],
                   rows.MACHINE_CPU_GB: machine * 1e9 / flow["bytes"]}
+    if machine < own:  # Some kernels count more idle time than there was.
+        found = {name: value for name, value in found.items() if name not in (rows.MACHINE_CPU, rows.MACHINE_CPU_GB)}
     if "end-to-end" in result["totals"]:
         found |= {rows.P50: flow["latency_ms"]["p50"], rows.P99: flow["latency_ms"]["p99"]}
     return found | {RUNNING_CPU: running * 1e6 / flow["records"], ERRORS: sum(result["errors"].values()),
