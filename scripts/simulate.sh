@@ -15,6 +15,17 @@ proofs=(
     RepairKeepsPrefix:1180
     AbsenceKeepsPrefix:1
     CutKeepsProducers:79
+    TruncationKeepsEntries:1
+    JournalIsNotSynced:1
+    JournalSyncsLastBlockOnly:2
+    JournalLeavesGap:1
+    CheckpointIsNotSynced:1
+    FailedPartitionsFreeTheJournal:7
+    TornBlocksCount:2
+    EarlierLapsCount:9
+    ReplayPassesHoles:70
+    ReplayIsNotSynced:2
+    ReplayIntoSealed:1
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then
