@@ -12,7 +12,7 @@ cd "$(dirname "$0")/.."
 proofs=(
     StaleAbortsCount:31
     OrphansCount:62
-    RepairKeepsPrefix:1180
+    RepairKeepsPrefix:211
     AbsenceKeepsPrefix:1
     CutKeepsProducers:79
     TruncationKeepsEntries:1
@@ -25,7 +25,7 @@ proofs=(
     EarlierLapsCount:9
     ReplayPassesHoles:70
     ReplayIsNotSynced:2
-    ReplayIntoSealed:1
+    ReplayIntoSealed:135
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then

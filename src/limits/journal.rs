@@ -15,7 +15,7 @@ pub(crate) const JOURNAL_BLOCK_BYTES_MAX: u32 = 1 << 20;
 pub(crate) const JOURNAL_DEMAND_MIN: u32 = if IS_SIMULATED { 2 } else { 64 };
 
 /// A file is created only if the disk has this much space left. Records need the rest more.
-pub(crate) const JOURNAL_FREE_BYTES_MIN: u64 = if IS_SIMULATED { 0 } else { 128 << 20 };
+pub(crate) const JOURNAL_FREE_BYTES_MIN: u64 = if IS_SIMULATED { 1 } else { 128 << 20 };
 
 /// The pause after a file could not be created.
 pub(crate) const JOURNAL_RETRY_MS: i64 = 10_000;
