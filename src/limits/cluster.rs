@@ -33,6 +33,21 @@ pub const FOLLOWER_RETRY_MS: u64 = 100;
 /// The time between two looks of a follower at all its partitions. In between, it looks only at those that may have changed.
 pub(crate) const FOLLOWER_SURVEY_MS: i64 = 500;
 
+/// The pushed bytes that may wait for a follower's disk. The stream then stands still.
+pub(crate) const STREAM_WINDOW_BYTES: usize = 8 << 20;
+
+/// A leader reads no reports while this much waits for its follower's socket. One push is mostly far smaller.
+pub(crate) const STREAM_UNSENT_BYTES_MAX: u64 = 4 << 20;
+
+/// A frame with a follower's reports. It has at most [`COPIED_PARTITIONS_PER_TURN`] of them.
+pub(crate) const STREAM_REPORTS_BYTES_MAX: usize = 16 << 10;
+
+/// How long a new high watermark waits for records to travel with. Consumers that read from the follower wait that much longer.
+pub(crate) const STREAM_OFFSETS_MS: u64 = 10;
+
+/// The pause after a stream has ended. Its partitions are fetched meanwhile.
+pub(crate) const STREAM_RETRY_MS: i64 = 2_000;
+
 /// The partitions, and the bytes, that a follower copies before other tasks of the core get their turn. Each takes about 0.2 ms.
 pub(crate) const COPIED_PARTITIONS_PER_TURN: usize = 128;
 pub(crate) const COPIED_BYTES_PER_TURN: usize = 512 << 10;

@@ -21,6 +21,7 @@ impl Shard {
                 connection,
                 counted,
             } => self.adopt(connection, counted, Port::Shared),
+            Message::Stream(streaming) => self.adopt_stream(streaming),
             Message::Call { from, token, call } => self.serve_remote(from, token, call),
             Message::Reply { token, reply } => self.calls.answer(token, reply),
             Message::Cancel { from, token } => {

@@ -141,6 +141,27 @@ fn what_a_client_sent_before_it_left_is_appended() {
     });
 }
 
+/// The answers to its earlier requests find the connection closed.
+#[test]
+fn records_count_although_their_client_has_left_without_its_answers() {
+    const CLIENTS: usize = 20;
+    if !is_ringlog() {
+        return;
+    }
+    let broker = Broker::start(Options::default().one_shard());
+    let mut connection = broker.connect();
+    connection.create_topic("own", 1, &[]);
+    for _ in 0..CLIENTS {
+        let mut client = broker.connect();
+        let questions = client.frame(12, &metadata_request("own")).repeat(50);
+        let record = client.frame(7, &produce_request("own", 0, 0, batch(&[b"value"])));
+        client.send_raw(&[questions, record].concat());
+    }
+    wait_until("the records of all clients", LIMIT, || {
+        connection.list_offset("own", 0, LATEST) == CLIENTS as i64
+    });
+}
+
 /// Small compressed batches may become large ones, and a request may have thousands of them.
 #[test]
 fn what_the_batches_of_a_request_grow_to_is_bounded() {

@@ -61,6 +61,7 @@ defects! {
     ReplayPassesHoles: "A replay takes blocks after one that a power cut has lost.";
     ReplayIsNotSynced: "A replay removes the journal before the segments are synced.";
     ReplayIntoSealed: "A replay also writes to segments that are sealed, and may be compacted.";
+    ReportBeforeSync: "A follower in a stream reports records that are not synced.";
 }
 
 impl Defect {
@@ -86,6 +87,7 @@ impl Defect {
         Defect::RepairKeepsPrefix,
         Defect::AbsenceKeepsPrefix,
         Defect::TruncationKeepsEntries,
+        Defect::ReportBeforeSync,
     ];
 }
 

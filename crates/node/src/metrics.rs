@@ -303,6 +303,9 @@ pub struct ShardMetrics {
     pub unreadable_coordinators: Cell,
     /// Fetches that wait for records.
     pub parked_fetches: Cell,
+    /// Replicas that get their records in a stream.
+    #[doc(hidden)]
+    pub streamed_replicas: Cell,
     /// Events that the audit file or topic has missed.
     pub audit_dropped: Cell,
     /// Events that wait for the audit file or topic.

@@ -4,12 +4,9 @@ use std::future::{Future, poll_fn};
 use std::time::Duration;
 use std::{io, mem};
 
-use bytes::Bytes;
-
 use crate::base::NodeId;
 use crate::io::connect::connect;
-use crate::io::recv_buffer::RecvBuffer;
-use crate::io::send_queue::{Piece, SendQueue};
+use crate::io::send_queue::Piece;
 use crate::io::socket::Socket;
 use crate::io::timer::in_time;
 use crate::io::tls::Channel;
@@ -21,11 +18,10 @@ pub(crate) use crate::net::client::session::Answer;
 use crate::net::client::session::Session;
 use crate::net::tls::client_session;
 use crate::protocol::Message;
-use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES, frame_len};
+use crate::shard::calls::duplex::Duplex;
 
 pub(crate) struct Link {
-    channel: Channel,
-    received: RecvBuffer,
+    duplex: Duplex,
     session: Session,
 }
 
@@ -48,8 +44,7 @@ impl Link {
         let name = format!("broker-{}-{role}", image.settings().node_id);
         let security = &image.settings().peers().brokers;
         let mut link = Link {
-            channel: Link::open(endpoint, security.tls.clone()).await?,
-            received: RecvBuffer::new(),
+            duplex: Duplex::new(Link::open(endpoint, security.tls.clone()).await?),
             session: Session::new(&name, &endpoint.host, security),
         };
         link.prepare().await?;
@@ -100,11 +95,10 @@ impl Link {
     }
 
     async fn exchange(&mut self, frame: Vec<u8>) -> io::Result<Answer> {
-        let mut queue = SendQueue::new();
-        queue.push(Piece::Vec(frame));
+        self.duplex.unsent.push(Piece::Vec(frame));
         let answered = async {
-            poll_fn(|cx| self.channel.poll_send(cx, &mut queue)).await?;
-            self.receive().await
+            poll_fn(|cx| self.duplex.poll_send(cx)).await?;
+            poll_fn(|cx| self.duplex.poll_frame(cx, PEER_RESPONSE_BYTES_MAX)).await
         };
         let frame = within(PEER_RESPONSE_MS_MAX, answered).await?;
         Ok(self.session.answer(frame)?)
@@ -112,21 +106,13 @@ impl Link {
 
     /// True if the other broker has closed the connection.
     pub(crate) async fn has_ended(&mut self) -> bool {
-        let ended = poll_fn(|cx| self.channel.poll_end(cx));
+        let ended = poll_fn(|cx| self.duplex.channel.poll_end(cx));
         futures_lite::future::poll_once(ended).await.is_some()
     }
 
-    async fn receive(&mut self) -> io::Result<Bytes> {
-        let splitter = FrameSplitter::new(PEER_RESPONSE_BYTES_MAX);
-        loop {
-            let frame = self.received.next_frame(|bytes| frame_len(splitter, bytes));
-            if let Some(frame) = frame.map_err(io::Error::other)? {
-                return Ok(frame.slice(LENGTH_BYTES..));
-            }
-            if poll_fn(|cx| self.channel.poll_recv(cx, &mut self.received)).await? == 0 {
-                return Err(io::ErrorKind::UnexpectedEof.into());
-            }
-        }
+    /// The connection after its login, for frames that are no requests.
+    pub(crate) fn into_duplex(self) -> Duplex {
+        self.duplex
     }
 }
 

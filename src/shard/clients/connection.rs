@@ -5,10 +5,11 @@
 //! complete, which fixes its place in the log. It is *completed* later, so that several requests share one sync. If too
 //! many requests or bytes are in flight, the socket is not read.
 
-use std::cell::{Cell, OnceCell, RefCell};
+mod login;
+
 use std::collections::VecDeque;
 use std::future::{Future, poll_fn};
-use std::io;
+use std::io::{self, ErrorKind::BrokenPipe, ErrorKind::ConnectionReset};
 use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -17,7 +18,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::access::Principal;
 use crate::base::MonoMs;
 use crate::certificates::Rules;
 use crate::io::clock::mono_us;
@@ -43,12 +43,12 @@ use crate::shard::api::dispatch::{self, Waits};
 use crate::shard::api::response::{Frame, Response};
 use crate::shard::clients::refusals::tls_fault;
 use crate::shard::clients::timings::{Timing, Timings};
-use crate::shard::peers::allowance::Allowance;
 use crate::shard::peers::arrivals::Arrival;
 use crate::shard::peers::peer::{Peer, Port, identify};
 use crate::shard::peers::pressure::{Held, RoomWait};
 use crate::shard::peers::registry::{Entry, Registered};
 use crate::shard::peers::session::Session;
+use crate::shard::replicas::stream::wire::Opening;
 
 /// Serves a connection until it ends.
 pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, port: Port) {
@@ -57,7 +57,6 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
         return shard.metrics.displace();
     };
     let listener = counted.listener().clone();
-    let host = raw.peer().ip().to_string();
     let frame_bytes_max = shard.config().socket_request_max_bytes.max(0) as usize;
     let session = Session::new(shard.config().security(&listener).cloned());
     let tls = shard.clients.certificates.borrow().get(&*listener).cloned();
@@ -72,26 +71,10 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
         registered.begin_login(source.ip());
     }
     let login_limit = needs_login.then(|| sleep(Duration::from_millis(LOGIN_MS_MAX)));
+    let audit = shard.clients.audit.clone();
     let mut connection = Connection {
         frame_bytes_max,
-        peer: Rc::new(Peer {
-            host,
-            principal: RefCell::new(Arc::new(Principal::anonymous())),
-            session,
-            rights: RefCell::new(None),
-            audit: shard.clients.audit.clone(),
-            source_port: source.port(),
-            listener,
-            port,
-            client: OnceCell::new(),
-            in_flight_bytes: Cell::new(0),
-            is_exclusive: Cell::new(false),
-            fetch_session: Cell::new(0),
-            share_sessions: Default::default(),
-            allowance: Allowance::default(),
-            telemetry: Cell::new(None),
-            fault: Cell::default(),
-        }),
+        peer: Rc::new(Peer::new(source, listener, port, session, audit)),
         entry: registered.entry(),
         registered,
         shard,
@@ -101,6 +84,7 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
         unsent: SendQueue::new(),
         in_flight: VecDeque::new(),
         ending: None,
+        has_left: false,
         room_wait: RoomWait::default(),
         arrival: Arrival::default(),
         login_limit,
@@ -113,8 +97,17 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
     if !needs_login && let Err(end) = connection.finish_login() {
         return connection.log_end(end);
     }
-    let end = poll_fn(|cx| connection.poll(cx)).await;
-    connection.log_end(end);
+    match poll_fn(|cx| connection.poll(cx)).await {
+        End::Stream(opening) => {
+            (connection.shard).begin_stream(
+                opening,
+                &mut connection.socket,
+                &connection.peer,
+                counted,
+            );
+        }
+        end => connection.log_end(end),
+    }
 }
 
 struct Connection {
@@ -130,6 +123,8 @@ struct Connection {
     in_flight: VecDeque<InFlight>,
     /// The reason to end the connection. Earlier requests are still answered, but no more are read.
     ending: Option<End>,
+    /// The client takes no more answers. The requests that have arrived are still executed.
+    has_left: bool,
     frame_bytes_max: usize,
     room_wait: RoomWait,
     arrival: Arrival,
@@ -196,12 +191,8 @@ enum End {
     Us,
     /// The client sent something that has no answer.
     Fault(Cause, String),
-}
-
-impl End {
-    fn of_login(why: String) -> End {
-        End::Fault(Cause::Login, why)
-    }
+    /// It goes on as a stream of records to a follower.
+    Stream(Opening),
 }
 
 impl Connection {
@@ -250,27 +241,6 @@ impl Connection {
         Poll::Pending
     }
 
-    /// Ends the connection if its client has not logged in in time.
-    fn poll_login(&mut self, cx: &mut Context<'_>) -> Option<End> {
-        let limit = self.login_limit.as_mut()?;
-        if !self.peer.session.is_stranger() && !self.socket.is_handshaking() {
-            self.login_limit = None;
-            // The login gets its answer first, or the client would take the end for a wrong password.
-            self.ending = self.ending.take().or_else(|| self.finish_login().err());
-            return self.end();
-        }
-        let is_over = Pin::new(limit).poll(cx).is_ready();
-        let why = || format!("it did not log in within {} s", LOGIN_MS_MAX / 1000);
-        is_over.then(why).map(End::of_login)
-    }
-
-    /// Counts the connection for its principal, which is final now.
-    fn finish_login(&mut self) -> Result<(), End> {
-        identify(&mut self.rules, &self.socket, &self.peer).map_err(End::of_login)?;
-        let counted = self.registered.count_for(&self.peer.principal().into());
-        counted.map_err(|why| End::Fault(Cause::Limit, why))
-    }
-
     /// True if other tasks of the core must run first. Small requests can take long.
     fn is_turn_over(&self) -> bool {
         mono_us() >= self.turn_end_us
@@ -294,7 +264,7 @@ impl Connection {
     }
 
     fn has_sent_all(&self) -> bool {
-        self.unsent.is_empty() && !self.socket.has_unsent()
+        self.has_left || self.unsent.is_empty() && !self.socket.has_unsent()
     }
 
     /// Lets the client close the connection first. If it sent a request to a closed one, it would not read the last answers,
@@ -381,7 +351,10 @@ impl Connection {
 
     fn queue(&mut self, frame: Frame, timing: Timing) {
         self.shard.note_errors(&self.peer, timing.api, frame.errors);
-        let bytes = self.unsent.push_all(frame.pieces);
+        let bytes = match self.has_left {
+            true => 0,
+            false => self.unsent.push_all(frame.pieces),
+        };
         self.timings.answered(&self.shard.metrics, timing, bytes);
     }
 
@@ -406,6 +379,11 @@ impl Connection {
         match sent {
             Poll::Pending => Ok(false),
             Poll::Ready(Ok(())) => Ok(true),
+            // With acks=0, a client may leave before it has the answers to earlier requests. Its records still count.
+            Poll::Ready(Err(error)) if matches!(error.kind(), BrokenPipe | ConnectionReset) => {
+                (self.has_left, self.unsent) = (true, SendQueue::new());
+                Ok(true)
+            }
             Poll::Ready(Err(_)) => Err(End::Peer),
         }
     }
@@ -528,6 +506,10 @@ impl Connection {
         };
         let left = self.received.held_bytes();
         self.shard.clients.arrivals.finish(&mut self.arrival, left);
+        if let Some(opening) = Opening::of(&frame).filter(|_| self.may_open_stream()) {
+            self.ending = Some(End::Stream(opening));
+            return true;
+        }
         let waits = dispatch::waits(&frame);
         let api = dispatch::api_of(&self.peer, &frame);
         let held = Held::new(&self.shard, &self.peer, frame.len());
@@ -539,14 +521,6 @@ impl Connection {
             timing,
         });
         true
-    }
-
-    /// The most bytes of a request. Another setting holds before and during a login.
-    fn frame_bytes_max(&self) -> usize {
-        let logins = self.peer.session.logins();
-        let logins = logins.filter(|_| !self.peer.session.is_open());
-        let of_logins = logins.map_or(usize::MAX, |it| it.receive_bytes_max);
-        of_logins.min(self.frame_bytes_max)
     }
 
     /// A request has begun to arrive. Updates its length, if that is known, and the memory of its buffer.

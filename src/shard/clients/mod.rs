@@ -5,6 +5,7 @@ pub mod certificates;
 pub mod connection;
 mod errors;
 mod refusals;
+pub(super) mod streams;
 mod timings;
 
 // The released paths of that state.

@@ -37,9 +37,19 @@ impl Partitions {
             synced_end: None,
             log_start: item.log_start,
         };
-        let now = clock::now();
+        self.note_fetch(hosted, clock::now(), &fetched, last_epoch)
+    }
+
+    /// Takes what a follower has, from a fetch or from a stream.
+    pub(crate) fn note_fetch(
+        &self,
+        hosted: &Rc<Hosted>,
+        now: Now,
+        fetched: &FollowerFetch,
+        last_epoch: Option<LeaderEpoch>,
+    ) -> Result<EpochCheck, ErrorCode> {
         let check = self.storage.change(hosted, |state, out| {
-            state.fetched(now, &fetched, last_epoch, out)
+            state.fetched(now, fetched, last_epoch, out)
         });
         self.propose_isr(hosted, now);
         check

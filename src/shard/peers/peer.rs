@@ -2,7 +2,7 @@
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::fmt;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use crate::access::{self, Access, Principal};
@@ -62,6 +62,34 @@ pub struct Introduced {
 }
 
 impl Peer {
+    /// The client of a new connection.
+    pub(crate) fn new(
+        source: SocketAddr,
+        listener: Arc<str>,
+        port: Port,
+        session: Session,
+        audit: Option<Arc<Audit>>,
+    ) -> Peer {
+        Peer {
+            host: source.ip().to_string(),
+            principal: RefCell::new(Arc::new(Principal::anonymous())),
+            session,
+            rights: RefCell::new(None),
+            audit,
+            source_port: source.port(),
+            listener,
+            port,
+            client: OnceCell::new(),
+            in_flight_bytes: Cell::new(0),
+            is_exclusive: Cell::new(false),
+            fetch_session: Cell::new(0),
+            share_sessions: Default::default(),
+            allowance: Allowance::default(),
+            telemetry: Cell::new(None),
+            fault: Cell::default(),
+        }
+    }
+
     /// Who the client is at this moment. A request keeps to it, even if the client authenticates again meanwhile.
     pub fn principal(&self) -> Arc<Principal> {
         self.principal.borrow().clone()

@@ -161,10 +161,13 @@ impl Session {
         }
     }
 
+    /// The time at which the login expires, if it does.
+    pub(crate) fn end(&self) -> Option<MonoMs> {
+        self.known.borrow().as_ref()?.expires
+    }
+
     fn is_expired(&self, now: MonoMs) -> bool {
-        let known = self.known.borrow();
-        let expires = known.as_ref().and_then(|known| known.expires);
-        expires.is_some_and(|expires| now > expires)
+        self.end().is_some_and(|end| now > end)
     }
 
     /// True if the client may log in now. It may do so again only if its login expires, and not all the time.

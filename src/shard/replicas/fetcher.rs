@@ -1,5 +1,5 @@
 //! Copies partitions from their leaders. A shard has one fetcher for each broker that leads some of its partitions. It has
-//! one request at a time, with all partitions that are ready.
+//! one request at a time, with all partitions that are ready and have no seat in a [stream](super::stream).
 
 mod asked;
 mod ready;
@@ -10,16 +10,19 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::{LeaderEpoch, LogLimit, MonoMs, NodeId, Offset, PartitionIndex, TopicPartition};
+use crate::base::{
+    LeaderEpoch, LogLimit, MonoMs, NodeId, Offset, PartitionIndex, ShardId, TopicPartition,
+};
 use crate::io::clock;
 use crate::io::executor::yield_to_io;
-use crate::io::timer::{TaskBell, sleep};
+use crate::io::timer::sleep;
 use crate::kraft::follower_fetch_version;
 use crate::limits::{
     ASIDE_CHECK_MS, COPIED_BYTES_PER_TURN, COPIED_PARTITIONS_PER_TURN, FOLLOWER_RETRY_MS,
-    FOLLOWER_SAFE_MS_MAX,
+    FOLLOWER_SAFE_MS_MAX, FOLLOWER_SURVEY_MS,
 };
 use crate::metadata::ClusterImage;
+use crate::node::calls::shard::Follower;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, ReplicaState};
 use crate::quota::Copies;
@@ -31,6 +34,7 @@ use crate::shard::partitions::Partitions;
 use crate::shard::replicas::Replication;
 use crate::shard::replicas::offsets::{EARLIEST, leaders_offsets};
 use crate::shard::replicas::session::Session;
+use crate::shard::replicas::stream::seats::{Returned, Seat, Streams};
 use asked::Asked;
 use ready::Ready;
 
@@ -39,8 +43,8 @@ pub(super) struct Leader {
     followed: RefCell<BTreeMap<TopicPartition, Followed>>,
     /// The partitions that need a look before the next request: they have come or gone, had an answer, were not ready, or have a quota.
     unsettled: RefCell<Vec<TopicPartition>>,
-    /// Rings when a partition is added.
-    bell: TaskBell,
+    /// The partitions that streams have given back. Its bell also rings when a partition is added.
+    returned: Rc<Returned>,
     /// True while the leader cannot be reached. Only the first failure is logged.
     is_lost: Cell<bool>,
     /// The time of the next look at the partitions that cannot be copied for lack of space.
@@ -56,6 +60,9 @@ struct Followed {
     /// The last error that was logged. Its repetitions are not.
     failure: Option<(ErrorCode, Offset)>,
     warnings: LogLimit<1, 60_000>,
+    /// The leader's core that owns it. Until the leader has said so, this is a guess.
+    core: ShardId,
+    seat: Option<Seat>,
 }
 
 impl Replication {
@@ -77,7 +84,7 @@ impl Replication {
                 node: leader,
                 followed: RefCell::default(),
                 unsettled: RefCell::default(),
-                bell: TaskBell::default(),
+                returned: Rc::default(),
                 is_lost: Cell::new(false),
                 stalled_due: Cell::default(),
             });
@@ -90,10 +97,13 @@ impl Replication {
             not_before: MonoMs(0),
             failure: None,
             warnings: LogLimit::default(),
+            // Brokers with the same partitions spread them in the same way.
+            core: self.hub.id,
+            seat: None,
         };
         leader.followed.borrow_mut().insert(hosted.id, followed);
         leader.unsettled.borrow_mut().push(hosted.id);
-        leader.bell.ring();
+        leader.returned.bell.ring();
     }
 
     /// Ends the copying of a partition.
@@ -108,19 +118,30 @@ impl Replication {
 
 impl Leader {
     async fn run(self: Rc<Self>, replication: Rc<Replication>) {
-        let (mut link, mut ready) = (None, Ready::default());
+        let (mut link, mut ready) = (None::<(Link, Session)>, Ready::default());
+        let mut streams = Streams::new(&replication.partitions, self.node, &self.returned);
+        let bell = &self.returned.bell;
         loop {
             if self.followed.borrow().is_empty() {
                 (link, ready) = (None, Ready::default());
-                self.bell.rung().await;
+                streams.end();
+                bell.rung().await;
             }
-            self.refresh(&replication, &mut ready);
+            self.refresh(&replication, &mut ready, &mut streams);
             let stalled = self.stalled();
             if ready.all.is_empty() && stalled.is_empty() {
-                // All are refused, held up by a quota, or wait for their disk.
-                self.bell
-                    .rung_within(Some(Duration::from_millis(FOLLOWER_RETRY_MS)))
-                    .await;
+                // All are streamed, refused, held up by a quota, or wait for their disk.
+                let ms = match self.unsettled.borrow().is_empty() {
+                    true => FOLLOWER_SURVEY_MS as u64,
+                    false => FOLLOWER_RETRY_MS,
+                };
+                bell.rung_within(Some(Duration::from_millis(ms))).await;
+                // The leader closes a connection that is idle for long.
+                if let Some((idle, _)) = &mut link
+                    && idle.has_ended().await
+                {
+                    link = None;
+                }
                 continue;
             }
             match self
@@ -143,7 +164,7 @@ impl Leader {
     }
 
     /// Brings the list of partitions that can be fetched up to date. Mostly it looks only at those that may have changed.
-    fn refresh(&self, replication: &Replication, ready: &mut Ready) {
+    fn refresh(&self, replication: &Replication, ready: &mut Ready, streams: &mut Streams) {
         let partitions = &replication.partitions;
         let (now, me) = (clock::now().mono, partitions.config().node_id);
         // They are about to go offline. A fetch until then could bring them back into the ISR.
@@ -151,7 +172,7 @@ impl Leader {
         let is_ready = |it: &Followed| {
             let state = it.hosted.state.borrow();
             let is_ready = it.not_before <= now
-                && state.may_fetch()
+                && (state.may_fetch() || it.seat.is_some() && state.may_copy())
                 && state.leader_epoch() == it.epoch
                 && !it.hosted.health.is_resting.get()
                 && (failed.is_empty() || !failed.contains(&it.hosted.log_dir().id));
@@ -162,8 +183,22 @@ impl Leader {
             }
             is_ready
         };
-        let (followed, mut ids) = (self.followed.borrow(), self.unsettled.take());
-        if !failed.is_empty() || ready.is_survey_due(now) {
+        let image = partitions.image();
+        let me = as_follower(&image);
+        // A partition that a stream has given back gets no new seat before the next survey, so it is fetched in between.
+        let is_survey_due = ready.is_survey_due(now);
+        let may_seat = is_survey_due && image.serves_streams(self.node);
+        if is_survey_due {
+            streams.review(now, me);
+        }
+        let (mut followed, mut ids) = (self.followed.borrow_mut(), self.unsettled.take());
+        for (id, core) in self.returned.take() {
+            if let Some(it) = followed.get_mut(&id) {
+                it.core = core.unwrap_or(it.core);
+                ids.push(id);
+            }
+        }
+        if !failed.is_empty() || is_survey_due {
             ready.begin_survey(now);
             ids = followed.keys().copied().collect();
         } else {
@@ -174,14 +209,27 @@ impl Leader {
             ids.dedup();
         }
         for id in ids {
-            let followed = followed.get(&id);
-            let asked = followed.filter(|it| is_ready(it)).map(Followed::asked);
+            let Some(it) = followed.get_mut(&id) else {
+                ready.set(id, None);
+                continue;
+            };
+            let had_seat = it.seat.take_if(|seat| !seat.is_held()).is_some();
+            let is_ready = is_ready(it);
+            if !is_ready {
+                it.seat = None;
+            } else if may_seat
+                && !had_seat
+                && it.seat.is_none()
+                && it.hosted.state.borrow().may_stream()
+            {
+                it.seat = streams.seat(&it.hosted, it.core, me);
+            }
+            let is_fetched = is_ready && it.seat.is_none();
             // The records of other partitions use up its quota, too.
-            let is_limited = |it: &Followed| partitions.is_limited(&it.hosted, Copies::FromLeaders);
-            if followed.is_some_and(|it| asked.is_none() || is_limited(it)) {
+            if !is_ready || is_fetched && partitions.is_limited(&it.hosted, Copies::FromLeaders) {
                 self.unsettled.borrow_mut().push(id);
             }
-            ready.set(id, asked);
+            ready.set(id, is_fetched.then(|| it.asked()));
         }
     }
 
@@ -244,7 +292,7 @@ impl Leader {
         let (request, is_whole) = ready.request(session, wanted);
         let mut request = follower_request(&image, version, request);
         drop(image);
-        // Some may wait for their disk, and should be fetched as soon as it has answered.
+        // Some may wait for their disk or lose their seat, and should then be fetched soon.
         if ready.all.len() < self.followed.borrow().len() {
             request.max_wait_ms = request.max_wait_ms.min(FOLLOWER_RETRY_MS as i32);
         }
@@ -376,6 +424,14 @@ pub(super) fn wanted_from(
         log_start_offset: state.log().log_start_offset().get(),
         partition_max_bytes: image.settings().follower_limits().partition_bytes_max,
         ..FetchPartition::default()
+    }
+}
+
+/// This broker as its leaders know it.
+fn as_follower(image: &ClusterImage) -> Follower {
+    Follower {
+        node: image.settings().node_id,
+        broker_epoch: image.broker_epoch(),
     }
 }
 

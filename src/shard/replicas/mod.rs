@@ -3,6 +3,7 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | how a follower copies records from its leader | [`fetcher`], [`copy`] |
+//! | how it gets them from Ringlog while it is in sync | [`stream`] |
 //! | how a leader changes the ISR | [`isr`] |
 //! | where the logs of a leader begin and end | [`offsets`] |
 //! | what a follower need not repeat in its fetches | [`session`] |
@@ -18,6 +19,7 @@ mod isr;
 mod offsets;
 mod repair;
 pub(crate) mod session;
+pub(super) mod stream;
 mod tiered;
 
 use std::cell::RefCell;

@@ -7,6 +7,7 @@ mod followers;
 mod kerberos;
 mod oauth;
 mod repairs;
+mod streams;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
@@ -111,7 +112,6 @@ impl Cluster {
         let log = std::fs::File::create(self.home.path().join("script.log")).expect("writable");
         let status = Command::new("scripts/cluster.sh")
             .args(arguments)
-            .envs(self.environment.clone())
             .env("CLUSTER_DIR", self.home.path())
             .env("CONTROLLERS", "1")
             .env("CORES", "1")
@@ -119,6 +119,7 @@ impl Cluster {
             .env("PORT", self.port.to_string())
             .env("RINGLOG", ringlog_binary())
             .env("KAFKA_JARS", kafka_jars())
+            .envs(self.environment.clone())
             .stdout(log.try_clone().expect("a descriptor"))
             .stderr(log)
             .status()
@@ -363,6 +364,7 @@ fn brokers_log_in_at_each_other_and_at_the_controller() {
          listener.name.plaintext.plain.sasl.jaas.config={account}\n"
     ));
     cluster.create_topic();
+    cluster.wait_for_streams(2);
 }
 
 /// All nodes ask for certificates. `acks=all` proves that the followers reach their leader.
@@ -373,7 +375,7 @@ fn nodes_encrypt_their_connections() {
     }
     let folder = deps::root().join("tests/certificates");
     let folder = folder.display();
-    let mut cluster = Cluster::with_settings(&format!(
+    let mut cluster = Cluster::with_two_cores(&format!(
         "listener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:SSL\n\
          ssl.client.auth=required\n\
          ssl.keystore.location={folder}/broker.p12\n\
@@ -389,7 +391,9 @@ fn nodes_encrypt_their_connections() {
         format!("-Xssl.certificate.location={folder}/client.pem"),
         format!("-Xssl.key.location={folder}/client.pem"),
     ];
-    cluster.write(0..100_000);
+    cluster.write(0..1_000);
+    cluster.wait_for_streams(2);
+    cluster.write(1_000..100_000);
     assert_eq!(cluster.read(), (0..100_000).collect::<Vec<_>>());
     assert!((1..=3).all(|broker| cluster.data_dir(broker).join("t-0").exists()));
 }

@@ -102,6 +102,11 @@ const GAUGES: &[Row] = &[
         "Fetches waiting for records",
         |m| &m.parked_fetches,
     ),
+    (
+        "ringlog_streamed_replicas",
+        "Followers here that get their records in a stream from Ringlog, without fetches",
+        |m| &m.streamed_replicas,
+    ),
     ("ringlog_share_sessions", "Open share sessions", |m| {
         &m.share_sessions
     }),

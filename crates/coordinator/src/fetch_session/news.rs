@@ -47,7 +47,9 @@ impl News {
         }
     }
 
-    pub(super) fn take(&self) -> Vec<Slot> {
+    /// The partitions since the last call.
+    #[doc(hidden)]
+    pub fn take(&self) -> Vec<Slot> {
         std::mem::take(&mut self.lock().slots)
     }
 

@@ -155,7 +155,9 @@ impl TaskBell {
         .await;
     }
 
-    fn poll_rung(&self, cx: &mut Context<'_>) -> Poll<()> {
+    /// Takes a ring, or has the task woken by the next one.
+    #[doc(hidden)]
+    pub fn poll_rung(&self, cx: &mut Context<'_>) -> Poll<()> {
         if self.rung.replace(false) {
             return Poll::Ready(());
         }

@@ -6,6 +6,7 @@
 
 use std::future::{Future, poll_fn};
 use std::io::{self, BufRead, Write};
+use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker, ready};
@@ -16,6 +17,7 @@ use rustls::{ClientConnection, Connection, ServerConfig, ServerConnection};
 use super::blocking;
 use super::executor::give_way;
 use super::kernel_tls::{Handover, KernelSender};
+use super::listener::RawConnection;
 use super::recv_buffer::RecvBuffer;
 use super::send_queue::{Head, Piece, SendQueue};
 use super::socket::{Socket, SocketCounters};
@@ -168,6 +170,53 @@ impl Channel {
                 tls.unsent = SendQueue::new();
             }
         }
+    }
+}
+
+/// A connection on its way to another core.
+#[doc(hidden)]
+pub struct Detached {
+    connection: RawConnection,
+    tls: Option<(Box<Connection>, Sender)>,
+}
+
+#[doc(hidden)]
+impl Channel {
+    /// Gives up a connection that has sent everything. This channel must only be dropped afterwards.
+    pub fn detach(&mut self) -> io::Result<Detached> {
+        let (connection, tls) = match self {
+            Channel::Plain(socket) => (socket.detach()?, None),
+            Channel::Tls(tls) => {
+                let Session::Here(session) = std::mem::replace(&mut tls.session, Session::Lost)
+                else {
+                    return Err(io::ErrorKind::NotConnected.into());
+                };
+                let sender = std::mem::replace(&mut tls.sender, Sender::Session);
+                (tls.socket.detach()?, Some((session, sender)))
+            }
+        };
+        Ok(Detached { connection, tls })
+    }
+}
+
+impl Detached {
+    /// The address of the other end.
+    pub fn peer(&self) -> SocketAddr {
+        self.connection.peer()
+    }
+
+    /// Continues the connection on this core.
+    pub fn attach(self) -> Channel {
+        let socket = Socket::adopt(self.connection);
+        let Some((session, sender)) = self.tls else {
+            return Channel::Plain(socket);
+        };
+        Channel::Tls(Box::new(TlsSocket {
+            socket,
+            session: Session::Here(session),
+            sender,
+            unsent: SendQueue::new(),
+        }))
     }
 }
 

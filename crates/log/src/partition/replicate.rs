@@ -5,6 +5,7 @@
 //! `ringlog.durability=fsync`, a record that `acks=all` has acknowledged is then on the disk of every in-sync replica, whatever
 //! broker leads.
 
+use super::roles::Role;
 use super::{AppendError, Effect, Effects, Partition};
 use crate::base::defects::{Defect, has};
 use crate::base::{Now, Offset};
@@ -72,7 +73,29 @@ impl Partition {
     pub fn may_fetch(&self) -> bool {
         let is_safe =
             self.log.log_end_offset() <= self.safe_end().0 || has(Defect::FetchBeforeSync);
-        is_safe && !self.leads() && !self.is_truncating() && self.unavailable().is_none()
+        is_safe && self.may_copy()
+    }
+
+    /// True if it follows, and no truncation is in progress.
+    #[doc(hidden)]
+    pub fn may_copy(&self) -> bool {
+        !self.leads() && !self.is_truncating() && self.unavailable().is_none()
+    }
+
+    /// True if it may get its records in a stream from now on: it is in the ISR, and its leader has accepted its log.
+    #[doc(hidden)]
+    pub fn may_stream(&self) -> bool {
+        let is_accepted = matches!(self.role, Role::Follower { is_accepted, .. } if is_accepted);
+        is_accepted && self.replicas.is_in_sync && self.may_fetch()
+    }
+
+    /// The offset that a follower reports in a stream. The leader takes it as the same promise as a fetch.
+    #[doc(hidden)]
+    pub fn reported_end(&self) -> Offset {
+        match has(Defect::ReportBeforeSync) {
+            true => self.log.log_end_offset(),
+            false => self.safe_end().0,
+        }
     }
 
     /// Wakes `token` once the log's end is beyond `offset`, or the partition closes. For followers, which also read records

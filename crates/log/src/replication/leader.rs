@@ -41,8 +41,8 @@ pub struct FollowerFetch {
     pub broker_epoch: i64,
     /// The fetch offset.
     pub log_end: Offset,
-    /// The offset up to which the follower has synced its log, if it says so and the topic needs syncs. Kafka's Fetch has no such
-    /// field, so the broker passes `None`.
+    /// The offset up to which the follower's records are safe, if it gets more without waiting for that. Kafka's Fetch has no such
+    /// field, so only a stream tells it.
     pub synced_end: Option<Offset>,
     /// The start of the follower's log.
     pub log_start: Offset,
@@ -195,7 +195,11 @@ impl Leader {
         {
             follower.caught_up = follower.caught_up.max(Some(before));
         }
-        follower.last_fetch = Some((now, log_end));
+        // Many records are on their way in a stream, so its follower reaches the end from one report only some reports later.
+        let is_ahead = |(_, end_before): (MonoMs, Offset)| fetch.log_end < end_before;
+        if fetch.synced_end.is_none() || !follower.last_fetch.is_some_and(is_ahead) {
+            follower.last_fetch = Some((now, log_end));
+        }
         follower.has_fetched = true;
         follower.is_joining = follower.is_eligible() && follower.is_near(now, log_end, lag_ms_max);
         true
@@ -232,6 +236,13 @@ impl Leader {
         let counted = self.followers.iter().filter(|f| f.counts());
         let starts = counted.map(|follower| follower.log_start);
         starts.fold(own_start, Offset::min)
+    }
+
+    /// True if this node's replica is in the ISR.
+    #[doc(hidden)]
+    pub fn has_in_sync(&self, node: NodeId) -> bool {
+        let mut replicas = self.followers.iter().map(|it| it.replica);
+        replicas.any(|it| it.node == node && it.in_sync)
     }
 
     pub fn are_all_in_sync(&self) -> bool {

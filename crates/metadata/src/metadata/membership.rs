@@ -14,9 +14,12 @@ use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
 /// The start of each incarnation id of Ringlog. Kafka's are UUIDs of version 4, whose seventh byte is never a `g`.
 const OWN_INCARNATIONS: &[u8] = b"ringlog";
 
+/// The longer start of those that serve streams of records. Without it, the rest of the id is random.
+const STREAMING_INCARNATIONS: &[u8] = b"ringlog+1";
+
 /// The id with which this process registers. It shows other brokers that this one is Ringlog.
 pub fn own_incarnation(mut random: TopicId) -> TopicId {
-    random.0[..OWN_INCARNATIONS.len()].copy_from_slice(OWN_INCARNATIONS);
+    random.0[..STREAMING_INCARNATIONS.len()].copy_from_slice(STREAMING_INCARNATIONS);
     random
 }
 
@@ -51,6 +54,13 @@ impl ClusterImage {
     pub fn incarnation(&self) -> Option<TopicId> {
         let registration = self.carried.registration(self.settings.node_id);
         registration.map(|registration| registration.incarnation_id)
+    }
+
+    /// True if a broker serves streams of records to its followers.
+    #[doc(hidden)]
+    pub fn serves_streams(&self, node: NodeId) -> bool {
+        let registration = self.carried.registration(node);
+        registration.is_some_and(|it| it.incarnation_id.0.starts_with(STREAMING_INCARNATIONS))
     }
 
     /// True if a broker of Kafka has a replica of the partition.

@@ -38,13 +38,28 @@ pub mod control;
 pub mod shard;
 pub mod share;
 
-use crate::base::ShardId;
+use std::sync::Arc;
+
+use crate::access::Principal;
+use crate::base::{MonoMs, ShardId};
 use crate::io::listener::RawConnection;
+use crate::io::tls::Detached;
 use crate::metadata::ImageUpdate;
 use crate::quota::Counted;
 
 use control::{ControlReply, ControlRequest};
-use shard::{Call, Reply};
+use shard::{Call, Follower, Reply};
+
+/// The connection of a follower that has logged in, and asked for a stream of records.
+#[doc(hidden)]
+pub struct Streaming {
+    pub channel: Detached,
+    /// Its place in the limits on connections.
+    pub counted: Box<Counted>,
+    pub follower: Follower,
+    pub principal: Arc<Principal>,
+    pub login_end: Option<MonoMs>,
+}
 
 /// The messages between threads.
 pub enum Message {
@@ -54,6 +69,9 @@ pub enum Message {
         /// Its place in the limits on connections.
         counted: Box<Counted>,
     },
+    /// A follower wants its stream from this shard.
+    #[doc(hidden)]
+    Stream(Box<Streaming>),
     /// A call to the owner of a partition.
     Call {
         from: ShardId,

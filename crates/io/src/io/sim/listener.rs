@@ -144,6 +144,10 @@ impl RawConnection {
         self.peer
     }
 
+    pub(super) fn of_parts(end: End, peer: SocketAddr) -> RawConnection {
+        RawConnection { end, peer }
+    }
+
     pub(super) fn into_parts(self) -> (End, SocketAddr) {
         (self.end, self.peer)
     }

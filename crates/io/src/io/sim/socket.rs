@@ -19,7 +19,8 @@ const PART_BYTES: u64 = 32 * 1024;
 
 /// A connection.
 pub struct Socket {
-    end: End,
+    /// `None` once it is detached.
+    end: Option<End>,
     peer: SocketAddr,
     counters: SocketCounters,
 }
@@ -29,10 +30,20 @@ impl Socket {
     pub fn adopt(connection: RawConnection) -> Socket {
         let (end, peer) = connection.into_parts();
         Socket {
-            end,
+            end: Some(end),
             peer,
             counters: SocketCounters::default(),
         }
+    }
+
+    /// Gives the connection up for another core. This socket must only be dropped afterwards.
+    pub(in crate::io) fn detach(&mut self) -> io::Result<RawConnection> {
+        let end = self.end.take().ok_or(io::ErrorKind::NotConnected)?;
+        Ok(RawConnection::of_parts(end, self.peer))
+    }
+
+    fn end(&self) -> &End {
+        self.end.as_ref().expect("a detached socket is not used")
     }
 
     /// The traffic so far.
@@ -51,7 +62,7 @@ impl Socket {
         cx: &mut Context<'_>,
         buffer: &mut RecvBuffer,
     ) -> Poll<io::Result<usize>> {
-        let bytes = ready!(self.end.poll_receive(cx))?;
+        let bytes = ready!(self.end().poll_receive(cx))?;
         buffer.extend(&bytes);
         self.counters.received += bytes.len() as u64;
         Poll::Ready(Ok(bytes.len()))
@@ -59,7 +70,7 @@ impl Socket {
 
     /// Ready when the other end has closed the connection.
     pub fn poll_end(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        self.end.poll_end(cx)
+        self.end().poll_end(cx)
     }
 
     /// Sends until the queue is empty.
@@ -70,7 +81,7 @@ impl Socket {
     ) -> Poll<io::Result<()>> {
         while !queue.is_empty() {
             let part = next_part(queue)?;
-            let sent = ready!(self.end.poll_send(cx, &part))? as u64;
+            let sent = ready!(self.end().poll_send(cx, &part))? as u64;
             let of_chunks = queue.advance(sent);
             self.counters.sent_from_chunks += of_chunks;
             self.counters.sent_from_memory += sent - of_chunks;
@@ -89,7 +100,7 @@ impl Socket {
 
     /// Signals to the peer that nothing more will be sent. Receiving goes on.
     pub fn end_sending(&self) {
-        self.end.end_sending();
+        self.end().end_sending();
     }
 }
 

@@ -227,6 +227,10 @@ impl RawConnection {
         self.peer
     }
 
+    pub(super) fn of_parts(fd: OwnedFd, peer: SocketAddr) -> RawConnection {
+        RawConnection { fd, peer }
+    }
+
     pub(super) fn into_parts(self) -> (OwnedFd, SocketAddr) {
         (self.fd, self.peer)
     }

@@ -41,6 +41,8 @@ pub struct Socket {
     /// True if the last send filled the socket, so the next one has to wait.
     full: bool,
     counters: SocketCounters,
+    /// The connection goes on with another descriptor.
+    is_detached: bool,
 }
 
 impl Socket {
@@ -54,7 +56,15 @@ impl Socket {
             drained: true,
             full: false,
             counters: SocketCounters::default(),
+            is_detached: false,
         }
+    }
+
+    /// Gives the connection up for another core. This socket must only be dropped afterwards.
+    pub(in crate::io) fn detach(&mut self) -> io::Result<RawConnection> {
+        let fd = self.fd.try_clone()?;
+        self.is_detached = true;
+        Ok(RawConnection::of_parts(fd, self.peer))
     }
 
     /// The traffic so far.
@@ -193,8 +203,10 @@ impl fmt::Debug for Socket {
 impl Drop for Socket {
     /// Shuts the connection down at once. The ring keeps the descriptor open for a moment longer.
     fn drop(&mut self) {
-        // An error means that the peer has already closed the connection.
-        let _ = shutdown(self.fd.as_raw_fd(), libc::SHUT_RDWR);
+        if !self.is_detached {
+            // An error means that the peer has already closed the connection.
+            let _ = shutdown(self.fd.as_raw_fd(), libc::SHUT_RDWR);
+        }
     }
 }
 

@@ -53,6 +53,21 @@ fn a_record_is_committed_once_the_isr_has_synced_it() {
     assert!(!leader.fetched(MonoMs(1), &fetched(3, 20, 20), all));
 }
 
+/// In a stream, each report is several pushes behind the leader.
+#[test]
+fn a_follower_with_records_on_their_way_stays_in_sync_while_it_keeps_up() {
+    for (records_per_report, stays) in [(10, true), (1, false)] {
+        let mut leader = leader([true, false], 1);
+        let shrinks = (1..=20 * LAG_MS).any(|ms| {
+            let (now, end) = (MonoMs(ms as u64), Offset(50 + 10 * ms));
+            let has = records_per_report * ms;
+            leader.fetched(now, &fetched(1, has, has), end);
+            leader.propose(now, Offset(has), end).is_some()
+        });
+        assert_eq!(shrinks, !stays, "{records_per_report} records");
+    }
+}
+
 /// Otherwise a follower could bring deleted records back when it is elected.
 #[test]
 fn records_are_deleted_once_the_isr_has_deleted_them() {

@@ -1,0 +1,80 @@
+//! Replicas that are in sync get their records in streams.
+
+use crate::cluster::{Cluster, LIMIT, deletion, skips_without_kcat};
+use crate::common::metrics::Page;
+use crate::common::wait_until;
+use crate::common::wire::batch;
+
+const PARTITIONS: i32 = 12;
+
+impl Cluster {
+    /// Streams then have to find the core of their partitions.
+    pub(super) fn with_two_cores(settings: &str) -> Cluster {
+        let mut cluster = Cluster::stopped(settings);
+        let cores = std::thread::available_parallelism().map_or(1, |it| it.get().min(2));
+        cluster.environment.push(("CORES", cores.to_string()));
+        cluster.script(&["up", "3"]);
+        cluster
+    }
+
+    fn metrics(&self, broker: i32) -> Page {
+        let log = self.data_dir(broker).with_file_name("log");
+        let log = std::fs::read_to_string(log).expect("a log");
+        let (_, rest) = log.rsplit_once(" admin=").expect("it is ready");
+        let address = rest.split_whitespace().next().expect("an address");
+        Page::read(address.parse().expect("an address"))
+    }
+
+    fn total(&self, brokers: &[i32], metric: &str) -> u64 {
+        let of = |broker: &i32| self.metrics(*broker).total(metric);
+        brokers.iter().map(of).sum()
+    }
+
+    /// Waits until this number of followers has a seat.
+    pub(super) fn wait_for_streams(&self, replicas: i32) {
+        wait_until("the streams", LIMIT, || {
+            self.total(&[1, 2, 3], "ringlog_streamed_replicas") == replicas as u64
+        });
+    }
+}
+
+#[test]
+fn followers_in_sync_need_no_fetches_and_return_to_their_streams() {
+    if skips_without_kcat("followers_in_sync_need_no_fetches_and_return_to_their_streams") {
+        return;
+    }
+    const RECORDS: i64 = 200;
+    let cluster = Cluster::with_two_cores("min.insync.replicas=2\n");
+    cluster.create_topic_of("t", PARTITIONS);
+    cluster.wait_for_streams(2 * PARTITIONS);
+    let (leader, _) = cluster.partition(1);
+    let mut connection = cluster.connect(leader as u16);
+    let requests = || cluster.total(&[leader], "ringlog_requests_total");
+    let before = requests();
+    for offset in 0..RECORDS {
+        let record = batch(&[offset.to_string().as_bytes()]);
+        assert_eq!(connection.produce("t", 0, record), (0, offset));
+    }
+    // With fetches, each record would take two more requests.
+    let others = requests() - before - RECORDS as u64;
+    assert!(others < RECORDS as u64 / 4, "{others} other requests");
+
+    // The last high watermark has no records to travel with.
+    let follower = if leader == 1 { 2 } else { 1 };
+    wait_until("the last record at a follower", LIMIT, || {
+        let (error, found) = cluster.connect(follower).fetch("t", 0, RECORDS - 1);
+        error == 0 && found.len() == 1
+    });
+    // The answer waits until the followers report the new start.
+    let deleted = connection.call(2, &deletion("t", 10));
+    let deleted = &deleted.topics[0].partitions[0];
+    assert_eq!((deleted.error_code, deleted.low_watermark), (0, 10));
+
+    // A restart spreads the partitions over the cores in another way.
+    cluster.script(&["kill", &leader.to_string()]);
+    cluster.write(200..100_000);
+    cluster.script(&["start", &leader.to_string()]);
+    cluster.wait_for_streams(2 * PARTITIONS);
+    cluster.write(100_000..200_000);
+    assert_eq!(cluster.read(), (10..200_000).collect::<Vec<_>>());
+}
