@@ -141,6 +141,7 @@ impl Owner for Shard {
             Call::Subscribe(job) => read::fetch(partitions, job.0, Some(job.1)),
             Call::Watch(job) => read::watch(partitions, job),
             Call::ShareAcquire(job) => shares::acquire::acquire(&self.shares, *job),
+            Call::ShareSubscribe(job) => shares::acquire::subscribe(&self.shares, job.0, job.1),
             Call::ShareWatch(job) => shares::acquire::watch(&self.shares, &job),
             Call::ShareAcknowledge(jobs) => shares::acknowledge::acknowledge(&self.shares, &jobs),
             Call::ShareLeave(jobs) => shares::acknowledge::leave(&self.shares, &jobs),

@@ -26,6 +26,7 @@ mod quotas;
 mod released;
 mod retention;
 mod security;
+mod share_sessions;
 mod spread;
 mod telemetry;
 mod zero_copy;

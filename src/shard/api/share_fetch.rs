@@ -10,18 +10,18 @@
 //!   (KIP-1222).
 
 use std::collections::BTreeMap;
-use std::future::{Future, poll_fn};
-use std::pin::Pin;
 use std::rc::Rc;
-use std::task::Poll;
 use std::time::Duration;
 
 use crate::access::Access;
 use crate::base::{MonoMs, Offset, ShardId, TopicPartition};
+use crate::fetch_session::news::Slot;
 use crate::io::executor::yield_to_io;
 use crate::io::timer::sleep;
 use crate::limits::{SHARE_READ_BYTES_MAX, SHARE_SESSION_UNKNOWN_PARTITIONS_MAX};
-use crate::node::calls::share::{AcquireJob, Budget, SharePart, ShareResult, ShareWatchJob};
+use crate::metadata::ClusterImage;
+use crate::node::calls::shard::Subscription;
+use crate::node::calls::share::{AcquireJob, Budget, SharePart, ShareResult};
 use crate::protocol::messages::share_fetch::{
     AcquiredRecords, FetchTopic, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchRequest,
     ShareFetchResponse, ShareFetchableTopicResponse,
@@ -31,8 +31,10 @@ use crate::shard::Shard;
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
 use crate::shard::api::share_request::{Hints, Named, Topics, acknowledge, partition, session_key};
+use crate::shard::partitions::watch::Watch;
 use crate::shard::peers::peer::Peer;
 use crate::shard::peers::share_sessions::{SessionKey, ShareSession};
+use crate::share_partition::agenda::{ALWAYS, Agenda};
 use crate::share_partition::session::{CLOSING_EPOCH, OPENING_EPOCH};
 use crate::share_partition::{Acknowledgement, AcquireMode, Span, Wish};
 use crate::share_state::StateError;
@@ -89,7 +91,7 @@ struct Outcome {
 }
 
 /// Partitions with their owners, in the order in which they are served.
-type Owners = Vec<(ShardId, Vec<TopicPartition>)>;
+type Owners = Vec<(ShardId, Vec<(Slot, TopicPartition)>)>;
 type Results = BTreeMap<TopicPartition, ShareResult>;
 
 impl Fetch {
@@ -215,120 +217,139 @@ impl Fetch {
         response
     }
 
-    /// Acquires records, as soon as enough are available or the time is over.
+    /// Acquires records, as soon as enough are available or the time is over. Partitions that rest have no result.
     async fn fetch(&self, shard: &Rc<Shard>, access: &Access) -> Results {
-        let (mut owners, mut results) = self.locate(shard, access);
+        let (image, rules) = (shard.image(), shard.clients.fetch_rules.get());
+        let mut agenda = self.session.state.borrow_mut().lend_agenda(rules);
+        let mut results = Results::new();
         let mut has_enough = self.min_bytes <= 1;
-        while !owners.is_empty() && !self.budget.is_spent() {
-            let is_over = shard.now().mono >= self.deadline || shard.partitions.waits_are_over();
-            let only_counts = !has_enough && !is_over;
-            let bytes = self.ask(shard, &owners, only_counts, &mut results).await;
-            for (_, partitions) in &mut owners {
-                partitions.retain(|id| results.get(id).is_some_and(Result::is_ok));
-            }
-            owners.retain(|(_, partitions)| !partitions.is_empty());
-            // A client that needs no bytes waits only while no partition could deliver any.
-            let is_ready = |it: &SharePart| it.seen.high_watermark.is_some();
-            let needs_none = self.min_bytes == 0 && results.values().flatten().any(is_ready);
-            if !only_counts && (bytes > 0 || is_over || needs_none) {
+        loop {
+            let now = shard.now().mono;
+            let due = agenda.due(now);
+            let some_rest = due.len() < agenda.partition_count();
+            let owners = self.locate(&image, access, due, &mut results);
+            if self.budget.is_spent() {
                 break;
             }
-            has_enough |= bytes >= self.min_bytes;
-            if !(only_counts && has_enough || owners.is_empty()) {
-                self.watch(shard, &owners, &results).await;
+            let is_over = now >= self.deadline || shard.partitions.waits_are_over();
+            let only_counts = !has_enough && !is_over;
+            let round = self
+                .ask(shard, owners, only_counts, &mut agenda, &mut results)
+                .await;
+            // A client that needs no bytes waits only while no partition could deliver any.
+            let needs_none = self.min_bytes == 0 && (some_rest || round.is_ready);
+            let is_done = !only_counts && (round.bytes > 0 || is_over || needs_none);
+            if is_done || !(some_rest || round.has_answers) {
+                break;
+            }
+            has_enough |= round.bytes >= self.min_bytes;
+            if only_counts && has_enough {
+                continue;
+            }
+            if round.is_unsettled || shard.partitions.waits_are_over() {
+                // To skip many aborted records takes many rounds.
+                yield_to_io().await;
+            } else {
+                let watch = Watch::of_session(&shard.partitions, shard.id, agenda.news());
+                watch.fired(self.deadline).await;
             }
         }
+        self.session.state.borrow_mut().return_agenda(agenda);
         results
     }
 
-    /// Sorts the partitions of the session by their owners. Also returns the errors of the others.
-    fn locate(&self, shard: &Shard, access: &Access) -> (Owners, Results) {
-        let image = shard.image();
-        let mut topics = Topics::new(&image, access);
-        let (mut owners, mut errors) = (Owners::new(), Results::new());
-        for id in self.session.state.borrow_mut().partitions() {
+    /// Sorts partitions by their owners, and adds the errors of the others to the results. An error is final for this request.
+    fn locate(
+        &self,
+        image: &ClusterImage,
+        access: &Access,
+        due: Vec<(Slot, TopicPartition)>,
+        results: &mut Results,
+    ) -> Owners {
+        let (mut topics, mut owners) = (Topics::new(image, access), Owners::new());
+        for (slot, id) in due {
+            if results.get(&id).is_some_and(Result::is_err) {
+                continue;
+            }
             let topic = topics.readable(id.topic);
             let route = match topic.and_then(|topic| Ok(image.route(topic, id.partition)?)) {
                 Ok(route) => route,
                 Err(error) => {
-                    errors.insert(id, Err(error));
+                    results.insert(id, Err(error));
                     continue;
                 }
             };
-            self.session.visit(&image, route);
+            self.session.visit(image, route);
             match owners.iter_mut().find(|(owner, _)| *owner == route.owner) {
-                Some((_, partitions)) => partitions.push(id),
-                None => owners.push((route.owner, vec![id])),
+                Some((_, partitions)) => partitions.push((slot, id)),
+                None => owners.push((route.owner, vec![(slot, id)])),
             }
         }
-        (owners, errors)
+        owners
     }
 
     /// Asks the owners one after the other, because they share the request's limits, and a lock cannot be taken back.
-    /// Returns the number of record bytes.
     async fn ask(
         &self,
         shard: &Rc<Shard>,
-        owners: &Owners,
+        owners: Owners,
         only_counts: bool,
+        agenda: &mut Agenda,
         results: &mut Results,
-    ) -> usize {
-        let (mut budget, mut bytes) = (self.budget, 0);
-        for (owner, partitions) in owners {
-            let job = Box::new(AcquireJob {
+    ) -> Round {
+        let (mut budget, mut round) = (self.budget, Round::default());
+        for (owner, due) in owners {
+            let (slots, partitions) = due.iter().copied().unzip();
+            let job = AcquireJob {
                 member: self.session.member.clone(),
-                partitions: partitions.clone(),
+                partitions,
                 budget,
                 only_counts,
-            });
+            };
+            let news = agenda.news().clone();
+            let job = Box::new((job, Subscription { news, slots }));
             let answers = match budget.is_spent() {
-                true => partitions
+                true => due
                     .iter()
-                    .map(|_| Ok(SharePart::default()))
+                    .map(|_| (Ok(SharePart::default()), ALWAYS))
                     .collect(),
-                false => shard.ask(*owner, job).await.unwrap_or_default(),
+                false => shard.ask(owner, job).await.unwrap_or_default(),
             };
             let mut answers = answers.into_iter();
-            for id in partitions {
+            for (slot, id) in due {
                 // An owner that is shutting down has not answered.
-                let result = answers
-                    .next()
-                    .unwrap_or(Err(ErrorCode::NotLeaderOrFollower));
+                let unanswered = (Err(ErrorCode::NotLeaderOrFollower), ALWAYS);
+                let (result, until) = answers.next().unwrap_or(unanswered);
                 if let Ok(part) = &result {
                     budget.spend(part);
-                    bytes += part.record_bytes;
+                    round.add(part);
                 }
-                results.insert(*id, result);
+                agenda.rest(slot, until);
+                results.insert(id, result);
             }
         }
-        bytes
+        round
     }
+}
 
-    /// Waits until one of the share-partitions has changed, or until the deadline.
-    async fn watch(&self, shard: &Rc<Shard>, owners: &Owners, results: &Results) {
-        let seen = |id: &TopicPartition| Some((*id, results.get(id)?.as_ref().ok()?.seen));
-        let watch = |(owner, partitions): &(ShardId, Vec<TopicPartition>)| {
-            let job = ShareWatchJob {
-                member: self.session.member.clone(),
-                seen: partitions.iter().filter_map(seen).collect(),
-                deadline: self.deadline,
-            };
-            shard.ask(*owner, job)
-        };
-        let mut calls: Vec<_> = owners.iter().map(watch).collect();
-        let mut has_waited = false;
-        poll_fn(|cx| {
-            if calls.iter_mut().any(|it| Pin::new(it).poll(cx).is_ready()) {
-                return Poll::Ready(());
-            }
-            has_waited = true;
-            Poll::Pending
-        })
-        .await;
-        if !has_waited {
-            // To skip many aborted records takes many rounds.
-            yield_to_io().await;
-        }
+/// The sum of the answers for the partitions that were due.
+#[derive(Default)]
+struct Round {
+    bytes: usize,
+    /// False if all of them have failed.
+    has_answers: bool,
+    /// True if one could deliver new records.
+    is_ready: bool,
+    /// True if one needs another look, without waiting for news.
+    is_unsettled: bool,
+}
+
+impl Round {
+    fn add(&mut self, part: &SharePart) {
+        self.bytes += part.record_bytes;
+        self.has_answers = true;
+        self.is_ready |= part.seen.high_watermark.is_some();
+        self.is_unsettled |= part.seen.edition == 0;
     }
 }
 

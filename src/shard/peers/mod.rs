@@ -37,7 +37,7 @@ pub struct Clients {
     pub(crate) counts: Arc<ConnectionCounts>,
     pub admission: admission::Admission,
     pub sessions: RefCell<FetchSessions>,
-    /// Counts the changes of the cluster after which those sessions must read all their partitions again.
+    /// Counts the changes of the cluster after which those sessions, and share sessions, must read all their partitions again.
     pub(super) fetch_rules: Cell<u64>,
     /// The limits on memory, which stop the reading of requests.
     pub pressure: Rc<pressure::Pressure>,

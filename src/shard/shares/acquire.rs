@@ -3,21 +3,25 @@
 use std::future::Future;
 use std::pin::Pin;
 use std::rc::Rc;
+use std::sync::Arc;
 
-use crate::base::Offset;
+use crate::base::{MonoMs, Offset};
+use crate::fetch_session::news::{News, Slot};
 use crate::io::executor::yield_to_io;
 use crate::io::timer::TaskBell;
 use crate::limits::SHARE_READ_BYTES_MAX;
 use crate::log::locate::{BatchAt, Extent};
 use crate::log::transactions::Fate;
-use crate::node::calls::shard::{FetchItem, FetchJob, FetchPart, Reply};
+use crate::node::calls::shard::{FetchItem, FetchJob, FetchPart, Reply, Subscription};
 use crate::node::calls::share::{AcquireJob, Budget, Seen, SharePart, ShareResult, ShareWatchJob};
 use crate::protocol::ErrorCode;
 use crate::shard::hosted::Hosted;
+use crate::shard::hosted::subscribers::Audience;
 use crate::shard::partitions::watch::Watch;
 use crate::shard::shares::Shares;
 use crate::shard::shares::served::Served;
 use crate::shard::shares::{Settings, delays, pieces};
+use crate::share_partition::agenda::ALWAYS;
 use crate::share_partition::{Acquired, LogBatch, Span};
 
 /// The number of partitions to serve before other tasks of the core get their turn.
@@ -29,10 +33,30 @@ pub(crate) fn acquire(
     shares: &Rc<Shares>,
     job: AcquireJob,
 ) -> Pin<Box<dyn Future<Output = Reply>>> {
+    let results = acquire_all(shares, job, None);
+    Box::pin(async { Reply::ShareAcquire(results.await.into_iter().map(|it| it.0).collect()) })
+}
+
+/// The same for a session, which then hears of the next change of each share-partition.
+pub(crate) fn subscribe(
+    shares: &Rc<Shares>,
+    job: AcquireJob,
+    session: Subscription,
+) -> Pin<Box<dyn Future<Output = Reply>>> {
+    let results = acquire_all(shares, job, Some(session));
+    Box::pin(async { Reply::ShareSubscribe(results.await) })
+}
+
+/// Returns each result with the time until which its partition may rest.
+fn acquire_all(
+    shares: &Rc<Shares>,
+    job: AcquireJob,
+    session: Option<Subscription>,
+) -> impl Future<Output = Vec<(ShareResult, MonoMs)>> + use<> {
     let join = |partition: &_| shares.join(&job.member, *partition);
     let joined: Vec<_> = job.partitions.iter().map(join).collect();
     let shares = shares.clone();
-    Box::pin(async move {
+    async move {
         await_checks(&shares, joined.iter().flatten()).await;
         let settings = shares.settings(&job.member.group);
         let (mut results, mut budget) = (Vec::with_capacity(joined.len()), job.budget);
@@ -40,15 +64,16 @@ pub(crate) fn acquire(
             if index % PARTITIONS_PER_TURN == PARTITIONS_PER_TURN - 1 {
                 yield_to_io().await;
             }
-            let result = match served {
-                Ok(served) => acquire_one(&shares, &served, &job, budget, &settings).await,
-                Err(error) => Err(error),
+            let subscriber = session.as_ref().map(|it| (&it.news, it.slots[index]));
+            let (result, until) = match served {
+                Ok(served) => visit(&shares, &served, subscriber, &job, budget, &settings).await,
+                Err(error) => (Err(error), ALWAYS),
             };
             result.iter().for_each(|part| budget.spend(part));
-            results.push(result);
+            results.push((result, until));
         }
-        Reply::ShareAcquire(results)
-    })
+        results
+    }
 }
 
 /// Waits until these share-partitions are loaded, and compared with their stored states if that is due. So even an empty
@@ -59,18 +84,71 @@ pub(super) async fn await_checks(shares: &Shares, all: impl Iterator<Item = &Rc<
     }
 }
 
+/// Serves one share-partition, and subscribes the session to the changes that would help its member.
+async fn visit(
+    shares: &Rc<Shares>,
+    served: &Served,
+    subscriber: Option<(&Arc<News>, Slot)>,
+    job: &AcquireJob,
+    budget: Budget,
+    settings: &Settings,
+) -> (ShareResult, MonoMs) {
+    if let Some(error) = served.failure() {
+        shares.remove(served);
+        return (Err(error), ALWAYS);
+    }
+    if served.is_closed() {
+        // It tells of no further change. The next look loads it again.
+        return (Ok(SharePart::default()), ALWAYS);
+    }
+    let (seen, wanted) = look(served, Offset::ZERO, settings);
+    let until = idle_until(served, seen, settings);
+    let hosted = &served.hosted;
+    if let Some((news, slot)) = subscriber {
+        served.subscribe(news, slot);
+        if seen.high_watermark.is_some() {
+            hosted.subscribe(Audience::Consumers, news, slot);
+        }
+    }
+    let result = acquire_one(shares, served, (seen, wanted), job, budget, settings).await;
+    let may_wait = |part: &SharePart| {
+        let is_served = wanted.is_some() && (budget.is_spent() || !part.acquired.is_empty());
+        part.seen.high_watermark.is_some() && !is_served
+    };
+    if subscriber.is_some() && result.as_ref().is_ok_and(may_wait) {
+        // New records become readable only with a sync.
+        let mut state = hosted.state.borrow_mut();
+        state.set_awaited(true);
+        if state.has_unreadable() {
+            shares.hub.partitions.storage.mark_dirty(hosted);
+        }
+    }
+    (result, until)
+}
+
+/// A share-partition without available records and without locks needs no look until its next comparison with the stored state.
+/// One with locks needs each look, because they belong to the session in which their member has last fetched.
+fn idle_until(served: &Served, seen: Seen, settings: &Settings) -> MonoMs {
+    let is_idle = |end: Offset| {
+        served.with(|state| {
+            state.next_offset(&settings.rules) >= Some(end) && state.next_expiry().is_none()
+        })
+    };
+    match seen.high_watermark.and_then(is_idle) {
+        Some(true) => served.stale_at(),
+        Some(false) | None => ALWAYS,
+    }
+}
+
+/// Acquires the records that a [`look`] has just found.
 async fn acquire_one(
     shares: &Rc<Shares>,
     served: &Served,
+    (seen, wanted): (Seen, Option<(Offset, Offset)>),
     job: &AcquireJob,
     budget: Budget,
     settings: &Settings,
 ) -> ShareResult {
-    if let Some(error) = served.failure() {
-        shares.remove(served);
-        return Err(error);
-    }
-    let (seen, wanted) = look(served, Offset::ZERO, settings);
     let mut part = SharePart {
         seen,
         ..SharePart::default()

@@ -33,7 +33,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::TopicPartition;
-use crate::limits::{CACHED_SHARE_GROUPS_MAX, SHARE_CHECK_INTERVAL_MS};
+use crate::limits::CACHED_SHARE_GROUPS_MAX;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::ShareGroupSettings;
 use crate::node::calls::share::Member;
@@ -140,7 +140,7 @@ impl Shares {
         let now = self.hub.now().mono;
         if let Some(served) = self.get(group, partition) {
             // The group may have been empty, and its offsets reset, while an old session has kept the share-partition.
-            let is_stale = served.checked_at.get().plus_ms(SHARE_CHECK_INTERVAL_MS) <= now;
+            let is_stale = served.stale_at() <= now;
             if served.join(member) || (is_stale && !served.is_check_due()) {
                 served.ask_for_check(now);
             }
@@ -150,7 +150,8 @@ impl Shares {
             group: group.clone(),
             partition,
         };
-        let served = Rc::new(Served::new(key, hosted, self.hub.number(), now));
+        let storage = self.hub.partitions.storage.clone();
+        let served = Rc::new(Served::new(key, hosted, storage, self.hub.number(), now));
         let mut all = self.served.borrow_mut();
         let groups = all.entry(partition).or_default();
         groups.insert(group.clone(), served.clone());

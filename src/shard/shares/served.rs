@@ -3,28 +3,34 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use crate::base::MonoMs;
+use crate::fetch_session::news::{News, Slot};
 use crate::io::timer::{TaskBell, in_time};
-use crate::limits::SHARE_CHECK_WAIT_MS_MAX;
+use crate::limits::{SHARE_CHECK_INTERVAL_MS, SHARE_CHECK_WAIT_MS_MAX};
 use crate::node::calls::share::{Member, SessionId};
 use crate::protocol::ErrorCode;
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
 use crate::shard::hosted::Hosted;
 use crate::shard::shares::outbox::Outbox;
+use crate::shard::storage::Storage;
 use crate::share_partition::SharePartition;
 use crate::share_state::{ShareKey, StateError};
 
 pub(crate) struct Served {
     pub key: ShareKey,
     pub hosted: Rc<Hosted>,
+    /// It wakes the fetches that have got news.
+    storage: Rc<Storage>,
     phase: RefCell<Phase>,
     /// The members that have fetched, each with its latest session.
     members: RefCell<BTreeMap<Arc<str>, SessionId>>,
     /// See [`Seen`](crate::node::calls::share::Seen).
     edition: Cell<u64>,
-    /// The fetches that wait for the next edition.
+    /// The sessions that want to hear of the next edition. Each look renews a subscription.
+    subscribers: RefCell<Vec<(Weak<News>, Slot)>>,
+    /// The other tasks that wait for the next edition.
     pub watchers: RefCell<BTreeMap<u64, Rc<TaskBell>>>,
     /// The requests that wait for the next write.
     pub writers: RefCell<Vec<Sender<Result<(), StateError>>>>,
@@ -53,13 +59,21 @@ enum Phase {
 }
 
 impl Served {
-    pub(crate) fn new(key: ShareKey, hosted: Rc<Hosted>, edition: u64, now: MonoMs) -> Served {
+    pub(crate) fn new(
+        key: ShareKey,
+        hosted: Rc<Hosted>,
+        storage: Rc<Storage>,
+        edition: u64,
+        now: MonoMs,
+    ) -> Served {
         Served {
             key,
             hosted,
+            storage,
             phase: RefCell::new(Phase::Loading(Vec::new())),
             members: RefCell::default(),
             edition: Cell::new(edition),
+            subscribers: RefCell::default(),
             watchers: RefCell::default(),
             writers: RefCell::default(),
             checkers: RefCell::default(),
@@ -121,12 +135,24 @@ impl Served {
         self.wake_watchers();
     }
 
+    /// Has a session hear of the next edition, or of the end of the share-partition.
+    pub(crate) fn subscribe(&self, news: &Arc<News>, slot: Slot) {
+        let mut subscribers = self.subscribers.borrow_mut();
+        subscribers.retain(|(it, _)| it.strong_count() > 0 && it.as_ptr() != Arc::as_ptr(news));
+        subscribers.push((Arc::downgrade(news), slot));
+    }
+
     /// The result of the write with the changes that were just made.
     pub(crate) fn next_write(&self) -> Receiver<Result<(), StateError>> {
         let (sender, receiver) = oneshot();
         self.writers.borrow_mut().push(sender);
         self.keeper.ring();
         receiver
+    }
+
+    /// The time from which a fetch has the state compared with the stored one.
+    pub(crate) fn stale_at(&self) -> MonoMs {
+        self.checked_at.get().plus_ms(SHARE_CHECK_INTERVAL_MS)
     }
 
     /// Has the state compared with the stored one. The share-partition is closed if they differ.
@@ -180,5 +206,10 @@ impl Served {
 
     fn wake_watchers(&self) {
         self.watchers.borrow().values().for_each(|bell| bell.ring());
+        for (news, slot) in self.subscribers.borrow_mut().drain(..) {
+            if let Some(waiter) = news.upgrade().and_then(|news| news.tell(slot)) {
+                self.storage.watchers.wake_soon(waiter);
+            }
+        }
     }
 }

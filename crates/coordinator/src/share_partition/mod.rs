@@ -15,6 +15,8 @@
 
 mod acknowledge;
 mod acquire;
+#[doc(hidden)]
+pub mod agenda;
 pub mod dead_letter;
 pub mod delay;
 pub mod digest;

@@ -1,5 +1,6 @@
 //! Single rules, and random histories beside a model that has one entry for each offset.
 
+mod agendas;
 mod delays;
 mod model;
 

@@ -38,6 +38,9 @@ pub enum Call {
     Watch(WatchJob),
     /// Acquire records for a member of a share group.
     ShareAcquire(Box<AcquireJob>),
+    /// The same for a session, which then hears of the next change of each share-partition.
+    #[doc(hidden)]
+    ShareSubscribe(Box<(AcquireJob, Subscription)>),
     /// Wait until a member of a share group may be able to acquire records.
     ShareWatch(ShareWatchJob),
     /// End the locks of a member of a share group.
@@ -78,6 +81,9 @@ pub enum Reply {
     Watch(()),
     /// For [`Call::ShareAcquire`].
     ShareAcquire(Vec<ShareResult>),
+    /// For [`Call::ShareSubscribe`]: each result with the time until which its partition may rest.
+    #[doc(hidden)]
+    ShareSubscribe(Vec<(ShareResult, MonoMs)>),
     /// For [`Call::ShareWatch`].
     ShareWatch(()),
     /// For [`Call::ShareAcknowledge`], when the changes are durable.
@@ -113,6 +119,7 @@ questions! { Call => Reply;
     FetchJob: Fetch -> FetchResult;
     WatchJob: Watch -> ();
     Box<AcquireJob>: ShareAcquire -> Vec<ShareResult>;
+    Box<(AcquireJob, Subscription)>: ShareSubscribe -> Vec<(ShareResult, MonoMs)>;
     ShareWatchJob: ShareWatch -> ();
     Vec<Acknowledge>: ShareAcknowledge -> Vec<Result<(), StateError>>;
     Vec<Leave>: ShareLeave -> Vec<Result<(), StateError>>;
@@ -162,7 +169,7 @@ impl super::Question for (FetchJob, Option<Subscription>) {
     }
 }
 
-/// The session that a [`FetchJob`] reads for.
+/// The session that a [`FetchJob`] or an [`AcquireJob`] reads for.
 #[doc(hidden)]
 pub struct Subscription {
     pub news: Arc<News>,

@@ -1,0 +1,175 @@
+//! A share session skips its idle partitions, and still hears of all that happens to them.
+
+use std::time::Duration;
+
+use kafka_protocol::messages::share_fetch_request::{
+    AcknowledgementBatch, FetchPartition, FetchTopic,
+};
+use kafka_protocol::messages::{GroupId, ShareFetchRequest};
+
+use crate::common::groups::{find_request, share_join};
+use crate::common::wire::{Connection, batch, produce_request, text};
+use crate::common::{Broker, Options, is_ringlog, topics, wait_for, wait_until};
+
+const LIMIT: Duration = Duration::from_secs(20);
+const PARTITIONS: i32 = 4;
+const RELEASE: i8 = 2;
+
+/// A partition of an answer, its error, and the delivery count of its first acquired record.
+type Answered = (i32, i16, Option<i16>);
+
+struct Queue {
+    broker: Broker,
+    admin: Connection,
+    topic: FetchTopic,
+}
+
+struct Member {
+    connection: Connection,
+    request: ShareFetchRequest,
+}
+
+impl Queue {
+    fn start() -> Option<Queue> {
+        let options = Options::default()
+            .set("share.coordinator.state.topic.num.partitions", 1)
+            .set("offsets.topic.num.partitions", 1)
+            .set("group.share.assignment.interval.ms", 0);
+        let broker = is_ringlog().then(|| Broker::start(options))?;
+        let mut admin = broker.connect();
+        admin.create_topic("t", PARTITIONS, &[]);
+        admin.configure(32, "g", "share.auto.offset.reset", Some("earliest"));
+        let join = share_join("g", "a", "t");
+        let assigned = wait_for("the assignment", LIMIT, || {
+            admin.call(0, &find_request("g", 0));
+            admin.call(1, &join).assignment?.topic_partitions.pop()
+        });
+        let topic = FetchTopic::default().with_topic_id(assigned.topic_id);
+        Some(Queue {
+            broker,
+            admin,
+            topic,
+        })
+    }
+
+    /// A session that has looked at all partitions, and has found no records.
+    fn idle_member(&self, id: &str) -> Member {
+        let all = (0..PARTITIONS).map(|it| FetchPartition::default().with_partition_index(it));
+        let request = ShareFetchRequest::default()
+            .with_group_id(Some(GroupId(text("g"))))
+            .with_member_id(Some(text(id)))
+            .with_max_bytes(1 << 20)
+            .with_max_records(100)
+            .with_topics(vec![self.topic.clone().with_partitions(all.collect())]);
+        let connection = self.broker.connect();
+        let mut member = Member {
+            connection,
+            request,
+        };
+        assert_eq!(member.fetch(1, false).len(), PARTITIONS as usize);
+        assert_eq!(member.fetch(1, false), []);
+        member
+    }
+
+    fn produce(&mut self, partition: i32, acks: i16) {
+        let request = produce_request("t", partition, acks, batch(&[&[b'x'; 530]]));
+        let response = self.admin.call(7, &request);
+        assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
+    }
+
+    /// Lets a member wait for so many bytes.
+    fn park(&self, member: &mut Member, min_bytes: i32) {
+        member.send(min_bytes, true);
+        wait_until("the fetch to wait", LIMIT, || {
+            self.broker.metric("ringlog_parked_fetches") > 0
+        });
+    }
+}
+
+impl Member {
+    /// A fetch that waits does so for longer than any test.
+    fn send(&mut self, min_bytes: i32, waits: bool) {
+        self.request.min_bytes = min_bytes;
+        self.request.max_wait_ms = if waits { 600_000 } else { 0 };
+        self.connection.send(1, &self.request);
+        self.request.share_session_epoch += 1;
+        self.request.topics.clear();
+    }
+
+    fn answer(&mut self) -> Vec<Answered> {
+        let response = self.connection.answer::<ShareFetchRequest>(1, LIMIT);
+        assert_eq!(response.error_code, 0);
+        let partitions = response.responses.iter().flat_map(|it| &it.partitions);
+        let partitions = partitions.map(|it| {
+            let count = it.acquired_records.first().map(|it| it.delivery_count);
+            (it.partition_index, it.error_code, count)
+        });
+        partitions.collect()
+    }
+
+    fn fetch(&mut self, min_bytes: i32, waits: bool) -> Vec<Answered> {
+        self.send(min_bytes, waits);
+        self.answer()
+    }
+}
+
+#[test]
+fn each_idle_partition_delivers_its_next_record_at_once() {
+    let Some(mut queue) = Queue::start() else {
+        return;
+    };
+    let mut member = queue.idle_member("a");
+    assert_eq!(member.fetch(0, true), [], "it needs no bytes");
+    for partition in 0..PARTITIONS {
+        queue.produce(partition, -1);
+        assert_eq!(member.fetch(1, false), [(partition, 0, Some(1))]);
+    }
+}
+
+#[test]
+fn records_without_a_sync_add_up_across_cores() {
+    let Some(mut queue) = Queue::start() else {
+        return;
+    };
+    let mut member = queue.idle_member("a");
+    queue.park(&mut member, 1500);
+    for partition in [3, 0, 1] {
+        queue.produce(partition, 1);
+    }
+    assert_eq!(member.answer(), [0, 1, 3].map(|it| (it, 0, Some(1))));
+}
+
+#[test]
+fn a_record_that_another_member_gives_back_ends_the_wait() {
+    let Some(mut queue) = Queue::start() else {
+        return;
+    };
+    let (mut first, mut second) = (queue.idle_member("a"), queue.idle_member("b"));
+    queue.produce(0, -1);
+    assert_eq!(first.fetch(1, true), [(0, 0, Some(1))]);
+    queue.park(&mut second, 1);
+    let release = AcknowledgementBatch::default().with_acknowledge_types(vec![RELEASE]);
+    let partition = FetchPartition::default().with_acknowledgement_batches(vec![release]);
+    first.request.topics = vec![queue.topic.clone().with_partitions(vec![partition])];
+    first.request.max_records = 0;
+    assert_eq!(first.fetch(1, false), [(0, 0, None)]);
+    assert_eq!(second.answer(), [(0, 0, Some(2))]);
+    first.request.max_records = 1;
+    queue.park(&mut first, 1);
+    drop(second);
+    assert_eq!(first.answer(), [(0, 0, Some(3))]);
+}
+
+#[test]
+fn the_deletion_of_its_topic_ends_the_wait() {
+    let Some(mut queue) = Queue::start() else {
+        return;
+    };
+    let mut member = queue.idle_member("a");
+    queue.park(&mut member, 1);
+    assert_eq!(topics::delete(&mut queue.admin, "t"), 0);
+    for answer in [member.answer(), member.fetch(1, true)] {
+        let failed = answer.iter().filter(|(_, error, _)| *error != 0);
+        assert_eq!(failed.count(), PARTITIONS as usize, "{answer:?}");
+    }
+}
