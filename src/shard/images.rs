@@ -40,14 +40,14 @@ impl Shard {
         let old = self.partitions.replace_image(update.image.clone());
         let mut removed = Vec::new();
         let steps = plan(self.id, &old, update);
+        let has_new_settings = !Arc::ptr_eq(old.settings(), update.image.settings());
         for step in &steps {
-            removed.extend(self.carry_out(step));
+            removed.extend(self.carry_out(step, has_new_settings));
         }
         self.replication.report_tiered(&steps);
         if update.changes.brokers {
             self.partitions.renew_replicas();
         }
-        let has_new_settings = !Arc::ptr_eq(old.settings(), update.image.settings());
         if has_new_settings {
             self.clients.settings_bell.ring();
         }
@@ -78,12 +78,17 @@ impl Shard {
     }
 
     /// Carries out one step. Returns the partition if its files must be deleted.
-    fn carry_out(self: &Rc<Self>, step: &Step<'_>) -> Option<Rc<Hosted>> {
+    fn carry_out(self: &Rc<Self>, step: &Step<'_>, has_new_settings: bool) -> Option<Rc<Hosted>> {
         let (id, partitions) = (step.id(), &self.partitions);
         if let Change::Create { epoch } = step.change {
             partitions.create(id, step.topic, epoch);
         }
         let hosted = partitions.get(id)?;
+        if !has_new_settings && step.is_about_others(&hosted.topic.borrow()) {
+            // Otherwise each partition could keep another old copy of the topic alive.
+            hosted.topic.replace(step.topic.clone());
+            return None;
+        }
         if !matches!(step.change, Change::Configure) {
             self.shares.resign(id);
         }

@@ -44,6 +44,15 @@ impl Step<'_> {
             partition: self.partition,
         }
     }
+
+    /// True if the step only says that other partitions of the topic have changed. The broker's settings must be the same.
+    #[doc(hidden)]
+    pub fn is_about_others(&self, before: &Topic) -> bool {
+        self.change == Change::Configure
+            && before.partition(self.partition) == self.topic.partition(self.partition)
+            && before.config == self.topic.config
+            && before.overrides == self.topic.overrides
+    }
 }
 
 /// The steps for a shard of this node from the old image to the new one, in their order.
@@ -223,6 +232,28 @@ mod tests {
         let grown = [(0, Configure), followed[0], followed[1]];
         check(&all[..1], &all, &grown);
         check(&all, &all, &[(0, Configure), (1, Configure)]);
+    }
+
+    #[test]
+    fn a_change_of_one_partition_does_not_concern_the_others() {
+        let old = image(&[on(&[ME, OTHER], HERE, 0), on(&[ME, OTHER], HERE, 0)]);
+        let before = old.topic_by_id(TOPIC).unwrap();
+        let concerned = |change: fn(&mut Topic)| {
+            let mut topic = Topic::clone(before);
+            change(&mut topic);
+            let (topic, mut steps) = (Arc::new(topic), Vec::new());
+            let (node, shard) = (NodeId(ME), HERE);
+            Place { node, shard }.compare(Some(before), Some(&topic), &mut steps);
+            steps.retain(|step| !step.is_about_others(before));
+            Vec::from_iter(steps.iter().map(|step| step.partition.get()))
+        };
+        assert_eq!(concerned(|it| it.partitions[1].isr.truncate(1)), [1]);
+        assert_eq!(concerned(|it| it.partitions[0].leader_epoch.0 += 1), [0, 0]);
+        assert_eq!(
+            concerned(|it| it.partitions.push(it.partitions[0].clone())),
+            [2, 2]
+        );
+        assert_eq!(concerned(|it| it.config.segment_ms -= 1), [0, 1]);
     }
 
     #[test]
