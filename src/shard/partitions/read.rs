@@ -20,7 +20,7 @@ use crate::shard::hosted::subscribers::Audience;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::closest::closest;
 use crate::shard::partitions::pieces::{Bound, Rest, read_pieces};
-use crate::shard::partitions::watch::{Watch, until_readable};
+use crate::shard::partitions::watch::{Watch, await_records, until_readable};
 
 /// The number of partitions to read before other tasks of the core get their turn.
 const READS_PER_TURN: usize = 256;
@@ -215,15 +215,6 @@ async fn read_one(
         end,
         available_bytes,
     })
-}
-
-/// Has new records synced, because a consumer will wait for them.
-fn await_records(partitions: &Partitions, hosted: &Rc<Hosted>) {
-    let mut state = hosted.state.borrow_mut();
-    state.set_awaited(true);
-    if state.has_unreadable() {
-        partitions.storage.mark_dirty(hosted);
-    }
 }
 
 /// Checks the client's epochs, and returns the partition's offsets. The fetch of a follower says what it has.

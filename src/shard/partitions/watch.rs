@@ -10,6 +10,7 @@ use crate::io::timer::TaskBell;
 use crate::limits::{CROWDED_WATCH_MS, READABLE_WAIT_MS_MAX};
 use crate::node::calls::shard::Follower;
 use crate::quota::Copies;
+use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 
 /// Watches partitions until it is dropped.
@@ -114,6 +115,15 @@ impl Watch {
         self.bell
             .rung_within(Some(Duration::from_millis(left)))
             .await;
+    }
+}
+
+/// Has new records synced, because a consumer will wait for them.
+pub(crate) fn await_records(partitions: &Partitions, hosted: &Rc<Hosted>) {
+    let mut state = hosted.state.borrow_mut();
+    state.set_awaited(true);
+    if state.has_unreadable() {
+        partitions.storage.mark_dirty(hosted);
     }
 }
 

@@ -17,7 +17,7 @@ use crate::node::calls::share::{AcquireJob, Budget, Seen, SharePart, ShareResult
 use crate::protocol::ErrorCode;
 use crate::shard::hosted::Hosted;
 use crate::shard::hosted::subscribers::Audience;
-use crate::shard::partitions::watch::Watch;
+use crate::shard::partitions::watch::{Watch, await_records};
 use crate::shard::shares::Shares;
 use crate::shard::shares::served::Served;
 use crate::shard::shares::{Settings, delays, pieces};
@@ -116,12 +116,7 @@ async fn visit(
         part.seen.high_watermark.is_some() && !is_served
     };
     if subscriber.is_some() && result.as_ref().is_ok_and(may_wait) {
-        // New records become readable only with a sync.
-        let mut state = hosted.state.borrow_mut();
-        state.set_awaited(true);
-        if state.has_unreadable() {
-            shares.hub.partitions.storage.mark_dirty(hosted);
-        }
+        await_records(&shares.hub.partitions, hosted);
     }
     (result, until)
 }
