@@ -26,6 +26,7 @@ proofs=(
     ReplayPassesHoles:70
     ReplayIsNotSynced:2
     ReplayIntoSealed:135
+    ReportBeforeSync:1
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then

@@ -33,6 +33,12 @@ pub const FOLLOWER_RETRY_MS: u64 = 100;
 /// The time between two looks of a follower at all its partitions. In between, it looks only at those that may have changed.
 pub(crate) const FOLLOWER_SURVEY_MS: i64 = 500;
 
+/// How long a fetcher keeps a connection that it does not need. A firewall may forget a silent one, and the next fetch would hang.
+pub(crate) const FOLLOWER_IDLE_MS_MAX: i64 = 2_000;
+
+/// The least that a push counts in the window. That bounds the number of those that wait.
+pub(crate) const STREAM_PUSH_BYTES_MIN: usize = 2 << 10;
+
 /// The pushed bytes that may wait for a follower's disk. The stream then stands still.
 pub(crate) const STREAM_WINDOW_BYTES: usize = 8 << 20;
 

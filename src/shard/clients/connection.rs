@@ -99,12 +99,7 @@ pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, 
     }
     match poll_fn(|cx| connection.poll(cx)).await {
         End::Stream(opening) => {
-            (connection.shard).begin_stream(
-                opening,
-                &mut connection.socket,
-                &connection.peer,
-                counted,
-            );
+            (connection.shard).begin_stream(opening, &mut connection.socket, &connection.peer);
         }
         end => connection.log_end(end),
     }

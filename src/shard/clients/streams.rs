@@ -1,5 +1,7 @@
 //! The connection of a follower that has asked for a [stream](crate::shard::replicas::stream). After its login, it moves to the
 //! core that the follower has named, and is no longer used for requests.
+//!
+//! It then no longer counts in the limits on connections. Many streams would otherwise keep out the fetches that they depend on.
 
 use std::future::poll_fn;
 use std::rc::Rc;
@@ -11,7 +13,6 @@ use crate::io::tls::Channel;
 use crate::metrics::Cause;
 use crate::node::calls::{Message, Streaming};
 use crate::protocol::ApiKey;
-use crate::quota::Counted;
 use crate::shard::Shard;
 use crate::shard::peers::peer::{Peer, Port};
 use crate::shard::peers::session::Session;
@@ -25,7 +26,6 @@ impl Shard {
         opening: Opening,
         channel: &mut Channel,
         peer: &Peer,
-        counted: Box<Counted>,
     ) {
         if !self.may_stream(peer) {
             return;
@@ -36,7 +36,7 @@ impl Shard {
         };
         let streaming = Box::new(Streaming {
             channel,
-            counted,
+            listener: peer.listener.clone(),
             follower: opening.follower,
             principal: peer.principal(),
             login_end: peer.session.end(),
@@ -61,12 +61,12 @@ impl Shard {
         self.metrics.place_here();
         let Streaming {
             channel,
-            counted,
+            listener,
             follower,
             principal,
             login_end,
         } = *streaming;
-        let (listener, source) = (counted.listener().clone(), channel.peer());
+        let source = channel.peer();
         let (session, audit) = (Session::new(None), self.clients.audit.clone());
         let peer = Rc::new(Peer::new(source, listener, Port::Shared, session, audit));
         peer.principal.replace(principal);

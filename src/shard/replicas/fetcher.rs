@@ -18,8 +18,8 @@ use crate::io::executor::yield_to_io;
 use crate::io::timer::sleep;
 use crate::kraft::follower_fetch_version;
 use crate::limits::{
-    ASIDE_CHECK_MS, COPIED_BYTES_PER_TURN, COPIED_PARTITIONS_PER_TURN, FOLLOWER_RETRY_MS,
-    FOLLOWER_SAFE_MS_MAX, FOLLOWER_SURVEY_MS,
+    ASIDE_CHECK_MS, COPIED_BYTES_PER_TURN, COPIED_PARTITIONS_PER_TURN, FOLLOWER_IDLE_MS_MAX,
+    FOLLOWER_RETRY_MS, FOLLOWER_SAFE_MS_MAX, FOLLOWER_SURVEY_MS,
 };
 use crate::metadata::ClusterImage;
 use crate::node::calls::shard::Follower;
@@ -120,7 +120,7 @@ impl Leader {
     async fn run(self: Rc<Self>, replication: Rc<Replication>) {
         let (mut link, mut ready) = (None::<(Link, Session)>, Ready::default());
         let mut streams = Streams::new(&replication.partitions, self.node, &self.returned);
-        let bell = &self.returned.bell;
+        let (bell, mut link_end) = (&self.returned.bell, MonoMs(0));
         loop {
             if self.followed.borrow().is_empty() {
                 (link, ready) = (None, Ready::default());
@@ -136,9 +136,8 @@ impl Leader {
                     false => FOLLOWER_RETRY_MS,
                 };
                 bell.rung_within(Some(Duration::from_millis(ms))).await;
-                // The leader closes a connection that is idle for long.
                 if let Some((idle, _)) = &mut link
-                    && idle.has_ended().await
+                    && (link_end < clock::now().mono || idle.has_ended().await)
                 {
                     link = None;
                 }
@@ -148,7 +147,10 @@ impl Leader {
                 .ask(&replication.partitions, &mut link, &mut ready, &stalled)
                 .await
             {
-                Ok(()) => self.is_lost.set(false),
+                Ok(()) => {
+                    self.is_lost.set(false);
+                    link_end = clock::now().mono.plus_ms(FOLLOWER_IDLE_MS_MAX);
+                }
                 Err(error) => {
                     link = None;
                     if !self.is_lost.replace(true) {

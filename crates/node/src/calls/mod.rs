@@ -54,8 +54,7 @@ use shard::{Call, Follower, Reply};
 #[doc(hidden)]
 pub struct Streaming {
     pub channel: Detached,
-    /// Its place in the limits on connections.
-    pub counted: Box<Counted>,
+    pub listener: Arc<str>,
     pub follower: Follower,
     pub principal: Arc<Principal>,
     pub login_end: Option<MonoMs>,

@@ -29,7 +29,10 @@ impl Ready {
     pub(super) fn begin_survey(&mut self, now: MonoMs) {
         self.all.clear();
         self.changed = None;
-        self.survey_due = now.plus_ms(FOLLOWER_SURVEY_MS);
+        // An extra one must not put off the regular one, which also offers seats in streams.
+        if self.is_survey_due(now) {
+            self.survey_due = now.plus_ms(FOLLOWER_SURVEY_MS);
+        }
     }
 
     /// With `None`, the partition is not fetched.
@@ -75,6 +78,15 @@ fn in_turn<K: Ord + Copy, V>(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn extra_surveys_do_not_put_off_the_regular_one() {
+        let mut ready = Ready::default();
+        for ms in 0..FOLLOWER_SURVEY_MS {
+            ready.begin_survey(MonoMs(0).plus_ms(ms));
+        }
+        assert!(ready.is_survey_due(MonoMs(0).plus_ms(FOLLOWER_SURVEY_MS)));
+    }
 
     #[test]
     fn each_partition_has_its_turn() {

@@ -117,6 +117,7 @@ impl Feed {
                 count += 1;
                 match report? {
                     Report::Join(number, joining) => self.join(number, joining, now),
+                    Report::Holds(number, held) if self.is_overtaken(number, held) => {}
                     Report::Holds(number, held) => self.holds(number, held, None, now),
                     Report::Leave(number) => drop(self.seats.remove(&number)),
                 }
@@ -151,6 +152,15 @@ impl Feed {
         self.seats.insert(number, seat);
         self.holds(number, joining.held, joining.last_epoch, now);
         self.look_at(number);
+    }
+
+    /// True if a fetch has told more already. It has its own connection, so it can pass the last reports of a seat.
+    fn is_overtaken(&self, number: Number, held: Held) -> bool {
+        let is_further = |(node, end)| node == self.follower.node && held.safe_end < end;
+        self.seats.get(&number).is_some_and(|seat| {
+            let state = seat.hosted.state.borrow();
+            state.readers(held.safe_end).any(is_further)
+        })
     }
 
     /// A report counts like a fetch from the end of the safe records.

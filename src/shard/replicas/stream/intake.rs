@@ -17,13 +17,14 @@ use crate::io::executor::give_way;
 use crate::io::timer::{Sleep, TaskBell, sleep};
 use crate::limits::{
     COPIED_BYTES_PER_TURN, COPIED_PARTITIONS_PER_TURN, FOLLOWER_SAFE_MS_MAX,
-    PEER_RESPONSE_BYTES_MAX, PEER_RESPONSE_MS_MAX, STREAM_WINDOW_BYTES,
+    PEER_RESPONSE_BYTES_MAX, PEER_RESPONSE_MS_MAX, STREAM_PUSH_BYTES_MIN, STREAM_WINDOW_BYTES,
 };
 use crate::protocol::ErrorCode;
 use crate::quota::Copies;
 use crate::shard::calls::duplex::Duplex;
 use crate::shard::calls::link::Link;
 use crate::shard::calls::oneshot::Receiver;
+use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 
@@ -163,18 +164,28 @@ impl Intake {
     }
 
     /// Ends a seat. Returns its partition, unless it has ended before.
-    pub(super) fn leave(&self, number: Number) -> Option<TopicPartition> {
+    pub(super) fn leave(&self, number: Number) -> Option<Rc<Hosted>> {
         let seat = self.seats.borrow_mut().remove(&number)?;
         self.partitions.metrics.streamed_replicas.decrement();
         self.say(Report::Leave(number));
-        Some(seat.hosted.id)
+        Some(seat.hosted)
     }
 
     fn give_back(&self, number: Number, owner: Option<ShardId>) {
-        if let Some(id) = self.leave(number) {
-            self.returned.list.borrow_mut().push((id, owner));
-            self.returned.bell.ring();
-        }
+        let Some(hosted) = self.leave(number) else {
+            return;
+        };
+        let returned = self.returned.clone();
+        returned.list.borrow_mut().push((hosted.id, owner));
+        // It can be fetched as soon as its last records are safe.
+        spawn(async move {
+            let is_settled = || {
+                let state = hosted.state.borrow();
+                state.may_fetch() || !state.may_copy()
+            };
+            hosted.progress.until(is_settled).await;
+            returned.bell.ring();
+        });
     }
 
     fn say(&self, report: Report) {
@@ -286,8 +297,9 @@ impl Taker {
                 let Some(safe) = intake.append(number, offsets, records) else {
                     return intake.give_back(number, None);
                 };
-                self.waiting.push((number, safe, records.len()));
-                self.waiting_bytes += records.len();
+                let bytes = records.len().max(STREAM_PUSH_BYTES_MIN);
+                self.waiting.push((number, safe, bytes));
+                self.waiting_bytes += bytes;
             }
             Push::Dropped(number, owner) => intake.give_back(number, owner),
             Push::RollCall => {
