@@ -10,9 +10,9 @@ cd "$(dirname "$0")/.."
 
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
-    StaleAbortsCount:31
+    StaleAbortsCount:33
     OrphansCount:62
-    RepairKeepsPrefix:211
+    RepairKeepsPrefix:172
     AbsenceKeepsPrefix:1
     CutKeepsProducers:79
     TruncationKeepsEntries:1
