@@ -62,12 +62,15 @@ struct Seat {
     reported: Held,
 }
 
+/// Hears when the records of a push are safe.
+type Safe = Receiver<Result<(), ErrorCode>>;
+
 /// The task of a stream.
 struct Taker {
     intake: Rc<Intake>,
     duplex: Duplex,
     /// The pushes that wait for the disk, each with its bytes.
-    waiting: Vec<(Number, Receiver<Result<(), ErrorCode>>, usize)>,
+    waiting: Vec<(Number, Safe, usize)>,
     waiting_bytes: usize,
     /// Runs while those fill the window.
     patience: Option<Sleep>,
@@ -214,12 +217,7 @@ impl Intake {
     }
 
     /// Appends pushed batches. `None` if the log does not end where the leader expects it afterwards. A fetch then finds the cause.
-    fn append(
-        &self,
-        number: Number,
-        offsets: Offsets,
-        records: &[u8],
-    ) -> Option<Receiver<Result<(), ErrorCode>>> {
+    fn append(&self, number: Number, offsets: Offsets, records: &[u8]) -> Option<Safe> {
         let hosted = {
             let mut seats = self.seats.borrow_mut();
             let seat = seats.get_mut(&number).filter(|seat| seat.is_valid())?;
