@@ -26,6 +26,9 @@ pub struct FetchedRecords<'a> {
     pub log_start: Offset,
 }
 
+/// Hears when copied records are as safe as their topic requires.
+pub(super) type Safe = Receiver<Result<(), ErrorCode>>;
+
 impl FetchedRecords<'_> {
     pub(super) fn first(&self) -> Option<BatchView<'_>> {
         BatchView::first(self.records).ok()
@@ -59,7 +62,7 @@ impl Hosted {
         self: &Rc<Self>,
         partitions: &Rc<Partitions>,
         fetched: &FetchedRecords<'_>,
-    ) -> Result<Receiver<Result<(), ErrorCode>>, AppendError> {
+    ) -> Result<Safe, AppendError> {
         let mut effects = Effects::new();
         let mut records = fetched.records;
         if self.state.borrow().is_accepted_unseen(fetched.log_start) {

@@ -12,10 +12,9 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::PartitionData;
 use crate::quota::Copies;
 use crate::shard::calls::link::Link;
-use crate::shard::calls::oneshot::Receiver;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
-use crate::shard::replicas::copy::FetchedRecords;
+use crate::shard::replicas::copy::{FetchedRecords, Safe};
 use crate::shard::replicas::offsets::{EARLIEST, LATEST, leaders_offsets};
 
 /// A partition in a request.
@@ -25,8 +24,6 @@ pub(super) struct Asked {
     pub epoch: LeaderEpoch,
     pub offset: Offset,
 }
-
-type Safe = Receiver<Result<(), ErrorCode>>;
 
 impl Asked {
     /// False if the partition has another role or another end by now.

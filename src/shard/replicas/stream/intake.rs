@@ -19,14 +19,13 @@ use crate::limits::{
     COPIED_BYTES_PER_TURN, COPIED_PARTITIONS_PER_TURN, FOLLOWER_SAFE_MS_MAX,
     PEER_RESPONSE_BYTES_MAX, PEER_RESPONSE_MS_MAX, STREAM_PUSH_BYTES_MIN, STREAM_WINDOW_BYTES,
 };
-use crate::protocol::ErrorCode;
 use crate::quota::Copies;
 use crate::shard::calls::duplex::Duplex;
 use crate::shard::calls::link::Link;
-use crate::shard::calls::oneshot::Receiver;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
+use crate::shard::replicas::copy::Safe;
 
 /// The partitions whose seats have ended, for the fetcher. Some come with the leader's core that owns them.
 #[derive(Default)]
@@ -61,9 +60,6 @@ struct Seat {
     end: Offset,
     reported: Held,
 }
-
-/// Hears when the records of a push are safe.
-type Safe = Receiver<Result<(), ErrorCode>>;
 
 /// The task of a stream.
 struct Taker {
