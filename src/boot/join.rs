@@ -87,6 +87,7 @@ impl Joining {
         image: &ClusterImage,
     ) -> Result<(Places, Registration), BootError> {
         check_settings(image)?;
+        super::recover::nameless::name_all(&self.log_dirs, image)?;
         let paths = self.log_dirs.iter().map(|it| (it.id, &*it.path));
         let mut places = places::find(paths, image)?;
         let is_emptied = warn_of_lost(&self.log_dirs, image, &places);

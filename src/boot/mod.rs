@@ -453,6 +453,7 @@ fn open_metadata(
     let now = clock::now().wall;
     let loaded = MetadataLog::load(&directory, empty, now)?;
     check_settings(loaded.image())?;
+    recover::nameless::name_all(log_dirs, loaded.image())?;
     let paths = log_dirs.iter().map(|it| (it.id, &*it.path));
     let places = places::find(paths, loaded.image())?;
     let is_emptied = warn_of_lost(log_dirs, loaded.image(), &places);

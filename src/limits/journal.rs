@@ -17,6 +17,12 @@ pub(crate) const JOURNAL_DEMAND_MIN: u32 = if IS_SIMULATED { 2 } else { 64 };
 /// A file is created only if the disk has this much space left. Records need the rest more.
 pub(crate) const JOURNAL_FREE_BYTES_MIN: u64 = if IS_SIMULATED { 1 } else { 128 << 20 };
 
+/// How long a measurement of the free space decides whether first records may precede their files.
+pub(crate) const FREE_SPACE_AGE_MS_MAX: i64 = 1_000;
+
+/// The disk space of a new partition's directory and small files, with a margin.
+pub(crate) const NEW_PARTITION_BYTES: u64 = 64 << 10;
+
 /// The pause after a file could not be created.
 pub(crate) const JOURNAL_RETRY_MS: i64 = 10_000;
 

@@ -79,6 +79,7 @@ async fn settle(shard: Rc<Shard>, deadline: MonoMs) {
     all.iter()
         .for_each(|hosted| partitions.storage.change(hosted, Partition::flush));
     let mut checkpoints = Vec::with_capacity(all.len());
+    let mut unfounded = Vec::new();
     // Thousands of files may be open, so close several at the same time, with one sync for all.
     for step in all.chunks(CLOSED_AT_ONCE) {
         let closed = join_all(
@@ -89,11 +90,19 @@ async fn settle(shard: Rc<Shard>, deadline: MonoMs) {
         for (hosted, closed) in step.iter().zip(closed) {
             match closed {
                 Some(checkpoint) => checkpoints.push(checkpoint),
+                // Only the journal has its records, and keeps them for the next start.
+                None if hosted.state.borrow().writes().is_ahead_of_files() => {
+                    hosted.log_dir().leave_open();
+                    unfounded.push(hosted);
+                }
                 // Nothing of it is on the disk.
                 None if !hosted.has_directory.get() => {}
                 None => hosted.log_dir().leave_open(),
             }
         }
+    }
+    for hosted in unfounded {
+        partitions.storage.change(hosted, Partition::poison);
     }
     let left_ms = deadline.0.saturating_sub(shard.now().mono.0);
     in_time(left_ms, partitions.storage.close_journals()).await;

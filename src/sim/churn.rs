@@ -3,8 +3,13 @@
 
 use std::rc::Rc;
 
-use crate::base::TopicId;
-use crate::io::{clock, random};
+use crate::base::{PartitionIndex, TopicId};
+use crate::io::executor::{self, OUTSIDE};
+use crate::io::{clock, files, fs, random};
+use crate::limits::RETIRE_WAIT_MS_MAX;
+use crate::log::files::{
+    PARTITION_METADATA, deleted_directory, format_partition_metadata, partition_directory,
+};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::create_topics::{
     CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
@@ -22,6 +27,7 @@ use crate::protocol::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestTopic, OffsetFetchResponse,
 };
 use crate::protocol::records::BatchBuilder;
+use crate::shard::storage::files::move_aside;
 use crate::sim::client::{
     Client, Lost, delete_records_request, has_succeeded, pause, produce, topic_id,
 };
@@ -50,12 +56,16 @@ enum Stage {
     CheckIsNew(TopicId),
     /// Append this number of further records.
     Fill(TopicId, u64),
+    /// Append one record, and perhaps delete it or the topic at once. The partition may have no files yet.
+    Rush(TopicId),
     Commit(TopicId),
     Check(TopicId),
     /// Delete the records below an offset.
     Trim(TopicId, i64),
     /// Read all records from this offset, which is the log start offset.
     Read(TopicId, i64),
+    /// Check that the log still starts at this offset.
+    Trimmed(TopicId, i64),
     Delete(TopicId),
     /// Delete the topic, and create the next one at the same time.
     Replace(TopicId),
@@ -95,9 +105,10 @@ impl Churn {
         self.stage = match self.stage {
             Stage::Create => self.create(client).await?,
             Stage::CheckIsNew(topic) => match self.committed(client).await? {
-                Some(-1) => match random::below(4) {
+                Some(-1) => match random::below(6) {
                     0 => Stage::Delete(topic),
                     1 => Stage::Replace(topic),
+                    2 | 3 => Stage::Rush(topic),
                     _ => Stage::Fill(topic, random::between(1, 5)),
                 },
                 Some(old) => panic!("the new topic {} has a committed offset {old}", self.name),
@@ -107,6 +118,18 @@ impl Churn {
             Stage::Fill(topic, left) => match self.append(client, topic).await? {
                 true => Stage::Fill(topic, left - 1),
                 false => self.stage,
+            },
+            Stage::Rush(topic) => {
+                // If the connection is lost, the client does not know what is left.
+                self.stage = Stage::Delete(topic);
+                self.rush(client, topic).await?
+            }
+            Stage::Trimmed(topic, start) => match self.start(client).await? {
+                Some(found) => {
+                    assert_eq!(found, start, "log start offset of {}", self.name);
+                    Stage::Delete(topic)
+                }
+                None => self.stage,
             },
             Stage::Commit(topic) => match self.commit(client, topic).await? {
                 true => Stage::Check(topic),
@@ -154,6 +177,76 @@ impl Churn {
             }
         };
         Ok(())
+    }
+
+    async fn rush(&mut self, client: &mut Client, topic: TopicId) -> Result<Stage, Lost> {
+        if self.world.may_crash.get() && !random::one_in(4) {
+            self.take_name();
+        }
+        if !self.append(client, topic).await? {
+            return Ok(Stage::Delete(topic));
+        }
+        if random::one_in(3) {
+            self.crash_soon();
+            return Ok(Stage::Read(topic, 0));
+        }
+        if random::one_in(2) {
+            if random::one_in(2) {
+                pause(200).await;
+            }
+            self.delete(client).await?;
+            self.crash_soon();
+            return Ok(Stage::Delete(topic));
+        }
+        let end = self.world.safe_end((topic, 0));
+        if !self.trim(client, end).await? {
+            return Ok(Stage::Delete(topic));
+        }
+        self.crash_soon();
+        Ok(Stage::Trimmed(topic, end))
+    }
+
+    /// Lets a deleted topic have the name of the partition's directory for a while, as on a slow disk. The files have to wait for it.
+    fn take_name(&self) {
+        let (world, first) = (self.world.clone(), PartitionIndex(0));
+        let data_dir = world.data_dir.borrow().clone();
+        let directory = data_dir.join(partition_directory(&self.name, first));
+        if directory.exists() || files::create_directory(&directory).is_err() {
+            return;
+        }
+        let (old, process) = (TopicId(random::bytes()), world.process());
+        let text = format_partition_metadata(old);
+        // If the disk has troubles, the name stays free.
+        let _ = files::replace(&directory.join(PARTITION_METADATA), text.as_bytes());
+        let aside = data_dir.join(deleted_directory(
+            &self.name,
+            first,
+            u128::from_be_bytes(old.0),
+        ));
+        executor::start(OUTSIDE, async move {
+            pause(1000).await;
+            while world.process() == process && move_aside(&directory, old, &aside).is_err() {
+                pause(1000).await;
+            }
+        });
+    }
+
+    /// Few crashes would meet a partition without files by chance.
+    fn crash_soon(&mut self) {
+        if random::one_in(2) && self.world.may_crash.replace(false) {
+            fs::end_after(Some(random::below(1 << random::below(5))));
+            self.waits_for = Some(self.world.process());
+        }
+    }
+
+    /// The log start offset. A deletion of no records answers with it.
+    async fn start(&mut self, client: &mut Client) -> Result<Option<i64>, Lost> {
+        let answer = client
+            .call(2, &delete_records_request(&self.name, 0))
+            .await?;
+        let response: DeleteRecordsResponse<'_> = answer.read();
+        let result = &response.topics[0].partitions[0];
+        Ok(has_succeeded(result.error_code).then_some(result.low_watermark))
     }
 
     /// Acts like several clients that do not wait for each other: the new topic gets a record while the files of the
@@ -210,9 +303,15 @@ impl Churn {
     }
 
     async fn delete(&mut self, client: &mut Client) -> Result<bool, Lost> {
+        let patient_until = clock::now().mono.plus_ms(RETIRE_WAIT_MS_MAX / 2);
         let answer = client.call(6, &deletion(&self.name)).await?;
         let response: DeleteTopicsResponse<'_> = answer.read();
-        match ErrorCode::from_code(response.responses[0].error_code) {
+        let result = &response.responses[0];
+        // A late answer may not have waited for the disk.
+        if result.error_code == 0 && clock::now().mono < patient_until {
+            self.world.deleted.borrow_mut().insert(result.topic_id);
+        }
+        match ErrorCode::from_code(result.error_code) {
             Some(ErrorCode::None | ErrorCode::UnknownTopicOrPartition) => Ok(true),
             Some(ErrorCode::KafkaStorageError) => Ok(false),
             other => panic!("deleting {}: {other:?}", self.name),

@@ -7,6 +7,8 @@ use crate::base::TopicId;
 use crate::io::executor::{self, OUTSIDE, Process};
 use crate::io::fs::{self, Trouble};
 use crate::io::{clock, random};
+use crate::log::files::is_deleted_directory;
+use crate::shard::storage::files::owner;
 use crate::sim::broker::{self, Running};
 use crate::sim::churn::Churn;
 use crate::sim::client::{Client, pause, topic_id};
@@ -56,6 +58,7 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
     executor::start(OUTSIDE, join_all(world.clone()));
     let end_us = (hours * 3600.0 * SECOND_US as f64) as u64;
     let data_dir = directory.join("data");
+    world.data_dir.replace(data_dir.clone());
     let (mut starts, mut power_cuts) = (0, 0);
     while clock::mono_us() < end_us {
         starts += 1;
@@ -107,12 +110,16 @@ fn live(world: &World, process: Process, data_dir: &Path, mut end: End) -> End {
     }
     let until_us = clock::mono_us() + random::below(random::between(1, 200) * SECOND_US);
     if let Some(running) = start(process, data_dir) {
-        if disturb(process) {
+        check_deleted(world, data_dir);
+        let is_broken = disturb(process);
+        if is_broken {
             // Reboot a host after a disk error, because its page cache may have bytes that are not on the disk.
             end = End::PowerCut;
         }
+        world.may_crash.set(end != End::Stop && random::one_in(2));
         executor::run(|| fs::has_ended() || clock::mono_us() >= until_us);
-        if end != End::Stop && random::one_in(2) {
+        world.may_crash.set(false);
+        if end != End::Stop && !fs::has_ended() && random::one_in(2) {
             // The process is killed at a random change of the disk.
             fs::end_after(Some(random::below(30)));
             let latest_us = clock::mono_us() + 100 * SECOND_US;
@@ -124,6 +131,10 @@ fn live(world: &World, process: Process, data_dir: &Path, mut end: End) -> End {
         }
         fs::end();
         executor::kill(process);
+        if is_broken {
+            // Such a disk may keep a directory, or a file of the journal.
+            world.deleted.take();
+        }
         if end != End::Stop {
             world.process.set(world.process() + 1);
         }
@@ -134,6 +145,21 @@ fn live(world: &World, process: Process, data_dir: &Path, mut end: End) -> End {
     fs::trouble(Trouble::default());
     fs::restart().expect("the simulated disk works");
     end
+}
+
+/// Checks that no deleted topic is back, not even as a stray directory.
+fn check_deleted(world: &World, data_dir: &Path) {
+    let entries = std::fs::read_dir(data_dir).expect("the data directory exists");
+    for path in entries.flatten().map(|it| it.path()) {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        // A start that is killed does not finish to remove these.
+        if !is_deleted_directory(&name)
+            && let Ok(Some(topic)) = owner(&path)
+        {
+            let is_deleted = world.deleted.borrow().contains(&topic);
+            assert!(!is_deleted, "the deleted topic {topic} is back");
+        }
+    }
 }
 
 /// Creates some problems for a process and its disk. Returns true if some writes and syncs will fail.

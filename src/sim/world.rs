@@ -1,9 +1,11 @@
 //! The shared state of all clients of a simulation.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
+use std::path::PathBuf;
 
+use crate::base::TopicId;
 use crate::io::{clock, random};
 use crate::sim::client::{Client, leader_of, pause};
 use crate::sim::cluster::port_of;
@@ -34,6 +36,12 @@ pub struct World {
     pub process: Cell<u32>,
     /// The number of times that a replica was read to its end and compared with its model.
     pub audits: Cell<u64>,
+    /// The topics whose deletion is complete, so that no start may find a directory of them.
+    pub(crate) deleted: RefCell<BTreeSet<TopicId>>,
+    /// True while a client may choose the moment of the broker's crash.
+    pub(crate) may_crash: Cell<bool>,
+    /// The data directory of a single node.
+    pub(crate) data_dir: RefCell<PathBuf>,
 }
 
 impl World {
@@ -52,6 +60,9 @@ impl World {
             calm_ms: 1 << random::between(*calm_powers.start(), *calm_powers.end()),
             process: Cell::new(1),
             audits: Cell::new(0),
+            deleted: RefCell::default(),
+            may_crash: Cell::new(false),
+            data_dir: RefCell::default(),
         }
     }
 

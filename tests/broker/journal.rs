@@ -1,5 +1,6 @@
 //! Small appends are durable in the journal first, and reach their segments later. Nothing may show that, except the speed.
 
+mod first_records;
 mod power_cuts;
 
 use std::fs;

@@ -61,6 +61,11 @@ defects! {
     ReplayPassesHoles: "A replay takes blocks after one that a power cut has lost.";
     ReplayIsNotSynced: "A replay removes the journal before the segments are synced.";
     ReplayIntoSealed: "A replay also writes to segments that are sealed, and may be compacted.";
+    ReplayCreatesNoFiles: "A replay leaves out the records of a partition that had no files yet.";
+    ReplayRestoresRemoved: "A replay creates the files of a partition although it had some.";
+    DeletionKeepsFirstEntries: "A deletion leaves the entries from which a replay creates the partition.";
+    TakenNameLosesRecords: "A start does not give a replayed partition the name that a deleted topic still had.";
+    TrimBeforeFiles: "DeleteRecords stores a log start offset before the partition has its files.";
     ReportBeforeSync: "A follower in a stream reports records that are not synced.";
 }
 

@@ -26,6 +26,7 @@ mod directory;
 mod epochs;
 pub mod groups;
 pub(crate) mod lost;
+pub(crate) mod nameless;
 mod old_format;
 mod partition;
 pub mod places;

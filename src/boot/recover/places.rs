@@ -21,6 +21,10 @@ pub enum PlaceError {
     /// A data directory or a partition's directory cannot be read.
     #[error("cannot read {}: {why}", path.display())]
     Unreadable { path: PathBuf, why: io::Error },
+    /// A directory that a replay has created cannot get its partition's name.
+    #[doc(hidden)]
+    #[error("cannot give {} the name of its partition: {why}: repair that, and try again", path.display())]
+    Nameless { path: PathBuf, why: io::Error },
     /// Kafka still reads such messages.
     #[error("{} {}", path.display(), old_format::ADVICE)]
     OldFormat { path: PathBuf },

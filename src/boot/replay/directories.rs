@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::paths_in;
-use crate::base::PartitionIndex;
+use crate::base::{PartitionIndex, TopicPartition};
 use crate::boot::recover::places::has_records;
 use crate::log::files::{PARTITION_METADATA, parse_partition_directory, partition_directory};
 use crate::log::journal::{NameHash, Target};
@@ -15,6 +15,8 @@ use crate::shard::storage::files::owner;
 pub(super) struct Directories {
     /// The directories of partitions by their names, first those beside the journal.
     named: BTreeMap<(NameHash, PartitionIndex), Vec<PathBuf>>,
+    /// Those that this replay has created or completed. `None` if it has failed to, and goes on without the records.
+    pub made: BTreeMap<TopicPartition, Option<PathBuf>>,
     /// Those in which a sync has failed, with the reasons. A second one would succeed without saving anything.
     pub failed: BTreeMap<PathBuf, String>,
 }
@@ -40,7 +42,10 @@ impl Directories {
 
     /// The directory of an entry's partition. It comes with an error if only its name shows that, or if it has failed.
     pub(super) fn find(&self, target: &Target) -> Option<(&Path, io::Result<()>)> {
-        let named = self.named.get(&(target.name, target.partition.partition))?;
+        let named = match self.made.get(&target.partition) {
+            Some(made) => made.as_slice(),
+            None => self.named.get(&(target.name, target.partition.partition))?,
+        };
         named.iter().find_map(|path| {
             let checked = match owner(path) {
                 Ok(Some(topic)) if topic == target.partition.topic => {

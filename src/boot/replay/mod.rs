@@ -3,8 +3,11 @@
 //!
 //! All entries for a place have the same bytes, so their order does not matter, and a replay may be repeated. If a partition cannot
 //! take its entries, they get a file of their own for the next replay, and all other partitions go on.
+//!
+//! A new partition may have entries and no files. [`founding`] creates them.
 
 mod directories;
+mod founding;
 mod segments;
 
 use std::collections::BTreeMap;
@@ -15,14 +18,15 @@ use std::sync::Mutex;
 
 use thiserror::Error;
 
-use crate::base::TopicPartition;
+use crate::base::{Offset, TopicPartition};
 use crate::io::blocking::side_by_side;
-use crate::io::files::replace;
+use crate::io::files::{self, replace};
 use crate::io::fs::remove_file;
 use crate::log::files::{JOURNAL_FOLDER, JOURNAL_SUFFIX};
 use crate::log::journal::{self, Entry, HeadError, Target};
 use crate::node::journal_folder;
 use directories::Directories;
+use founding::Unfounded;
 use segments::Written;
 
 /// The reasons why a journal cannot be replayed. It then stays as it is.
@@ -63,6 +67,8 @@ pub(crate) struct Replayed {
     pub skipped: Vec<PathBuf>,
     /// The directories of the partitions whose entries are left for the next replay, with the reasons.
     pub left: BTreeMap<PathBuf, String>,
+    /// The directories of new partitions whose names other topics have. Only a start knows which of the two is deleted.
+    pub nameless: Vec<PathBuf>,
 }
 
 /// The work on some files, until it is durable.
@@ -71,6 +77,10 @@ struct Progress {
     written: Vec<Written>,
     /// The entries that stay. A replay that was interrupted may have left those of one partition in several files.
     left: Vec<(Target, Vec<u8>)>,
+    /// The partitions that need their files first.
+    unfounded: Vec<Unfounded>,
+    /// The files with notes, and the numbers of their laps.
+    noted: Vec<(Offset, PathBuf)>,
     replayed: Replayed,
 }
 
@@ -93,8 +103,14 @@ pub(crate) fn replay(
         return Ok(None);
     };
     let mut directories = Directories::list(data_dir, others).map_err(at(data_dir))?;
+    let mut made = Replayed::default();
     let mut progress = loop {
         let progress = apply(&files, &directories, threads, on_damage)?;
+        if !progress.unfounded.is_empty() {
+            let unfounded = &progress.unfounded;
+            founding::create(data_dir, unfounded, on_damage, &mut directories, &mut made)?;
+            continue;
+        }
         let failed = segments::complete(data_dir, &progress.written);
         if failed.is_empty() {
             break progress;
@@ -109,8 +125,18 @@ pub(crate) fn replay(
             .push(data_dir.join(JOURNAL_FOLDER));
     }
     progress.replayed.partitions = progress.written.len();
-    let left = leave(data_dir, &progress.left)?;
-    for file in files.iter().filter(|file| !left.contains(file)) {
+    progress.replayed.skipped.extend(made.skipped);
+    progress.replayed.nameless = made.nameless;
+    let mut handled = leave(data_dir, &progress.left)?;
+    // The oldest go first, so that no note of missing files outlives the one that says that they were made.
+    progress.noted.sort();
+    for (_, file) in progress.noted {
+        if !handled.contains(&file) {
+            files::remove_file(&file).map_err(at(&file))?;
+            handled.push(file);
+        }
+    }
+    for file in files.iter().filter(|file| !handled.contains(file)) {
         remove_file(file).map_err(at(file))?;
     }
     journal_folder::remove_if_empty(data_dir).map_err(at(data_dir))?;
@@ -177,12 +203,16 @@ fn apply(
         let Progress {
             written,
             left,
+            unfounded,
+            noted,
             replayed,
         } = progress?;
         all.replayed.bytes += written.iter().map(|it| it.bytes).sum::<u64>();
         all.replayed.absent += replayed.absent;
         all.written.extend(written);
         all.left.extend(left);
+        all.unfounded.extend(unfounded);
+        all.noted.extend(noted);
         all.replayed.skipped.extend(replayed.skipped);
         all.replayed.left.extend(replayed.left);
     }
@@ -199,11 +229,25 @@ fn apply_files(
     let (mut entries, mut progress) = (Vec::new(), Progress::default());
     let replayed = &mut progress.replayed;
     for (path, bytes) in paths.iter().zip(&files) {
-        entries.extend(entries_of(path, bytes, on_damage, &mut replayed.skipped)?);
+        let of_file = entries_of(path, bytes, on_damage, &mut replayed.skipped)?;
+        let note = of_file.iter().find(|it| it.target.segment == Target::NOTE);
+        progress
+            .noted
+            .extend(note.map(|it| (it.target.up_to, path.to_path_buf())));
+        entries.extend(of_file);
     }
     entries.sort_unstable_by_key(|entry| entry.target);
-    for entries in entries.chunk_by(|one, next| one.target.partition == next.target.partition) {
-        let Some((directory, checked)) = directories.find(&entries[0].target) else {
+    for all in entries.chunk_by(|one, next| one.target.partition == next.target.partition) {
+        let (notes, entries) =
+            all.split_at(all.partition_point(|it| it.target.segment == Target::NOTE));
+        let Some(first) = entries.first() else {
+            continue;
+        };
+        if let Some(unfounded) = Unfounded::of(notes, &first.target, directories) {
+            progress.unfounded.push(unfounded);
+            continue;
+        }
+        let Some((directory, checked)) = directories.find(&first.target) else {
             replayed.absent += 1;
             continue;
         };
@@ -211,7 +255,10 @@ fn apply_files(
             Ok(Some(written)) => progress.written.push(written),
             Err(why) if on_damage == OnDamage::Refuse => {
                 replayed.left.insert(directory.to_owned(), why.to_string());
-                let copies = entries.iter().map(|it| (it.target, it.bytes.to_vec()));
+                // Only its notes lead the next replay to a directory that lacks its name.
+                let is_made = directories.made.contains_key(&first.target.partition);
+                let kept = if is_made { all } else { entries };
+                let copies = kept.iter().map(|it| (it.target, it.bytes.to_vec()));
                 progress.left.extend(copies);
             }
             Ok(None) | Err(_) => replayed.skipped.push(directory.to_owned()),

@@ -59,6 +59,14 @@ pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
         };
         // A closed output must not keep a directory from its replay.
         let _ = writeln!(io::stdout(), "{line}");
+        for directory in replayed.iter().flat_map(|it| &it.nameless) {
+            is_complete = false;
+            terminal::note(format!(
+                "ringlog: the records of a new partition are in {}, because another topic has its name: start and stop Ringlog \
+                 before Kafka opens the data directory",
+                directory.display()
+            ));
+        }
         for (directory, why) in replayed.iter().flat_map(|it| &it.left) {
             is_complete = false;
             terminal::note(format!(

@@ -7,6 +7,7 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use crate::base::defects::{Defect, has};
 use crate::base::{MonoMs, Offset, TopicId};
 use crate::io::blocking;
 use crate::io::clock;
@@ -92,10 +93,23 @@ impl Partitions {
 
     /// Syncs the records below the start. After a power cut, the log would otherwise end before its start, and the next
     /// records would count as deleted. Only `ringlog.durability=write` lets consumers read records that are not synced.
+    ///
+    /// It also waits for the files of a new partition. Their creation removes the log start offset that is stored for its name.
     async fn sync_below_start(self: &Rc<Self>, moved: &Moved) -> Result<(), ErrorCode> {
         let hosted = &moved.hosted;
-        let is_synced = || hosted.state.borrow().writes().durable_offset() >= moved.start;
-        let refusal = || hosted.state.borrow().refusal().filter(|_| !is_synced());
+        let lacks_files = || {
+            moved.start > Offset::ZERO
+                && !hosted.has_directory.get()
+                && !has(Defect::TrimBeforeFiles)
+        };
+        let is_synced =
+            || hosted.state.borrow().writes().durable_offset() >= moved.start && !lacks_files();
+        let refusal = || {
+            let state = hosted.state.borrow();
+            let is_stuck = lacks_files() && state.writes().waits_for_space();
+            let full = is_stuck.then_some(ErrorCode::KafkaStorageError);
+            state.refusal().or(full).filter(|_| !is_synced())
+        };
         if !is_synced() {
             self.storage.change(hosted, Partition::flush);
             hosted

@@ -232,6 +232,9 @@ async fn searched(
     hosted: &Rc<Hosted>,
     search: TimeSearch,
 ) -> io::Result<Option<RecordAt>> {
+    if !hosted.has_directory.get() {
+        partitions.storage.write_journaled(hosted).await?;
+    }
     let is_partial = hosted.written_end(search.segment, search.end_position) < search.end_position;
     let found = searched_in_file(partitions, hosted, search).await?;
     if found.is_some() || !is_partial {

@@ -281,7 +281,7 @@ impl Storage {
 
     async fn reserved(self: &Rc<Self>, hosted: &Rc<Hosted>, op: ReserveOp) -> io::Result<()> {
         let file = match op.from {
-            0 if !hosted.has_directory.get() => self.founded(hosted, op.segment).await?,
+            0 if !hosted.has_directory.get() => self.first_files(hosted, op).await?,
             0 => self.create_segment(hosted, op.segment).await?,
             _ => self.file(hosted, op.segment).await?,
         };

@@ -84,7 +84,11 @@ impl Storage {
             disk: DiskRing::new(DISK_RING_ENTRIES),
             disk_ops: Default::default(),
             syncs: Default::default(),
-            founding: start.log_dirs.iter().map(founding::Founding::of).collect(),
+            founding: start
+                .log_dirs
+                .iter()
+                .map(|it| founding::Founding::of(start, it))
+                .collect(),
             journals,
             leaving: Default::default(),
             epoch_files: Default::default(),

@@ -8,6 +8,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::base::defects::{Defect, has};
 use crate::base::{PartitionIndex, TopicId, TopicPartition};
 use crate::io::files::is_shortage;
 use crate::io::timer::in_time;
@@ -83,6 +84,12 @@ impl Storage {
         let directory = hosted.directory().to_owned();
         self.remove_directory(hosted.id, &topic, &hosted.log_dir(), directory)
             .await;
+        // This comes last, because the checkpoint may wait for a new topic that needs the name.
+        let may_return = hosted.state.borrow().writes().may_be_created();
+        if may_return && !has(Defect::DeletionKeepsFirstEntries) {
+            // If the entries stay on a disk that fails, the next start sets their directory aside.
+            let _ = self.forget_entries(hosted).await;
+        }
     }
 
     /// Forgets the waiting move of a deleted partition. Its directory would move the next partition with that name at the

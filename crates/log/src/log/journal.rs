@@ -6,6 +6,9 @@
 //! | a block, padded to whole pages | lap (8), CRC-32C of the rest (4), durable end of the file (4), length of the entries (4), entries |
 //! | an entry | topic id (16), CRC-32C of its name (4), partition (4), segment (8), position (4), end offset (8), length (4), bytes of the segment |
 //!
+//! An entry for the segment -1 is a **note** on the partition's files. With the topic's name as its bytes, it says that they may be
+//! missing. Without bytes, it says that they were made. Its end offset counts the earlier laps of the journal.
+//!
 //! A file is used again and again. Each use is a **lap** with a random number, and only blocks with the number of the first page
 //! count. A counter would not do: a producer could guess it, and hide a forged block of a later lap in its records.
 //!
@@ -55,6 +58,11 @@ pub struct Target {
     pub position: u32,
     /// The offset after the last batch.
     pub up_to: Offset,
+}
+
+impl Target {
+    /// The segment of a note. It sorts before all others.
+    pub const NOTE: Offset = Offset(-1);
 }
 
 /// Whole batches, with their place.

@@ -20,7 +20,7 @@ use crate::base::defects::{Defect, has};
 use crate::limits::{PAGE_BYTES, RESERVE_STEP_MAX_BYTES};
 use journaling::Journaling;
 #[doc(hidden)]
-pub use journaling::{JournalOp, Journaled};
+pub use journaling::{FilesNote, JournalOp, Journaled};
 
 /// A write of whole pages. The bytes from `data_end` to `file_to` are padding. Zeros are best, since recovery treats
 /// them as the end of the log. Appends may change the padding while the write is in flight, but never the bytes below

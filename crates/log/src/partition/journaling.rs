@@ -11,6 +11,12 @@ impl Partition {
         self.admit_to_journal();
     }
 
+    /// Lets the first records go to the journal while the driver creates the files.
+    pub fn precede_files(&mut self, out: &mut Effects) {
+        self.writes.precede_files();
+        self.pump(out);
+    }
+
     /// Files that are about to change their contents or their owner get no more entries.
     pub(super) fn admit_to_journal(&mut self) {
         let is_steady = self.truncating.is_none() && self.closed.is_none();

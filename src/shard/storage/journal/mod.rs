@@ -181,6 +181,16 @@ impl Storage {
         result
     }
 
+    /// True if the partition's journal takes entries, and no journal has any of an earlier replica.
+    pub(super) fn is_new_to_journal(&self, hosted: &Hosted) -> bool {
+        let knows = |journal: &Rc<Journal>| {
+            journal.log_dir.unreplayed.contains(&hosted.id)
+                || journal.files.borrow().last_lap_with(hosted.id).is_some()
+        };
+        let own = self.journal_in(&hosted.log_dir());
+        own.files_max > 0 && !own.is_ending.get() && !self.journals.iter().any(knows)
+    }
+
     /// Has the segments take all records of a partition that is about to move, until it is [admitted](Self::admit) again.
     pub(crate) async fn leave_journal(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         self.change(hosted, |state, effects| {
@@ -195,7 +205,10 @@ impl Storage {
     pub(crate) fn stop(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         let needs_journal =
             |state: &Partition| state.writes().synced_offset() < state.writes().journaled_offset();
-        if !needs_journal(&hosted.state.borrow()) && hosted.state.borrow().is_still() {
+        // A closed partition gives up on its first files, so it leaves its records to the next start.
+        let lacks_files = hosted.state.borrow().writes().is_ahead_of_files();
+        if lacks_files || !needs_journal(&hosted.state.borrow()) && hosted.state.borrow().is_still()
+        {
             return self.change(hosted, Partition::poison);
         }
         self.change(hosted, |state, effects| {
@@ -236,10 +249,12 @@ impl Storage {
             !state.has_deferred() || journaled <= state.writes().written_offset()
         };
         self.change(hosted, Partition::write_journaled);
-        let is_over = || is_complete() || hosted.is_closed();
+        let is_stuck = || hosted.state.borrow().writes().waits_for_space();
+        let is_over = || is_complete() || hosted.is_closed() || is_stuck();
         hosted.progress.until(is_over).await;
         match is_complete() {
             true => Ok(()),
+            false if is_stuck() => Err(io::Error::other("its files cannot be created yet")),
             false => Err(io::Error::other("the partition has ended")),
         }
     }

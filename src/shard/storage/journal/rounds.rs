@@ -1,6 +1,7 @@
 //! Writes the blocks of a journal, one at a time. A block has the entries of all partitions that wait at its start.
 
 use std::io;
+use std::ops::Deref;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -18,20 +19,37 @@ use crate::limits::{
     JOURNAL_WAIT_MS_MAX, PAGE_BYTES,
 };
 use crate::log::journal::{Block, ENTRY_HEADER_BYTES, Target};
-use crate::log::write_plan::{JournalOp, Journaled};
+use crate::log::write_plan::{FilesNote, JournalOp, Journaled};
 use crate::partition::Effects;
 use crate::shard::hosted::Hosted;
 use crate::shard::storage::Storage;
 
-/// The room that any entry fits into.
-const ENTRY_ROOM: usize = ENTRY_HEADER_BYTES + JOURNAL_ENTRY_BYTES_MAX as usize;
+/// The room that any entry fits into, with a note that has the name of a topic.
+const ENTRY_ROOM: usize = 2 * ENTRY_HEADER_BYTES + JOURNAL_ENTRY_BYTES_MAX as usize + 256;
+
+/// Some bytes of an entry.
+enum Part {
+    Records(ChunkSlice),
+    Name(Arc<str>),
+}
+
+impl Deref for Part {
+    type Target = [u8];
+
+    fn deref(&self) -> &[u8] {
+        match self {
+            Part::Records(records) => records,
+            Part::Name(name) => name.as_bytes(),
+        }
+    }
+}
 
 /// The task that writes blocks.
 struct Writer {
     journal: Rc<Journal>,
     storage: Rc<Storage>,
     disk: DiskRing,
-    block: Block<ChunkSlice>,
+    block: Block<Part>,
     /// The partitions with an entry in the block.
     begun: Vec<Rc<Hosted>>,
     effects: Effects,
@@ -150,6 +168,9 @@ impl Writer {
                 continue;
             };
             wants_sync |= op.wants_sync;
+            if let Some(note) = op.note {
+                self.note(&hosted, note);
+            }
             if op.from < op.to {
                 self.copy(&hosted, op);
             }
@@ -176,6 +197,22 @@ impl Writer {
             segment: op.segment,
             position: op.from,
             up_to: op.up_to,
+        };
+        let parts = parts.into_iter().map(Part::Records);
+        self.block.push(&target, parts.collect());
+    }
+
+    fn note(&mut self, hosted: &Hosted, note: FilesNote) {
+        let target = Target {
+            partition: hosted.id,
+            name: hosted.name_hash,
+            segment: Target::NOTE,
+            position: 0,
+            up_to: Offset(self.journal.with_open(|it| it.number) as i64),
+        };
+        let parts = match note {
+            FilesNote::Missing => vec![Part::Name(hosted.topic.borrow().name.clone())],
+            FilesNote::Made => Vec::new(),
         };
         self.block.push(&target, parts);
     }

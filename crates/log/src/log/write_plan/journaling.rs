@@ -4,6 +4,8 @@
 //! have a gap. A piece that is too large for an entry is written to the segment, with all earlier bytes, and synced there.
 //!
 //! The segment gets journaled bytes once they are many, or when the driver asks for that.
+//!
+//! An entry needs reserved space in the segment, except for the first ones of a new partition. Those have a [`FilesNote`].
 
 use super::{Lane, WriteQueue};
 use crate::base::Offset;
@@ -21,6 +23,16 @@ pub struct JournalOp {
     pub up_to: Offset,
     /// True if somebody waits until these records are durable.
     pub wants_sync: bool,
+    pub note: Option<FilesNote>,
+}
+
+/// What the journal has to know about the files of a new partition.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FilesNote {
+    /// They may not exist yet, so a replay has to create them.
+    Missing,
+    /// They are durable. If a replay does not find them, somebody has removed them.
+    Made,
 }
 
 /// What has become of an entry.
@@ -52,6 +64,10 @@ pub(super) struct Journaling {
     sync_wanted: Offset,
     /// The writes to the segment since the last one that was too large for an entry.
     small_writes: u32,
+    /// Entries need not wait for the reservation in flight, which creates the partition's files.
+    may_precede_files: bool,
+    /// The state of the files, for as long as the journal's last durable note may say that they are missing.
+    files: Option<FilesNote>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -73,6 +89,15 @@ impl Journaling {
             write_wanted: end,
             sync_wanted: end,
             small_writes: 0,
+            may_precede_files: false,
+            files: None,
+        }
+    }
+
+    pub(super) fn on_reserved(&mut self, has_succeeded: bool) {
+        self.may_precede_files = false;
+        if has_succeeded && self.files.is_some() {
+            self.files = Some(FilesNote::Made);
         }
     }
 
@@ -95,6 +120,21 @@ impl WriteQueue {
         self.journal.bytes_max = bytes;
     }
 
+    /// Lets small entries begin while the first reservation is in flight.
+    pub fn precede_files(&mut self) {
+        self.journal.may_precede_files = self.reserve.is_some_and(|it| it.from == 0);
+    }
+
+    /// True if the journal has records for which the segment has no space yet, or no file.
+    pub fn is_ahead_of_files(&self) -> bool {
+        self.journal.files == Some(FilesNote::Missing)
+    }
+
+    /// True if a replay may create the partition's files.
+    pub fn may_be_created(&self) -> bool {
+        self.journal.files.is_some()
+    }
+
     /// The bytes before this place are no longer in memory.
     pub fn evicted(&mut self, place: (Offset, u32)) {
         self.journal.in_memory = self.journal.in_memory.max(place);
@@ -113,6 +153,7 @@ impl WriteQueue {
     pub fn begin_entry(&mut self) -> Option<JournalOp> {
         let op = self.plan_entry();
         self.journal.entry = op.map_or(Entry::None, Entry::Begun);
+        self.journal.files = op.and_then(|it| it.note).or(self.journal.files);
         op
     }
 
@@ -127,6 +168,9 @@ impl WriteQueue {
         if result == Journaled::Durable {
             self.journal.durable = self.journal.written;
             self.forget_wanted();
+            if op.note == Some(FilesNote::Made) {
+                self.journal.files = None;
+            }
         }
     }
 
@@ -167,18 +211,39 @@ impl WriteQueue {
     }
 
     fn plan_entry(&self) -> Option<JournalOp> {
+        let records = self.plan_records();
+        if self.journal.files != Some(FilesNote::Made) {
+            return records;
+        }
+        let (up_to, (segment, end)) = self.journal.written;
+        let mut op = records.unwrap_or(JournalOp {
+            segment,
+            from: end,
+            to: end,
+            up_to,
+            wants_sync: true,
+            note: None,
+        });
+        (op.wants_sync, op.note) = (true, Some(FilesNote::Made));
+        (self.journal.bytes_max > 0 && !self.poisoned).then_some(op)
+    }
+
+    #[inline]
+    fn plan_records(&self) -> Option<JournalOp> {
         let lane = self.lanes.front().filter(|it| self.is_for_journal(it))?;
         let is_syncing = |wanted: &Offset| self.sync.is_some_and(|sync| *wanted <= sync.up_to);
         let wants_sync = self.wanted.back().is_some_and(|it| !is_syncing(it));
         let is_needed = wants_sync || self.kept().0 < lane.end_offset;
         // Neither the later write to the segment nor a replay may fail for lack of space.
         let has_place = u64::from(lane.appended) <= lane.reserved;
-        (is_needed && has_place && !self.poisoned).then(|| JournalOp {
+        let may_precede = self.journal.may_precede_files && lane.appended <= self.journal.bytes_max;
+        (is_needed && (has_place || may_precede) && !self.poisoned).then(|| JournalOp {
             segment: lane.segment,
             from: self.next_entry_from(lane),
             to: lane.appended,
             up_to: lane.end_offset,
             wants_sync,
+            note: (!has_place).then_some(FilesNote::Missing),
         })
     }
 

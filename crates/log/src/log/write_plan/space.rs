@@ -45,6 +45,7 @@ impl WriteQueue {
         let Some(op) = self.reserve.take() else {
             return;
         };
+        self.journal.on_reserved(result.is_ok());
         match result {
             Ok(()) => {
                 let lane = self.lanes.iter_mut().find(|l| l.segment == op.segment);
