@@ -53,6 +53,8 @@ use {ringlog_control::admin, ringlog_node as node};
 #[cfg(feature = "broker")]
 pub mod control {
     pub use ringlog_control::admin::{gate, surveyor, web};
+    #[cfg(feature = "sim")]
+    pub(crate) use ringlog_control::control::handovers;
     pub(crate) use ringlog_control::control::{controller, member};
     pub use ringlog_control::control::{metadata_log, run};
     pub use ringlog_net::{provider, tls};

@@ -1,5 +1,6 @@
 //! The bounds of the broker itself. Each has its reason, and relations between them are checked at compile time.
 
+mod balance;
 mod batches;
 mod budgets;
 mod cleaning;
@@ -10,6 +11,7 @@ mod logins;
 mod metrics;
 mod shares;
 
+pub(crate) use balance::*;
 pub use batches::*;
 pub(crate) use budgets::*;
 pub use cleaning::*;

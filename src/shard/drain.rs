@@ -131,9 +131,9 @@ async fn settle_one(
         !state.is_settled() && !state.writes().waits_for_space()
     };
     while can_settle() && clock::now().mono < deadline {
-        sleep(ROUND).await;
         // Other shards may have appended since.
         partitions.storage.change(hosted, Partition::flush);
+        sleep(ROUND).await;
     }
     // After the deadline, leave the rest to recovery.
     match clock::now().mono < deadline {

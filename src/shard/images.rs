@@ -112,11 +112,8 @@ impl Shard {
                 partitions.follow(&hosted, epoch);
                 self.replication.fetch_from(&hosted, leader, epoch);
             }
-            // Partitions never move between shards while the broker runs.
-            Change::HandOver { to } => tracing::error!(
-                partition = %hosted.name(), core = %to,
-                "cannot move a partition to another core now: it is offline until the broker restarts"
-            ),
+            // It leaves after the calls that are on their way here.
+            Change::HandOver { .. } => {}
             Change::Remove => {
                 self.coordinators.resign(self, id);
                 self.replication.stop_fetching(id);

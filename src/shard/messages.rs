@@ -30,7 +30,12 @@ impl Shard {
             }
             Message::Wake { token } => self.partitions.storage.watchers.wake(token),
             Message::FromControl { token, reply } => self.calls.answer_control(token, reply),
-            Message::Image(update) => self.apply_image(&update),
+            Message::Image(update) => {
+                if let Some(update) = self.transit.let_pass(update) {
+                    self.apply_image(&update);
+                }
+            }
+            Message::Handover(step) => self.take_step(*step),
             Message::Drain => self.draining.set(true),
             Message::ToControl(_) | Message::ImageApplied { .. } | Message::Drained => {
                 debug_assert!(false, "a message of the control thread's came to a shard");

@@ -17,17 +17,20 @@
 //! | [`Shard`] | all of these |
 //! | [`api`] | one file for each API; [`api::dispatch`] finds it |
 //! | [`clients`] | connections, which turn frames into answers |
+//! | [`handover`], [`balance`] | partitions that move to other cores, and their choice |
 //! | [`images`], [`messages`], [`upkeep`], [`run`], [`drain`] | new cluster state, the mesh, periodic work, start and stop |
 
 pub mod api;
 mod applying;
 mod audit;
+mod balance;
 pub mod calls;
 mod census;
 pub(crate) mod certificates;
 pub mod clients;
 mod coordinators;
 mod drain;
+mod handover;
 mod hosted;
 mod hub;
 mod images;
@@ -44,6 +47,7 @@ mod shares;
 pub(crate) mod start;
 pub(crate) mod storage;
 mod survey;
+mod transit;
 mod upkeep;
 
 use std::cell::{Cell, RefCell};
@@ -77,6 +81,7 @@ pub struct Shard {
     pub clients: Clients,
     applying: RefCell<applying::Applying>,
     new_image: Condition,
+    transit: transit::Transit,
 }
 
 /// Every handler needs the hub, so a shard offers its fields and methods as its own.
@@ -120,6 +125,7 @@ impl Shard {
                 clients,
                 applying: RefCell::default(),
                 new_image: Condition::default(),
+                transit: transit::Transit::default(),
                 hub,
             }
         })
@@ -133,6 +139,9 @@ impl Shard {
 
 impl Owner for Shard {
     fn serve(&self, call: Call) -> Pin<Box<dyn Future<Output = Reply>>> {
+        if self.transit.expects_parcel() {
+            return self.transit.hold_call(call);
+        }
         let partitions = &self.partitions;
         match call {
             Call::Produce(job) => append::produce(partitions, job),

@@ -16,7 +16,7 @@ use crate::shard::metrics::Metrics;
 use crate::shard::partitions::Partitions;
 use crate::shard::peers::peer::Port;
 use crate::shard::start::{ShardListener, ShardStart};
-use crate::shard::{Shard, audit, drain, limits, survey, upkeep};
+use crate::shard::{Shard, audit, balance, drain, limits, survey, upkeep};
 
 /// Runs a shard on the current executor until it has drained.
 pub(crate) async fn run(start: ShardStart) -> io::Result<()> {
@@ -43,6 +43,7 @@ pub(crate) async fn run(start: ShardStart) -> io::Result<()> {
     shard.spawn(shard.clone().run_wakes());
     shard.spawn(upkeep::run_group_timers(shard.clone()));
     shard.spawn(upkeep::run_periodic(shard.clone()));
+    shard.spawn(balance::run_balance(shard.clone()));
     shard.spawn(limits::run_limits(shard.clone()));
     shard.spawn(certificates::run_reload(shard.clone()));
     audit::start(&shard);

@@ -16,7 +16,7 @@ use crate::log::compaction::Inflow;
 use crate::node::calls::control::ExpiredTokens;
 use crate::partition::Effects;
 use crate::shard::Shard;
-use crate::shard::hosted::Hosted;
+use crate::shard::hosted::{Hosted, Tenure};
 use crate::shard::partitions::Partitions;
 use crate::shard::shares::expiry;
 
@@ -117,6 +117,7 @@ async fn remove_expired_tokens(shard: Rc<Shard>, interval_ms: u64) {
 /// Reports the checkpoints of this shard's partitions. The last shard that reports writes those of all. Unless all
 /// are due, only high watermarks that have moved are written.
 async fn write_checkpoints(shard: &Shard, are_all_due: bool) {
+    shard.transit.until_arrived().await;
     let all = shard.partitions.all();
     let open = all.iter().filter(|hosted| !hosted.is_closed());
     let reported = open.map(|hosted| hosted.checkpoint(&hosted.state.borrow()));
@@ -178,7 +179,11 @@ async fn look_after_partitions(shard: &Shard, tasks: Tasks) {
     let all = partitions.all();
     let mut census = Census::default();
     for step in all.chunks(STEP) {
-        for hosted in step {
+        // Some may have left while others had their turn.
+        for hosted in step
+            .iter()
+            .filter(|it| it.tenure.get() != Tenure::HandedOver)
+        {
             look_after(partitions, hosted, tasks);
             partitions.storage.count_unwritten(hosted); // The partition may be offline after a disk error.
             hosted.free_if_ended();
@@ -201,6 +206,7 @@ struct Census {
     led: u64,
     under_replicated: u64,
     under_min_isr: u64,
+    load: u64,
     inflow: Inflow,
 }
 
@@ -215,7 +221,10 @@ impl Census {
             self.under_replicated += u64::from(!leader.are_all_in_sync());
             self.under_min_isr += u64::from(!leader.accepts_all());
         }
-        let per_second = hosted.new_bytes.take() as u64 * 1000 / UPKEEP_INTERVAL_MS;
+        let new_bytes = hosted.new_bytes.take() as u64;
+        hosted.load.measure(new_bytes);
+        self.load += hosted.load.get();
+        let per_second = new_bytes * 1000 / UPKEEP_INTERVAL_MS;
         match hosted.topic.borrow().config.cleanup_compact {
             true => self.inflow.compacted += per_second,
             false => self.inflow.others += per_second,
@@ -224,6 +233,7 @@ impl Census {
 
     fn publish(&self, shard: &Shard) {
         let metrics = &shard.metrics;
+        metrics.partition_load.set(self.load);
         metrics.tail_bytes.set(self.tail_bytes);
         metrics.poisoned_partitions.set(self.poisoned);
         metrics.damaged_partitions.set(self.damaged);

@@ -10,13 +10,14 @@ use crate::base::{NodeId, ShardId};
 use crate::boot::data_dirs::DataDirs;
 use crate::boot::{BootError, Loaded, load};
 use crate::control::controller::{Controller, Effect};
+use crate::control::handovers::Handovers;
 use crate::control::metadata_log::MetadataLog;
 use crate::control::run::MetadataLeader;
 use crate::io::executor::{self, Process};
 use crate::io::listener::{ListenOptions, bind_group};
 use crate::io::{clock, random};
 use crate::kraft::Record;
-use crate::mesh::{self, Address, Endpoint, MeshBounds, Sender};
+use crate::mesh::{self, Address, Endpoint, MeshBounds};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{self, Broker, ClusterImage};
 use crate::node::calls::Message;
@@ -39,7 +40,7 @@ pub struct Running {
 /// The state of a clean shutdown, shared by the control thread and the simulation.
 #[derive(Default)]
 struct Stop {
-    sender: RefCell<Option<Sender<Message>>>,
+    handovers: RefCell<Option<Handovers>>,
     shards: usize,
     drained: Cell<usize>,
     has_stopped: Cell<bool>,
@@ -64,6 +65,7 @@ pub fn start(process: Process, data_dir: &Path, shards: usize) -> Result<Running
         ("log.cleaner.min.cleanable.ratio", "0.01"),
         ("log.cleaner.backoff.ms", "3000"),
         journal_setting(),
+        balance_setting(),
     ];
     let (config, _) = BrokerConfig::parse(&settings).expect("the settings are valid");
     let node = Broker {
@@ -107,6 +109,12 @@ pub fn journal_setting() -> (&'static str, &'static str) {
     let sizes = ["0", "131072", "131072", "262144", "262144", "524288"];
     let bytes = sizes[random::below(sizes.len() as u64) as usize];
     ("ringlog.journal.bytes", bytes)
+}
+
+/// Most starts let partitions move between cores at any difference in load.
+pub fn balance_setting() -> (&'static str, &'static str) {
+    let bytes = if random::one_in(4) { "0" } else { "1" };
+    ("ringlog.balance.bytes.per.second", bytes)
 }
 
 /// Everything that the shards of a broker need at their start, and the control thread's end of the mesh.
@@ -154,10 +162,8 @@ pub fn shard_starts(
 impl Running {
     /// Begins a clean shutdown.
     pub fn stop(&self) {
-        if let Some(sender) = &*self.stop.sender.borrow() {
-            for shard in 0..self.stop.shards {
-                sender.reply(Address::Shard(ShardId(shard as u16)), Message::Drain);
-            }
+        if let Some(handovers) = &mut *self.stop.handovers.borrow_mut() {
+            handovers.drain_shards();
         }
     }
 
@@ -176,7 +182,8 @@ async fn control(
     log_dirs: Arc<LogDirs>,
 ) {
     let (sender, mut receiver) = mesh.open_on_shard().expect("the mesh opens");
-    stop.sender.replace(Some(sender.clone()));
+    let handovers = Handovers::new(sender.clone(), stop.shards);
+    stop.handovers.replace(Some(handovers));
     let mut batch = Vec::new();
     while stop.drained.get() < stop.shards {
         receiver.recv_batch(&mut batch).await;
@@ -188,6 +195,11 @@ async fn control(
                     controller.on_applied(shard, version, &mut effects);
                 }
                 Message::Drained => stop.drained.update(|count| count + 1),
+                Message::Handover(step) => {
+                    let mut handovers = stop.handovers.borrow_mut();
+                    let handovers = handovers.as_mut().expect("they were set above");
+                    handovers.take(*step, &mut controller);
+                }
                 _ => unreachable!("a message of the shards came to the control thread"),
             }
         }

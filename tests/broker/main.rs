@@ -6,6 +6,7 @@
 mod common;
 
 mod answers;
+mod balance;
 mod bench;
 mod check;
 mod command_line;

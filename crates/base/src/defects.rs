@@ -66,6 +66,7 @@ defects! {
     DeletionKeepsFirstEntries: "A deletion leaves the entries from which a replay creates the partition.";
     TakenNameLosesRecords: "A start does not give a replayed partition the name that a deleted topic still had.";
     TrimBeforeFiles: "DeleteRecords stores a log start offset before the partition has its files.";
+    HandoverKeepsEntries: "A partition moves to another core while the journal of the old one has its records.";
     ReportBeforeSync: "A follower in a stream reports records that are not synced.";
 }
 

@@ -302,6 +302,20 @@ impl Checkpoints {
         *known = partitions;
     }
 
+    /// Moves a partition to the report of its next shard, so that it is in the files whichever of the two reports first.
+    #[doc(hidden)]
+    pub fn hand_over(&self, from: ShardId, to: ShardId, id: crate::base::TopicPartition) {
+        let mut reported = lock(&self.reported);
+        let is_it =
+            |it: &mut PartitionCheckpoint| (it.topic_id, it.partition) == (id.topic, id.partition);
+        let moved = reported
+            .entry(from)
+            .or_default()
+            .extract_if(.., is_it)
+            .next();
+        reported.entry(to).or_default().extend(moved);
+    }
+
     fn outdate(&self, files: Outdated) {
         let mut outdated = lock(&self.outdated);
         *outdated = files.max(*outdated);

@@ -306,6 +306,12 @@ pub struct ShardMetrics {
     /// Replicas that get their records in a stream.
     #[doc(hidden)]
     pub streamed_replicas: Cell,
+    /// The load of the shard's partitions, in bytes per second.
+    #[doc(hidden)]
+    pub partition_load: Cell,
+    /// Partitions that the shard has given to others.
+    #[doc(hidden)]
+    pub handovers: Cell,
     /// Events that the audit file or topic has missed.
     pub audit_dropped: Cell,
     /// Events that wait for the audit file or topic.

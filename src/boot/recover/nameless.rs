@@ -3,15 +3,18 @@
 
 use std::fs;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::places::PlaceError;
 use super::stray;
 use crate::base::TopicPartition;
 use crate::base::defects::{Defect, has};
-use crate::io::files::rename;
-use crate::log::files::{parse_partition_directory, partition_directory, stray_directory};
+use crate::io::files::{remove_file, rename, replace};
+use crate::log::files::{
+    JOURNAL_FOLDER, parse_partition_directory, partition_directory, stray_directory,
+};
 use crate::metadata::ClusterImage;
+use crate::node::journal_folder;
 use crate::node::log_dirs::{LogDir, LogDirs};
 use crate::shard::storage::files::owner;
 
@@ -19,6 +22,29 @@ use crate::shard::storage::files::owner;
 /// have a random number instead of the topic's id.
 pub(crate) fn interim_name(topic: &str, id: TopicPartition) -> String {
     stray_directory(topic, id.partition, u128::from_be_bytes(id.topic.0))
+}
+
+/// The file that lists them. It keeps the journal's folder, and so other brokers away, until a start has renamed them.
+pub(crate) fn list_in(data_dir: &Path) -> PathBuf {
+    data_dir.join(JOURNAL_FOLDER).join("nameless")
+}
+
+/// Adds directories to that list. Returns all of it that still exist.
+pub(crate) fn note(data_dir: &Path, mut all: Vec<PathBuf>) -> io::Result<Vec<PathBuf>> {
+    let (list, is_new) = (list_in(data_dir), !all.is_empty());
+    match fs::read_to_string(&list) {
+        Ok(known) => all.extend(known.lines().map(|name| data_dir.join(name))),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+        Err(error) => return Err(error),
+    }
+    all.retain(|it| it.exists());
+    all.sort();
+    all.dedup();
+    if is_new {
+        let names = all.iter().filter_map(|it| it.file_name()?.to_str());
+        replace(&list, Vec::from_iter(names).join("\n").as_bytes())?;
+    }
+    Ok(all)
 }
 
 /// Renames those whose topics exist.
@@ -37,6 +63,12 @@ pub(crate) fn name_all(log_dirs: &LogDirs, image: &ClusterImage) -> Result<(), P
                 name(log_dir, &path, topic, id)
                     .map_err(|why| PlaceError::Nameless { path, why })?;
             }
+        }
+        let path = list_in(&log_dir.path);
+        if path.exists() {
+            let removed = remove_file(&path);
+            let removed = removed.and_then(|()| journal_folder::remove_if_empty(&log_dir.path));
+            removed.map_err(|why| PlaceError::Nameless { path, why })?;
         }
     }
     Ok(())

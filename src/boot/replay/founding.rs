@@ -58,7 +58,7 @@ impl Unfounded {
     }
 }
 
-/// True if the directory has at most an empty first segment. Its names may then not be durable.
+/// True if the directory has at most an empty first segment. The entries of the directory may then not be durable.
 fn is_unused(directory: &Path) -> bool {
     let is_later = |path: &PathBuf| {
         let name = path

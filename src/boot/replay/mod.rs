@@ -19,12 +19,14 @@ use std::sync::Mutex;
 use thiserror::Error;
 
 use crate::base::{Offset, TopicPartition};
+use crate::boot::recover::nameless;
 use crate::io::blocking::side_by_side;
 use crate::io::files::{self, replace};
 use crate::io::fs::remove_file;
 use crate::log::files::{JOURNAL_FOLDER, JOURNAL_SUFFIX};
 use crate::log::journal::{self, Entry, HeadError, Target};
 use crate::node::journal_folder;
+use crate::shard::storage::files::owner;
 use directories::Directories;
 use founding::Unfounded;
 use segments::Written;
@@ -126,8 +128,11 @@ pub(crate) fn replay(
     }
     progress.replayed.partitions = progress.written.len();
     progress.replayed.skipped.extend(made.skipped);
-    progress.replayed.nameless = made.nameless;
     let mut handled = leave(data_dir, &progress.left)?;
+    progress.replayed.nameless = nameless::note(data_dir, made.nameless).map_err(at(data_dir))?;
+    if !progress.replayed.nameless.is_empty() {
+        handled.push(nameless::list_in(data_dir));
+    }
     // The oldest go first, so that no note of missing files outlives the one that says that they were made.
     progress.noted.sort();
     for (_, file) in progress.noted {
@@ -255,9 +260,11 @@ fn apply_files(
             Ok(Some(written)) => progress.written.push(written),
             Err(why) if on_damage == OnDamage::Refuse => {
                 replayed.left.insert(directory.to_owned(), why.to_string());
-                // Only its notes lead the next replay to a directory that lacks its name.
-                let is_made = directories.made.contains_key(&first.target.partition);
-                let kept = if is_made { all } else { entries };
+                // Only its notes lead the next replay to a directory that lacks its name, or let it create one.
+                let id = first.target.partition;
+                let is_known = !directories.made.contains_key(&id)
+                    && matches!(owner(directory), Ok(Some(topic)) if topic == id.topic);
+                let kept = if is_known { entries } else { all };
                 let copies = kept.iter().map(|it| (it.target, it.bytes.to_vec()));
                 progress.left.extend(copies);
             }

@@ -111,6 +111,7 @@ fn object(path: &Path, replayed: Option<&Replayed>) -> String {
         "bytes": counts.bytes,
         "absent": counts.absent,
         "skipped": counts.skipped.iter().map(text).collect::<Vec<_>>(),
+        "nameless": counts.nameless.iter().map(text).collect::<Vec<_>>(),
         "left": counts.left.keys().map(text).collect::<Vec<_>>(),
     });
     object.to_string()

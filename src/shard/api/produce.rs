@@ -68,6 +68,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     } = request;
     // The batches are copied or sent to their shards, so free the frame while the disk works. Its bytes still count.
     drop(frame);
+    let may_wait = plan.transactional_id.is_some() || plan.opens_batches;
     if let Some(transactional_id) = plan.transactional_id.take() {
         peer.is_exclusive.set(true);
         plan.join_transaction(&shard, transactional_id, header.api_version)
@@ -81,6 +82,9 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         }
         false => Some(held),
     };
+    if may_wait {
+        plan.follow_handovers(&shard);
+    }
     let writer = match &**peer.principal.borrow() {
         principal if principal.is_anonymous() => Writer::default(),
         principal => Writer::named(&principal.name),
@@ -264,7 +268,6 @@ impl Plan {
                     producers.insert((header.producer_id, header.producer_epoch));
                     places.push(*place);
                     asked.push(Arrival {
-                        owner: job.owner,
                         partition: item.partition,
                         name: (topic.name.clone(), item.partition.partition),
                         sequence: header.base_sequence,
@@ -297,6 +300,25 @@ impl Plan {
             job.places.retain(|place| results[*place].is_none());
         }
         self.jobs.retain(|job| !job.places.is_empty());
+    }
+
+    /// Gives the batches of partitions that have moved meanwhile to their new owners.
+    fn follow_handovers(&mut self, shard: &Shard) {
+        let mut moved = Vec::new();
+        for OwnerJob { owner, job, places } in &mut self.jobs {
+            for at in (0..places.len()).rev() {
+                let new_owner = shard.partitions.owner(job.items[at].partition);
+                if let Some(owner) = new_owner.filter(|it| it != owner) {
+                    let items = vec![job.items.remove(at)];
+                    moved.push(OwnerJob {
+                        owner,
+                        job: ProduceJob { items, ..*job },
+                        places: vec![places.remove(at)],
+                    });
+                }
+            }
+        }
+        self.jobs.append(&mut moved);
     }
 
     fn take_in(&mut self, results: Option<Vec<ProduceResult>>, places: Vec<usize>) {

@@ -97,7 +97,6 @@ async fn commit_to(
     let coordinator = coordinator_of(shard, &commit.group_id)?;
     let partition = coordinator.partition;
     let batch = Arrival {
-        owner: coordinator.owner,
         partition,
         name: (Arc::from(CONSUMER_OFFSETS), partition.partition),
         sequence: NO_SEQUENCE,

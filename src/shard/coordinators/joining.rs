@@ -9,7 +9,7 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::{NodeId, ProducerEpoch, ProducerId, ShardId, TopicPartition};
+use crate::base::{NodeId, ProducerEpoch, ProducerId, TopicPartition};
 use crate::io::timer::sleep;
 use crate::limits::TRANSACTION_WAIT_MS_MAX;
 use crate::log::{JoiningProducer, Ticket};
@@ -44,7 +44,6 @@ pub(crate) struct ClientTransaction {
 
 /// A batch that may be the first one of the transaction in its partition.
 pub(crate) struct Arrival {
-    pub owner: ShardId,
     pub partition: TopicPartition,
     /// The partition as the coordinator knows it.
     pub name: Named,
@@ -65,18 +64,17 @@ pub(crate) async fn join(
             is_only_epoch: joining.adds,
         };
         let partition = batch.partition;
-        (
-            batch.owner,
-            JoinTransaction {
-                partition,
-                producer,
-                confirmed,
-            },
-        )
+        let owner = hub.partitions.owner(partition);
+        let question = JoinTransaction {
+            partition,
+            producer,
+            confirmed,
+        };
+        Ok((owner.ok_or(ErrorCode::UnknownTopicOrPartition)?, question))
     };
     let mut scatter = Scatter::default();
     for batch in &batches {
-        scatter.push(Ok(question(batch, None)));
+        scatter.push(question(batch, None));
     }
     let mut tickets: Vec<Result<Option<Ticket>, ErrorCode>> = scatter.gather(hub, Err).await;
     let first = batches.iter().zip(&mut tickets);
@@ -90,7 +88,7 @@ pub(crate) async fn join(
     let mut scatter = Scatter::default();
     for ((batch, ticket), answer) in first.into_iter().zip(answers) {
         match answer {
-            ErrorCode::None => scatter.push(ticket.map(|ticket| question(batch, ticket))),
+            ErrorCode::None => scatter.push(ticket.and_then(|ticket| question(batch, ticket))),
             error => *ticket = Err(error),
         }
     }

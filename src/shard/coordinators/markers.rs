@@ -90,7 +90,7 @@ impl Written {
 
 fn append(partitions: &Rc<Partitions>, asked: &TxnMarker) -> Result<Written, ErrorCode> {
     let hosted = partitions.get(asked.partition);
-    let hosted = hosted.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+    let hosted = hosted.ok_or_else(|| partitions.not_hosted(asked.partition))?;
     let now = clock::now();
     let batch = asked.marker.batch(now.wall, asked.producer, asked.epoch);
     let bytes = batch.map_err(|_| ErrorCode::UnknownServerError)?;

@@ -2,7 +2,9 @@
 
 pub(super) mod damages;
 pub(super) mod health;
+pub(super) mod load;
 pub(super) mod moving;
+mod parcel;
 pub(super) mod subscribers;
 mod tails;
 
@@ -34,6 +36,7 @@ use crate::protocol::records::BatchHeader;
 use crate::shard::calls::condition::Condition;
 use crate::shard::hosted::damages::{Damages, Suspects};
 use crate::shard::hosted::health::Health;
+use crate::shard::hosted::load::Load;
 use crate::shard::hosted::moving::Move;
 use crate::shard::hosted::subscribers::Subscribers;
 use crate::shard::hosted::tails::Tail;
@@ -86,6 +89,8 @@ pub struct Hosted {
     pub(crate) suspects: Suspects,
     pub health: Health,
     pub meter: Meter,
+    pub(crate) load: Load,
+    pub(crate) tenure: Cell<Tenure>,
     subscribers: Subscribers,
     /// The deleted segments whose files still have their names, oldest first.
     pub(crate) to_delete: RefCell<Vec<Offset>>,
@@ -104,6 +109,17 @@ enum Residence {
     Changing,
     /// The directory has been given up: its name may be another topic's by now.
     Left,
+}
+
+/// Whether a partition belongs to this shard.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Tenure {
+    #[default]
+    Own,
+    /// It is held still for a handover.
+    Offered,
+    /// Another shard has the replica, and this is only its closed predecessor.
+    HandedOver,
 }
 
 /// The state of the file with a partition's leader epochs.
@@ -159,13 +175,24 @@ impl Hosted {
         id: TopicPartition,
         topic: Arc<Topic>,
         log_dir: &Arc<LogDir>,
-        mut state: Partition,
+        state: Partition,
         pool: &Arc<ChunkPool>,
         tail_page: &[u8],
     ) -> Rc<Hosted> {
+        let tail = Tail::resume(pool, &state.log().active().segment, tail_page);
+        Hosted::with_tails(id, topic, log_dir, state, pool, VecDeque::from([tail]))
+    }
+
+    fn with_tails(
+        id: TopicPartition,
+        topic: Arc<Topic>,
+        log_dir: &Arc<LogDir>,
+        mut state: Partition,
+        pool: &Arc<ChunkPool>,
+        tails: VecDeque<Tail>,
+    ) -> Rc<Hosted> {
         state.set_write_bytes_max(WRITE_BYTES_MAX);
         let active = state.log().active().segment;
-        let tails = VecDeque::from([Tail::resume(pool, &active, tail_page)]);
         Rc::new(Hosted {
             id,
             place: RefCell::new(Place::new(log_dir, &topic, id.partition)),
@@ -195,6 +222,8 @@ impl Hosted {
             suspects: Suspects::default(),
             health: Health::default(),
             meter: Meter::default(),
+            load: Load::default(),
+            tenure: Cell::default(),
             subscribers: Subscribers::default(),
             to_delete: RefCell::default(),
             deleting: Default::default(),

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use crate::base::{MonoMs, Offset};
 use crate::io::chunk::{ChunkPool, ChunkSlice, WritePiece};
 use crate::io::tail_buffer::TailBuffer;
-use crate::limits::QUIET_MS;
+use crate::limits::{PAGE_BYTES, QUIET_MS};
 use crate::log::Segment;
 use crate::log::write_plan::WriteOp;
+use crate::node::calls::handover::Unwritten;
 use crate::shard::hosted::Hosted;
 
 pub(super) struct Tail {
@@ -24,9 +25,39 @@ impl Tail {
             buffer: TailBuffer::resume(pool, u64::from(active.size_bytes), tail_page),
         }
     }
+
+    /// A copy of another shard's tail.
+    pub(super) fn copy(pool: &Arc<ChunkPool>, unwritten: &Unwritten) -> Tail {
+        let mut buffer = TailBuffer::resume(pool, unwritten.position, &[]);
+        buffer.append(&Vec::from_iter(unwritten.bytes.iter().map(|it| &**it)));
+        Tail {
+            segment: unwritten.segment,
+            buffer,
+        }
+    }
 }
 
 impl Hosted {
+    /// All that the next writes need, from the segment that is being written to the active one.
+    pub(super) fn unwritten(&self) -> Vec<Unwritten> {
+        let (writing, written) = self.state.borrow().writes().position();
+        let tails = self.tails.borrow();
+        let needed = tails.iter().filter(|tail| tail.segment >= writing);
+        let unwritten = needed.map(|Tail { segment, buffer }| {
+            let position = match *segment == writing {
+                true => u64::from(written) / PAGE_BYTES * PAGE_BYTES,
+                false => 0,
+            };
+            let bytes = buffer.slices(position, buffer.end());
+            Unwritten {
+                segment: *segment,
+                position,
+                bytes: bytes.expect("what is not written yet is in memory"),
+            }
+        });
+        unwritten.collect()
+    }
+
     /// Copies an appended batch to its place in the tail.
     pub fn copy_in(&self, segment: Offset, position: u32, pieces: &[&[u8]]) {
         let mut tails = self.tails.borrow_mut();
@@ -43,6 +74,7 @@ impl Hosted {
         assert_eq!(at, u64::from(position), "the tail mirrors the segment");
         let bytes: usize = pieces.iter().map(|piece| piece.len()).sum();
         self.new_bytes.update(|before| before + bytes);
+        self.load.count_batch();
     }
 
     /// The pages to write.

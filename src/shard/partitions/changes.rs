@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::base::{LeaderEpoch, Offset, TopicId, TopicPartition};
 use crate::io::clock;
 use crate::metadata::{PartitionInfo, Topic};
+use crate::node::calls::handover::{Handover, Parcel};
 use crate::node::log_dirs::LogDir;
 use crate::partition::{Effects, Partition};
 use crate::replication::{Replica, Replicas};
@@ -141,6 +142,38 @@ impl Partitions {
         let error = self.not_hosted(hosted.id);
         self.storage
             .change(hosted, |state, effects| state.close(error, effects));
+    }
+
+    /// Closes a partition that is held for its handover.
+    pub(crate) fn give(self: &Rc<Self>, hosted: &Rc<Hosted>, handover: Handover) -> Parcel {
+        self.hosted.borrow_mut().remove(&hosted.id);
+        let mut effects = Effects::new();
+        let parcel = hosted.pack(handover, &mut effects);
+        self.storage.apply(hosted, &mut effects);
+        self.storage.count_unwritten(hosted);
+        self.storage.files.forget_partition(hosted.id);
+        hosted.free_if_ended();
+        self.metrics.collect(hosted.id.topic, &hosted.meter);
+        (parcel.log_dir.checkpoints).hand_over(handover.from, handover.to, hosted.id);
+        parcel
+    }
+
+    /// Hosts the partition of another shard, and continues its I/O.
+    pub(crate) fn take_over(self: &Rc<Self>, parcel: Parcel) -> Rc<Hosted> {
+        let topic = self
+            .image()
+            .topic_by_id(parcel.handover.partition.topic)
+            .cloned();
+        let topic = topic.expect("later images wait for the parcel");
+        let hosted = Hosted::unpack(parcel, topic, &self.storage.pool);
+        self.insert(hosted.clone());
+        self.storage.count_unwritten(&hosted);
+        self.storage.release(&hosted);
+        self.storage.delete_files(&hosted);
+        if hosted.epoch_file.get() != EpochFile::Current {
+            self.storage.write_epochs(&hosted);
+        }
+        hosted
     }
 
     /// The ids of the data directories that are [abandoned](LogDir::is_abandoned).

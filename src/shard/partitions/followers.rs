@@ -11,7 +11,7 @@ use crate::node::calls::shard::{FetchItem, Follower};
 use crate::partition::EpochCheck;
 use crate::protocol::ErrorCode;
 use crate::replication::FollowerFetch;
-use crate::shard::hosted::Hosted;
+use crate::shard::hosted::{Hosted, Tenure};
 use crate::shard::partitions::Partitions;
 
 /// The changes of the ISR that the controller has not seen.
@@ -57,6 +57,9 @@ impl Partitions {
 
     /// Has the controller change the ISR of a partition, if that is necessary.
     pub fn propose_isr(&self, hosted: &Hosted, now: Now) {
+        if hosted.tenure.get() != Tenure::Own {
+            return; // The next owner would not hear of a refusal.
+        }
         let mut state = hosted.state.borrow_mut();
         if let Some(proposal) = state.propose_isr(now) {
             let change = IsrChange {

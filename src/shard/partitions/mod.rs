@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 
-use crate::base::{PartitionIndex, TopicPartition};
+use crate::base::{PartitionIndex, ShardId, TopicPartition};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{ClusterImage, Route};
 use crate::node::log_dirs::LogDirs;
@@ -73,6 +73,12 @@ impl Partitions {
         let topic = image.topic(topic);
         let topic = topic.ok_or(ErrorCode::UnknownTopicOrPartition)?;
         Ok(image.route(topic, partition)?)
+    }
+
+    /// The shard that owns a partition now. Ask again after a wait, because it may have been handed over.
+    pub(crate) fn owner(&self, id: TopicPartition) -> Option<ShardId> {
+        let image = self.image.borrow();
+        image.partition(id.topic, id.partition).map(|it| it.shard)
     }
 
     /// A partition that this shard owns.

@@ -85,6 +85,11 @@ impl Shares {
         }
     }
 
+    /// True if a share group reads the partition.
+    pub(crate) fn serves(&self, partition: TopicPartition) -> bool {
+        self.served.borrow().contains_key(&partition)
+    }
+
     /// The share-partitions in which records wait for their time.
     pub(crate) fn with_delays(&self) -> Vec<Rc<Served>> {
         let all = self.served.borrow();

@@ -22,7 +22,7 @@ use crate::log::write_plan::{IoFailed, ReserveError, ReserveOp, WriteOp};
 use crate::partition::Partition;
 use crate::partition::{Effect, Effects, Seal};
 use crate::shard::calls::spawn;
-use crate::shard::hosted::Hosted;
+use crate::shard::hosted::{Hosted, Tenure};
 use crate::shard::storage::Storage;
 use crate::shard::storage::files::{
     create_segment, cut, rename_deleted, write_indexes, write_snapshot,
@@ -68,6 +68,14 @@ impl DiskOps {
 }
 
 impl Storage {
+    /// Lets jobs and I/O begin again after a [change of place](Hosted::begin_change_of_place).
+    pub(crate) fn release(self: &Rc<Self>, hosted: &Rc<Hosted>) {
+        let mut effects = Effects::new();
+        hosted.end_change_of_place(&mut effects);
+        self.apply(hosted, &mut effects);
+        self.recovery_point_moved(hosted);
+    }
+
     /// Passes an event to a partition, and carries out its effects.
     pub fn change<T>(
         self: &Rc<Self>,
@@ -402,10 +410,15 @@ impl Storage {
         );
         self.files.forget((hosted.id, segment.segment));
         hosted.to_delete.borrow_mut().push(segment.segment);
+        self.delete_files(hosted);
+    }
+
+    /// Renames the files of the deleted segments.
+    pub(crate) fn delete_files(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         let (storage, hosted, job) = (self.clone(), hosted.clone(), hosted.job());
         spawn(async move {
             let Some(job) = job.await else {
-                return; // The files are deleted with their directory.
+                return; // The files are deleted with their directory, or by the next owner.
             };
             // The oldest segments go first. Otherwise a crash would leave older records without the tombstones and the aborts
             // that belong to them.
@@ -441,9 +454,11 @@ impl Storage {
         let delay = Duration::from_millis(u64::try_from(delay_ms).unwrap_or(0));
         spawn(async move {
             sleep(delay).await;
-            let Some(_job) = hosted.begin_job() else {
+            let job = hosted.job().await;
+            // The next owner does not know of these files.
+            if job.is_none() && hosted.tenure.get() != Tenure::HandedOver {
                 return;
-            };
+            }
             let remove = move || {
                 let removed = paths.iter().map(fs::remove_file);
                 let is_gone = |error: &io::Error| error.kind() == io::ErrorKind::NotFound;

@@ -47,6 +47,8 @@ pub(super) struct Founding {
     free: tokio::sync::Mutex<(u64, MonoMs)>,
     /// The space for the partitions whose records precede their files.
     promised_bytes: Cell<u64>,
+    /// The last attempt to create a partition's files has failed, for example without a free inode.
+    has_failed: Cell<bool>,
 }
 
 impl Storage {
@@ -57,7 +59,7 @@ impl Storage {
         op: ReserveOp,
     ) -> io::Result<Arc<SegmentFile>> {
         if hosted.state.borrow().writes().is_ahead_of_files() {
-            // Another attempt. The journal has no other entries of it, and needs the files to give these up.
+            // A later attempt. It must not wait for a checkpoint, because that needs these files.
             return self.created(hosted, op.segment).await;
         }
         let (founding, bytes) = (self.founding_of(hosted), op.to + NEW_PARTITION_BYTES);
@@ -78,6 +80,7 @@ impl Storage {
         let info = topic.partition(hosted.id.partition);
         info.is_some_and(|it| it.replicas.len() == 1)
             && !hosted.state.borrow().writes().is_out_of_space()
+            && !self.founding_of(hosted).has_failed.get()
             && !self.leaving.contains(hosted.id)
             && self.is_new_to_journal(hosted)
     }
@@ -118,7 +121,9 @@ impl Storage {
         let mut backoff = RETRIES;
         loop {
             hosted.epoch_file.set(EpochFile::Current); // The round writes the present epochs.
-            let error = match self.next_round(hosted, segment).await {
+            let founded = self.next_round(hosted, segment).await;
+            self.founding_of(hosted).has_failed.set(founded.is_err());
+            let error = match founded {
                 Ok(Some(file)) => {
                     hosted.has_directory.set(true);
                     if hosted.epoch_file.get() != EpochFile::Current {
@@ -167,6 +172,7 @@ impl Founding {
             shards: start.shards as u64,
             free: Default::default(),
             promised_bytes: Cell::default(),
+            has_failed: Cell::default(),
         })
     }
 

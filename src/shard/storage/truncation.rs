@@ -96,7 +96,12 @@ impl Storage {
         truncate: Truncate,
     ) -> io::Result<Truncated> {
         if !has(Defect::TruncationKeepsEntries) {
-            self.forget_entries(hosted).await?;
+            while let Err(error) = self.forget_entries(hosted).await {
+                if !is_shortage(&error) || hosted.is_closed() {
+                    return Err(error);
+                }
+                sleep(SPACE_RETRY).await;
+            }
         }
         // A job that began earlier may still write an old recovery point.
         hosted.progress.until(|| !hosted.has_jobs()).await;

@@ -25,8 +25,8 @@ use crate::io::{clock, fs};
 use crate::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, Endpoint};
-use crate::sim::broker::journal_setting;
 use crate::sim::broker::shard_starts;
+use crate::sim::broker::{balance_setting, journal_setting};
 use crate::sim::client::within;
 
 const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
@@ -106,6 +106,7 @@ fn settings(process: Process, plan: &Plan) -> BrokerConfig {
         ("log.retention.check.interval.ms", "3000"),
         ("log.cleaner.backoff.ms", "3000"),
         journal_setting(),
+        balance_setting(),
     ];
     if plan.mix.has(Ingredient::Damage) {
         // About two segments a second.

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use std::thread;
 use std::time::Duration;
 
+use ringlog::log::files::JOURNAL_FOLDER;
+
 use super::{LIMIT, check, produce, start};
 use crate::common::files::log_bytes;
 use crate::common::journal::replay;
@@ -58,11 +60,16 @@ fn a_start_takes_the_name_from_a_deleted_topic() {
         return;
     };
     broker.kill();
-    let said = replay(&broker.data_dir(), &[]);
-    let notes = String::from_utf8_lossy(&said.stderr);
-    assert!(!said.status.success() && notes.contains("another topic has its name"));
+    let folder = broker.data_dir().join(JOURNAL_FOLDER);
+    for _ in 0..2 {
+        let said = replay(&broker.data_dir(), &[]);
+        let notes = String::from_utf8_lossy(&said.stderr);
+        assert!(!said.status.success() && notes.contains("another topic has its name"));
+        assert!(folder.exists(), "Kafka has to refuse the directory");
+    }
     assert_eq!(log_bytes(&taken), 0);
     broker.restart();
+    assert!(!folder.exists());
     check(&broker, 1, 0..3);
 }
 

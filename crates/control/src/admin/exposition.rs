@@ -107,6 +107,11 @@ const GAUGES: &[Row] = &[
         "Followers here that get their records in a stream from Ringlog, without fetches",
         |m| &m.streamed_replicas,
     ),
+    (
+        "ringlog_partition_load_bytes_per_second",
+        "Recent appends to the partitions of the core. A batch counts 4 KiB more",
+        |m| &m.partition_load,
+    ),
     ("ringlog_share_sessions", "Open share sessions", |m| {
         &m.share_sessions
     }),
@@ -214,6 +219,11 @@ const COUNTERS: &[Row] = &[
         "ringlog_journal_written_bytes",
         "Bytes written to journals, padding included",
         |m| &m.journal_bytes,
+    ),
+    (
+        "ringlog_partition_handovers",
+        "Partitions given to a core with less load",
+        |m| &m.handovers,
     ),
     (
         "ringlog_journal_misses",

@@ -11,8 +11,11 @@
 pub mod controller;
 pub(crate) mod draft;
 mod handlers;
+#[doc(hidden)]
+pub mod handovers;
 pub mod log_writer;
 pub mod member;
 pub mod metadata_log;
 pub mod run;
+mod signals;
 pub mod story;

@@ -1,6 +1,5 @@
 //! The loop of the control thread, from start to clean shutdown.
 
-use std::fs;
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
@@ -8,16 +7,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use thiserror::Error;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::watch;
 use tokio::task::yield_now;
 use tokio::time::{sleep, timeout};
 
 use super::controller::{Controller, Effect};
+use super::handovers::Handovers;
 use super::log_writer::{LogWriter, Written};
 use super::member::{Member, MemberError, News};
 use super::metadata_log::MetadataLog;
+use super::signals::Signals;
 use crate::admin::surveyor::Surveyor;
 use crate::admin::web::{self, ConsoleRoutes, Launch, Pages};
 use crate::base::{Offset, ShardId};
@@ -184,41 +184,6 @@ async fn second_signal() -> Result<ControlError, ControlError> {
     Ok(ControlError::Impatient)
 }
 
-/// The signals that stop the broker.
-struct Signals {
-    terminate: Signal,
-    interrupt: Signal,
-    /// The signal at the end of the terminal. Ignored if the process was started with nohup(1) or similar.
-    hangup: Option<Signal>,
-}
-
-impl Signals {
-    fn new() -> io::Result<Signals> {
-        let hangup = || signal(SignalKind::hangup());
-        Ok(Signals {
-            terminate: signal(SignalKind::terminate())?,
-            interrupt: signal(SignalKind::interrupt())?,
-            hangup: (!ignores_hangup()).then(hangup).transpose()?,
-        })
-    }
-
-    async fn next(&mut self) -> &'static str {
-        tokio::select! {
-            _ = self.terminate.recv() => "SIGTERM",
-            _ = self.interrupt.recv() => "SIGINT",
-            Some(()) = async { self.hangup.as_mut()?.recv().await } => "SIGHUP",
-        }
-    }
-}
-
-/// True if the process was started with SIGHUP ignored.
-fn ignores_hangup() -> bool {
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    // The lowest bit is signal 1.
-    ignored.is_some_and(|mask| mask.ends_with(['1', '3', '5', '7', '9', 'b', 'd', 'f']))
-}
-
 /// Where committed changes of the cluster's state come from.
 #[doc(hidden)]
 pub enum Source {
@@ -262,6 +227,7 @@ pub struct Control {
     drained: usize,
     log_dirs: Arc<LogDirs>,
     batch: Vec<Message>,
+    handovers: Handovers,
     /// The newest image, for the admin server.
     published: watch::Sender<Arc<ClusterImage>>,
 }
@@ -278,6 +244,7 @@ impl Control {
     ) -> Control {
         Control {
             published: watch::Sender::new(controller.image().clone()),
+            handovers: Handovers::new(sender.clone(), shards),
             controller,
             source,
             is_unfenced: false,
@@ -409,9 +376,7 @@ impl Control {
     /// Asks the shards to drain, and serves them until all have ended.
     #[doc(hidden)]
     pub async fn drain(&mut self) -> Result<(), ControlError> {
-        for shard in self.all_shards() {
-            self.sender.reply(shard, Message::Drain);
-        }
+        self.handovers.drain_shards();
         while self.ended < self.shards {
             let news = self.serve_until_news().await?;
             self.note_end(news)?;
@@ -442,7 +407,7 @@ impl Control {
 
     fn take_batch(&mut self) {
         let mut requests = Vec::new();
-        let mut effects = Vec::new();
+        let (mut effects, mut steps) = (Vec::new(), Vec::new());
         for message in self.batch.drain(..) {
             match message {
                 Message::ToControl(request) => requests.push(*request),
@@ -450,6 +415,7 @@ impl Control {
                     self.controller.on_applied(shard, version, &mut effects);
                 }
                 Message::Drained => self.drained += 1,
+                Message::Handover(step) => steps.push(*step),
                 _ => debug_assert!(false, "a message of the shards came to the control thread"),
             }
         }
@@ -464,6 +430,10 @@ impl Control {
             }
         }
         self.carry_out(effects);
+        for step in steps {
+            self.handovers.take(step, &mut self.controller);
+            self.published.send_replace(self.controller.image().clone());
+        }
     }
 
     /// Decides which data directories get new partitions.

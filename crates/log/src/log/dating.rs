@@ -113,6 +113,11 @@ impl Log {
         })
     }
 
+    /// The result of a search that is under way will never come.
+    pub(crate) fn abandon_dating(&mut self) {
+        self.unchecked.dating.take_if(|it| !it.is_complete());
+    }
+
     /// Takes the result of a search. An incomplete one begins anew.
     pub(crate) fn dated(&mut self, result: Dating) {
         let is_awaited = |it: Dating| (it.segment, it.end) == (result.segment, result.end);

@@ -21,6 +21,7 @@ mod compaction;
 mod completion;
 mod effects;
 mod fuzz;
+mod handover;
 mod journaling;
 mod maintenance;
 mod offsets;
@@ -51,7 +52,7 @@ use roles::Role;
 use truncate::Truncating;
 
 /// One replica of one partition.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Partition {
     log: Log,
     writes: WriteQueue,

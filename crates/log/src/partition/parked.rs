@@ -29,6 +29,10 @@ impl ParkedAcks {
             .map(|(_, token)| token)
     }
 
+    pub(super) fn tokens(&mut self) -> impl Iterator<Item = &mut u64> {
+        self.waiting.iter_mut().map(|(_, token)| token)
+    }
+
     pub(super) fn pop(&mut self) -> Option<u64> {
         self.waiting.pop_front().map(|(_, token)| token)
     }

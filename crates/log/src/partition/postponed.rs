@@ -10,7 +10,7 @@ use crate::limits::POSTPONED_PRODUCERS_MAX;
 use crate::log::{BatchInfo, Log};
 
 /// For each producer, the refused batch that would have continued its sequence.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct Postponed(BTreeMap<ProducerId, BatchInfo>);
 
 impl Postponed {

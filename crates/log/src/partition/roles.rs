@@ -12,7 +12,7 @@ use crate::protocol::records::BatchHeader;
 use crate::replication::{self, FollowerFetch, Leader, Limits, Proposal, Replicas};
 
 /// The role of this replica.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum Role {
     Leader(Leader),
     Follower {

@@ -11,7 +11,7 @@ use crate::log::{EpochEnd, Remains, Truncation};
 use crate::replication;
 
 /// A truncation that has not ended.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Truncating {
     target: Offset,
     /// The records below it stay. If the target is inside a batch, the whole batch is removed.

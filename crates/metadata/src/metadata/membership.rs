@@ -171,6 +171,11 @@ impl ClusterImage {
             }
         });
         self.spread = spread(&mut self.topics, earlier.spread.shards());
+        self.change_partitions(|id, info| {
+            if let Some(known) = earlier.partition(id.topic, id.partition) {
+                info.is_pinned = known.is_pinned;
+            }
+        });
         self
     }
 

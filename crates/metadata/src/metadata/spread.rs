@@ -1,11 +1,12 @@
 //! Spreads the partitions of this node over its shards. The metadata log does not say which shard owns a partition:
-//! each start decides that again, and it stays the same until the process ends.
+//! each start decides that again by their number, and busy shards hand some of them over later.
 
 use std::sync::Arc;
 
+use super::image::ClusterImage;
 use super::topic::{PartitionInfo, Topic};
 use super::topics::Topics;
-use crate::base::ShardId;
+use crate::base::{ShardId, TopicPartition};
 
 /// The number of partitions on each shard.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -63,6 +64,22 @@ impl Spread {
         for partition in partitions {
             self.owned[partition.shard.index()] -= 1;
         }
+    }
+}
+
+impl ClusterImage {
+    /// The same state with a partition on another shard. `None` if either does not exist.
+    #[doc(hidden)]
+    pub fn with_owner(&self, id: TopicPartition, owner: ShardId) -> Option<ClusterImage> {
+        let mut topic = Topic::clone(self.topic_by_id(id.topic)?);
+        let index = usize::try_from(id.partition.get()).ok()?;
+        let before = std::mem::replace(&mut topic.partitions.get_mut(index)?.shard, owner);
+        let mut image = self.clone();
+        *image.spread.owned.get_mut(owner.index())? += 1;
+        image.spread.owned[before.index()] -= 1;
+        image.topics.remove(topic.id);
+        image.topics.insert(Arc::new(topic));
+        Some(image)
     }
 }
 

@@ -35,6 +35,8 @@ macro_rules! questions {
 }
 
 pub mod control;
+#[doc(hidden)]
+pub mod handover;
 pub mod shard;
 pub mod share;
 
@@ -93,6 +95,9 @@ pub enum Message {
     /// The session of a waiting fetch has news.
     #[doc(hidden)]
     Wake { token: u64 },
+    /// A partition moves to another shard.
+    #[doc(hidden)]
+    Handover(Box<handover::Step>),
     /// A request to the control thread.
     ToControl(Box<ControlRequest>),
     /// The control thread's answer to a request.

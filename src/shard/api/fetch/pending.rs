@@ -164,13 +164,15 @@ impl PendingFetch {
 
     /// Reads all partitions until the response has enough data or must be sent. A single owner waits for that itself.
     async fn read_everything(&mut self, shard: &Rc<Shard>) {
-        let owners = self.by_owner();
-        if owners.len() <= 1 {
-            return self.read(shard, &owners, Some(self.deadline)).await;
-        }
+        let mut owners = self.by_owner();
         loop {
-            self.read(shard, &owners, None).await;
-            if self.must_answer(shard) {
+            let deadline = (owners.len() <= 1).then_some(self.deadline);
+            self.read(shard, &owners, deadline).await;
+            if self.follow_handovers(shard) {
+                owners = self.by_owner();
+                continue;
+            }
+            if deadline.is_some() || self.must_answer(shard) {
                 return;
             }
             let watches = owners
@@ -190,6 +192,9 @@ impl PendingFetch {
         loop {
             let is_whole = gathered.is_empty();
             self.read(shard, &self.by_owner(), None).await;
+            if self.follow_handovers(shard) {
+                continue;
+            }
             // As in Kafka, a fetch does not wait if all its partitions are refused.
             let is_hopeless = !refused.is_empty()
                 && (sessions.borrow_mut().partitions(self.context))
@@ -257,6 +262,20 @@ impl PendingFetch {
             let reply = call.await;
             self.take_in(reply, places);
         }
+    }
+
+    /// Finds the new owners of partitions that have moved during the read. True if there are any.
+    fn follow_handovers(&mut self, shard: &Shard) -> bool {
+        let mut has_moved = false;
+        for Part { place, answer, .. } in &mut self.parts {
+            if let (Ok(place), Some(answer)) = (place, answer)
+                && answer.error == ErrorCode::NotLeaderOrFollower
+                && let Some(owner) = shard.partitions.owner(place.partition)
+            {
+                has_moved |= std::mem::replace(&mut place.owner, owner) != owner;
+            }
+        }
+        has_moved
     }
 
     fn must_answer(&self, shard: &Shard) -> bool {

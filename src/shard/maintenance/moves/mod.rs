@@ -29,11 +29,10 @@ use crate::log::files::partition_directory;
 use crate::node::calls::control::MovedReplicas;
 use crate::node::calls::shard::{MoveReplica, Reply};
 use crate::node::log_dirs::LogDir;
-use crate::partition::Effects;
 use crate::protocol::ErrorCode;
 use crate::quota::Copies;
-use crate::shard::hosted::Hosted;
 use crate::shard::hosted::moving::Move;
+use crate::shard::hosted::{Hosted, Tenure};
 use crate::shard::maintenance::Maintenance;
 use crate::shard::storage::removal::remove_copy;
 use copy::{Copy, Written};
@@ -132,7 +131,10 @@ impl Maintenance {
         }
         // The partition keeps its place meanwhile, and no copy begins.
         let Some(_job) = hosted.job().await else {
-            return self.hub.partitions.not_hosted(asked.partition);
+            return match hosted.tenure.get() {
+                Tenure::HandedOver => ErrorCode::ReplicaNotAvailable, // Kafka's tool repeats only that.
+                Tenure::Own | Tenure::Offered => self.hub.partitions.not_hosted(asked.partition),
+            };
         };
         let to = self.hub.partitions.log_dirs.get(asked.to);
         let (topic, id) = (hosted.topic.borrow().name.clone(), hosted.id);
@@ -237,7 +239,7 @@ impl Maintenance {
             if is_empty {
                 hosted.take_place(&this.to);
             }
-            self.release(hosted);
+            self.storage.release(hosted);
             if is_empty {
                 return Ok(());
             }
@@ -293,12 +295,12 @@ impl Maintenance {
             }
             self.hold(hosted, this).await?;
             if hosted.changes() != changes {
-                self.release(hosted);
+                self.storage.release(hosted);
                 return Ok(false);
             }
             let (old, old_directory) = (hosted.log_dir(), hosted.directory().to_owned());
             let result = self.change_place(hosted, this, copy).await;
-            self.release(hosted);
+            self.storage.release(hosted);
             result?;
             // On a full disk this may take long.
             let topic = hosted.topic.borrow().clone();
@@ -352,7 +354,7 @@ impl Maintenance {
         self.until(hosted, this, || hosted.begin_change_of_place())
             .await?;
         let still = self.until(hosted, this, || hosted.state.borrow().is_still());
-        still.await.inspect_err(|_| self.release(hosted))
+        still.await.inspect_err(|_| self.storage.release(hosted))
     }
 
     /// Waits for a state of the partition, unless the move has to end.
@@ -365,13 +367,6 @@ impl Maintenance {
         let is_over = || self.check(hosted, this).is_err() || holds();
         hosted.progress.until(is_over).await;
         self.check(hosted, this)
-    }
-
-    fn release(self: &Rc<Self>, hosted: &Rc<Hosted>) {
-        let mut effects = Effects::new();
-        hosted.end_change_of_place(&mut effects);
-        self.storage.apply(hosted, &mut effects);
-        self.storage.recovery_point_moved(hosted);
     }
 
     /// Fails if the move has to end.

@@ -134,9 +134,7 @@ impl Feed {
         let (id, partitions) = (joining.id, &self.hub.partitions);
         let has_room = self.seats.len() < partitions.len();
         let Some(hosted) = partitions.get(id).filter(|_| has_room) else {
-            let image = partitions.image();
-            let owner = image.partition(id.topic, id.partition).map(|it| it.shard);
-            return self.drop_seat(number, owner);
+            return self.drop_seat(number, partitions.owner(id));
         };
         let seat = Seat {
             hosted,

@@ -30,6 +30,8 @@ enum Need {
     Nothing,
     /// Its segment has to be synced first.
     Sync,
+    /// It is new, and its files cannot be created for now. Checkpoints go on without it.
+    Files,
     /// It cannot write its segment any more, so only the next start can save the records.
     Replay,
 }
@@ -51,11 +53,21 @@ impl Member {
         }
         let is_lost = writes.is_poisoned() && !has(Defect::FailedPartitionsFreeTheJournal);
         match state.unavailable() {
+            None if writes.is_ahead_of_files() && writes.is_out_of_space() => Need::Files,
             None => Need::Sync,
             Some(_) if is_lost && hosted.check_directory().is_ok() => Need::Replay,
             Some(_) if !writes.is_poisoned() && !state.is_still() => Need::Sync,
             Some(_) => Need::Nothing, // It is deleted.
         }
+    }
+}
+
+impl Used {
+    /// True if a later checkpoint may free this kept file: a new partition lacks its files, or has got them meanwhile. A journal that
+    /// is ending may also have failed to remove it.
+    pub(super) fn may_become_free(&self, is_ending: bool) -> bool {
+        let has = |need| self.members.values().any(|it| it.need() == need);
+        !has(Need::Replay) && (!is_ending || has(Need::Files) || has(Need::Sync))
     }
 }
 

@@ -104,7 +104,8 @@ impl Journal {
     /// Waits until no replay can find an entry of the partition. It must get no new ones meanwhile.
     ///
     /// # Errors
-    /// If the entries have to stay, because they share a file with those of a partition whose disk has failed.
+    /// If the entries have to stay, because they share a file with those of a partition whose disk has failed. If that partition
+    /// only lacks its first files, the error is a shortage, and a later attempt may succeed.
     async fn forget(&self, id: TopicPartition) -> io::Result<()> {
         if self.log_dir.unreplayed.contains(&id) {
             // That replica was offline, so this is another one.
@@ -117,8 +118,16 @@ impl Journal {
         self.end_laps_below(last + 1);
         let is_over = || !self.files.borrow().is_ending_laps_below(last + 1);
         self.progress.until(is_over).await;
-        match self.files.borrow().last_lap_with(id) {
+        let files = self.files.borrow();
+        let mut kept = files.used.iter().filter(|it| it.members.contains_key(&id));
+        match files.last_lap_with(id) {
             None => Ok(()),
+            Some(_) if kept.all(|it| it.may_become_free(self.is_ending.get())) => {
+                Err(io::Error::new(
+                    io::ErrorKind::StorageFull,
+                    "the journal keeps its entries until a new partition has its files",
+                ))
+            }
             Some(_) => Err(io::Error::other(
                 "the journal cannot give up its entries after a disk error",
             )),
@@ -181,14 +190,18 @@ impl Storage {
         result
     }
 
-    /// True if the partition's journal takes entries, and no journal has any of an earlier replica.
-    pub(super) fn is_new_to_journal(&self, hosted: &Hosted) -> bool {
-        let knows = |journal: &Rc<Journal>| {
+    /// True if a replay could write to the partition.
+    pub(crate) fn has_entries(&self, hosted: &Hosted) -> bool {
+        self.journals.iter().any(|journal| {
             journal.log_dir.unreplayed.contains(&hosted.id)
                 || journal.files.borrow().last_lap_with(hosted.id).is_some()
-        };
+        })
+    }
+
+    /// True if the partition's journal takes entries, and no journal has any of an earlier replica.
+    pub(super) fn is_new_to_journal(&self, hosted: &Hosted) -> bool {
         let own = self.journal_in(&hosted.log_dir());
-        own.files_max > 0 && !own.is_ending.get() && !self.journals.iter().any(knows)
+        own.files_max > 0 && !own.is_ending.get() && !self.has_entries(hosted)
     }
 
     /// Has the segments take all records of a partition that is about to move, until it is [admitted](Self::admit) again.
@@ -205,7 +218,7 @@ impl Storage {
     pub(crate) fn stop(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         let needs_journal =
             |state: &Partition| state.writes().synced_offset() < state.writes().journaled_offset();
-        // A closed partition gives up on its first files, so it leaves its records to the next start.
+        // One without files cannot write its segment, so its records stay for the next start.
         let lacks_files = hosted.state.borrow().writes().is_ahead_of_files();
         if lacks_files || !needs_journal(&hosted.state.borrow()) && hosted.state.borrow().is_still()
         {

@@ -392,6 +392,13 @@ impl BrokerConfig {
         self.values.number("ringlog.journal.bytes").unsigned_abs()
     }
 
+    /// The difference in load from which partitions move between cores. 0 if they never do.
+    #[doc(hidden)]
+    pub fn balance_bytes_per_second(&self) -> u64 {
+        let bytes = self.values.number("ringlog.balance.bytes.per.second");
+        bytes.unsigned_abs()
+    }
+
     /// Checks the rules for several settings together (`KafkaConfig.validateValues`).
     fn check_together(&self) -> Result<(), String> {
         self.check_cluster()?;

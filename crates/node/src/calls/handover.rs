@@ -1,0 +1,71 @@
+//! The messages with which a partition moves to another shard while the broker runs.
+
+use std::sync::Arc;
+
+use ringlog_metadata::metrics::Timeline;
+
+use crate::base::{Offset, ShardId, TopicPartition};
+use crate::calls::Message;
+use crate::io::chunk::ChunkSlice;
+use crate::log_dirs::LogDir;
+use crate::metadata::ImageUpdate;
+use crate::partition::Partition;
+use crate::protocol::ErrorCode;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Handover {
+    pub partition: TopicPartition,
+    pub from: ShardId,
+    pub to: ShardId,
+}
+
+/// The steps, in their order.
+pub enum Step {
+    /// To the control thread: the owner holds the partition still, since it had the image of this version.
+    Ask { handover: Handover, version: i64 },
+    /// To all shards: the image with the new owner.
+    Begin(Handover, ImageUpdate),
+    /// From each shard to both owners: its earlier calls follow the old image, and its later ones the new one.
+    Fence(Handover),
+    /// To the new owner, once the old one has all fences.
+    Arrive(Box<Parcel>),
+    /// To the control thread: the next handover may begin.
+    End,
+    /// To the shard that has asked: the handover has ended, or is refused.
+    Answer,
+    /// To the old owner: the result of a produce that waited in the parcel.
+    Acknowledge {
+        token: u64,
+        result: Result<(), ErrorCode>,
+    },
+}
+
+impl From<Step> for Message {
+    fn from(step: Step) -> Message {
+        Message::Handover(Box::new(step))
+    }
+}
+
+/// All that the new owner needs of a replica.
+pub struct Parcel {
+    pub handover: Handover,
+    pub state: Partition,
+    pub log_dir: Arc<LogDir>,
+    /// The bytes that are not in the files yet, oldest first.
+    pub unwritten: Vec<Unwritten>,
+    /// The deleted segments whose files still have their names.
+    pub to_delete: Vec<Offset>,
+    pub has_unwritten_epochs: bool,
+    pub may_have_removed: bool,
+    pub compacted: Option<Offset>,
+    pub timeline: Timeline,
+    pub load: u64,
+}
+
+/// The end of a segment.
+pub struct Unwritten {
+    pub segment: Offset,
+    /// The position of the first byte, at the start of a page.
+    pub position: u64,
+    pub bytes: Vec<ChunkSlice>,
+}

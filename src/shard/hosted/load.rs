@@ -1,0 +1,42 @@
+//! An estimate of the work that a partition makes for its core. It counts appends, not time, so that other processes and the
+//! connections of the core do not disturb it.
+
+use std::cell::Cell;
+
+use crate::base::MonoMs;
+use crate::io::random;
+use crate::limits::{LOAD_OF_BATCH_BYTES, UPKEEP_INTERVAL_MS};
+
+#[derive(Default)]
+pub(crate) struct Load {
+    new_batches: Cell<u64>,
+    /// In bytes per second, over the last few seconds.
+    average: Cell<u64>,
+    /// The partition is not offered to another core before this time.
+    pub stays_until: Cell<MonoMs>,
+}
+
+impl Load {
+    pub(crate) fn get(&self) -> u64 {
+        self.average.get()
+    }
+
+    pub(super) fn set(&self, load: u64) {
+        self.average.set(load);
+    }
+
+    pub(super) fn count_batch(&self) {
+        self.new_batches.update(|batches| batches + 1);
+    }
+
+    /// Ends a period of upkeep, in which this many bytes were appended.
+    pub(crate) fn measure(&self, bytes: u64) {
+        let mut new = bytes + self.new_batches.take() * LOAD_OF_BATCH_BYTES;
+        if cfg!(feature = "sim") && new > 0 {
+            // A steady load would cause only a few handovers.
+            new = 1 << (u8::from_be_bytes(random::bytes()) % 26);
+        }
+        let per_second = new * 1000 / UPKEEP_INTERVAL_MS;
+        self.average.update(|old| (old * 3 + per_second) / 4);
+    }
+}

@@ -1,0 +1,80 @@
+//! Packs a replica for another shard, and unpacks it there.
+
+use std::rc::Rc;
+use std::sync::Arc;
+
+use super::health::Stage;
+use super::tails::Tail;
+use super::{Compaction, EpochFile, Hosted, Residence, Tenure};
+use crate::io::chunk::ChunkPool;
+use crate::io::clock;
+use crate::limits::HANDOVER_UNWRITTEN_BYTES_MAX;
+use crate::metadata::Topic;
+use crate::node::calls::handover::{Handover, Parcel};
+use crate::partition::Effects;
+
+impl Hosted {
+    /// True if a parcel would have all that matters. It has no room for repairs, moves and answers of the controller.
+    pub(crate) fn fits_parcel(&self) -> bool {
+        let (state, topic, health) = (self.state.borrow(), self.topic.borrow(), &self.health);
+        let is_settled_at_controller = topic.partition(self.id.partition).is_some_and(|info| {
+            !info.is_pinned && !state.is_proposing(info.leader_epoch, info.partition_epoch)
+        });
+        let is_well = !(health.is_resting.get() || health.is_aside.get())
+            && !(health.is_refilling.get() || self.is_outdated())
+            && health.copying_whole.get().is_none()
+            && matches!(health.stage.get(), Stage::Idle)
+            && self.damages.first().is_none()
+            && self.compaction.get() == Compaction::Idle
+            && !state.writes().is_out_of_space();
+        // A coordinator lives with its partition.
+        !topic.internal
+            && is_settled_at_controller
+            && is_well
+            && self.has_directory.get()
+            && !(self.is_closed() || self.is_moving() || state.is_truncating())
+            && state.writes().unwritten_bytes() <= HANDOVER_UNWRITTEN_BYTES_MAX
+    }
+
+    /// Closes this replica, which is [held](Self::begin_change_of_place) and has no I/O.
+    pub(crate) fn pack(&self, handover: Handover, effects: &mut Effects) -> Parcel {
+        let unwritten = self.unwritten();
+        self.residence.set(Residence::Left);
+        self.tenure.set(Tenure::HandedOver);
+        // Reads that wait for the disk begin again, and find it closed.
+        self.changes.update(|changes| changes + 1);
+        Parcel {
+            handover,
+            state: self.state.borrow_mut().hand_over(effects),
+            log_dir: self.log_dir(),
+            unwritten,
+            to_delete: self.to_delete.take(),
+            has_unwritten_epochs: self.epoch_file.get() != EpochFile::Current,
+            may_have_removed: self.may_have_removed.get(),
+            compacted: self.compacted.get(),
+            timeline: self.meter.timeline.take(),
+            load: self.load.get(),
+        }
+    }
+
+    /// The successor, which is still held.
+    pub(crate) fn unpack(parcel: Parcel, topic: Arc<Topic>, pool: &Arc<ChunkPool>) -> Rc<Hosted> {
+        let (id, mut state) = (parcel.handover.partition, parcel.state);
+        let (writing, written) = state.writes().position();
+        let in_memory = parcel.unwritten.first().filter(|it| it.segment == writing);
+        state.evict_recent(writing, in_memory.map_or(written, |it| it.position as u32));
+        let tails = parcel.unwritten.iter().map(|it| Tail::copy(pool, it));
+        let hosted = Hosted::with_tails(id, topic, &parcel.log_dir, state, pool, tails.collect());
+        hosted.has_directory.set(true);
+        hosted.last_append.set(clock::now().mono);
+        hosted.to_delete.replace(parcel.to_delete);
+        if parcel.has_unwritten_epochs {
+            hosted.epoch_file.set(EpochFile::Stale);
+        }
+        hosted.may_have_removed.set(parcel.may_have_removed);
+        hosted.compacted.set(parcel.compacted);
+        hosted.meter.timeline.replace(parcel.timeline);
+        hosted.load.set(parcel.load);
+        hosted
+    }
+}
