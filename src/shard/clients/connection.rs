@@ -118,7 +118,7 @@ struct Connection {
     in_flight: VecDeque<InFlight>,
     /// The reason to end the connection. Earlier requests are still answered, but no more are read.
     ending: Option<End>,
-    /// The client takes no more answers. The requests that have arrived are still executed.
+    /// The client takes no more answers. The requests that have arrived are still executed, unless they are behind a long wait.
     has_left: bool,
     frame_bytes_max: usize,
     room_wait: RoomWait,

@@ -351,8 +351,14 @@ impl TlsSocket {
             // Answers of the handshake, or the reason why it fails.
             let sent = self.poll_unsent(cx);
             let (decrypted, has_ended) = decrypted?;
-            if let Poll::Ready(sent) = sent {
-                sent?;
+            // The last records of a peer that has left still count. The next send reports its end.
+            if let Poll::Ready(Err(error)) = sent
+                && !matches!(
+                    error.kind(),
+                    io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset
+                )
+            {
+                return Poll::Ready(Err(error));
             }
             if decrypted > 0 || has_ended {
                 return Poll::Ready(Ok(decrypted));
