@@ -51,6 +51,9 @@ pub(crate) const STREAM_REPORTS_BYTES_MAX: usize = 16 << 10;
 /// How long a new high watermark waits for records to travel with. Consumers that read from the follower wait that much longer.
 pub(crate) const STREAM_OFFSETS_MS: u64 = 10;
 
+/// Streams may take this part of the descriptors that a core has for connections. Further followers fetch.
+pub(crate) const STREAM_DESCRIPTORS_DIVISOR: usize = 4;
+
 /// The pause after a stream has ended. Its partitions are fetched meanwhile.
 pub(crate) const STREAM_RETRY_MS: i64 = 2_000;
 

@@ -2,6 +2,7 @@
 //! core that the follower has named, and is no longer used for requests.
 //!
 //! It then no longer counts in the limits on connections. Many streams would otherwise keep out the fetches that they depend on.
+//! Streams get only a part of the descriptors instead, because without ACLs any client may open one.
 
 use std::future::poll_fn;
 use std::rc::Rc;
@@ -55,10 +56,13 @@ impl Shard {
     }
 
     async fn serve_stream(self: Rc<Self>, streaming: Box<Streaming>) {
-        let Some(registered) = self.clients.connections.register(&self) else {
+        let Some(mut registered) = self.clients.connections.register(&self) else {
             return;
         };
         self.metrics.place_here();
+        if !registered.count_as_stream(&streaming.principal.clone().into()) {
+            return; // The follower goes on with fetches.
+        }
         let Streaming {
             channel,
             listener,

@@ -9,7 +9,7 @@ use std::task::Waker;
 use crate::base::{LogLimit, MonoMs};
 use crate::limits::{
     FAULT_LOG_CHARS_MAX, FAULT_LOG_LINES_PER_SECOND, LARGE_LOGINS_BYTES_MAX,
-    LOGIN_REQUEST_BYTES_MAX,
+    LOGIN_REQUEST_BYTES_MAX, STREAM_DESCRIPTORS_DIVISOR,
 };
 use crate::metrics::{Cause, Identity, Refusal, Refusals, Repeats};
 use crate::quota::Strangers;
@@ -27,6 +27,7 @@ pub struct Connections {
     pub(crate) descriptors: usize,
     /// The connections whose principal is known.
     pub(crate) by_principal: Budget,
+    streams: Cell<usize>,
     pub(crate) strangers: RefCell<Strangers>,
     /// Those strangers that have begun a large request, by its bytes.
     pub(crate) large_logins: RefCell<Strangers>,
@@ -98,6 +99,7 @@ pub struct Registered {
     entry: Rc<Entry>,
     /// Its place among the connections of its principal.
     _place: Option<Charge>,
+    is_stream: bool,
 }
 
 impl Registered {
@@ -173,6 +175,14 @@ impl Registered {
         Ok(())
     }
 
+    /// The same for a stream of records. False if there are too many.
+    pub(crate) fn count_as_stream(&mut self, payer: &Payer) -> bool {
+        let max = self.connections.descriptors / STREAM_DESCRIPTORS_DIVISOR;
+        self.is_stream = self.connections.streams.get() < max && self.count_for(payer).is_ok();
+        (self.connections.streams).update(|count| count + usize::from(self.is_stream));
+        self.is_stream
+    }
+
     pub fn end_login(&self) {
         let connections = &self.connections;
         connections.strangers.borrow_mut().remove(self.id);
@@ -183,6 +193,7 @@ impl Registered {
 impl Drop for Registered {
     fn drop(&mut self) {
         self.end_login();
+        (self.connections.streams).update(|count| count - usize::from(self.is_stream));
         self.connections.entries.borrow_mut().remove(&self.id);
         self.hub
             .metrics
@@ -237,6 +248,7 @@ impl Connections {
             id,
             entry,
             _place: None,
+            is_stream: false,
         })
     }
 

@@ -148,6 +148,9 @@ impl Feed {
             is_moved: false,
         };
         self.seats.insert(number, seat);
+        if self.is_overtaken(number, joining.held) {
+            return self.drop_seat(number, None);
+        }
         self.holds(number, joining.held, joining.last_epoch, now);
         self.look_at(number);
     }

@@ -310,7 +310,8 @@ impl Taker {
     fn report_safe(&mut self, cx: &mut Context<'_>) {
         self.waiting.retain_mut(|(number, safe, bytes)| {
             match Pin::new(safe).poll(cx) {
-                Poll::Pending => return true,
+                Poll::Pending if self.intake.has(*number) => return true,
+                Poll::Pending => {} // A hung disk must not keep the window from the other partitions.
                 Poll::Ready(Some(Ok(()))) => self.intake.report(*number, false),
                 Poll::Ready(_) => self.intake.give_back(*number, None),
             }
