@@ -143,9 +143,9 @@ mod tests {
 
     #[test]
     fn partitions_stay_if_little_would_be_gained() {
-        assert_eq!(chosen(&[200], &[0]), []);
-        assert_eq!(chosen(&[100, 100], &[100]), []);
-        assert_eq!(chosen(&[10, 10], &[0]), []);
-        assert_eq!(chosen(&[10; 50], &[400]), []);
+        assert!(chosen(&[200], &[0]).is_empty());
+        assert!(chosen(&[100, 100], &[100]).is_empty());
+        assert!(chosen(&[10, 10], &[0]).is_empty());
+        assert!(chosen(&[10; 50], &[400]).is_empty());
     }
 }
