@@ -7,7 +7,7 @@ use super::directories::{INCOMPLETE, LOST, Places, is_named};
 use super::image::{ApiRanges, Broker, ClusterImage, Endpoint};
 use super::spread::{Spread, spread};
 use super::topic::{PartitionInfo, Topic};
-use crate::base::{NodeId, PartitionIndex, TopicId, TopicPartition};
+use crate::base::{NodeId, PartitionIndex, ShardId, TopicId, TopicPartition};
 use crate::kraft::Record;
 use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
 
@@ -177,6 +177,19 @@ impl ClusterImage {
             }
         });
         self
+    }
+
+    /// The same state with a partition on another shard. `None` if either does not exist.
+    #[doc(hidden)]
+    pub fn with_owner(&self, id: TopicPartition, owner: ShardId) -> Option<ClusterImage> {
+        let mut topic = Topic::clone(self.topic_by_id(id.topic)?);
+        let index = usize::try_from(id.partition.get()).ok()?;
+        let before = std::mem::replace(&mut topic.partitions.get_mut(index)?.shard, owner);
+        let mut image = self.clone();
+        image.spread.hand_over(before, owner)?;
+        image.topics.remove(topic.id);
+        image.topics.insert(Arc::new(topic));
+        Some(image)
     }
 
     fn change_partitions(&mut self, change: impl Fn(TopicPartition, &mut PartitionInfo)) {

@@ -3,10 +3,9 @@
 
 use std::sync::Arc;
 
-use super::image::ClusterImage;
 use super::topic::{PartitionInfo, Topic};
 use super::topics::Topics;
-use crate::base::{ShardId, TopicPartition};
+use crate::base::ShardId;
 
 /// The number of partitions on each shard.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -59,27 +58,18 @@ impl Spread {
         ShardId(u16::try_from(shard).expect("shards are counted in 16 bits"))
     }
 
+    /// Counts a partition for another shard. `None` if that does not exist.
+    pub(super) fn hand_over(&mut self, from: ShardId, to: ShardId) -> Option<()> {
+        *self.owned.get_mut(to.index())? += 1;
+        self.owned[from.index()] -= 1;
+        Some(())
+    }
+
     /// Removes the partitions of a deleted topic.
     pub(super) fn remove(&mut self, partitions: &[PartitionInfo]) {
         for partition in partitions {
             self.owned[partition.shard.index()] -= 1;
         }
-    }
-}
-
-impl ClusterImage {
-    /// The same state with a partition on another shard. `None` if either does not exist.
-    #[doc(hidden)]
-    pub fn with_owner(&self, id: TopicPartition, owner: ShardId) -> Option<ClusterImage> {
-        let mut topic = Topic::clone(self.topic_by_id(id.topic)?);
-        let index = usize::try_from(id.partition.get()).ok()?;
-        let before = std::mem::replace(&mut topic.partitions.get_mut(index)?.shard, owner);
-        let mut image = self.clone();
-        *image.spread.owned.get_mut(owner.index())? += 1;
-        image.spread.owned[before.index()] -= 1;
-        image.topics.remove(topic.id);
-        image.topics.insert(Arc::new(topic));
-        Some(image)
     }
 }
 
