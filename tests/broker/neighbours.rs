@@ -1,6 +1,6 @@
 //! One client must not disturb others, with any kind of request, and even if it waits or reads slowly.
 
-use std::io::Read;
+use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
@@ -22,9 +22,11 @@ use ringlog::base::limits::{
 
 use crate::common::broker::Kind;
 use crate::common::codes::{INVALID_REQUEST, REQUEST_TIMED_OUT, UNKNOWN_TOPIC_OR_PARTITION};
+use crate::common::tls::{self, certificate};
 use crate::common::wire::{
-    Connection, Heard, LATEST, all_configs_of, batch, compressed_batch, fetch_request,
-    metadata_request, produce_request, produce_to_all, text,
+    Connection, Heard, LATEST, all_configs_of, batch, compressed_batch, decode_answer,
+    fetch_request, list_offsets_request, metadata_request, produce_request, produce_to_all,
+    read_frame, text,
 };
 use crate::common::{Broker, Options, announce, is_ringlog, proc, topics, wait_until};
 
@@ -159,6 +161,41 @@ fn records_count_although_their_client_has_left_without_its_answers() {
     }
     wait_until("the records of all clients", LIMIT, || {
         connection.list_offset("own", 0, LATEST) == CLIENTS as i64
+    });
+}
+
+/// The broker reads the record after a send has failed.
+#[test]
+fn records_count_although_their_tls_client_has_left_without_its_answers() {
+    const CLIENTS: usize = 20;
+    if !is_ringlog() {
+        return;
+    }
+    let options = Options::default().one_shard().with_protocol("SSL");
+    let broker = Broker::start(options.set("ssl.keystore.location", certificate("broker.pem")));
+    let connect = || tls::connect(broker.address(), "authority.pem", None);
+    let (framer, mut stream) = (broker.connect(), connect());
+    let mut end_offset = || {
+        let question = framer.frame(7, &list_offsets_request("own", 0, LATEST));
+        let creation = metadata_request("own").with_allow_auto_topic_creation(true);
+        let frames = [framer.frame(12, &creation), question].concat();
+        stream.write_all(&frames).expect("it is open");
+        let [_, answer] = [(); 2].map(|()| read_frame(&mut stream).expect("a response"));
+        decode_answer::<ListOffsetsRequest>(7, &answer[4..]).topics[0].partitions[0].offset
+    };
+    wait_until("the topic", LIMIT, || end_offset() == 0);
+    let questions = framer.frame(12, &metadata_request("own")).repeat(800);
+    let record = framer.frame(7, &produce_request("own", 0, 0, batch(&[b"value"])));
+    for _ in 0..CLIENTS {
+        let mut client = connect();
+        // A close discards what Nagle's algorithm holds back.
+        client.sock.set_nodelay(true).expect("a socket");
+        client.write_all(&questions).expect("it is open");
+        read_frame(&mut client).expect("a response");
+        client.write_all(&record).expect("it is open");
+    }
+    wait_until("the records of all clients", LIMIT, || {
+        end_offset() == CLIENTS as i64
     });
 }
 

@@ -1,9 +1,13 @@
 //! Replicas that are in sync get their records in streams.
 
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
+
 use crate::cluster::{Cluster, LIMIT, deletion, skips_without_kcat};
+use crate::common::broker::ringlog_binary;
 use crate::common::metrics::Page;
 use crate::common::wait_until;
-use crate::common::wire::batch;
+use crate::common::wire::{Heard, batch};
 
 const PARTITIONS: i32 = 12;
 
@@ -77,4 +81,33 @@ fn followers_in_sync_need_no_fetches_and_return_to_their_streams() {
     cluster.wait_for_streams(2 * PARTITIONS);
     cluster.write(100_000..200_000);
     assert_eq!(cluster.read(), (10..200_000).collect::<Vec<_>>());
+}
+
+/// Without ACLs, any client may act like a follower.
+#[test]
+fn streams_leave_descriptors_for_clients() {
+    if skips_without_kcat("streams_leave_descriptors_for_clients") {
+        return;
+    }
+    let mut cluster = Cluster::stopped("");
+    let (limited, binary) = (cluster.home.path().join("limited"), ringlog_binary());
+    let binary = binary.display();
+    let script = format!("#!/bin/sh\nexec prlimit --nofile=400:400 '{binary}' \"$@\"\n");
+    std::fs::write(&limited, script).expect("writable");
+    std::fs::set_permissions(&limited, Permissions::from_mode(0o755)).expect("it exists");
+    let limited = ("RINGLOG", limited.display().to_string());
+    cluster.environment.push(limited);
+    cluster.script(&["up", "1"]);
+
+    let opening = [&b"\0\0\0\x1eringlog stream 1\0\0\0\x02"[..], &[0; 10]].concat();
+    let open = |_| {
+        let mut follower = cluster.connect(1);
+        follower.send_raw(&opening);
+        matches!(follower.hear(LIMIT), Heard::Frame(_)).then_some(follower)
+    };
+    let streams: Vec<_> = (0..400).filter_map(open).collect();
+    assert!((10..100).contains(&streams.len()), "{}", streams.len());
+    assert_eq!(cluster.connect(1).metadata("t").brokers.len(), 1);
+    drop(streams);
+    wait_until("room for another stream", LIMIT, || open(0).is_some());
 }
