@@ -102,6 +102,8 @@ fn one(args: &SimArgs) -> ExitCode {
         defect.unwrap_or_default()
     );
     let directory = place(std::process::id());
+    // A killed simulation may have had the same process id.
+    let _ = std::fs::remove_dir_all(&directory);
     std::fs::create_dir_all(&directory).expect("there is room in memory");
     let (files, failed) = (directory.clone(), title.clone());
     let keeps_files = args.log_level.is_some();
