@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use crate::base::{PartitionIndex, TopicId};
 use crate::io::executor::{self, OUTSIDE};
-use crate::io::{clock, files, fs, random};
+use crate::io::{clock, files, random};
 use crate::limits::RETIRE_WAIT_MS_MAX;
 use crate::log::files::{
     PARTITION_METADATA, deleted_directory, format_partition_metadata, partition_directory,
@@ -233,8 +233,7 @@ impl Churn {
 
     /// Few crashes would meet a partition without files by chance.
     fn crash_soon(&mut self) {
-        if random::one_in(2) && self.world.may_crash.replace(false) {
-            fs::end_after(Some(random::below(1 << random::below(5))));
+        if random::one_in(2) && self.world.crash_soon() {
             self.waits_for = Some(self.world.process());
         }
     }

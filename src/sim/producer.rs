@@ -36,6 +36,8 @@ pub struct Producer {
     /// The id of an idempotent producer, once it has one.
     id: Option<(ProducerId, ProducerEpoch)>,
     is_idempotent: bool,
+    /// No consumer waits for its records, so nothing has them synced.
+    is_unread: bool,
     next: u64,
     /// The number of batches so far.
     batches: u64,
@@ -54,9 +56,20 @@ impl Producer {
             acks: if is_idempotent { -1 } else { acks },
             id: None,
             is_idempotent,
+            is_unread: false,
             next: 0,
             batches: 0,
             open: VecDeque::new(),
+        }
+    }
+
+    /// The same with `acks=1`, for a topic that is read only at the end.
+    pub(super) fn unread(self) -> Producer {
+        Producer {
+            acks: 1,
+            is_idempotent: false,
+            is_unread: true,
+            ..self
         }
     }
 
@@ -130,6 +143,10 @@ impl Producer {
                 }
             }
         }
+        // Few crashes would meet several unsynced blocks of the journal by chance.
+        if self.is_unread && random::one_in(8) {
+            self.world.crash_soon();
+        }
         // Another broker may lead the partition by now.
         match has_failed && self.world.brokers > 0 {
             true => Err(Lost),
@@ -156,7 +173,10 @@ impl Producer {
         if let Some((id, epoch)) = self.id {
             builder = builder.producer(id, epoch, self.next as i32);
         }
-        let padding = vec![b'.'; random::below(1 << random::between(1, 13)) as usize];
+        // Without a sync, a partition stays outside of the journal for long after a large batch.
+        let is_small = self.is_unread && !random::one_in(100);
+        let power = random::between(1, if is_small { 6 } else { 13 });
+        let padding = vec![b'.'; random::below(1 << power) as usize];
         for number in self.next..self.next + count {
             let key = self.record(number).to_string();
             builder.push(clock::now().wall, Some(key.as_bytes()), Some(&padding), &[]);

@@ -195,17 +195,32 @@ fn start(process: Process, data_dir: &Path) -> Option<Running> {
     }
 }
 
-/// Creates the topic, and starts the clients.
+/// Creates the topics, and starts the clients.
 async fn join_all(world: Rc<World>) {
+    let (topic, unread) = (create("topic").await, create("unread").await);
+    join(&world, topic);
+    join_unread(world, unread).await;
+}
+
+async fn create(name: &str) -> TopicId {
     loop {
         let mut client = Client::connect().await;
-        while let Ok(topic) = topic_id(&mut client, "topic", true).await {
+        while let Ok(topic) = topic_id(&mut client, name, true).await {
             if let Some(topic) = topic {
-                return join(&world, topic);
+                return topic;
             }
             pause(100).await;
         }
     }
+}
+
+/// Fills a topic with `acks=1`, and reads it at the end.
+async fn join_unread(world: Rc<World>, topic: TopicId) {
+    let producer = Producer::new(world.clone(), world.producers.get() as u32, topic, 0);
+    world.producers.update(|count| count + 1);
+    world.clients.update(|count| count + 2);
+    producer.unread().run().await;
+    Consumer::new(world, topic, 1, 0).run().await;
 }
 
 /// Starts the clients.

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
 use crate::base::TopicId;
-use crate::io::{clock, random};
+use crate::io::{clock, fs, random};
 use crate::sim::client::{Client, leader_of, pause};
 use crate::sim::cluster::port_of;
 use crate::sim::history::{Fact, History, Place, Record};
@@ -70,6 +70,15 @@ impl World {
     pub fn think_ms(&self) -> u64 {
         let is_busy = clock::mono_us() / SECOND_US % 60 == self.busy_second;
         if is_busy { 50 } else { self.calm_ms }
+    }
+
+    /// Ends the broker within a few changes of its disk, if a client may still choose that moment.
+    pub(crate) fn crash_soon(&self) -> bool {
+        let may_crash = self.may_crash.replace(false);
+        if may_crash {
+            fs::end_after(Some(random::below(1 << random::below(5))));
+        }
+        may_crash
     }
 
     /// True once clients should finish.

@@ -93,6 +93,7 @@ impl Defect {
         Defect::RepairKeepsPrefix,
         Defect::AbsenceKeepsPrefix,
         Defect::TruncationKeepsEntries,
+        Defect::HandoverKeepsEntries,
         Defect::ReportBeforeSync,
     ];
 }
