@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 
-use crate::base::{ProducerEpoch, ProducerId};
+use crate::base::{ProducerEpoch, ProducerId, TimestampMs};
 use crate::cluster::{Cluster, Place, Topic};
 use crate::crew::{Crew, Hands, Open, Schedule, Start, deal};
 use crate::dialer::Dialer;
@@ -325,12 +325,15 @@ impl Producer {
             true => std::mem::replace(sequence, increment_sequence(*sequence, cut.count as i32)),
             false => NO_SEQUENCE,
         };
+        let first_us = self.pace.due_us(cut.first, now_us);
+        // Clients read the clock when they get a record, not when they send it.
+        let waited_ms = (now_us.saturating_sub(first_us) / 1000) as i64;
         let identity = Identity {
-            timestamp: clock::now().wall,
+            timestamp: TimestampMs(clock::now().wall.0 - waited_ms),
             producer: (self.id.0, self.id.1, base_sequence),
             stamp: Stamp {
                 run: self.producing.run,
-                first_us: self.pace.due_us(cut.first, now_us),
+                first_us,
                 step_ns: self.pace.step_ns(self.cutter.stride()),
             },
         };
