@@ -11,6 +11,15 @@ pub(crate) const JOURNAL_ENTRY_BYTES_MAX: u32 = if IS_SIMULATED { 6 << 10 } else
 /// The largest block. Further entries wait for the next one.
 pub(crate) const JOURNAL_BLOCK_BYTES_MAX: u32 = 1 << 20;
 
+/// The time in its client after which a record may wait for others. Clients linger for 5 ms by default, and clocks differ a little.
+pub(crate) const JOURNAL_LINGERED_MS_MIN: i64 = if IS_SIMULATED { 1 } else { 4 };
+
+/// A block with this many entries waits for no more. Each has only a small share of its cost.
+pub(crate) const JOURNAL_PACED_ENTRIES_MAX: usize = 16;
+
+/// Nothing waits after a larger block. Its clients are busy, and have only a few requests in flight.
+pub(crate) const JOURNAL_PACED_BYTES_MAX: usize = 16 << 10;
+
 /// The small pieces after which a core creates a journal. A broker that gets only a handful of records needs none.
 pub(crate) const JOURNAL_DEMAND_MIN: u32 = if IS_SIMULATED { 2 } else { 64 };
 

@@ -18,7 +18,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::defects::{Defect, has};
-use crate::base::{MonoMs, Offset, PartitionIndex, TopicPartition};
+use crate::base::{MonoMs, Offset, PartitionIndex, TimestampMs, TopicPartition};
 use crate::io::blocking;
 use crate::io::chunk::ChunkPool;
 use crate::io::segment_file::SegmentFile;
@@ -90,6 +90,8 @@ pub struct Hosted {
     pub health: Health,
     pub meter: Meter,
     pub(crate) load: Load,
+    /// The timestamp of the first record in the last batch. It shows how long that has lingered in its client.
+    pub(crate) batch_began: Cell<TimestampMs>,
     pub(crate) tenure: Cell<Tenure>,
     subscribers: Subscribers,
     /// The deleted segments whose files still have their names, oldest first.
@@ -223,6 +225,7 @@ impl Hosted {
             health: Health::default(),
             meter: Meter::default(),
             load: Load::default(),
+            batch_began: Cell::new(TimestampMs(-1)),
             tenure: Cell::default(),
             subscribers: Subscribers::default(),
             to_delete: RefCell::default(),

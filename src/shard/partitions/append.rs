@@ -289,6 +289,7 @@ pub(crate) fn put(
     payload: &[u8],
     now: Now,
 ) {
+    hosted.batch_began.set(header.base_timestamp);
     hosted.copy_in(plan.segment, plan.position, &[&header.encode(), payload]);
     let bytes = HEADER_BYTES + payload.len();
     partitions.metrics.appended(bytes, header.record_count);

@@ -152,6 +152,7 @@ impl Hosted {
             self.copy_batch(&bridge, now, effects)?;
         }
         let plan = self.state.borrow_mut().replicate(now, batch, effects)?;
+        self.batch_began.set(batch.header().base_timestamp);
         self.copy_in(plan.segment, plan.position, &[batch.bytes()]);
         self.last_append.set(now.mono);
         Ok(())

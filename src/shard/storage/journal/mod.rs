@@ -3,6 +3,7 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | how entries are written | [`rounds`] |
+//! | when they are written | [`pace`] |
 //! | how segments get the records, and files become free | [`checkpoints`] |
 //! | the states of its files, and how they are made | [`files`] |
 //! | which appends become entries | [`write_plan`](crate::log::write_plan) |
@@ -13,6 +14,7 @@
 
 mod checkpoints;
 mod files;
+mod pace;
 mod rounds;
 
 use std::cell::{Cell, RefCell};
@@ -41,6 +43,7 @@ pub(crate) struct Journal {
     log_dir: Arc<LogDir>,
     shard: ShardId,
     files_max: usize,
+    interval_us: u64,
     files: RefCell<Files>,
     /// The partitions that wait for the next block.
     waiting: RefCell<VecDeque<Rc<Hosted>>>,
@@ -78,6 +81,7 @@ impl Journal {
             log_dir: log_dir.clone(),
             shard: start.id,
             files_max: Journal::files_max(start),
+            interval_us: start.image.settings().journal_interval_us(),
             files: RefCell::default(),
             waiting: RefCell::default(),
             round_bell: TaskBell::default(),

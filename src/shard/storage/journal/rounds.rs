@@ -4,19 +4,24 @@ use std::io;
 use std::ops::Deref;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
+
+use futures_lite::future::or;
 
 use super::Journal;
 use super::files::{Member, State, Used};
+use super::pace::{Pace, Round};
 use crate::base::Offset;
 use crate::base::defects::{Defect, has};
+use crate::io::alarm::Alarm;
 use crate::io::chunk::ChunkSlice;
-use crate::io::clock::mono_us;
+use crate::io::clock::{self, mono_us};
 use crate::io::disk::DiskRing;
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::in_time;
 use crate::limits::{
     JOURNAL_BLOCK_BYTES_MAX, JOURNAL_DEMAND_MIN, JOURNAL_ENTRY_BYTES_MAX, JOURNAL_FILE_BYTES,
-    JOURNAL_WAIT_MS_MAX, PAGE_BYTES,
+    JOURNAL_LINGERED_MS_MIN, JOURNAL_WAIT_MS_MAX, PAGE_BYTES,
 };
 use crate::log::journal::{Block, ENTRY_HEADER_BYTES, Target};
 use crate::log::write_plan::{FilesNote, JournalOp, Journaled};
@@ -55,6 +60,8 @@ struct Writer {
     effects: Effects,
     /// False once it has waited in vain, until a block is written again.
     is_patient: bool,
+    pace: Pace,
+    alarm: Alarm,
 }
 
 impl Journal {
@@ -67,11 +74,17 @@ impl Journal {
             begun: Vec::new(),
             effects: Effects::new(),
             is_patient: false,
+            pace: Pace::default(),
+            alarm: Alarm::new(),
         };
         loop {
             writer.close_if_due().await;
             if self.waiting.borrow().is_empty() {
                 self.round_bell.rung().await;
+            } else if let Some(pause) = writer.pause() {
+                writer.alarm.set(Some(pause));
+                or(self.round_bell.rung(), writer.alarm.rung()).await;
+                writer.alarm.set(None);
             } else if writer.open() {
                 writer.round().await;
             } else if !writer.wait_for_room().await {
@@ -91,6 +104,15 @@ impl Journal {
 }
 
 impl Writer {
+    /// How long the waiting entries may wait for others. Fresh records never do: their clients may be waiting for each answer.
+    fn pause(&self) -> Option<Duration> {
+        let waiting = self.journal.waiting.borrow();
+        let us = Some(self.pace.pause_us(waiting.len(), mono_us)).filter(|us| *us > 0)?;
+        let lingered = 0..=clock::now().wall.0 - JOURNAL_LINGERED_MS_MIN;
+        let has_lingered = |hosted: &Rc<Hosted>| lingered.contains(&hosted.batch_began.get().0);
+        (waiting.iter().all(has_lingered)).then(|| Duration::from_micros(us))
+    }
+
     /// True if a file takes entries.
     fn open(&self) -> bool {
         let journal = &self.journal;
@@ -133,6 +155,7 @@ impl Writer {
     async fn round(&mut self) {
         self.is_patient = true;
         let wants_sync = self.fill();
+        let (began_us, bytes, entries) = (mono_us(), self.block.len_bytes(), self.begun.len());
         let result = match self.write(wants_sync).await {
             Ok(()) if wants_sync => Journaled::Durable,
             Ok(()) => Journaled::Written,
@@ -142,6 +165,13 @@ impl Writer {
             }
         };
         self.tell(result);
+        let round = Round {
+            began_us,
+            bytes,
+            entries,
+            followers: self.journal.waiting.borrow().len(),
+        };
+        self.pace = Pace::after(&round, self.journal.interval_us);
         // The next file should be ready in time.
         if self
             .journal

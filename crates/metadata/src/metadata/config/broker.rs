@@ -392,6 +392,13 @@ impl BrokerConfig {
         self.values.number("ringlog.journal.bytes").unsigned_abs()
     }
 
+    /// The time from the start of a journal's write until which lingering records may wait for others.
+    #[doc(hidden)]
+    pub fn journal_interval_us(&self) -> u64 {
+        let us = self.values.number("ringlog.journal.interval.us");
+        us.unsigned_abs()
+    }
+
     /// The difference in load from which partitions move between cores. 0 if they never do.
     #[doc(hidden)]
     pub fn balance_bytes_per_second(&self) -> u64 {

@@ -478,6 +478,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("Lets the kernel encrypt responses with TLS 1.3, if it can.");
     long "ringlog.journal.bytes" = "67108864", between(0, 268435456),
         in_effect("The disk space, and memory, for the journals of each core. At least 16 MiB for each data directory. 0: no journals.");
+    long "ringlog.journal.interval.us" = "1000", between(0, 10000),
+        in_effect("Small batches that have lingered in their client wait at most this long to share a write with others. 0: never.");
     long "ringlog.balance.bytes.per.second" = "33554432", at_least(0),
         in_effect("Partitions move to another core if the loads of two cores differ by this much. A batch counts 4 KiB more. 0: never.");
     long "ringlog.scrub.interval.ms" = "2419200000",
