@@ -95,7 +95,8 @@ pub fn encode_response<'a, M: Message<'a>>(
     message: &M,
 ) -> Result<Encoded, EncodeError> {
     let api_key = M::API_KEY.expect("a response belongs to an API");
-    let mut w = Writer::new();
+    // Room for the usual answer about one partition, which would otherwise grow four times.
+    let mut w = Writer::with_capacity(128);
     w.raw(&[0; LENGTH_BYTES]);
     w.i32(correlation_id);
     if has_flexible_response_header(api_key, is_flexible::<M>(version)) {

@@ -136,12 +136,13 @@ struct OwnerJob {
 
 impl Plan {
     fn build(shard: &Shard, request: &Request, produce: &ProduceRequest<'_>) -> Plan {
+        let batches = produce.topic_data.iter().map(|it| it.partition_data.len());
         let mut plan = Plan {
             acks: produce.acks,
             timeout_ms: u64::try_from(produce.timeout_ms).unwrap_or(0),
             transactional_id: None,
             topics: Vec::with_capacity(produce.topic_data.len()),
-            results: Vec::new(),
+            results: Vec::with_capacity(batches.sum()),
             jobs: Vec::new(),
             opens_batches: false,
             is_exclusive: false,
@@ -331,19 +332,14 @@ impl Plan {
     }
 
     fn respond(self, header: &Header, throttle_time_ms: i32) -> Response {
-        let unknown = || ProduceResult::failed(ErrorCode::NotLeaderOrFollower);
-        let results: Vec<ProduceResult> = self
-            .results
-            .into_iter()
-            .map(|result| result.unwrap_or_else(unknown))
-            .collect();
+        let unknown = ProduceResult::failed(ErrorCode::NotLeaderOrFollower);
+        let mut rest = (self.results.iter()).map(|result| result.as_ref().unwrap_or(&unknown));
         if self.acks == 0 {
-            return match results.iter().find(|result| !result.error.is_none()) {
+            return match rest.find(|result| !result.error.is_none()) {
                 Some(failed) => Response::close(format!("produce with acks=0: {}", failed.error)),
                 None => Response::none(),
             };
         }
-        let mut rest = results.iter();
         let responses = self
             .topics
             .iter()
@@ -371,14 +367,21 @@ impl Plan {
 
 /// True if every topic has partitions, and no topic or partition appears twice.
 fn is_regular(asked: &[TopicProduceData<'_>]) -> bool {
-    let mut topics: Vec<_> = asked.iter().map(|t| (t.name, t.topic_id)).collect();
-    topics.sort_unstable();
     let has_partitions_once = |topic: &TopicProduceData<'_>| {
-        let mut indexes: Vec<_> = topic.partition_data.iter().map(|p| p.index).collect();
-        indexes.sort_unstable();
-        !indexes.is_empty() && indexes.is_sorted_by(|a, b| a < b)
+        let partitions = &topic.partition_data;
+        !partitions.is_empty() && are_distinct(partitions.iter().map(|it| it.index))
     };
-    topics.is_sorted_by(|a, b| a < b) && asked.iter().all(has_partitions_once)
+    are_distinct(asked.iter().map(|it| (it.name, it.topic_id)))
+        && asked.iter().all(has_partitions_once)
+}
+
+/// Allocates only if the keys are not in order.
+fn are_distinct<K: Ord>(keys: impl Iterator<Item = K> + Clone) -> bool {
+    keys.clone().is_sorted_by(|a, b| a < b) || {
+        let mut keys: Vec<K> = keys.collect();
+        keys.sort_unstable();
+        keys.is_sorted_by(|a, b| a < b)
+    }
 }
 
 /// The topics and partitions of a request, without duplicates.
