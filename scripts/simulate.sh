@@ -26,6 +26,13 @@ proofs=(
     ReplayPassesHoles:70
     ReplayIsNotSynced:2
     ReplayIntoSealed:135
+    ReplayCreatesNoFiles:1
+    ReplayRestoresRemoved:1
+    DeletionKeepsFirstEntries:1
+    TakenNameLosesRecords:1
+    TrimBeforeFiles:1
+    HandoverKeepsEntries:1
+    DurableWriteCoversAll:1
     ReportBeforeSync:1
 )
 

@@ -196,7 +196,7 @@ def facts(options):
     return [machine.description(), f"{version}; Apache Kafka {kafka_jars.version(Kafka.classpath)} on {java}",
             f"{options.rounds} rounds in turns, each broker on an empty directory and after {options.warm_up} s of load, "
             f"{options.seconds} s measured; brokers and loads share the machine",
-            "Ringlog answers acks=all after an fdatasync, Kafka without one, unless it says flush.messages=1",
+            "Ringlog answers acks=all after a sync, Kafka without one, unless it says flush.messages=1",
             "Floor is what a process without a broker spends on the same bytes"]
 
 

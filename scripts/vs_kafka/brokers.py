@@ -109,7 +109,7 @@ class Broker(Process):
 
 
 class Ringlog(Broker):
-    """Ringlog with its defaults: it answers acks=all after an fdatasync."""
+    """Ringlog with its defaults: it answers acks=all after a sync."""
     title = "Ringlog"
     binary = None
 

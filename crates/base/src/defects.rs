@@ -19,6 +19,7 @@ defects! {
     ReadBeforeSync: "The high watermark moves when records are written, not when they are synced.";
     ReadPastWatermark: "A read from a file ends where the written records end.";
     SyncCoversLaterWrites: "A sync counts for writes that ended while it ran.";
+    DurableWriteCoversAll: "A durable write to a segment counts for earlier pages that were not synced.";
     FailedSyncIsRetried: "After a failed sync, the partition syncs again and believes the result.";
     DuplicateIsNotAwaited: "A duplicate is answered before the batch that it repeats is safe.";
     NewSegmentIsNotSynced: "The name of a new segment is not synced.";

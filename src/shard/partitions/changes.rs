@@ -208,6 +208,7 @@ impl Partitions {
     }
 
     fn insert(&self, hosted: Rc<Hosted>) {
+        hosted.state.borrow_mut().use_durable_writes();
         self.storage.admit(&hosted);
         self.hosted.borrow_mut().insert(hosted.id, hosted);
     }

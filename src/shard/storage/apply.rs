@@ -52,6 +52,7 @@ struct Begun {
 #[derive(Clone, Copy)]
 pub(crate) enum DiskOp {
     Write,
+    DurableWrite,
     /// The sync belongs to a round of this directory.
     Sync {
         log_dir: TopicId,
@@ -160,11 +161,13 @@ impl Storage {
         let Some(Begun { hosted, op, at_us }) = begun else {
             return;
         };
-        let times = match op {
-            DiskOp::Write => &self.metrics.disk_write_time,
-            DiskOp::Sync { .. } => &self.metrics.disk_sync_time,
-        };
-        times.observe(now_us.saturating_sub(at_us));
+        let us = now_us.saturating_sub(at_us);
+        if matches!(op, DiskOp::Write | DiskOp::DurableWrite) {
+            self.metrics.disk_write_time.observe(us);
+        }
+        if matches!(op, DiskOp::Sync { .. } | DiskOp::DurableWrite) {
+            self.metrics.disk_sync_time.observe(us);
+        }
         let result = completion.result.map(|_| ()).map_err(|error| {
             tracing::error!(
                 target: LOGGER, partition = %hosted.name(), %error,
@@ -213,15 +216,17 @@ impl Storage {
             hosted.log_dir().note_failure();
         }
         match op {
-            DiskOp::Write => {
+            DiskOp::Write | DiskOp::DurableWrite => {
                 hosted.state.borrow_mut().on_written(result, effects);
                 self.count_unwritten(hosted);
             }
             DiskOp::Sync { log_dir } => {
                 self.sync_ended(log_dir);
                 hosted.state.borrow_mut().on_synced(result, effects);
-                self.recovery_point_moved(hosted);
             }
+        }
+        if !matches!(op, DiskOp::Write) {
+            self.recovery_point_moved(hosted);
         }
         self.apply(hosted, effects);
     }
@@ -247,8 +252,15 @@ impl Storage {
         };
         self.metrics.disk_writes.increment();
         self.metrics.disk_write_bytes.add(op.file_to - op.file_from);
-        let id = self.disk.submit_write(file, pages, op.file_from);
-        self.disk_ops.open(id, hosted, DiskOp::Write);
+        let (id, kind) = if hosted.state.borrow().writes().is_write_durable() {
+            self.metrics.disk_syncs.increment();
+            let id = self.disk.submit_durable_write(file, pages, op.file_from);
+            (id, DiskOp::DurableWrite)
+        } else {
+            let id = self.disk.submit_write(file, pages, op.file_from);
+            (id, DiskOp::Write)
+        };
+        self.disk_ops.open(id, hosted, kind);
     }
 
     /// Takes a partition offline, because its files cannot be used.

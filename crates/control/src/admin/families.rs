@@ -126,7 +126,7 @@ impl OfBroker {
         let help = "Time of a write to a segment";
         histogram(page.histograms("ringlog_disk_write_seconds", help)?, writes)?;
         let syncs = self.shards.iter().map(|it| &it.disk_sync_time);
-        let help = "Time of an fdatasync of a segment";
+        let help = "Time of an fdatasync or a durable write";
         histogram(page.histograms("ringlog_disk_sync_seconds", help)?, syncs)?;
         let summary = &self.findings.summary;
         let help = "Age of the oldest write or fdatasync that has not ended";

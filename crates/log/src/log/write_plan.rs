@@ -6,8 +6,10 @@
 //! its indexes are written, and it is synced. Only then does the next segment begin. So the disk always holds a prefix
 //! of the log, and a sync of the current segment covers everything before it.
 //!
-//! Small appends may go to a journal first, and to the segment later; see [`journaling`].
+//! Small appends may go to a journal first, and to the segment later; see [`journaling`]. Some writes need no sync; see
+//! [`durable_writes`].
 
+mod durable_writes;
 mod journaling;
 mod space;
 
@@ -119,6 +121,7 @@ pub struct WriteQueue {
     segment_bytes: u64,
     reserve_whole: bool,
     write: Option<WriteOp>,
+    is_write_durable: bool,
     sync: Option<SyncOp>,
     seal: Option<SealOp>,
     reserve: Option<ReserveOp>,
@@ -144,6 +147,7 @@ impl WriteQueue {
             segment_bytes: u64::MAX,
             reserve_whole: false,
             write: None,
+            is_write_durable: false,
             sync: None,
             seal: None,
             reserve: None,
@@ -231,6 +235,7 @@ impl WriteQueue {
     /// The write completed.
     pub fn on_written(&mut self, result: Result<(), IoFailed>) {
         let Some(op) = self.write.take() else { return };
+        let is_durable = std::mem::take(&mut self.is_write_durable);
         if !self.succeeded(result) {
             return;
         }
@@ -245,6 +250,9 @@ impl WriteQueue {
             lane.written_batches = position;
             self.written_offset = offset;
         }
+        if is_durable {
+            self.durable(self.written_offset, self.written_place());
+        }
     }
 
     /// The next sync, once the requested records are written. On a full disk, it does not wait for records without
@@ -253,21 +261,22 @@ impl WriteQueue {
         if self.poisoned || self.sync.is_some() || self.seal.is_some() {
             return None;
         }
-        let lane = self.lanes.front()?;
-        let written = self.written_offset;
-        let wanted = self.wanted.front().filter(|_| !self.is_for_journal(lane));
-        let awaited = wanted
-            .is_some_and(|&w| w <= written || (written > self.synced_offset && self.is_stuck()))
-            || self.is_segment_sync_due();
-        if !awaited || (lane.complete && lane.written == lane.appended) {
-            return None;
-        }
+        let lane = self.lanes.front().filter(|lane| self.is_sync_due(lane))?;
         self.sync = Some(SyncOp {
             segment: lane.segment,
             up_to: self.written_offset,
             position: lane.written_batches,
         });
         self.sync
+    }
+
+    fn is_sync_due(&self, lane: &Lane) -> bool {
+        let written = self.written_offset;
+        let wanted = self.wanted.front().filter(|_| !self.is_for_journal(lane));
+        let awaited = wanted
+            .is_some_and(|&w| w <= written || (written > self.synced_offset && self.is_stuck()))
+            || self.is_segment_sync_due();
+        awaited && !lane.is_to_seal()
     }
 
     /// Begins the requested sync. It also covers all bytes that were written since the request.

@@ -22,7 +22,12 @@ impl Partition {
         if self.writes.next_entry() {
             out.push(Effect::Journal);
         }
-        if let Some(op) = self.writes.next_write(self.write_bytes_max) {
+        // With `acks=1`, nobody should wait for a sync.
+        let write = match self.has_durable_writes && self.wait_written.len() == 0 {
+            true => self.writes.next_write_or_durable(self.write_bytes_max),
+            false => self.writes.next_write(self.write_bytes_max),
+        };
+        if let Some(op) = write {
             out.push(Effect::Write(op));
         }
         if let Some(op) = self.writes.next_sync() {
@@ -40,6 +45,12 @@ impl Partition {
             };
             out.push(Effect::Seal(Box::new(seal)));
         }
+    }
+
+    /// Promises that the driver makes a write durable if the queue says so. By default, each write is followed by a sync.
+    #[doc(hidden)]
+    pub fn use_durable_writes(&mut self) {
+        self.has_durable_writes = true;
     }
 
     /// The write completed.

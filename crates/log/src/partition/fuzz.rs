@@ -119,6 +119,9 @@ impl World {
         partition.set_write_bytes_max(12_000);
         let entry_bytes_max = if input.one_in(3) { 0 } else { 10_000 };
         partition.use_journal(entry_bytes_max);
+        if !input.one_in(4) {
+            partition.use_durable_writes();
+        }
         World {
             partition,
             config,
@@ -315,7 +318,12 @@ impl World {
                 partition.sync_begins();
                 self.disk.sync_begins();
             }
-            0 if self.disk.finish_write() => partition.on_written(Ok(()), out),
+            0 if self
+                .disk
+                .finish_write(partition.writes().is_write_durable()) =>
+            {
+                partition.on_written(Ok(()), out)
+            }
             1 if self.disk.finish_sync() => partition.on_synced(Ok(()), out),
             2 if self.disk.finish_seal() => partition.on_sealed(Ok(()), out),
             3 if self.disk.finish_reserve() => partition.on_reserved(Ok(()), out),

@@ -90,6 +90,7 @@ pub struct Partition {
     last_flush: MonoMs,
     /// No I/O may begin, because the files are being moved.
     is_held: bool,
+    has_durable_writes: bool,
     closed: Option<ErrorCode>,
 }
 
@@ -134,6 +135,7 @@ impl Partition {
             replacing: None,
             last_flush: now.mono,
             is_held: false,
+            has_durable_writes: false,
             closed: None,
         };
         partition.apply_config();

@@ -92,13 +92,18 @@ impl Contents {
         }
     }
 
+    /// The length is synced, too, because reading the range depends on it.
     pub(super) fn sync_range(&mut self, range: &Range<u64>) {
         self.unsynced.retain(|(_, change)| match change {
+            Change::Length(len) => {
+                self.synced.resize(*len as usize, 0);
+                false
+            }
             Change::Write(at, bytes) if range.contains(at) => {
                 place(&mut self.synced, *at, bytes);
                 false
             }
-            _ => true,
+            Change::Write(..) => true,
         });
     }
 

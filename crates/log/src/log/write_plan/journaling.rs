@@ -108,7 +108,7 @@ impl Journaling {
 
 impl Lane {
     /// The position of a place in this segment. It is 0 for an earlier segment.
-    fn position_of(&self, (segment, position): (Offset, u32)) -> u32 {
+    pub(super) fn position_of(&self, (segment, position): (Offset, u32)) -> u32 {
         if segment == self.segment { position } else { 0 }
     }
 }
@@ -276,9 +276,12 @@ impl WriteQueue {
             && lane.appended - lane.written < DEFERRED_BYTES_MAX
     }
 
+    pub(super) fn is_segment_sync_wanted(&self) -> bool {
+        self.synced_offset < self.journal.sync_wanted
+    }
+
     pub(super) fn is_segment_sync_due(&self) -> bool {
-        let wanted = self.journal.sync_wanted;
-        self.synced_offset < wanted && wanted <= self.written_offset
+        self.is_segment_sync_wanted() && self.journal.sync_wanted <= self.written_offset
     }
 
     /// Only a sync leads back to the journal after a large write. With `acks=1`, nobody else may ever ask for one.

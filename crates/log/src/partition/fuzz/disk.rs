@@ -139,7 +139,7 @@ impl Disk {
         );
     }
 
-    pub(super) fn finish_write(&mut self) -> bool {
+    pub(super) fn finish_write(&mut self, is_durable: bool) -> bool {
         let Some(op) = self.write.take() else {
             return false;
         };
@@ -154,6 +154,15 @@ impl Disk {
         file.resize(file.len().max(to), 0);
         file[from..data].copy_from_slice(&memory[from..data]);
         file[data..to].fill(0);
+        if is_durable {
+            let syncing = self.sync.as_mut().map(|(_, bytes)| bytes);
+            let durable = self.durable.entry(op.segment).or_default();
+            // A sync in flight does not bring back the older pages.
+            for bytes in syncing.into_iter().chain([durable]) {
+                bytes.resize(bytes.len().max(to), 0);
+                bytes[from..to].copy_from_slice(&file[from..to]);
+            }
+        }
         true
     }
 
