@@ -72,6 +72,30 @@ fn a_power_cut_loses_nothing_acknowledged() {
     ));
 }
 
+/// A copy leaves the older records in the page cache. Without them, the partition would be offline.
+#[test]
+fn a_power_cut_loses_nothing_of_a_directory_that_was_just_restored() {
+    let test = "a_power_cut_loses_nothing_of_a_directory_that_was_just_restored";
+    let Some((mut broker, mount)) = start(test, mount::Kind::Ext4(512)) else {
+        return;
+    };
+    let produce = |broker: &Broker| broker.connect().produce("t", 0, batch(&[&[1; 60_000]]));
+    broker.connect().create_topic("t", 1, &[]);
+    assert_eq!(produce(&broker), (0, 0));
+    assert!(broker.terminate("TERM").success());
+    let segment = broker.data_dir().join("t-0/00000000000000000000.log");
+    let bytes = fs::read(&segment).expect("it exists");
+    fs::remove_file(&segment).expect("it exists");
+    fs::write(&segment, bytes).expect("there is room");
+    broker.restart();
+    assert_eq!(produce(&broker), (0, 1));
+    mount.cut_power();
+    broker.kill();
+    mount.remount();
+    broker.restart();
+    assert_eq!(read_all(&mut broker.connect(), "t", 0).len(), 2);
+}
+
 #[test]
 fn a_power_cut_takes_back_nothing_that_was_read_on_ext4() {
     let test = "a_power_cut_takes_back_nothing_that_was_read_on_ext4";

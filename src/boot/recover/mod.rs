@@ -18,7 +18,8 @@
 //! off.
 //!
 //! Recovery treats everything that it has found as durable. But after a crash, these bytes may be only in the page
-//! cache. So all segments that were read are synced before the broker serves clients.
+//! cache. So all segments that were read are synced before the broker serves clients. After a clean shutdown the file system is,
+//! because the directory may have just been copied.
 
 mod aside;
 mod compaction;
@@ -50,8 +51,8 @@ use crate::io::blocking::side_by_side;
 use crate::io::files::{SINGLE_SYNCS_MAX, create_directory, is_shortage, sync_file_system};
 use crate::io::fs::{remove_dir_all, sync};
 use crate::log::files::{
-    MOVED, is_deleted_directory, parse_future_directory, parse_partition_directory,
-    partition_directory,
+    META_PROPERTIES, MOVED, is_deleted_directory, parse_future_directory,
+    parse_partition_directory, partition_directory,
 };
 use crate::log::{Log, LogConfig};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
@@ -136,6 +137,10 @@ impl Recovery<'_> {
         all.extend(waiting.map(|job| self.refuse(job, &Refusal::GroupsLeft)));
         for log_dir in self.log_dirs.iter() {
             self.sync(log_dir, &mut all);
+            let is_here = |done: &Done| self.log_dir(done.partition.id).id == log_dir.id;
+            if log_dir.was_clean && all.iter().any(is_here) {
+                sync_copy(&log_dir.path);
+            }
             self.forget_others(log_dir, &all);
         }
         let mut recovered: Vec<Vec<RecoveredPartition>> = Vec::new();
@@ -478,6 +483,19 @@ impl Recovery<'_> {
             partition,
             unsynced: Vec::new(),
         }
+    }
+}
+
+/// Neither the journal nor a durable write syncs the earlier pages of a segment, which a copy or a restore leaves in the page cache.
+fn sync_copy(data_dir: &Path) {
+    // XFS may not have flushed the disk's cache, which the sync of any file does.
+    if let Err(why) =
+        sync_file_system(data_dir).and_then(|()| sync(&data_dir.join(META_PROPERTIES)))
+    {
+        tracing::warn!(
+            directory = %data_dir.display(), %why,
+            "cannot sync the file system, so a power cut may damage files that were just copied there: check the disk"
+        );
     }
 }
 
