@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::{Effect, Effects, Partition, Seal};
-use crate::log::RollPlan;
 use crate::log::write_plan::{IoFailed, ReserveError};
+use crate::log::{Durability, RollPlan};
 use crate::protocol::ErrorCode;
 
 impl Partition {
@@ -22,8 +22,10 @@ impl Partition {
         if self.writes.next_entry() {
             out.push(Effect::Journal);
         }
-        // With `acks=1`, nobody should wait for a sync.
-        let write = match self.has_durable_writes && self.wait_written.len() == 0 {
+        // Whoever needs only the write should not wait for a sync.
+        let all_need_sync =
+            self.log.config().durability == Durability::Fsync && self.wait_written.len() == 0;
+        let write = match self.has_durable_writes && all_need_sync {
             true => self.writes.next_write_or_durable(self.write_bytes_max),
             false => self.writes.next_write(self.write_bytes_max),
         };

@@ -17,7 +17,7 @@ pub(super) struct Round {
     pub began_us: u64,
     pub bytes: usize,
     pub entries: usize,
-    /// The entries that were requested during its write.
+    /// The other partitions that have asked for an entry during its write.
     pub followers: usize,
 }
 

@@ -164,7 +164,7 @@ impl Writer {
                 Journaled::Refused
             }
         };
-        self.tell(result);
+        // Before its own partitions may wait again. Each waits only once, so it must not be expected twice.
         let round = Round {
             began_us,
             bytes,
@@ -172,6 +172,7 @@ impl Writer {
             followers: self.journal.waiting.borrow().len(),
         };
         self.pace = Pace::after(&round, self.journal.interval_us);
+        self.tell(result);
         // The next file should be ready in time.
         if self
             .journal

@@ -92,6 +92,27 @@ impl Bench {
 }
 
 #[test]
+fn a_write_is_durable_only_if_all_its_producers_need_a_sync() {
+    for (durability, acks, expected) in [
+        (Durability::Fsync, Acks::All, true),
+        (Durability::Fsync, Acks::Leader, false),
+        (Durability::Write, Acks::All, false),
+    ] {
+        let mut bench = Bench::new(LogConfig {
+            durability,
+            flush_messages: 1,
+            ..LogConfig::default()
+        });
+        bench.partition.use_durable_writes();
+        bench.append(acks);
+        bench.reserved();
+        assert_eq!(bench.partition.writes().is_write_durable(), expected);
+        bench.written();
+        assert_eq!(bench.answers(), ["ack 0"]);
+    }
+}
+
+#[test]
 fn acks_are_answered_when_they_are_earned() {
     let mut bench = Bench::new(LogConfig::default());
     bench.reserved();
