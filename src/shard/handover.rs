@@ -24,7 +24,8 @@ use crate::shard::storage::acks::AckSink;
 impl Shard {
     /// True if the partition could move now. The records that a share group has in flight would be delivered again.
     pub(super) fn may_hand_over(&self, hosted: &Hosted) -> bool {
-        hosted.fits_parcel() && !self.shares.serves(hosted.id) && !self.draining.get()
+        let is_steady = self.maintenance.knows_damages.get() && !self.draining.get();
+        is_steady && hosted.fits_parcel() && !self.shares.serves(hosted.id)
     }
 
     /// Gives away a partition that has left the journal. False if it stays.

@@ -1,17 +1,23 @@
 //! Busy partitions move to the core with less load, and their clients do not notice.
 
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use kafka_protocol::messages::ProduceRequest;
+use kafka_protocol::messages::delete_records_request::{
+    DeleteRecordsPartition, DeleteRecordsTopic,
+};
+use kafka_protocol::messages::{DeleteRecordsRequest, ProduceRequest, TopicName};
 
 use crate::common::history::read_all;
-use crate::common::wire::{Connection, batch, decode_records, fetch_request, produce_request};
+use crate::common::wire::{
+    Connection, batch, decode_records, fetch_request, list_offsets_request, produce_request, text,
+};
 use crate::common::{Broker, Options, is_ringlog, wait_until};
 
 const LIMIT: Duration = Duration::from_secs(60);
 /// One core gets every second partition.
 const BUSY: [i32; 2] = [0, 2];
+const MAX_TIMESTAMP: i64 = -3;
 const LAST: &[u8] = b"last";
 
 fn value(number: i64) -> Vec<u8> {
@@ -58,6 +64,24 @@ fn consume(mut connection: Connection, partition: i32) {
     }
 }
 
+/// Both requests wait for the disk at the owner.
+fn search_and_delete(connection: &mut Connection) {
+    for partition in BUSY {
+        let found = connection.call(7, &list_offsets_request("t", partition, MAX_TIMESTAMP));
+        assert_eq!(found.topics[0].partitions[0].error_code, 0);
+    }
+    let partitions = BUSY.map(|it| DeleteRecordsPartition::default().with_partition_index(it));
+    let topic = DeleteRecordsTopic::default()
+        .with_name(TopicName(text("t")))
+        .with_partitions(partitions.into());
+    let deleted = connection.call(2, &DeleteRecordsRequest::default().with_topics(vec![topic]));
+    let partitions = &deleted.topics[0].partitions;
+    assert!(
+        partitions.iter().all(|it| it.error_code == 0),
+        "{deleted:?}"
+    );
+}
+
 #[test]
 fn two_busy_partitions_of_one_core_get_a_core_each() {
     if !is_ringlog() {
@@ -71,11 +95,19 @@ fn two_busy_partitions_of_one_core_get_a_core_each() {
         thread::spawn(move || consume(connection, partition))
     });
     let of_shards = |name| [0, 1].map(|shard| broker.metrics().of_shard(shard, name));
+    let began = Instant::now();
     thread::scope(|scope| {
         let moved = scope.spawn(|| {
             wait_until("a handover", LIMIT, || {
                 broker.metric("ringlog_partition_handovers_total") > 0
             });
+        });
+        scope.spawn(|| {
+            let mut tool = broker.connect();
+            while broker.metric("ringlog_partition_handovers_total") == 0 && began.elapsed() < LIMIT
+            {
+                (0..5).for_each(|_| search_and_delete(&mut tool));
+            }
         });
         while !moved.is_finished() {
             produce(&mut connection, &mut next);

@@ -42,7 +42,8 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
             scatter.push(access.and_then(|()| check()));
         }
     }
-    let mut errors = scatter.gather(&shard, |error| error).await.into_iter();
+    let errors = scatter.gather_after_handovers(&shard, |it| it, |it| it.partition, |it| *it);
+    let mut errors = errors.await.into_iter();
     let results = paths.iter().map(|(topic_name, partitions)| {
         let partitions = partitions.keys().zip(errors.by_ref());
         let result = |(index, error): (&i32, ErrorCode)| AlterReplicaLogDirPartitionResult {

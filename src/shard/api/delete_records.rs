@@ -59,11 +59,13 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
             scatter.push(question);
         }
     }
-    let mut starts = scatter.gather(&shard, Err).await.into_iter();
+    let error = |start: &Result<Offset, ErrorCode>| start.err().unwrap_or(ErrorCode::None);
+    let starts = scatter.gather_after_handovers(&shard, Err, |it| it.partition, error);
+    let mut starts = starts.await.into_iter();
     let result = |(index, start): (&i32, Result<Offset, ErrorCode>)| DeleteRecordsPartitionResult {
         partition_index: *index,
         low_watermark: start.map_or(-1, Offset::get),
-        error_code: start.err().unwrap_or(ErrorCode::None).code(),
+        error_code: error(&start).code(),
     };
     let topics = offsets.iter().map(|(name, partitions)| {
         let partitions = partitions.keys().zip(starts.by_ref());

@@ -60,8 +60,13 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
             }));
         }
     }
-    let answers = scatter.gather(&shard, OffsetAnswer::none).await;
-    let mut answers = answers.into_iter();
+    let answers = scatter.gather_after_handovers(
+        &shard,
+        OffsetAnswer::none,
+        |it| it.partition,
+        |it| it.error,
+    );
+    let mut answers = answers.await.into_iter();
     let mut told = HashSet::new();
     let mut topics: Vec<ListOffsetsTopicResponse<'_>> = Vec::new();
     let mut places = HashMap::new();

@@ -219,7 +219,7 @@ impl Fetch {
 
     /// Acquires records, as soon as enough are available or the time is over. Partitions that rest have no result.
     async fn fetch(&self, shard: &Rc<Shard>, access: &Access) -> Results {
-        let (image, rules) = (shard.image(), shard.clients.fetch_rules.get());
+        let rules = shard.clients.fetch_rules.get();
         let mut agenda = self.session.state.borrow_mut().lend_agenda(rules);
         let mut results = Results::new();
         let mut has_enough = self.min_bytes <= 1;
@@ -227,7 +227,7 @@ impl Fetch {
             let now = shard.now().mono;
             let due = agenda.due(now);
             let some_rest = due.len() < agenda.partition_count();
-            let owners = self.locate(&image, access, due, &mut results);
+            let owners = self.locate(&shard.image(), access, due, &mut results);
             if self.budget.is_spent() {
                 break;
             }

@@ -47,7 +47,9 @@ pub(crate) async fn look_up(hub: &Rc<Hub>, partitions: &[TopicPartition]) -> Hig
         };
         scatter.push(route.map(|it| (it.owner, query)).map_err(ErrorCode::from));
     }
-    let answers = scatter.gather(hub, OffsetAnswer::none).await;
+    let answers = scatter
+        .gather_after_handovers(hub, OffsetAnswer::none, |it| it.partition, |it| it.error)
+        .await;
     let answers = answers.iter().map(|it| found(it.error, it.offset));
     let mut all: HighWatermarks = partitions.iter().copied().zip(answers).collect();
     let calls = of_peers

@@ -25,6 +25,7 @@ impl Hosted {
             && health.copying_whole.get().is_none()
             && matches!(health.stage.get(), Stage::Idle)
             && self.damages.first().is_none()
+            && !self.suspects.is_checking.get()
             && self.compaction.get() == Compaction::Idle
             && !state.writes().is_out_of_space();
         // A coordinator lives with its partition.

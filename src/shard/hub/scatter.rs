@@ -3,7 +3,7 @@
 
 use std::rc::Rc;
 
-use crate::base::ShardId;
+use crate::base::{ShardId, TopicPartition};
 use crate::node::calls::Question;
 use crate::node::calls::shard::{Call, Reply};
 use crate::protocol::ErrorCode;
@@ -69,5 +69,42 @@ impl<Q> Scatter<Q> {
             .into_iter()
             .map(|answer| answer.unwrap_or_else(|| failed(ErrorCode::NotLeaderOrFollower)))
             .collect()
+    }
+
+    /// The same for questions that wait at their owner, and are safe to repeat. If a partition was handed over meanwhile, its next
+    /// owner is asked. Tools would not repeat them, or only after a pause.
+    pub(crate) async fn gather_after_handovers<A>(
+        self,
+        hub: &Rc<Hub>,
+        failed: impl Fn(ErrorCode) -> A,
+        partition_of: impl Fn(&Q) -> TopicPartition,
+        error_of: impl Fn(&A) -> ErrorCode,
+    ) -> Vec<A>
+    where
+        Q: Copy,
+        Vec<Q>: Question<Call = Call, Reply = Reply, Answer = Vec<A>>,
+    {
+        let mut asked = Vec::new();
+        for (owner, places, questions) in &self.owners {
+            asked.extend((places.iter().zip(questions)).map(|(at, it)| (*at, *owner, *it)));
+        }
+        let mut answers = self.gather(hub, &failed).await;
+        loop {
+            asked.retain_mut(|(place, owner, question)| {
+                let next = || hub.partitions.owner(partition_of(question));
+                error_of(&answers[*place]) == ErrorCode::NotLeaderOrFollower
+                    && next().is_some_and(|next| std::mem::replace(owner, next) != next)
+            });
+            if asked.is_empty() {
+                return answers;
+            }
+            let mut again = Scatter::default();
+            for (_, owner, question) in &asked {
+                again.push(Ok((*owner, *question)));
+            }
+            for ((place, ..), answer) in asked.iter().zip(again.gather(hub, &failed).await) {
+                answers[*place] = answer;
+            }
+        }
     }
 }

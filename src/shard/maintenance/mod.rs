@@ -18,6 +18,8 @@ pub(crate) struct Maintenance {
     storage: Rc<Storage>,
     compactions: compaction::Compactions,
     moves: moves::Moves,
+    /// The damage that was known before the start is checked again. Until then, only files know of it.
+    pub(crate) knows_damages: Cell<bool>,
     /// The shard stops.
     ends: Cell<bool>,
     /// Notified when a compaction or a move has ended.
@@ -31,6 +33,7 @@ impl Maintenance {
             storage: hub.partitions.storage.clone(),
             compactions: Default::default(),
             moves: Default::default(),
+            knows_damages: Cell::default(),
             ends: Cell::default(),
             progress: Condition::default(),
         })

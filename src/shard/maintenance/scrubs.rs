@@ -42,6 +42,7 @@ impl Maintenance {
             place: None,
         };
         self.look_again().await;
+        self.knows_damages.set(true);
         let (mut last, mut bytes) = (clock::now().mono, SCRUB_STEP_BYTES);
         loop {
             match self.rest_ms(last, bytes) {

@@ -31,8 +31,8 @@ use crate::node::calls::shard::{MoveReplica, Reply};
 use crate::node::log_dirs::LogDir;
 use crate::protocol::ErrorCode;
 use crate::quota::Copies;
+use crate::shard::hosted::Hosted;
 use crate::shard::hosted::moving::Move;
-use crate::shard::hosted::{Hosted, Tenure};
 use crate::shard::maintenance::Maintenance;
 use crate::shard::storage::removal::remove_copy;
 use copy::{Copy, Written};
@@ -131,10 +131,7 @@ impl Maintenance {
         }
         // The partition keeps its place meanwhile, and no copy begins.
         let Some(_job) = hosted.job().await else {
-            return match hosted.tenure.get() {
-                Tenure::HandedOver => ErrorCode::ReplicaNotAvailable, // Kafka's tool repeats only that.
-                Tenure::Own | Tenure::Offered => self.hub.partitions.not_hosted(asked.partition),
-            };
+            return self.hub.partitions.not_hosted(asked.partition);
         };
         let to = self.hub.partitions.log_dirs.get(asked.to);
         let (topic, id) = (hosted.topic.borrow().name.clone(), hosted.id);
