@@ -178,7 +178,13 @@ impl Registered {
     /// The same for a stream of records. False if there are too many.
     pub(crate) fn count_as_stream(&mut self, payer: &Payer) -> bool {
         let max = self.connections.descriptors / STREAM_DESCRIPTORS_DIVISOR;
-        self.is_stream = self.connections.streams.get() < max && self.count_for(payer).is_ok();
+        let has_room = self.connections.streams.get() < max;
+        if !has_room {
+            (self.hub.refusals).count(Limit::Connections, payer.to_string());
+            let why = "too many streams, so this follower fetches: raise the limit of open files";
+            self.connections.turn_away("", why, self.hub.now().mono);
+        }
+        self.is_stream = has_room && self.count_for(payer).is_ok();
         (self.connections.streams).update(|count| count + usize::from(self.is_stream));
         self.is_stream
     }

@@ -27,6 +27,7 @@ use crate::shard::storage::Storage;
 use crate::shard::storage::files::{
     create_segment, cut, rename_deleted, write_indexes, write_snapshot,
 };
+use crate::shard::storage::journal::EntriesKept;
 
 /// Operators set levels by this released name.
 const LOGGER: &str = "ringlog::shard::partitions::apply";
@@ -344,11 +345,16 @@ impl Storage {
         if hosted.is_closed() || !hosted.state.borrow().writes().is_out_of_space() {
             return;
         }
-        if let Some(error) = shortage.filter(|_| !was_full) {
-            tracing::warn!(
+        match shortage.filter(|_| !was_full) {
+            Some(error) if EntriesKept::is_cause_of(error) => tracing::error!(
+                target: LOGGER, partition = %hosted.name(), %error,
+                "cannot create a new replica of the partition"
+            ),
+            Some(error) => tracing::warn!(
                 target: LOGGER, partition = %hosted.name(), %error,
                 "out of disk space or file descriptors: produce is refused when the reserved space is used, until a retry succeeds"
-            );
+            ),
+            None => {}
         }
         self.note_unfit(hosted);
         let (storage, hosted) = (self.clone(), hosted.clone());

@@ -320,7 +320,7 @@ impl Taker {
         });
     }
 
-    /// A slow disk delays only its own partitions: they go back to the fetcher, which waits until they are safe.
+    /// A disk that hangs delays only its own partitions: they go back to the fetcher, which waits until they are safe.
     fn lose_patience(&mut self, cx: &mut Context<'_>) {
         let wait = || sleep(Duration::from_millis(FOLLOWER_SAFE_MS_MAX));
         let patience = self.patience.get_or_insert_with(wait);

@@ -20,8 +20,11 @@ mod rounds;
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::io;
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
+
+use thiserror::Error;
 
 use crate::base::{MonoMs, ShardId, TopicPartition};
 use crate::io::blocking;
@@ -38,6 +41,20 @@ use crate::shard::hosted::Hosted;
 use crate::shard::start::ShardStart;
 use crate::shard::storage::Storage;
 use files::{Files, State};
+
+/// The disk that has failed may be another one than the partition's own.
+#[derive(Debug, Error)]
+#[error(
+    "the journal in {} keeps earlier records of it after a disk error: repair that disk, and restart the broker",
+    .0.display()
+)]
+pub(super) struct EntriesKept(PathBuf);
+
+impl EntriesKept {
+    pub(super) fn is_cause_of(error: &io::Error) -> bool {
+        error.get_ref().is_some_and(|it| it.is::<EntriesKept>())
+    }
+}
 
 pub(crate) struct Journal {
     log_dir: Arc<LogDir>,
@@ -132,9 +149,7 @@ impl Journal {
                     "the journal keeps its entries until a new partition has its files",
                 ))
             }
-            Some(_) => Err(io::Error::other(
-                "the journal cannot give up its entries after a disk error",
-            )),
+            Some(_) => Err(io::Error::other(EntriesKept(self.log_dir.path.clone()))),
         }
     }
 
