@@ -10,29 +10,29 @@ cd "$(dirname "$0")/.."
 
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
-    StaleAbortsCount:33
-    OrphansCount:62
-    RepairKeepsPrefix:172
-    AbsenceKeepsPrefix:1
-    CutKeepsProducers:79
+    StaleAbortsCount:10
+    OrphansCount:1
+    RepairKeepsPrefix:343
+    AbsenceKeepsPrefix:5
+    CutKeepsProducers:7
     TruncationKeepsEntries:1
-    JournalIsNotSynced:1
-    JournalSyncsLastBlockOnly:2
-    JournalLeavesGap:1
-    CheckpointIsNotSynced:1
-    FailedPartitionsFreeTheJournal:7
-    TornBlocksCount:2
-    EarlierLapsCount:9
-    ReplayPassesHoles:70
+    JournalIsNotSynced:3
+    JournalSyncsLastBlockOnly:5
+    JournalLeavesGap:2
+    CheckpointIsNotSynced:4
+    FailedPartitionsFreeTheJournal:5
+    TornBlocksCount:7
+    EarlierLapsCount:1
+    ReplayPassesHoles:34
     ReplayIsNotSynced:2
-    ReplayIntoSealed:135
-    ReplayCreatesNoFiles:1
-    ReplayRestoresRemoved:1
-    DeletionKeepsFirstEntries:1
-    TakenNameLosesRecords:1
-    TrimBeforeFiles:1
+    ReplayIntoSealed:80
+    ReplayCreatesNoFiles:33
+    ReplayRestoresRemoved:9
+    DeletionKeepsFirstEntries:97
+    TakenNameLosesRecords:33
+    TrimBeforeFiles:4
     HandoverKeepsEntries:1
-    DurableWriteCoversAll:1
+    DurableWriteCoversAll:4
     ReportBeforeSync:1
 )
 
