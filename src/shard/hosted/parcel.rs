@@ -20,8 +20,9 @@ impl Hosted {
         let is_settled_at_controller = topic.partition(self.id.partition).is_some_and(|info| {
             !info.is_pinned && !state.is_proposing(info.leader_epoch, info.partition_epoch)
         });
-        let is_well = !(health.is_resting.get() || health.is_aside.get())
-            && !(health.is_refilling.get() || self.is_outdated())
+        let steps_aside = health.is_resting.get() || health.is_aside.get();
+        let lacks_records = health.is_refilling.get() || self.is_outdated();
+        let is_well = !(steps_aside || lacks_records)
             && health.copying_whole.get().is_none()
             && matches!(health.stage.get(), Stage::Idle)
             && self.damages.first().is_none()

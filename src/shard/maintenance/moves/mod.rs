@@ -345,7 +345,7 @@ impl Maintenance {
         Ok(())
     }
 
-    /// Waits until only readers use the files. Nobody else does then until [`release`](Self::release), and no request can
+    /// Waits until only readers use the files. Nobody else does then until `Storage::release`, and no request can
     /// replace the move.
     async fn hold(self: &Rc<Self>, hosted: &Rc<Hosted>, this: &Rc<Move>) -> Result<(), Halt> {
         self.until(hosted, this, || hosted.begin_change_of_place())
