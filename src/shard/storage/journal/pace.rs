@@ -18,14 +18,14 @@ pub(super) struct Round {
     pub bytes: usize,
     pub entries: usize,
     /// The other partitions that have asked for an entry during its write.
-    pub followers: usize,
+    pub latecomers: usize,
 }
 
 impl Pace {
     /// Clients that wait for their answers can send no more than these entries. So the pause ends when they are all back, and a
     /// single one never has any. Other clients raise the number with each round.
     pub(super) fn after(round: &Round, interval_us: u64) -> Pace {
-        let expected = (round.entries + round.followers).min(JOURNAL_PACED_ENTRIES_MAX);
+        let expected = (round.entries + round.latecomers).min(JOURNAL_PACED_ENTRIES_MAX);
         let is_small = round.bytes <= JOURNAL_PACED_BYTES_MAX;
         Pace {
             due_us: round.began_us + interval_us,
@@ -70,7 +70,7 @@ mod tests {
                 began_us: now_us,
                 bytes: 600 * entries,
                 entries,
-                followers: arrived(now_us + WRITE_US) - entries,
+                latecomers: arrived(now_us + WRITE_US) - entries,
             };
             (pace, now_us) = (Pace::after(&round, interval_us), now_us + WRITE_US);
             arrivals.drain(..entries);
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_that_wait_for_their_answers_are_not_slowed_down() {
+    fn clients_that_wait_for_their_answers_lose_at_most_a_fifth() {
         for clients in [1, 2, 5, 12, 64] {
             for trip_us in [50, 200, 600, 3_000] {
                 let starts: Vec<u64> = (0..clients).map(|it| it * 70).collect();
@@ -111,7 +111,7 @@ mod tests {
                 began_us: 0,
                 bytes,
                 entries: 2,
-                followers: 1,
+                latecomers: 1,
             };
             Pace::after(&round, INTERVAL_US)
         };

@@ -169,7 +169,7 @@ impl Writer {
             began_us,
             bytes,
             entries,
-            followers: self.journal.waiting.borrow().len(),
+            latecomers: self.journal.waiting.borrow().len(),
         };
         self.pace = Pace::after(&round, self.journal.interval_us);
         self.tell(result);
