@@ -74,6 +74,9 @@ pub enum LogFileError {
     #[doc(hidden)]
     #[error("{} is not a data directory: mount its disk, or name the right ones with --data-dir", .0.display())]
     NoDataDirectory(PathBuf),
+    #[doc(hidden)]
+    #[error("the data directory {} is in use by another broker: stop that one, which leaves nothing to replay", .0.display())]
+    InUse(PathBuf),
     #[error(transparent)]
     Settings(#[from] BootError),
     /// The disk's error.

@@ -332,6 +332,9 @@ fn no_start_gives_up_records_of_the_journal_by_itself() {
 
     let journal = &files(&data)[0];
     let bytes = fs::read(journal).expect("a journal");
+    fs::remove_file(journal).expect("a file");
+    assert!(refusal(&data).contains(&format!("{} is missing", journal.display())));
+    assert!(one_line_and_exit_one(&replay(&data, &[])).contains("--skip-damage"));
     fs::write(journal, &bytes[..bytes.len() / 2]).expect("a file");
     assert!(refusal(&data).contains("is damaged at position"));
     fs::write(journal, &bytes).expect("a file");

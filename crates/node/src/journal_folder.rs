@@ -3,13 +3,16 @@
 //!
 //! Kafka refuses the folder itself. Earlier releases of Ringlog ignore it, but refuse a `meta.properties` that repeats a line.
 //! So that file has a mark meanwhile, which comes after the folder and goes before it.
+//!
+//! Comments after the mark name the files that may have entries. So a start notices if somebody has removed one.
 
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::base::{PartitionIndex, TopicPartition};
-use crate::io::files::{create_directory, remove_directory, replace, sync_directory};
+use crate::io::files::{create_directory, remove_directory, remove_file, replace, sync_directory};
 use crate::io::fs::WriteFile;
 use crate::log::files::{
     JOURNAL_FOLDER, JOURNAL_MARK_COMMENT, JOURNAL_SUFFIX, META_PROPERTIES, parse_uuid,
@@ -18,32 +21,114 @@ use crate::log::files::{
 /// The start of the name of a file with the entries of one partition, which a replay could not write.
 const LEFT_PREFIX: &str = "left.";
 
+/// The beginnings of the lines with the names of files. One is written over the other.
+const NEEDED: &str = "# Needed journal file ";
+const RELEASED: &str = "# Former journal file ";
+const _: () = assert!(NEEDED.len() == RELEASED.len());
+
 fn mark() -> String {
     format!("\n{JOURNAL_MARK_COMMENT}\nversion=1\n")
 }
 
-/// Creates the folder, unless another core has done so. Returns its path.
-pub fn create(data_dir: &Path) -> io::Result<PathBuf> {
-    let (folder, meta) = (
-        data_dir.join(JOURNAL_FOLDER),
-        data_dir.join(META_PROPERTIES),
-    );
-    let text = std::fs::read_to_string(&meta)?;
-    create_directory(&folder)?;
-    match text.contains(&mark()) {
-        true => sync_directory(data_dir)?, // The other core may not be that far yet.
-        false => replace(&meta, (text + &mark()).as_bytes())?,
+/// The folder of one data directory, as its cores share it.
+#[derive(Debug)]
+pub struct JournalFolder {
+    data_dir: PathBuf,
+    /// Held during each change of `meta.properties`.
+    changing: Mutex<()>,
+}
+
+impl JournalFolder {
+    pub fn of(data_dir: &Path) -> JournalFolder {
+        JournalFolder {
+            data_dir: data_dir.to_owned(),
+            changing: Mutex::default(),
+        }
     }
-    Ok(folder)
+
+    /// Creates the folder, unless another core has done so. Returns its path.
+    pub fn create(&self) -> io::Result<PathBuf> {
+        let (_held, meta, text) = self.begin_change()?;
+        let folder = self.data_dir.join(JOURNAL_FOLDER);
+        create_directory(&folder)?;
+        if !text.contains(&mark()) {
+            replace(&meta, (text + &mark()).as_bytes())?;
+        }
+        Ok(folder)
+    }
+
+    /// Notes a file of the folder as needed. Call this before its first entry.
+    pub fn add(&self, file: &Path) -> io::Result<()> {
+        let (_held, meta, text) = self.begin_change()?;
+        // An editor may have dropped the end of the last line.
+        let gap = if text.ends_with('\n') { "" } else { "\n" };
+        let name = file.file_name().unwrap_or_default().display();
+        replace(&meta, format!("{text}{gap}{NEEDED}{name}\n").as_bytes())
+    }
+
+    /// Notes that a start may do without these files. This needs no disk space.
+    pub fn release(&self, files: &[PathBuf]) -> io::Result<()> {
+        let (_held, meta, text) = self.begin_change()?;
+        let is_released = |name: &str| files.iter().any(|file| file.ends_with(name));
+        let lines = needed_in(&text).filter(|(_, name)| is_released(name));
+        let positions: Vec<usize> = lines.map(|(at, _)| at).collect();
+        if positions.is_empty() {
+            return Ok(());
+        }
+        // A torn write leaves a comment, too.
+        let meta = WriteFile::open(&meta)?;
+        for at in positions {
+            meta.write_all_at(RELEASED.as_bytes(), at as u64)?;
+        }
+        meta.sync_data()
+    }
+
+    /// Removes a file of the folder, durably.
+    pub fn remove(&self, file: &Path) -> io::Result<()> {
+        self.release(&[file.to_owned()])?;
+        remove_file(file)
+    }
+
+    fn begin_change(&self) -> io::Result<(MutexGuard<'_, ()>, PathBuf, String)> {
+        let held = self.changing.lock().unwrap_or_else(PoisonError::into_inner);
+        let meta = self.data_dir.join(META_PROPERTIES);
+        let text = std::fs::read_to_string(&meta)?;
+        Ok((held, meta, text))
+    }
+}
+
+/// The files that have to be in the folder.
+pub fn needed(data_dir: &Path) -> Vec<PathBuf> {
+    let text = std::fs::read_to_string(data_dir.join(META_PROPERTIES)).unwrap_or_default();
+    let folder = data_dir.join(JOURNAL_FOLDER);
+    let names = needed_in(&text).filter(|_| has_mark(&text));
+    names.map(|(_, name)| folder.join(name)).collect()
+}
+
+/// Their names, with the positions of their lines. Lines before the mark are left from an earlier one, which a release without such
+/// lines has removed.
+fn needed_in(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    let mark = text.find(JOURNAL_MARK_COMMENT).unwrap_or(text.len());
+    let found = text.match_indices(NEEDED).filter(move |(at, _)| *at > mark);
+    found.filter_map(|(at, _)| Some((at, text[at + NEEDED.len()..].lines().next()?.trim())))
+}
+
+fn names_file(line: &str) -> bool {
+    let is_comment = line.starts_with('#');
+    is_comment && line.contains(" journal file ") && line.trim_end().ends_with(JOURNAL_SUFFIX)
 }
 
 /// True if the data directory has the mark. A new one does not: its file is a copy of another one's, without the id.
 pub fn is_marked(data_dir: &Path) -> bool {
     let text = std::fs::read_to_string(data_dir.join(META_PROPERTIES));
-    text.is_ok_and(|text| text.contains(JOURNAL_MARK_COMMENT) && text.contains("directory.id"))
+    text.is_ok_and(|text| has_mark(&text))
 }
 
-/// Removes the folder and the mark, if the folder has no files. Returns false otherwise. Files that were removed from it stay away.
+fn has_mark(text: &str) -> bool {
+    text.contains(JOURNAL_MARK_COMMENT) && text.contains("directory.id")
+}
+
+/// Removes the folder and the mark, if no file is there or needed. Returns false otherwise. Files that were removed from it stay away.
 pub fn remove_if_empty(data_dir: &Path) -> io::Result<bool> {
     let folder = data_dir.join(JOURNAL_FOLDER);
     match std::fs::read_dir(&folder).map(|mut entries| entries.next()) {
@@ -51,6 +136,9 @@ pub fn remove_if_empty(data_dir: &Path) -> io::Result<bool> {
         Ok(None) => sync_directory(&folder)?,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         Err(error) => return Err(error),
+    }
+    if !needed(data_dir).is_empty() {
+        return Ok(false);
     }
     if is_marked(data_dir) {
         unmark(&data_dir.join(META_PROPERTIES))?;
@@ -61,9 +149,9 @@ pub fn remove_if_empty(data_dir: &Path) -> io::Result<bool> {
 /// This needs no disk space, unless somebody has edited the file.
 fn unmark(meta: &Path) -> io::Result<()> {
     let text = std::fs::read_to_string(meta)?;
-    if let Some(before) = text
-        .strip_suffix(&mark())
-        .filter(|it| !it.contains(JOURNAL_MARK_COMMENT))
+    if let Some((before, after)) = text.split_once(&mark())
+        && !before.contains(JOURNAL_MARK_COMMENT)
+        && after.lines().all(names_file)
     {
         let file = WriteFile::open(meta)?;
         file.set_len(before.len() as u64)?;
@@ -73,7 +161,7 @@ fn unmark(meta: &Path) -> io::Result<()> {
     let lines = text.split_inclusive('\n').filter(|line| {
         let is_version = line.split('=').next().map(str::trim) == Some("version");
         let is_repeated = is_version && std::mem::replace(&mut has_version, true);
-        !is_repeated && !line.contains(JOURNAL_MARK_COMMENT)
+        !is_repeated && !line.contains(JOURNAL_MARK_COMMENT) && !names_file(line)
     });
     replace(meta, lines.collect::<String>().as_bytes())
 }
@@ -120,9 +208,16 @@ mod tests {
         let before =
             "cluster.id=c\r\nversion = 1\r\nnode.id=1\r\ndirectory.id=AAAAAAAAAAAAAAAAAAAAAQ";
         fs::write(&meta, before).unwrap();
-        create(data.path()).unwrap();
-        let journal = create(data.path()).unwrap().join("0-0.journal");
-        fs::write(&journal, "").unwrap();
+        let folder = JournalFolder::of(data.path());
+        folder.create().unwrap();
+        let files = ["0-0.journal", "10-0.journal"].map(|it| folder.create().unwrap().join(it));
+        for file in &files {
+            fs::write(file, "").unwrap();
+            folder.add(file).unwrap();
+        }
+        assert_eq!(needed(data.path()), files);
+        folder.remove(&files[0]).unwrap();
+        assert_eq!(needed(data.path()), files[1..]);
         assert!(!remove_if_empty(data.path()).unwrap());
         let marked = fs::read_to_string(&meta).unwrap();
         assert_eq!(marked.matches("\nversion").count(), 2);
@@ -130,14 +225,18 @@ mod tests {
             MetaProperties::parse(&marked),
             MetaProperties::parse(before)
         );
-        fs::remove_file(journal).unwrap();
+        fs::remove_file(&files[1]).unwrap();
+        assert!(!remove_if_empty(data.path()).unwrap());
+        folder.release(&files).unwrap();
         assert!(remove_if_empty(data.path()).unwrap());
         assert_eq!(fs::read_to_string(&meta).unwrap(), before);
         assert_eq!(fs::read_dir(data.path()).unwrap().count(), 1);
 
-        create(data.path()).unwrap();
-        let edited = fs::read_to_string(&meta).unwrap() + "# A note.\n";
+        folder.create().unwrap();
+        let edited = fs::read_to_string(&meta).unwrap() + "# A note.";
         fs::write(&meta, edited).unwrap();
+        folder.add(&files[0]).unwrap();
+        folder.remove(&files[0]).unwrap();
         assert!(remove_if_empty(data.path()).unwrap());
         assert_eq!(
             fs::read_to_string(&meta).unwrap(),

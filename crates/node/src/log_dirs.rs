@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::checkpoints::{Checkpoints, PartitionCheckpoint};
-use super::journal_folder;
+use super::journal_folder::{self, JournalFolder};
 use super::turns::{Inflows, Turns};
 use crate::base::{ShardId, TopicId, TopicPartition};
 use crate::io::files::is_shortage;
@@ -26,6 +26,8 @@ pub struct LogDir {
     /// The partitions whose entries the start has left in the folder of the journals.
     #[doc(hidden)]
     pub unreplayed: BTreeSet<TopicPartition>,
+    #[doc(hidden)]
+    pub journal_folder: JournalFolder,
     has_failed: AtomicBool,
     is_gone: AtomicBool,
     is_left_open: AtomicBool,
@@ -49,6 +51,7 @@ impl LogDir {
             was_clean,
             checkpoints: Checkpoints::read(path, was_clean),
             unreplayed: journal_folder::left(path),
+            journal_folder: JournalFolder::of(path),
             has_failed: AtomicBool::new(false),
             is_gone: AtomicBool::new(false),
             is_left_open: AtomicBool::new(false),

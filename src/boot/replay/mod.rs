@@ -25,7 +25,7 @@ use crate::io::files::{self, replace};
 use crate::io::fs::remove_file;
 use crate::log::files::{JOURNAL_FOLDER, JOURNAL_SUFFIX};
 use crate::log::journal::{self, Entry, HeadError, Target};
-use crate::node::journal_folder;
+use crate::node::journal_folder::{self, JournalFolder};
 use crate::shard::storage::files::owner;
 use directories::Directories;
 use founding::Unfounded;
@@ -47,6 +47,13 @@ pub enum ReplayError {
          `ringlog log replay --skip-damage --data-dir <all of log.dirs>`"
     )]
     Missing(String),
+    #[doc(hidden)]
+    #[error(
+        "the journal {} is missing, so acknowledged records may be lost: restore it, or go on without them with `ringlog log \
+         replay --skip-damage --data-dir <all of log.dirs>`",
+        .0.display()
+    )]
+    MissingFile(PathBuf),
     #[error("cannot replay the journal {}: {why}: use that release", path.display())]
     Unknown { path: PathBuf, why: HeadError },
 }
@@ -104,6 +111,7 @@ pub(crate) fn replay(
     let Some(files) = files_of(data_dir, on_damage)? else {
         return Ok(None);
     };
+    let missing = missing(data_dir, &files, on_damage)?;
     let mut directories = Directories::list(data_dir, others).map_err(at(data_dir))?;
     let mut made = Replayed::default();
     let mut progress = loop {
@@ -120,12 +128,13 @@ pub(crate) fn replay(
         // That is rare, so reading the entries again is better than keeping them all.
         directories.failed.extend(failed);
     };
-    if files.is_empty() && !data_dir.join(JOURNAL_FOLDER).exists() {
-        progress
-            .replayed
-            .skipped
-            .push(data_dir.join(JOURNAL_FOLDER));
-    }
+    let folder = data_dir.join(JOURNAL_FOLDER);
+    let skipped = if folder.exists() {
+        missing
+    } else {
+        vec![folder]
+    };
+    progress.replayed.skipped.extend(skipped);
     progress.replayed.partitions = progress.written.len();
     progress.replayed.skipped.extend(made.skipped);
     let mut handled = leave(data_dir, &progress.left)?;
@@ -133,6 +142,8 @@ pub(crate) fn replay(
     if !progress.replayed.nameless.is_empty() {
         handled.push(nameless::list_in(data_dir));
     }
+    let released = JournalFolder::of(data_dir).release(&journal_folder::needed(data_dir));
+    released.map_err(at(data_dir))?;
     // The oldest go first, so that no note of missing files outlives the one that says that they were made.
     progress.noted.sort();
     for (_, file) in progress.noted {
@@ -151,6 +162,7 @@ pub(crate) fn replay(
 /// Checks that the journals of a data directory are intact, and changes nothing. No broker may run on it.
 pub(crate) fn check(data_dir: &Path) -> Result<(), ReplayError> {
     let files = files_of(data_dir, OnDamage::Refuse)?.unwrap_or_default();
+    missing(data_dir, &files, OnDamage::Refuse)?;
     for path in journals(&files).flatten() {
         let bytes = fs::read(path).map_err(at(path))?;
         entries_of(path, &bytes, OnDamage::Refuse, &mut Vec::new())?;
@@ -171,6 +183,20 @@ fn files_of(data_dir: &Path, on_damage: OnDamage) -> Result<Option<Vec<PathBuf>>
             }
         }
         files => files.map(Some).map_err(at(&folder)),
+    }
+}
+
+/// The files that may have entries, and are not among these.
+fn missing(
+    data_dir: &Path,
+    files: &[PathBuf],
+    on_damage: OnDamage,
+) -> Result<Vec<PathBuf>, ReplayError> {
+    let mut missing = journal_folder::needed(data_dir);
+    missing.retain(|it| !files.contains(it));
+    match (missing.first(), on_damage) {
+        (Some(path), OnDamage::Refuse) => Err(ReplayError::MissingFile(path.clone())),
+        _ => Ok(missing),
     }
 }
 

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::LogFileError;
 use crate::base::text::escaped;
 use crate::boot::BootError;
-use crate::boot::data_dir::take_lock;
+use crate::boot::data_dir::{DataDirError, take_lock};
 use crate::boot::replay::{OnDamage, Replayed, replay};
 use crate::cli::{ServeArgs, serve};
 use crate::io::terminal;
@@ -48,7 +48,10 @@ pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
         return Err(LogFileError::NoDataDirectory(path.to_path_buf()));
     }
     let locks = paths.iter().map(|path| take_lock(path));
-    let _locks: Vec<_> = locks.collect::<Result<_, _>>().map_err(BootError::from)?;
+    let _locks: Vec<_> = locks.collect::<Result<_, _>>().map_err(|why| match why {
+        DataDirError::Locked { path } => LogFileError::InUse(path),
+        why => BootError::from(why).into(),
+    })?;
     let mut is_complete = true;
     for path in &paths {
         let replayed =

@@ -14,7 +14,7 @@ use crate::base::MonoMs;
 use crate::base::defects::{Defect, has};
 use crate::io::disk::DiskRing;
 use crate::io::segment_file::SegmentFile;
-use crate::io::{blocking, clock, files};
+use crate::io::{blocking, clock};
 use crate::limits::{
     CHECKPOINT_BYTES_PER_PARTITION, CHECKPOINT_PARTITIONS_AT_ONCE, CHECKPOINT_PARTITIONS_IN_HASTE,
     JOURNAL_AGE_MS_MAX, JOURNAL_FILE_BYTES, JOURNAL_WRITE_BACK_MS,
@@ -216,7 +216,7 @@ impl Journal {
                 Err(error) => self.fail(&error),
             }
         }
-        remove(file).await.map(|()| None)
+        self.remove(file).await.map(|()| None)
     }
 
     async fn remove_free(&self) {
@@ -225,12 +225,13 @@ impl Journal {
                 return self.progress.notify();
             };
             // A file that stays has no entries, and the next start removes it.
-            let _ = remove(free.file).await;
+            let _ = self.remove(free.file).await;
             self.files.borrow_mut().free.remove(0);
         }
     }
-}
 
-async fn remove(file: Arc<SegmentFile>) -> io::Result<()> {
-    blocking::run(move || files::remove_file(file.path())).await
+    async fn remove(&self, file: Arc<SegmentFile>) -> io::Result<()> {
+        let log_dir = self.log_dir.clone();
+        blocking::run(move || log_dir.journal_folder.remove(file.path())).await
+    }
 }

@@ -22,7 +22,7 @@ use crate::limits::{
 };
 use crate::log::files::{FRESH_SUFFIX, JOURNAL_SUFFIX};
 use crate::log::journal::{Lap, head};
-use crate::node::journal_folder;
+use crate::node::log_dirs::LogDir;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 
@@ -132,7 +132,7 @@ impl Journal {
         drop(files); // The task may run at once.
         let (journal, pool) = (self.clone(), pool.clone());
         spawn(async move {
-            let created = create(&journal.log_dir.path, name, &pool).await;
+            let created = create(&journal.log_dir, name, &pool).await;
             let mut files = journal.files.borrow_mut();
             files.is_growing = false;
             match created {
@@ -159,14 +159,14 @@ impl Journal {
 }
 
 /// Creates a file. It gets its name when it is complete, so a replay can trust its first page.
-async fn create(data_dir: &Path, name: String, pool: &Arc<ChunkPool>) -> io::Result<Free> {
-    let data_dir = data_dir.to_owned();
+async fn create(log_dir: &Arc<LogDir>, name: String, pool: &Arc<ChunkPool>) -> io::Result<Free> {
+    let (place, log_dir) = (log_dir.clone(), log_dir.clone());
     let (path, fresh) = blocking::run(move || {
-        if volume_of(&data_dir)?.usable_bytes < JOURNAL_FREE_BYTES_MIN {
+        if volume_of(&place.path)?.usable_bytes < JOURNAL_FREE_BYTES_MIN {
             let why = format!("less than {} MiB are free", JOURNAL_FREE_BYTES_MIN >> 20);
             return Err(io::Error::new(io::ErrorKind::StorageFull, why));
         }
-        let folder = journal_folder::create(&data_dir)?;
+        let folder = place.journal_folder.create()?;
         Ok((folder.join(&name), folder.join(name + FRESH_SUFFIX)))
     })
     .await?;
@@ -175,13 +175,13 @@ async fn create(data_dir: &Path, name: String, pool: &Arc<ChunkPool>) -> io::Res
         let placed = filled.and_then(|lap| {
             files::rename(&fresh, &path)?;
             let file = Arc::new(SegmentFile::open_for_append(&path)?);
+            log_dir.journal_folder.add(&path)?;
             Ok(Free { file, lap })
         });
         // A replay removes what is left.
         placed.inspect_err(|_| {
-            [fresh, path]
-                .iter()
-                .for_each(|it| drop(files::remove_file(it)))
+            let _ = files::remove_file(&fresh);
+            let _ = log_dir.journal_folder.remove(&path);
         })
     })
     .await
