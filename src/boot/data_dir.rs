@@ -10,7 +10,7 @@ use thiserror::Error;
 
 use super::recover::METADATA_DIRECTORY;
 use crate::base::{NodeId, TopicId};
-use crate::io::files::{create_directory, has_writer, lock, remove_file, replace};
+use crate::io::files::{create_directory, has_writer, is_full, lock, remove_file, replace};
 use crate::io::segment_file::SegmentFile;
 use crate::log::files::{
     CLEAN_SHUTDOWN, LOCK, META_PROPERTIES, MetaProperties, TextError, parse_partition_directory,
@@ -236,7 +236,13 @@ pub(crate) fn wait_for_metadata_log(path: &Path) -> Result<(), DataDirError> {
 fn probe_direct(path: &Path) -> io::Result<bool> {
     let probe = path.join(PROBE);
     remove_file(&probe)?;
-    let direct = SegmentFile::create(&probe)?.is_direct();
+    let meta = path.join(META_PROPERTIES);
+    let direct = match SegmentFile::create(&probe) {
+        // A full XFS creates no file, but the broker has to start, so that clients can delete topics.
+        Err(why) if is_full(&why) && meta.exists() => SegmentFile::open_for_append(&meta),
+        created => created,
+    };
+    let direct = direct?.is_direct();
     remove_file(&probe)?;
     Ok(direct)
 }

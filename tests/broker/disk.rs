@@ -143,6 +143,27 @@ fn a_broker_on_a_full_disk_stops_in_order() {
     wait_until_accepted(&mut connection, "filler");
 }
 
+#[test]
+fn a_broker_starts_on_a_full_xfs_after_a_crash() {
+    let test = "a_broker_starts_on_a_full_xfs_after_a_crash";
+    let Some((mut broker, _mount)) = broker_on(test, mount::Kind::Xfs(300), Options::default())
+    else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("filler", 1, &[]);
+    for offset in 0..8 {
+        assert_eq!(connection.produce("filler", 0, large_batch()), (0, offset));
+    }
+    broker.kill();
+    mount::fill(&broker.data_dir());
+    mount::fill_inodes(&broker.data_dir());
+    broker.restart();
+    let mut connection = broker.connect();
+    assert_eq!(count_batches(&mut connection, "filler", 0), 8);
+    assert_eq!(topics::delete(&mut connection, "filler"), 0);
+}
+
 /// The batch stays in memory, after the written ones.
 #[test]
 fn a_batch_without_space_holds_up_neither_readers_nor_a_stop() {

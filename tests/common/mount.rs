@@ -155,6 +155,12 @@ pub fn fill(data_dir: &Path) -> PathBuf {
     path
 }
 
+/// Takes the last inodes of a full file system. XFS then creates no file.
+pub fn fill_inodes(data_dir: &Path) {
+    let create = |n: u32| File::create(data_dir.join(format!("ballast.{n}")));
+    assert!((0..100_000).any(|n| create(n).is_err()), "it is not full");
+}
+
 fn is_root() -> bool {
     std::fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0)
 }

@@ -22,27 +22,29 @@ type Known = (i32, i64, Bytes);
 #[test]
 fn power_cuts_under_a_thousand_partitions_lose_nothing_on_ext4() {
     let test = "power_cuts_under_a_thousand_partitions_lose_nothing_on_ext4";
-    cut_power(test, mount::Kind::Ext4(2048));
+    cut_power(test, mount::Kind::Ext4);
 }
 
 #[test]
 fn power_cuts_under_a_thousand_partitions_lose_nothing_on_xfs() {
     let test = "power_cuts_under_a_thousand_partitions_lose_nothing_on_xfs";
-    cut_power(test, mount::Kind::Xfs(2048));
+    cut_power(test, mount::Kind::Xfs);
 }
 
 /// `RINGLOG_POWER_CUTS` sets the number of cuts.
-fn cut_power(test: &str, disk: mount::Kind) {
+fn cut_power(test: &str, disk_of: fn(u32) -> mount::Kind) {
     const PARTITIONS: i32 = 1000;
     if !deps::on_path("python3") {
         return deps::skip(test, "Python");
     }
+    let cuts: u64 = std::env::var("RINGLOG_POWER_CUTS").map_or(2, |n| n.parse().expect("a number"));
+    // All records stay. The file of the disk takes only the space that is used.
+    let disk = disk_of(2048 + 256 * cuts as u32);
     // Small journals, so that many cuts meet a checkpoint.
     let options = Options::default().set("ringlog.journal.bytes", 16 << 20);
     let Some((mut broker, mount)) = broker_on(test, disk, options) else {
         return;
     };
-    let cuts = std::env::var("RINGLOG_POWER_CUTS").map_or(2, |n| n.parse().expect("a number"));
     broker.connect().create_topic("t", PARTITIONS, &[]);
     super::produce(&mut broker.connect(), PARTITIONS, -1, 0..1);
     let (mut ends, mut checked) = (vec![1; PARTITIONS as usize], 0);
