@@ -26,6 +26,7 @@ proofs=(
     ReplayPassesHoles:34
     ReplayIsNotSynced:2
     ReplayIntoSealed:80
+    WaypointsLackAborts:1
     ReplayCreatesNoFiles:33
     ReplayRestoresRemoved:9
     DeletionKeepsFirstEntries:97

@@ -131,6 +131,26 @@ pub const RECOVERY_POINT_PAUSE_MS: u64 = 100;
 /// Recovery points in one round. Each takes about 10 us of a blocking thread, so they use less than 1% of it.
 pub const RECOVERY_POINTS_PER_ROUND: usize = 64;
 
+/// Recovery mostly waits for small reads, of which a disk takes several at a time.
+pub(crate) const RECOVERY_THREADS_PER_SHARD: usize = 4;
+
+/// The synced bytes that a start after a crash may have to scan for one shard. That takes a fraction of a second.
+pub(crate) const RESCAN_BYTES: usize = if cfg!(feature = "sim") { 0 } else { 128 << 20 };
+
+/// The least distance of two waypoints, whatever the number of partitions. Storing one then costs little beside its records.
+pub(crate) const WAYPOINT_DISTANCE_MIN: u32 = if cfg!(feature = "sim") {
+    3000
+} else {
+    256 << 10
+};
+
+/// The least distance for each producer of the partition. A waypoint repeats them all, which then takes at most a sixteenth of that.
+pub(crate) const WAYPOINT_DISTANCE_PER_PRODUCER: usize =
+    if cfg!(feature = "sim") { 1 } else { 4096 };
+
+/// A round takes no further waypoints after this many bytes. The first one of a large segment has its whole index.
+pub(crate) const WAYPOINT_BYTES_PER_ROUND: usize = 1 << 20;
+
 /// How long a partition must be idle before its tail shrinks to one page.
 pub const QUIET_MS: i64 = 5000;
 

@@ -46,6 +46,31 @@ fn kills_lose_nothing_and_duplicate_nothing() {
     ));
 }
 
+#[test]
+fn a_start_from_a_waypoint_knows_all_records_and_producers() {
+    if !is_ringlog() {
+        return;
+    }
+    let mut broker = Broker::start(Options::default().one_shard());
+    let mut connection = broker.connect();
+    // With so many partitions, the waypoints of each are close to each other.
+    connection.create_topic("kept", 600, &[]);
+    let mut producers = [Producer::new(&mut connection, "kept", 0)];
+    let file = broker.data_dir().join("kept-0/waypoints");
+    let size = || fs::metadata(&file).map_or(0, |it| it.len());
+    for _ in 0..3 {
+        let (mut connection, before) = (broker.connect(), size());
+        wait_until("another waypoint", ANSWER_LIMIT, || {
+            (0..20).for_each(|_| producers[0].produce_next(&mut connection));
+            size() > before
+        });
+        broker.kill_and_restart();
+        let mut connection = broker.connect();
+        producers[0].repeat_last(&mut connection);
+        judge(&mut connection, &producers);
+    }
+}
+
 /// A clean shutdown must not lose anything, either.
 #[test]
 fn stops_lose_nothing_and_duplicate_nothing() {

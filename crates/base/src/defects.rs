@@ -62,6 +62,7 @@ defects! {
     ReplayPassesHoles: "A replay takes blocks after one that a power cut has lost.";
     ReplayIsNotSynced: "A replay removes the journal before the segments are synced.";
     ReplayIntoSealed: "A replay also writes to segments that are sealed, and may be compacted.";
+    WaypointsLackAborts: "A waypoint leaves out the transactions that were aborted before it.";
     ReplayCreatesNoFiles: "A replay leaves out the records of a partition that had no files yet.";
     ReplayRestoresRemoved: "A replay creates the files of a partition although it had some.";
     DeletionKeepsFirstEntries: "A deletion leaves the entries from which a replay creates the partition.";

@@ -11,7 +11,7 @@ use crate::base::{Offset, TopicId};
 use crate::io::files::replace;
 use crate::io::fs::remove_file;
 use crate::log::files::{
-    FRESH_SUFFIX, FileKind, FileName, LEADER_EPOCHS, PARTITION_METADATA, RECOVERY_POINT,
+    FRESH_SUFFIX, FileKind, FileName, LEADER_EPOCHS, PARTITION_METADATA, RECOVERY_POINT, WAYPOINTS,
     format_partition_metadata, format_recovery_point, parse_leader_epochs,
     parse_partition_metadata, parse_recovery_point,
 };
@@ -135,6 +135,11 @@ impl<'a> Directory<'a> {
     /// The last stored recovery point. The log was synced at least up to it.
     pub(super) fn recovery_point(&self) -> Option<Offset> {
         recovery_point(self.path)
+    }
+
+    /// The contents of the file with the waypoints.
+    pub(super) fn waypoints(&self) -> Option<Vec<u8>> {
+        fs::read(self.path.join(WAYPOINTS)).ok()
     }
 
     /// The offset up to which the log was synced, at least. A new segment and a snapshot are created only after a sync, and

@@ -26,6 +26,7 @@ mod compaction;
 mod directory;
 mod epochs;
 pub mod groups;
+mod history;
 pub(crate) mod lost;
 pub(crate) mod nameless;
 mod old_format;
@@ -41,6 +42,7 @@ use std::collections::{HashMap, HashSet};
 use std::fs;
 use std::io;
 use std::mem;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -50,8 +52,9 @@ use crate::base::{LeaderEpoch, Now, Offset, PartitionIndex, ShardId, TopicId, To
 use crate::io::blocking::side_by_side;
 use crate::io::files::{SINGLE_SYNCS_MAX, create_directory, is_shortage, sync_file_system};
 use crate::io::fs::{remove_dir_all, sync};
+use crate::limits::RECOVERY_THREADS_PER_SHARD;
 use crate::log::files::{
-    META_PROPERTIES, MOVED, is_deleted_directory, parse_future_directory,
+    MOVED, PARTITION_METADATA, is_deleted_directory, parse_future_directory,
     parse_partition_directory, partition_directory,
 };
 use crate::log::{Log, LogConfig};
@@ -74,7 +77,7 @@ pub struct Recovery<'a> {
     pub log_dirs: &'a LogDirs,
     /// The cluster's state. It says which directory has a partition.
     pub image: &'a ClusterImage,
-    /// The number of shards, and of threads for recovery.
+    /// The number of shards. Recovery has a few threads for each.
     pub shards: usize,
     pub now: Now,
 }
@@ -137,10 +140,10 @@ impl Recovery<'_> {
         all.extend(waiting.map(|job| self.refuse(job, &Refusal::GroupsLeft)));
         for log_dir in self.log_dirs.iter() {
             self.sync(log_dir, &mut all);
-            let is_here = |done: &Done| self.log_dir(done.partition.id).id == log_dir.id;
-            if log_dir.was_clean && all.iter().any(is_here) {
-                sync_copy(&log_dir.path);
-            }
+            let here = jobs
+                .iter()
+                .filter(|it| self.log_dir(it.id).id == log_dir.id);
+            sync_copies(&log_dir.path, here.map(|job| &*job.directory));
             self.forget_others(log_dir, &all);
         }
         let mut recovered: Vec<Vec<RecoveredPartition>> = Vec::new();
@@ -354,7 +357,10 @@ impl Recovery<'_> {
             }
             done.lock().expect("no worker panicked").extend(mine);
         };
-        side_by_side(self.shards.min(jobs.len()), work);
+        side_by_side(
+            (self.shards * RECOVERY_THREADS_PER_SHARD).min(jobs.len()),
+            work,
+        );
         done.into_inner().expect("no worker panicked")
     }
 
@@ -486,16 +492,22 @@ impl Recovery<'_> {
     }
 }
 
-/// Neither the journal nor a durable write syncs the earlier pages of a segment, which a copy or a restore leaves in the page cache.
-fn sync_copy(data_dir: &Path) {
-    // XFS may not have flushed the disk's cache, which the sync of any file does.
-    if let Err(why) =
-        sync_file_system(data_dir).and_then(|()| sync(&data_dir.join(META_PROPERTIES)))
-    {
-        tracing::warn!(
-            directory = %data_dir.display(), %why,
-            "cannot sync the file system, so a power cut may damage files that were just copied there: check the disk"
-        );
+/// Syncs the file systems of these partitions. Neither the journal nor a durable write syncs the earlier pages of a segment, which a
+/// copy or a restore leaves in the page cache.
+fn sync_copies<'a>(data_dir: &Path, partitions: impl Iterator<Item = &'a Path>) {
+    let mut devices = HashSet::new();
+    let one_of_each =
+        partitions.filter(|it| it.metadata().is_ok_and(|it| devices.insert(it.dev())));
+    for directory in one_of_each.filter(|_| !has(Defect::RecoveredIsNotSynced)) {
+        // XFS may not have flushed the disk's cache, which the sync of any file does.
+        let flush = || sync(&directory.join(PARTITION_METADATA));
+        match sync_file_system(directory).and_then(|()| flush()) {
+            Err(why) if why.kind() != io::ErrorKind::NotFound => tracing::warn!(
+                directory = %data_dir.display(), %why,
+                "cannot sync the file system, so a power cut may damage files that were just copied there: check the disk"
+            ),
+            _ => {}
+        }
     }
 }
 

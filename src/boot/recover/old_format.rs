@@ -7,7 +7,7 @@ use std::path::Path;
 use crate::base::Offset;
 use crate::io::segment_file::SegmentFile;
 use crate::limits::{LOG_BATCH_BYTES_MAX, OLD_FORMAT_BATCHES_MAX};
-use crate::log::files::{FileKind, FileName};
+use crate::log::files::{FileKind, FileName, RECOVERY_POINT};
 use crate::log::index::OffsetIndexFile;
 use crate::log::locate::ReadAt;
 
@@ -30,6 +30,8 @@ pub(super) fn is_in(directory: &Path) -> io::Result<bool> {
         bases.extend(file.map(|it| it.offset));
     }
     bases.sort_unstable();
+    // An earlier start has looked further, and Kafka in KRaft mode writes only batches. The newest segment may have no index.
+    let was_served = directory.join(RECOVERY_POINT).exists();
     let mut is_first = true;
     for base in bases {
         let path = |kind| directory.join(FileName::new(base, kind).to_string());
@@ -41,8 +43,8 @@ pub(super) fn is_in(directory: &Path) -> io::Result<bool> {
             }
             is_first = false;
         }
-        let indexed = last_indexed(&path(FileKind::Index), base);
-        if follows(&file, indexed.unwrap_or(0).into())? {
+        let indexed = || last_indexed(&path(FileKind::Index), base).unwrap_or(0);
+        if !was_served && follows(&file, indexed().into())? {
             return Ok(true);
         }
     }

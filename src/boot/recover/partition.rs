@@ -1,11 +1,11 @@
 //! Recovers one partition: its segments in order, its leader epochs and its producer state.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use super::directory::Directory;
+use super::history::History;
 use super::refusal::Refusal;
 use super::segment::{Opened, write_indexes};
 use super::{Job, aside, epochs, lost};
@@ -17,8 +17,9 @@ use crate::log::files::{FileKind, PARTITION_METADATA};
 use crate::log::locate::{Extent, LocateError, Scan};
 use crate::log::recovery::Cut;
 use crate::log::scrub::Damage;
-use crate::log::transactions::{AbortedTxn, Transactions, marker_bytes};
-use crate::log::{ActiveSegment, LeaderEpochs, Log, Producers, RecoveredLog, Segment};
+use crate::log::transactions::{Transactions, marker_bytes};
+use crate::log::waypoints::{Chain, Waypoint};
+use crate::log::{ActiveSegment, Log, Producers, RecoveredLog, Segment};
 use crate::protocol::records::BatchHeader;
 use crate::shard::storage::files::tail_page;
 
@@ -115,17 +116,8 @@ struct Work<'a> {
     damages: Vec<Damage>,
     /// The number of segments up to the last one whose aborts were rebuilt, and the producers after them.
     rebuilt: (usize, Producers),
-}
-
-/// The state that spans segments: leader epochs and producers.
-struct History {
-    epochs: LeaderEpochs,
-    epochs_known: bool,
-    producers: Producers,
-    /// The offset of the producer snapshot.
-    snapshot: Offset,
-    /// Aborted transactions by the offset of their marker.
-    aborted: BTreeMap<Offset, AbortedTxn>,
+    /// The waypoints of the newest segment.
+    chain: Option<Chain>,
 }
 
 /// The intact part of a segment.
@@ -138,49 +130,19 @@ struct Sound {
     lacks_aborts: bool,
 }
 
-impl History {
-    /// Adds a batch. For a control batch, `bytes` must have all of it.
-    fn note(&mut self, header: &BatchHeader, bytes: &[u8]) {
-        let at = header.base_offset;
-        // The file may have epochs whose batches were compacted away, so an older batch must not change it.
-        let is_new = self.epochs.latest() < Some(header.leader_epoch);
-        // A crash soon after a truncation leaves a file with epochs that were cut off, and without those that replaced them.
-        let known = self.epochs.epoch_for(at);
-        if is_new || known.is_some_and(|known| known != header.leader_epoch) {
-            self.epochs.assign(header.leader_epoch, at);
-        }
-        if at >= self.snapshot {
-            let aborted = self.producers.replay_batch(header, bytes);
-            self.aborted.extend(aborted.map(|txn| (at, txn)));
-        }
-    }
-
-    /// True if batches below `end` have epochs or producers that no file contains.
-    fn lacks(&self, end: Offset) -> bool {
-        !self.epochs_known || self.snapshot < end
-    }
-}
-
 impl<'a> Work<'a> {
     fn begin(job: &'a Job, directory: &'a Directory<'a>) -> io::Result<Work<'a>> {
-        let epochs = directory.leader_epochs();
-        let (snapshot, producers) = directory.producers();
         Ok(Work {
             job,
             directory,
             closed: Vec::new(),
-            history: History {
-                epochs_known: epochs.is_some(),
-                epochs: epochs.unwrap_or_default(),
-                producers,
-                snapshot,
-                aborted: directory.aborted()?,
-            },
+            history: History::stored(directory)?,
             synced: directory.synced_end(job.clean_end),
             trusted: trusted_end(job, directory),
             scanned: Vec::new(),
             damages: Vec::new(),
             rebuilt: Default::default(),
+            chain: None,
         })
     }
 
@@ -221,7 +183,7 @@ impl<'a> Work<'a> {
                 let checked = opened.check_length(self.directory, *base..*next_base);
                 checked.map_err(|why| Refusal::io(opened.file.path(), why))?;
             }
-            let sound = self.scan(opened, *base)?;
+            let sound = self.scan(opened, *base, None)?;
             if !may_have_gaps || u64::from(sound.active.segment.size_bytes) != sound.opened.len {
                 check_end(&sound, *next_base)?;
             }
@@ -254,6 +216,8 @@ impl<'a> Work<'a> {
 
     fn newest_segment(&mut self, base: Offset) -> Result<Sound, Refusal> {
         let opened = self.open(base)?;
+        let waypoint = opened.waypoint(self.directory, base, self.synced);
+        self.chain = waypoint.as_ref().map(|it| it.chain);
         if let Some(end) = self.job.clean_end
             && let Some(active) = opened.closed_in_order(self.directory, base, end)
             // For damage, the scan below knows the better remedy.
@@ -276,21 +240,33 @@ impl<'a> Work<'a> {
         if base == Offset::ZERO || self.directory.snapshots.contains(&base) {
             self.history.aborted.retain(|marker, _| *marker < base);
         }
-        let sound = self.scan(opened, base)?;
+        // If the files of a clean shutdown do not fit, something has changed them, and all batches need a check.
+        let waypoint = waypoint.filter(|_| self.job.clean_end.is_none());
+        let sound = self.scan(opened, base, waypoint)?;
         check_end(&sound, self.synced)?;
         check_cut(&sound)?;
         Ok(sound)
     }
 
-    fn scan(&mut self, opened: Opened, base: Offset) -> Result<Sound, Refusal> {
+    fn scan(
+        &mut self,
+        opened: Opened,
+        base: Offset,
+        from: Option<Waypoint>,
+    ) -> Result<Sound, Refusal> {
         let path = opened.file.path();
         self.scanned.push(path.to_owned());
         // The history replays only what follows its snapshot. But the `.txnindex` may lack earlier aborts: a shutdown writes it
         // anew, in place, and may end before that is durable.
-        let earlier = (base < self.history.snapshot).then(|| self.producers_at(base));
-        let mut earlier = earlier.transpose()?;
+        let (mut earlier, known) = match from {
+            Some(mut it) => (self.history.skip_to(&mut it), (it.active, it.end)),
+            None => {
+                let earlier = (base < self.history.snapshot).then(|| self.producers_at(base));
+                (earlier.transpose()?, opened.beginning(base))
+            }
+        };
         let history = &mut self.history;
-        let found = opened.scan(base, &self.job.config, |_, batch| {
+        let found = opened.scan(known, &self.job.config, |_, batch| {
             let (header, bytes) = (batch.header(), batch.bytes());
             history.note(header, bytes);
             let replay = |producers: &mut Producers| producers.replay_batch(header, bytes);
@@ -403,7 +379,10 @@ impl<'a> Work<'a> {
         };
         let aborted = self.history.aborted.into_values();
         let aborted = aborted.filter(|txn| txn.last_offset < end).collect();
-        let log = Log::recovered(self.job.config.clone(), found)?;
+        let mut log = Log::recovered(self.job.config.clone(), found)?;
+        if let Some(chain) = self.chain {
+            log.continue_waypoints(chain);
+        }
         let transactions = Transactions {
             aborted,
             first_unstable: log.producers().first_open_transaction(),

@@ -16,6 +16,7 @@ use crate::log::files::FileKind;
 use crate::log::index::{self, OffsetIndexFile, TimeIndexFile, index_files};
 use crate::log::locate::{BatchAt, Extent, ReadAt, Scan};
 use crate::log::recovery::{Recovered, recover};
+use crate::log::waypoints::Waypoint;
 use crate::log::{ActiveSegment, LogConfig, OffsetEntry, Segment};
 use crate::protocol::records::{BatchHeader, BatchView, HEADER_BYTES, NO_TIMESTAMP};
 
@@ -39,18 +40,33 @@ impl Opened {
         })
     }
 
-    /// Checks all batches of the segment. Messages of old formats are an error, so that nobody cuts them off.
+    /// The last waypoint at or below `synced`, if it fits the segment.
+    pub(super) fn waypoint(
+        &self,
+        directory: &Directory<'_>,
+        base: Offset,
+        synced: Offset,
+    ) -> Option<Waypoint> {
+        let found = Waypoint::last(&directory.waypoints()?, base, synced, self.modified)?;
+        let is_inside = u64::from(found.active.segment.size_bytes) <= self.len;
+        (is_inside && found.fits(&self.file)).then_some(found)
+    }
+
+    /// The beginning of the segment, for a scan of all batches.
+    pub(super) fn beginning(&self, base: Offset) -> (ActiveSegment, Offset) {
+        (ActiveSegment::empty(base, self.modified), base)
+    }
+
+    /// Checks the batches after the known part, which ends at this offset. Messages of old formats are an error, so that nobody cuts
+    /// them off.
     pub(super) fn scan(
         &self,
-        base: Offset,
+        (known, end): (ActiveSegment, Offset),
         config: &LogConfig,
         on_batch: impl FnMut(u32, &BatchView<'_>),
     ) -> io::Result<Recovered> {
         let modified = self.modified;
-        let empty = ActiveSegment::empty(base, modified);
-        let found = recover(
-            &self.file, self.len, empty, base, config, modified, on_batch,
-        )?;
+        let found = recover(&self.file, self.len, known, end, config, modified, on_batch)?;
         if let Some(cut) = &found.cut
             && old_format::is_at(&self.file, cut.position)?
         {

@@ -164,6 +164,12 @@ impl Place {
 /// A job that changes files in a partition's directory by their names. The directory stays until it has ended.
 pub struct FileJob(Rc<Hosted>);
 
+impl FileJob {
+    pub(crate) fn hosted(&self) -> &Rc<Hosted> {
+        &self.0
+    }
+}
+
 impl Drop for FileJob {
     fn drop(&mut self) {
         self.0.jobs.set(self.0.jobs.get() - 1);

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::base::{LeaderEpoch, Offset, TopicId, TopicPartition};
 use crate::io::clock;
+use crate::limits::WAYPOINT_DISTANCE_MIN;
 use crate::metadata::{PartitionInfo, Topic};
 use crate::node::calls::handover::{Handover, Parcel};
 use crate::node::log_dirs::LogDir;
@@ -43,12 +44,16 @@ impl Partitions {
         let high_watermark = checkpoints.high_watermark(&topic, index);
         let mut state = hosted.state.borrow_mut();
         state.set_earlier_high_watermark(high_watermark.unwrap_or(Offset::ZERO));
+        // Kafka leaves no waypoints, and the partition may get no more records.
+        let may_need_waypoint = state.log().bytes_since_waypoint() >= WAYPOINT_DISTANCE_MIN;
         drop(state);
         if recovered.is_closed {
             hosted.closed_at.set(Some(hosted.end()));
         }
-        if recovered.was_scanned {
+        if recovered.was_scanned || may_need_waypoint {
             self.storage.recovery_point_moved(&hosted);
+        }
+        if recovered.was_scanned {
             // Its batches may have epochs that are missing in the file.
             hosted.epoch_file.set(EpochFile::Stale);
         }
@@ -137,7 +142,7 @@ impl Partitions {
 
     /// Closes a partition that is no longer on this node. Its files still exist.
     pub fn remove(self: &Rc<Self>, hosted: &Rc<Hosted>) {
-        self.hosted.borrow_mut().remove(&hosted.id);
+        self.take_out(hosted);
         self.storage.leaving.begin(hosted.id);
         let error = self.not_hosted(hosted.id);
         self.storage
@@ -146,7 +151,7 @@ impl Partitions {
 
     /// Closes a partition that is held for its handover.
     pub(crate) fn give(self: &Rc<Self>, hosted: &Rc<Hosted>, handover: Handover) -> Parcel {
-        self.hosted.borrow_mut().remove(&hosted.id);
+        self.take_out(hosted);
         let mut effects = Effects::new();
         let parcel = hosted.pack(handover, &mut effects);
         self.storage.apply(hosted, &mut effects);
@@ -211,6 +216,12 @@ impl Partitions {
         hosted.state.borrow_mut().use_durable_writes();
         self.storage.admit(&hosted);
         self.hosted.borrow_mut().insert(hosted.id, hosted);
+        self.storage.count_partitions(self.len());
+    }
+
+    fn take_out(&self, hosted: &Hosted) {
+        self.hosted.borrow_mut().remove(&hosted.id);
+        self.storage.count_partitions(self.len());
     }
 
     fn other_replicas(&self, info: &PartitionInfo) -> Replicas {

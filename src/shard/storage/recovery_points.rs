@@ -3,35 +3,94 @@
 //! Each completed sync advances the point, and the next round writes it without a sync of its own. After a kill, the
 //! file is at most one round old. After a power cut, it may be about 30 seconds old, because it was only in the page
 //! cache. An older point is still correct.
+//!
+//! The same rounds store the [waypoints](crate::log::waypoints).
 
-use std::cell::RefCell;
-use std::path::PathBuf;
+use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::Offset;
 use crate::io::blocking;
 use crate::io::files::overwrite;
+use crate::io::fs::WriteFile;
 use crate::io::timer::{TaskBell, sleep};
-use crate::limits::{RECOVERY_POINT_PAUSE_MS, RECOVERY_POINTS_PER_ROUND};
-use crate::log::files::{RECOVERY_POINT, format_recovery_point};
+use crate::limits::{
+    RECOVERY_POINT_PAUSE_MS, RECOVERY_POINTS_PER_ROUND, RESCAN_BYTES, WAYPOINT_BYTES_PER_ROUND,
+    WAYPOINT_DISTANCE_MIN, WAYPOINT_DISTANCE_PER_PRODUCER,
+};
+use crate::log::files::{RECOVERY_POINT, WAYPOINTS, format_recovery_point};
+use crate::log::waypoints::WaypointWrite;
 use crate::shard::hosted::{FileJob, Hosted};
 use crate::shard::storage::Storage;
 
 /// The partitions of a shard whose recovery points have moved.
 #[derive(Default)]
 pub(super) struct RecoveryPoints {
-    moved: RefCell<Vec<Rc<Hosted>>>,
+    moved: RefCell<VecDeque<Rc<Hosted>>>,
     bell: TaskBell,
+    /// The number of all its partitions.
+    partitions: Cell<usize>,
+}
+
+/// What a round stores for one partition.
+struct Points {
+    directory: PathBuf,
+    recovery_point: Offset,
+    waypoint: Option<WaypointWrite>,
+}
+
+impl Points {
+    /// Returns true if it has stored a waypoint.
+    fn store(&self) -> bool {
+        let point = format_recovery_point(self.recovery_point);
+        self.try_to_write(RECOVERY_POINT, |path| overwrite(path, point.as_bytes()));
+        let waypoint = self.waypoint.as_ref();
+        waypoint.is_some_and(|it| self.try_to_write(WAYPOINTS, |path| write_waypoint(path, it)))
+    }
+
+    /// An older point is also correct, and the next sync writes a newer one.
+    fn try_to_write(&self, name: &str, write: impl FnOnce(&Path) -> io::Result<()>) -> bool {
+        let path = self.directory.join(name);
+        let written = write(&path).inspect_err(|error| {
+            tracing::debug!(
+                target: "ringlog::shard::partitions::recovery_points",
+                file = %path.display(), %error,
+                "cannot write a recovery point: the next sync writes a newer one"
+            );
+        });
+        written.is_ok()
+    }
+}
+
+fn write_waypoint(path: &Path, waypoint: &WaypointWrite) -> io::Result<()> {
+    let file = WriteFile::open(path)?;
+    file.write_all_at(&waypoint.bytes, waypoint.position)?;
+    let end = waypoint.position + waypoint.bytes.len() as u64;
+    match file.len_bytes()? > end {
+        true => file.set_len(end),
+        false => Ok(()),
+    }
 }
 
 impl Storage {
     /// Queues a partition's recovery point for the next round.
     pub fn recovery_point_moved(&self, hosted: &Rc<Hosted>) {
         if !hosted.point_moved.replace(true) {
-            self.recovery_points.moved.borrow_mut().push(hosted.clone());
+            self.recovery_points
+                .moved
+                .borrow_mut()
+                .push_back(hosted.clone());
             self.recovery_points.bell.ring();
         }
+    }
+
+    /// The partitions of a shard share the bytes that a start may have to scan.
+    pub(crate) fn count_partitions(&self, count: usize) {
+        self.recovery_points.partitions.set(count);
     }
 
     /// Runs until the shard ends.
@@ -39,21 +98,13 @@ impl Storage {
         loop {
             self.recovery_points.bell.rung().await;
             let (jobs, points) = self.next_points();
-            let write_all = move || {
-                for (path, point) in points {
-                    if let Err(error) = overwrite(&path, format_recovery_point(point).as_bytes()) {
-                        tracing::debug!(
-                            target: "ringlog::shard::partitions::recovery_points",
-                            file = %path.display(), %error,
-                            "cannot write a recovery point: the next sync writes a newer one"
-                        );
-                    }
-                }
-                Ok(())
-            };
-            // An older point is also correct, and the next sync writes a newer one.
-            let _ = blocking::run(write_all).await;
-            drop(jobs);
+            let stored = blocking::run(move || Ok(points.iter().map(Points::store).collect()));
+            let stored: Vec<bool> = stored.await.unwrap_or_default();
+            for (job, _) in jobs.into_iter().zip(stored).filter(|(_, stored)| *stored) {
+                job.hosted().state.borrow_mut().on_waypoint_stored();
+                // It may have waited for its sync so long that the next one is due.
+                self.recovery_point_moved(job.hosted());
+            }
             sleep(Duration::from_millis(RECOVERY_POINT_PAUSE_MS)).await;
             if !self.recovery_points.moved.borrow().is_empty() {
                 self.recovery_points.bell.ring();
@@ -61,16 +112,31 @@ impl Storage {
         }
     }
 
-    /// The files of the next round with their points. The jobs keep the partitions in their directories meanwhile.
-    fn next_points(&self) -> (Vec<FileJob>, Vec<(PathBuf, Offset)>) {
+    /// The points of the next round. The jobs keep the partitions in their directories meanwhile.
+    fn next_points(&self) -> (Vec<FileJob>, Vec<Points>) {
         let mut moved = self.recovery_points.moved.borrow_mut();
-        let count = moved.len().min(RECOVERY_POINTS_PER_ROUND);
-        let round = moved.drain(..count).filter_map(|hosted| {
+        let share = RESCAN_BYTES / self.recovery_points.partitions.get().max(1);
+        let distance = (share as u32).max(WAYPOINT_DISTANCE_MIN);
+        let (mut jobs, mut points, mut bytes) = (Vec::new(), Vec::new(), 0);
+        while jobs.len() < RECOVERY_POINTS_PER_ROUND
+            && bytes < WAYPOINT_BYTES_PER_ROUND
+            && let Some(hosted) = moved.pop_front()
+        {
             hosted.point_moved.set(false);
-            let point = hosted.state.borrow().recovery_point();
-            let path = hosted.directory().join(RECOVERY_POINT);
-            Some((hosted.begin_job()?, (path, point)))
-        });
-        round.unzip()
+            let Some(job) = hosted.begin_job() else {
+                continue;
+            };
+            let mut state = hosted.state.borrow_mut();
+            let for_producers = state.log().producers().len() * WAYPOINT_DISTANCE_PER_PRODUCER;
+            let waypoint = state.next_waypoint(distance.max(for_producers as u32));
+            bytes += waypoint.as_ref().map_or(0, |it| it.bytes.len());
+            jobs.push(job);
+            points.push(Points {
+                directory: hosted.directory().to_owned(),
+                recovery_point: state.recovery_point(),
+                waypoint,
+            });
+        }
+        (jobs, points)
     }
 }

@@ -17,7 +17,7 @@ use crate::io::clock;
 use crate::io::files::{Draft, is_shortage, remove_file, replace, sync_parent};
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::sleep;
-use crate::log::files::{FileKind, FileName, RECOVERY_POINT, format_recovery_point};
+use crate::log::files::{FileKind, FileName, RECOVERY_POINT, WAYPOINTS, format_recovery_point};
 use crate::log::index;
 use crate::log::locate::{Extent, LocateError, Scan};
 use crate::log::transactions::{decode_aborted, encode_aborted, marker_bytes};
@@ -181,6 +181,7 @@ fn truncate_files(
     }
     let point = format_recovery_point(recovery_point);
     replace(&directory.join(RECOVERY_POINT), point.as_bytes())?;
+    remove_file(&directory.join(WAYPOINTS))?;
     // For recovery, a snapshot proves that the log was synced up to its offset.
     let is_void = |name: &&FileName| name.offset > remains.end || op.segment.is_none();
     let snapshots = names.iter().filter(|name| name.kind == FileKind::Snapshot);

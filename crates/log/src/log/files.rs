@@ -15,7 +15,7 @@ pub use names::{
     partition_directory, stray_directory,
 };
 #[doc(hidden)]
-pub use names::{JOURNAL_FOLDER, JOURNAL_SUFFIX};
+pub use names::{JOURNAL_FOLDER, JOURNAL_SUFFIX, WAYPOINTS};
 #[doc(hidden)]
 pub use texts::JOURNAL_MARK_COMMENT;
 pub use texts::{

@@ -50,7 +50,7 @@ pub fn encode_offsets(entries: &[OffsetEntry]) -> Vec<u8> {
 }
 
 /// The contents of a `.timeindex` file.
-fn encode_times(entries: &[TimeEntry]) -> Vec<u8> {
+pub(super) fn encode_times(entries: &[TimeEntry]) -> Vec<u8> {
     let mut out = Vec::with_capacity(entries.len() * TIME_ENTRY);
     for entry in entries {
         out.extend_from_slice(&entry.timestamp.0.to_be_bytes());

@@ -40,6 +40,8 @@ mod sparse_index;
 mod time_lookup;
 pub mod transactions;
 mod truncate;
+#[doc(hidden)]
+pub mod waypoints;
 pub mod write_plan;
 
 pub use append::{Append, AppendError, AppendPlan, Duplicate};
@@ -75,6 +77,7 @@ pub struct Log {
     producers: Producers,
     inherited: inherited::Inherited,
     unchecked: dating::Unchecked,
+    waypoints: waypoints::Waypoints,
 }
 
 /// The state of a log after recovery.
@@ -120,6 +123,7 @@ impl Log {
             producers: Producers::default(),
             inherited: Default::default(),
             unchecked: dating::Unchecked::below(base_offset),
+            waypoints: Default::default(),
         }
     }
 
@@ -136,6 +140,7 @@ impl Log {
             producers: found.producers,
             inherited: Default::default(),
             unchecked: dating::Unchecked::below(found.log_end_offset),
+            waypoints: Default::default(),
         };
         log.check_order()?;
         if log.log_start_offset > log.log_end_offset {

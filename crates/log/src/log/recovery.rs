@@ -213,6 +213,15 @@ fn find_cut<R: ReadAt + ?Sized>(
     next_offset: Offset,
     reason: CutReason,
 ) -> io::Result<Option<Cut>> {
+    // Mostly only reserved space follows, which the file system knows without a read.
+    let in_page = window.read(position, (PAGE_BYTES - position % PAGE_BYTES) as usize)?;
+    let (is_blank, next_page) = (
+        in_page.iter().all(|it| *it == 0),
+        position + in_page.len() as u64,
+    );
+    if is_blank && window.next_data(next_page)?.is_none() {
+        return Ok(None);
+    }
     let mut found: Option<Cut> = None;
     let mut at = position;
     loop {

@@ -76,6 +76,7 @@ impl Log {
         }
         self.closed.retain(|segment| segment.base_offset < base);
         self.active = remains.active;
+        self.waypoints = Default::default();
         self.log_end_offset = remains.end;
         self.log_start_offset = self.log_start_offset.min(remains.end);
         self.recent = RecentBatches::default();

@@ -30,6 +30,7 @@ mod postponed;
 mod replicate;
 mod roles;
 mod truncate;
+mod waypoints;
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -4,7 +4,7 @@ use super::*;
 use crate::protocol::records::EndTxnMarker;
 
 /// One batch for each letter: a record of a transaction, its abort, or its commit.
-fn segment(base: i64, letters: &str) -> Vec<u8> {
+pub(super) fn segment(base: i64, letters: &str) -> Vec<u8> {
     let (id, epoch) = (ProducerId(9), ProducerEpoch(0));
     let batch = |(offset, letter): (i64, char)| {
         let mut bytes = if letter == 'r' {

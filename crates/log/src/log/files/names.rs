@@ -30,6 +30,10 @@ pub const PARTITION_METADATA: &str = "partition.metadata";
 /// The recovery point of a partition: all records below this offset are synced. Kafka ignores the file.
 pub const RECOVERY_POINT: &str = "recovery-point";
 
+/// A partition's [waypoints](crate::log::waypoints). Kafka ignores the file.
+#[doc(hidden)]
+pub const WAYPOINTS: &str = "waypoints";
+
 /// The places in a partition's log where damage was found. Kafka ignores the file.
 pub const DAMAGED: &str = "damaged";
 

@@ -1,0 +1,298 @@
+//! Waypoints let a start after a crash skip the synced part of the newest segment.
+//!
+//! A waypoint has all that a scan of the segment knows at one position. It is stored only after the segment is synced up to there.
+//! Its file is never synced: a missing or torn waypoint only makes the scan begin earlier.
+//!
+//! The file is a chain of waypoints. Each has only the index entries and aborts since the one before. All numbers are big-endian.
+//!
+//! | part | fields |
+//! | --- | --- |
+//! | frame | CRC-32C of this and all earlier bodies (4), length of the body (4) |
+//! | body | base offset, size, end offset, first timestamp, largest timestamp and its offset (8 each), then the lists |
+//! | a list | length (4), bytes. They are the `.index`, `.timeindex`, `.txnindex`, `leader-epoch-checkpoint` and `.snapshot` |
+
+use std::sync::Arc;
+
+use crc32c::{crc32c, crc32c_append};
+
+use super::files::{format_leader_epochs, parse_leader_epochs};
+use super::index::{self, encode_offsets, encode_times};
+use super::locate::{Extent, ReadAt, Scan};
+use super::transactions::{AbortedTxn, Transactions, decode_aborted, encode_aborted};
+use super::{ActiveSegment, BatchInfo, LeaderEpochs, Log, Producers, Segment};
+use crate::base::defects::{Defect, has};
+use crate::base::{Offset, TimestampMs};
+use crate::protocol::records::NO_TIMESTAMP;
+
+/// The checksums begin with these bytes, so a file of another version has no intact waypoint.
+const VERSION: &[u8] = b"waypoints 1";
+const FRAME_BYTES: usize = 8;
+
+/// The end of a chain, from which the next waypoint continues.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Chain {
+    base_offset: Offset,
+    size_bytes: u32,
+    end: Offset,
+    /// The timestamp of the last entry of the time index.
+    indexed_time: TimestampMs,
+    file_bytes: u64,
+    checksum: u32,
+}
+
+impl Chain {
+    fn empty(base_offset: Offset) -> Chain {
+        Chain {
+            base_offset,
+            size_bytes: 0,
+            end: base_offset,
+            indexed_time: NO_TIMESTAMP,
+            file_bytes: 0,
+            checksum: crc32c(VERSION),
+        }
+    }
+
+    /// A chain whose last waypoint is at the end of `active`.
+    fn at(active: &ActiveSegment, end: Offset, file_bytes: u64, checksum: u32) -> Chain {
+        let times = active.index.time_entries();
+        Chain {
+            base_offset: active.segment.base_offset,
+            size_bytes: active.segment.size_bytes,
+            end,
+            indexed_time: times.last().map_or(NO_TIMESTAMP, |it| it.timestamp),
+            file_bytes,
+            checksum,
+        }
+    }
+}
+
+/// A waypoint for the file. Whatever the file has after it is void.
+#[derive(Clone, Debug)]
+pub struct WaypointWrite {
+    pub position: u64,
+    pub bytes: Arc<[u8]>,
+}
+
+/// What a log knows of its file.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Waypoints {
+    stored: Option<Chain>,
+    /// The next one, until its records are synced and it is stored.
+    next: Option<(Chain, WaypointWrite)>,
+}
+
+#[doc(hidden)]
+impl Log {
+    /// Continues the file that recovery has found.
+    pub fn continue_waypoints(&mut self, chain: Chain) {
+        self.waypoints.stored = Some(chain);
+    }
+
+    /// The bytes of the newest segment after its last stored waypoint.
+    pub fn bytes_since_waypoint(&self) -> u32 {
+        self.active.segment.size_bytes - self.chain().size_bytes
+    }
+
+    /// The waypoint to store now. One is taken `distance` bytes after the last one, and is returned once its records are below `synced`.
+    pub(crate) fn next_waypoint(
+        &mut self,
+        transactions: &Transactions,
+        distance: u32,
+        synced: Offset,
+    ) -> Option<WaypointWrite> {
+        let base = self.active.segment.base_offset;
+        let next = &mut self.waypoints.next;
+        next.take_if(|(chain, _)| chain.base_offset != base);
+        if next.is_none() && self.bytes_since_waypoint() >= distance.max(1) {
+            self.waypoints.next = Some(self.take_waypoint(transactions));
+        }
+        let (chain, write) = self.waypoints.next.as_ref()?;
+        (chain.end <= synced).then(|| write.clone())
+    }
+
+    pub(crate) fn on_waypoint_stored(&mut self) {
+        if let Some((chain, _)) = self.waypoints.next.take() {
+            self.waypoints.stored = Some(chain);
+        }
+    }
+
+    fn chain(&self) -> Chain {
+        let base = self.active.segment.base_offset;
+        let stored = self.waypoints.stored.filter(|it| it.base_offset == base);
+        stored.unwrap_or_else(|| Chain::empty(base))
+    }
+
+    fn take_waypoint(&self, transactions: &Transactions) -> (Chain, WaypointWrite) {
+        let (chain, end) = (self.chain(), self.log_end_offset);
+        let ActiveSegment { segment, index, .. } = &self.active;
+        let (offsets, times) = (index.offset_entries(), index.time_entries());
+        let offsets = &offsets[offsets.partition_point(|it| it.position < chain.size_bytes)..];
+        let times = &times[times.partition_point(|it| it.timestamp <= chain.indexed_time)..];
+        let aborted = match has(Defect::WaypointsLackAborts) {
+            true => &[],
+            false => transactions.aborted_from(chain.end),
+        };
+        let epochs = self.epochs.entries();
+        let epochs = &epochs[..epochs.partition_point(|it| it.start_offset < end)];
+        let numbers = [
+            segment.base_offset.0,
+            segment.size_bytes.into(),
+            end.0,
+            segment.first_timestamp.unwrap_or(NO_TIMESTAMP).0,
+            segment.max_timestamp.0,
+            segment.max_timestamp_offset.0,
+        ];
+        let mut body = numbers.map(i64::to_be_bytes).concat();
+        for list in [
+            encode_offsets(offsets),
+            encode_times(times),
+            encode_aborted(aborted),
+            format_leader_epochs(epochs).into_bytes(),
+            self.producers.encode_snapshot(),
+        ] {
+            body.extend((list.len() as u32).to_be_bytes());
+            body.extend(list);
+        }
+        let checksum = crc32c_append(chain.checksum, &body);
+        let frame = [checksum, body.len() as u32].map(u32::to_be_bytes);
+        let write = WaypointWrite {
+            position: chain.file_bytes,
+            bytes: [frame.as_flattened(), &body].concat().into(),
+        };
+        let file_bytes = write.position + write.bytes.len() as u64;
+        (Chain::at(&self.active, end, file_bytes, checksum), write)
+    }
+}
+
+/// A log up to a waypoint.
+#[derive(Debug)]
+pub struct Waypoint {
+    pub active: ActiveSegment,
+    pub end: Offset,
+    /// The aborted transactions with markers in the segment.
+    pub aborted: Vec<AbortedTxn>,
+    pub epochs: LeaderEpochs,
+    pub producers: Producers,
+    pub chain: Chain,
+}
+
+/// One waypoint as it is stored.
+struct Link<'a> {
+    segment: Segment,
+    end: Offset,
+    offsets: &'a [u8],
+    times: &'a [u8],
+    aborted: &'a [u8],
+    epochs: &'a [u8],
+    producers: &'a [u8],
+}
+
+impl<'a> Link<'a> {
+    fn parse(mut body: &'a [u8], modified: TimestampMs) -> Option<Link<'a>> {
+        let mut number = || take(&mut body).map(i64::from_be_bytes);
+        let (base_offset, size_bytes, end) = (number()?, number()?, number()?);
+        let segment = Segment {
+            base_offset: Offset(base_offset),
+            size_bytes: size_bytes.try_into().ok()?,
+            first_timestamp: Some(TimestampMs(number()?)),
+            max_timestamp: TimestampMs(number()?),
+            max_timestamp_offset: Offset(number()?),
+            last_modified: modified,
+        };
+        Some(Link {
+            segment,
+            end: Offset(end),
+            offsets: take_list(&mut body)?,
+            times: take_list(&mut body)?,
+            aborted: take_list(&mut body)?,
+            epochs: take_list(&mut body)?,
+            producers: take_list(&mut body)?,
+        })
+    }
+}
+
+impl Waypoint {
+    /// The last intact waypoint in a file that is of the segment at `base` and ends at or below `synced`. `modified` is the time of the
+    /// segment's last change.
+    pub fn last(
+        mut file: &[u8],
+        base: Offset,
+        synced: Offset,
+        modified: TimestampMs,
+    ) -> Option<Waypoint> {
+        let (mut offsets, mut times, mut aborted) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut chain, mut last) = (Chain::empty(base), None);
+        while let Some(checksum) = take(&mut file).map(u32::from_be_bytes)
+            && let Some(body) = take_list(&mut file)
+            && crc32c_append(chain.checksum, body) == checksum
+            && let Some(link) = Link::parse(body, modified)
+            && link.segment.base_offset == base
+            && link.end <= synced
+        {
+            offsets.extend_from_slice(link.offsets);
+            times.extend_from_slice(link.times);
+            aborted.extend(decode_aborted(link.aborted));
+            chain.checksum = checksum;
+            chain.file_bytes += (FRAME_BYTES + body.len()) as u64;
+            last = Some(link);
+        }
+        let last = last?;
+        let Link { segment, end, .. } = last;
+        let active = ActiveSegment {
+            segment,
+            created: modified,
+            index: index::load(&offsets, &times, base, segment.size_bytes, end).ok()?,
+        };
+        let epochs = parse_leader_epochs(str::from_utf8(last.epochs).ok()?).ok()?;
+        Some(Waypoint {
+            chain: Chain::at(&active, end, chain.file_bytes, chain.checksum),
+            active,
+            end,
+            aborted,
+            epochs: LeaderEpochs::from_entries(epochs),
+            producers: Producers::decode_snapshot(last.producers).ok()?,
+        })
+    }
+
+    /// True if the segment's first batch, and those before the waypoint, are the ones that it describes. Kafka, an earlier release or
+    /// an operator may have changed the log without knowing the file. Logs with the same epoch at an offset are the same before it.
+    pub fn fits(&self, file: &impl ReadAt) -> bool {
+        self.compare(file) == Some(true)
+    }
+
+    fn compare(&self, file: &impl ReadAt) -> Option<bool> {
+        let ActiveSegment { segment, index, .. } = &self.active;
+        let end = u64::from(segment.size_bytes);
+        let mut scan = Scan::new(file, Extent { from: 0, end });
+        let first = scan.next().ok()??;
+        let opened = scan.open_implausible(&first);
+        let first = opened.unwrap_or_else(|| BatchInfo::from(&first.header));
+        let from = index.offset_entries().last().map_or(0, |it| it.position);
+        let from = u64::from(from);
+        let (mut scan, mut last) = (Scan::new(file, Extent { from, end }), None);
+        while let Some(batch) = scan.next().ok()? {
+            last = Some(batch);
+        }
+        let last = last?;
+        let from = last.position;
+        Scan::new(file, Extent { from, end }).next_whole().ok()?;
+        let epoch = self.epochs.epoch_for(last.header.base_offset);
+        Some(
+            segment.first_timestamp == Some(first.max_timestamp)
+                && (last.end(), last.header.next_offset()) == (end, self.end)
+                && epoch.is_none_or(|epoch| epoch == last.header.leader_epoch),
+        )
+    }
+}
+
+fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
+    rest.split_off(..N)?.try_into().ok()
+}
+
+fn take_list<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
+    let len = u32::from_be_bytes(take(rest)?) as usize;
+    rest.split_off(..len)
+}
+
+#[cfg(test)]
+mod tests;
