@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use super::{Job, compaction};
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicId};
-use crate::io::files::replace;
+use crate::io::files::{self, replace};
 use crate::io::fs::remove_file;
 use crate::log::files::{
     FRESH_SUFFIX, FileKind, FileName, LEADER_EPOCHS, PARTITION_METADATA, RECOVERY_POINT, WAYPOINTS,
@@ -140,6 +140,10 @@ impl<'a> Directory<'a> {
     /// The contents of the file with the waypoints.
     pub(super) fn waypoints(&self) -> Option<Vec<u8>> {
         fs::read(self.path.join(WAYPOINTS)).ok()
+    }
+
+    pub(super) fn remove_waypoints(&self) -> io::Result<()> {
+        files::remove_file(&self.path.join(WAYPOINTS))
     }
 
     /// The offset up to which the log was synced, at least. A new segment and a snapshot are created only after a sync, and

@@ -216,7 +216,7 @@ impl<'a> Work<'a> {
 
     fn newest_segment(&mut self, base: Offset) -> Result<Sound, Refusal> {
         let opened = self.open(base)?;
-        let waypoint = opened.waypoint(self.directory, base, self.synced);
+        let mut waypoint = opened.waypoint(self.directory, base, self.synced);
         self.chain = waypoint.as_ref().map(|it| it.chain);
         if let Some(end) = self.job.clean_end
             && let Some(active) = opened.closed_in_order(self.directory, base, end)
@@ -240,8 +240,12 @@ impl<'a> Work<'a> {
         if base == Offset::ZERO || self.directory.snapshots.contains(&base) {
             self.history.aborted.retain(|marker, _| *marker < base);
         }
-        // If the files of a clean shutdown do not fit, something has changed them, and all batches need a check.
-        let waypoint = waypoint.filter(|_| self.job.clean_end.is_none());
+        // If the files of a clean shutdown do not fit, an operator may have asked for this scan. The waypoints would undo it.
+        if self.job.clean_end.is_some() {
+            (waypoint, self.chain) = (None, None);
+            let removed = self.directory.remove_waypoints();
+            removed.map_err(|why| Refusal::io(&self.job.directory, why))?;
+        }
         let sound = self.scan(opened, base, waypoint)?;
         check_end(&sound, self.synced)?;
         check_cut(&sound)?;

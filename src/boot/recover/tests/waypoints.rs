@@ -84,3 +84,13 @@ fn a_waypoint_hides_no_loss_at_the_end() {
     fs::remove_file(bench.root.path().join(RECOVERY_POINT)).unwrap();
     bench.check_end(None, 190);
 }
+
+/// An operator removes the indexes to have the aborts rebuilt.
+#[test]
+fn a_whole_scan_after_a_clean_shutdown_ends_the_waypoints() {
+    let bench = Bench::new();
+    bench.add_waypoint(&batches(0, 200));
+    let log = bench.check_end(Some(200), 200);
+    assert!(!bench.waypoints().exists());
+    assert_eq!(u64::from(log.bytes_since_waypoint()), bench.len(0));
+}
