@@ -11,6 +11,10 @@ pub(crate) const JOURNAL_ENTRY_BYTES_MAX: u32 = if IS_SIMULATED { 6 << 10 } else
 /// The largest block. Further entries wait for the next one.
 pub(crate) const JOURNAL_BLOCK_BYTES_MAX: u32 = 1 << 20;
 
+/// After this many bytes, a block is synced although nobody waits for that. The end of a file needs a sync, which holds up all
+/// entries for as long as the disk takes to empty its cache.
+pub(crate) const JOURNAL_UNSYNCED_BYTES_MAX: u32 = if IS_SIMULATED { 40 << 10 } else { 512 << 10 };
+
 /// The time in its client after which a record may wait for others. Clients linger for 5 ms by default, and clocks differ a little.
 pub(crate) const JOURNAL_LINGERED_MS_MIN: i64 = if IS_SIMULATED { 1 } else { 4 };
 

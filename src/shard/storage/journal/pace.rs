@@ -1,7 +1,8 @@
 //! Decides when the next block is written. A fast disk is ready after each append, so every record would pay for a page, a write and
 //! the wake-ups behind it. Records that have lingered in their client hardly notice a short wait for more of them.
 
-use crate::limits::{JOURNAL_PACED_BYTES_MAX, JOURNAL_PACED_ENTRIES_MAX};
+use crate::base::TimestampMs;
+use crate::limits::{JOURNAL_LINGERED_MS_MIN, JOURNAL_PACED_BYTES_MAX, JOURNAL_PACED_ENTRIES_MAX};
 
 /// What the last block says about the next one.
 #[derive(Default, Debug)]
@@ -40,6 +41,12 @@ impl Pace {
             false => 0,
         }
     }
+}
+
+/// True if a batch whose first record has this timestamp has lingered in its client. Fresh records never wait: their clients may be
+/// waiting for each answer.
+pub(super) fn has_lingered(began: TimestampMs, now: TimestampMs) -> bool {
+    (0..=now.0 - JOURNAL_LINGERED_MS_MIN).contains(&began.0)
 }
 
 #[cfg(test)]
@@ -102,6 +109,13 @@ mod tests {
                 );
             }
         }
+    }
+
+    #[test]
+    fn records_that_are_fresh_or_have_no_time_have_not_lingered() {
+        let times = [-1, 995, 1_000, 2_000].map(TimestampMs);
+        let lingered = times.map(|began| has_lingered(began, TimestampMs(1_000)));
+        assert_eq!(lingered, [false, true, false, false]);
     }
 
     #[test]

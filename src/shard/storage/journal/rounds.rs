@@ -10,7 +10,7 @@ use futures_lite::future::or;
 
 use super::Journal;
 use super::files::{Member, State, Used};
-use super::pace::{Pace, Round};
+use super::pace::{Pace, Round, has_lingered};
 use crate::base::Offset;
 use crate::base::defects::{Defect, has};
 use crate::io::alarm::Alarm;
@@ -21,7 +21,7 @@ use crate::io::segment_file::SegmentFile;
 use crate::io::timer::in_time;
 use crate::limits::{
     JOURNAL_BLOCK_BYTES_MAX, JOURNAL_DEMAND_MIN, JOURNAL_ENTRY_BYTES_MAX, JOURNAL_FILE_BYTES,
-    JOURNAL_LINGERED_MS_MIN, JOURNAL_WAIT_MS_MAX, PAGE_BYTES,
+    JOURNAL_UNSYNCED_BYTES_MAX, JOURNAL_WAIT_MS_MAX, PAGE_BYTES,
 };
 use crate::log::journal::{Block, ENTRY_HEADER_BYTES, Target};
 use crate::log::write_plan::{FilesNote, JournalOp, Journaled};
@@ -104,13 +104,13 @@ impl Journal {
 }
 
 impl Writer {
-    /// How long the waiting entries may wait for others. Fresh records never do: their clients may be waiting for each answer.
+    /// How long the waiting entries may wait for others.
     fn pause(&self) -> Option<Duration> {
         let waiting = self.journal.waiting.borrow();
         let us = Some(self.pace.pause_us(waiting.len(), mono_us)).filter(|us| *us > 0)?;
-        let lingered = 0..=clock::now().wall.0 - JOURNAL_LINGERED_MS_MIN;
-        let has_lingered = |hosted: &Rc<Hosted>| lingered.contains(&hosted.batch_began.get().0);
-        (waiting.iter().all(has_lingered)).then(|| Duration::from_micros(us))
+        let now = clock::now().wall;
+        let may_wait = |hosted: &Rc<Hosted>| has_lingered(hosted.batch_began.get(), now);
+        (waiting.iter().all(may_wait)).then(|| Duration::from_micros(us))
     }
 
     /// True if a file takes entries.
@@ -154,7 +154,8 @@ impl Writer {
 
     async fn round(&mut self) {
         self.is_patient = true;
-        let wants_sync = self.fill();
+        let unsynced = self.journal.with_open(|it| it.end - it.durable_end);
+        let wants_sync = self.fill() || unsynced >= JOURNAL_UNSYNCED_BYTES_MAX;
         let (began_us, bytes, entries) = (mono_us(), self.block.len_bytes(), self.begun.len());
         let result = match self.write(wants_sync).await {
             Ok(()) if wants_sync => Journaled::Durable,
