@@ -121,7 +121,8 @@ class Bench:
         for victim in victims:
             victim.end(how)
         if len(victims) == 1:
-            answers_since(time.monotonic())
+            # The victim's last answers may arrive after its end.
+            answers_since(time.monotonic() + 1)
         gap, begun = writer.gap, time.monotonic()
         for victim in victims:
             victim.start()
