@@ -128,7 +128,8 @@ impl Storage {
             };
             let mut state = hosted.state.borrow_mut();
             let for_producers = state.log().producers().len() * WAYPOINT_DISTANCE_PER_PRODUCER;
-            let waypoint = state.next_waypoint(distance.max(for_producers as u32));
+            let for_producers = u32::try_from(for_producers).unwrap_or(u32::MAX);
+            let waypoint = state.next_waypoint(distance.max(for_producers));
             bytes += waypoint.as_ref().map_or(0, |it| it.bytes.len());
             jobs.push(job);
             points.push(Points {
