@@ -10,30 +10,30 @@ cd "$(dirname "$0")/.."
 
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
-    StaleAbortsCount:10
-    OrphansCount:1
-    RepairKeepsPrefix:343
+    StaleAbortsCount:31
+    OrphansCount:8
+    RepairKeepsPrefix:2029
     AbsenceKeepsPrefix:5
     CutKeepsProducers:7
-    TruncationKeepsEntries:1
-    JournalIsNotSynced:3
-    JournalSyncsLastBlockOnly:5
+    TruncationKeepsEntries:2
+    JournalIsNotSynced:1
+    JournalSyncsLastBlockOnly:1
     JournalLeavesGap:2
     CheckpointIsNotSynced:4
-    FailedPartitionsFreeTheJournal:5
-    TornBlocksCount:7
-    EarlierLapsCount:1
-    ReplayPassesHoles:34
-    ReplayIsNotSynced:2
-    ReplayIntoSealed:80
+    FailedPartitionsFreeTheJournal:7
+    TornBlocksCount:4
+    EarlierLapsCount:4
+    ReplayPassesHoles:3
+    ReplayIsNotSynced:1
+    ReplayIntoSealed:35
     WaypointsLackAborts:1
-    ReplayCreatesNoFiles:33
-    ReplayRestoresRemoved:9
-    DeletionKeepsFirstEntries:97
-    TakenNameLosesRecords:33
-    TrimBeforeFiles:4
-    HandoverKeepsEntries:1
-    DurableWriteCoversAll:4
+    ReplayCreatesNoFiles:44
+    ReplayRestoresRemoved:64
+    DeletionKeepsFirstEntries:22
+    TakenNameLosesRecords:29
+    TrimBeforeFiles:5
+    HandoverKeepsEntries:2
+    DurableWriteCoversAll:1
     ReportBeforeSync:1
 )
 
