@@ -199,6 +199,9 @@ impl WriteQueue {
         if offset <= self.durable_offset() {
             return;
         }
+        if self.wanted.back().is_none_or(|&last| last < offset) {
+            return self.wanted.push_back(offset);
+        }
         let at = self.wanted.partition_point(|&w| w < offset);
         if self.wanted.get(at) != Some(&offset) {
             self.wanted.insert(at, offset);

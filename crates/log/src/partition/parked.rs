@@ -18,6 +18,9 @@ impl ParkedAcks {
 
     /// Adds a token, in the order of offsets. Only duplicates are not last: they wait beside the original request.
     pub(super) fn park(&mut self, offset: Offset, token: u64) {
+        if self.waiting.back().is_none_or(|&(last, _)| last <= offset) {
+            return self.waiting.push_back((offset, token));
+        }
         let at = self.waiting.partition_point(|&(o, _)| o <= offset);
         self.waiting.insert(at, (offset, token));
     }
