@@ -328,10 +328,10 @@ impl Follower {
         }
     }
 
-    /// True if its node has registered again since it sent a fetch with this broker epoch.
+    /// True if its node has registered again since it sent a fetch with this broker epoch. The epochs of other fetches prove
+    /// nothing: a single wrong one would keep the follower out for good.
     fn is_outdated(&self, broker_epoch: i64) -> bool {
-        let newest = self.replica.broker_epoch.max(Some(self.broker_epoch));
-        broker_epoch != -1 && newest.is_some_and(|newest| broker_epoch < newest)
+        broker_epoch != -1 && Some(broker_epoch) < self.replica.broker_epoch
     }
 
     /// True if its node is up, and is still the process that fetched last.

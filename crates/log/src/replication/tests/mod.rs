@@ -213,6 +213,21 @@ fn what_a_broker_sent_before_its_restart_does_not_count() {
 }
 
 #[test]
+fn a_fetch_with_an_unregistered_epoch_does_not_keep_the_follower_out() {
+    let mut leader = leader([true, false], 1);
+    let (now, end) = (MonoMs(1), Offset(20));
+    let stranger = FollowerFetch {
+        broker_epoch: 1000,
+        ..fetched(2, 20, 20)
+    };
+    leader.fetched(now, &stranger, end);
+    assert_eq!(leader.propose(now, end, end), None);
+    assert!(leader.fetched(now, &fetched(2, 20, 20), end));
+    let proposal = leader.propose(now, end, end).expect("it joins");
+    assert!(proposal.others.contains(&(NodeId(2), 7)));
+}
+
+#[test]
 fn logs_part_where_their_histories_do() {
     let history = |entries: &[(i32, i64)]| {
         LeaderEpochs::from_entries(entries.iter().map(|&(epoch, start)| EpochEntry {
