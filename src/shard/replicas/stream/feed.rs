@@ -153,6 +153,18 @@ impl Feed {
         }
         self.holds(number, joining.held, joining.last_epoch, now);
         self.look_at(number);
+        self.forget_left_seats();
+    }
+
+    /// Only a push empties the queues. A follower that joins again and again, and reads nothing, would let them grow without end.
+    fn forget_left_seats(&mut self) {
+        if self.due.len() + self.moved.len() <= 4 * self.seats.len() + COPIED_PARTITIONS_PER_TURN {
+            return;
+        }
+        let seats = &self.seats;
+        let with = |flag: fn(&Seat) -> bool| seats.iter().filter(move |it| flag(it.1));
+        self.due = with(|it| it.is_due).map(|it| *it.0).collect();
+        self.moved = with(|it| it.is_moved).map(|it| *it.0).collect();
     }
 
     /// True if a fetch has told more already. It has its own connection, so it can pass the last reports of a seat.
