@@ -38,7 +38,9 @@ struct Subscribed {
 struct Seen {
     offsets: Offsets,
     leader_epoch: LeaderEpoch,
-    refusal: Option<ErrorCode>,
+    /// Not the leader's refusal, which is the same for a follower before and after its removal.
+    unavailable: Option<ErrorCode>,
+    leads: bool,
     changes: u32,
 }
 
@@ -119,7 +121,8 @@ impl Hosted {
         Seen {
             offsets,
             leader_epoch: state.leader_epoch(),
-            refusal: state.refusal(),
+            unavailable: state.unavailable(),
+            leads: state.leads(),
             changes: self.changes(),
         }
     }

@@ -23,6 +23,7 @@ pub const SETTINGS: &str = "auto.leader.rebalance.enable=false\n\
                         replica.high.watermark.checkpoint.interval.ms=1000\n";
 /// A segment takes two such values.
 const LARGE: usize = 400_000;
+const NOT_LEADER_OR_FOLLOWER: i16 = 6;
 
 #[test]
 fn progress_and_health_of_replicas_depend_on_no_other_observer() {
@@ -34,8 +35,9 @@ fn progress_and_health_of_replicas_depend_on_no_other_observer() {
     std::fs::create_dir_all(cluster.data_dir(2)).expect("writable");
     let small_disk = Mount::new(test, mount::Kind::Ext4(64), &cluster.data_dir(2));
     cluster.script(&["up", "3"]);
-    let cases: [fn(&Cluster); 7] = [
+    let cases: [fn(&Cluster); 8] = [
         followers_serve_what_nobody_asks_the_leader_for,
+        a_session_hears_that_its_follower_is_removed,
         moved_high_watermarks_are_written_down,
         a_fetch_with_a_backlog_does_not_wait,
         nobody_waits_for_a_high_watermark_that_stands_still,
@@ -57,6 +59,31 @@ fn followers_serve_what_nobody_asks_the_leader_for(cluster: &Cluster) {
         let (_, records) = cluster.connect(2).fetch("rack", 0, 0);
         records.len() == 1
     });
+}
+
+fn a_session_hears_that_its_follower_is_removed(cluster: &Cluster) {
+    create(cluster, "removed", 2, 2, &[]);
+    let mut request = fetch_request("removed", 0, 0, 1000).with_max_wait_ms(0);
+    let first = request.topics[0].partitions[0].clone();
+    request.topics[0].partitions.push(first.with_partition(1));
+    let (mut consumer, request) = (cluster.connect(2), request.with_session_epoch(0));
+    let session = wait_for("the partitions at the follower", LIMIT, || {
+        let response = consumer.call(11, &request);
+        let mut partitions = response.responses[0].partitions.iter();
+        partitions
+            .all(|it| it.error_code == 0)
+            .then_some(response.session_id)
+    });
+    let next = request.with_topics(Vec::new()).with_session_id(session);
+    consumer.send(11, &patient(next.with_session_epoch(1), 1));
+    assert_eq!(consumer.hear(Duration::from_millis(200)), Heard::Silence);
+    cluster.reassign_topic("removed", &[1]);
+    let response = consumer.answer::<FetchRequest>(11, LIMIT);
+    let told = &response.responses[0].partitions[0];
+    assert_eq!(
+        (told.partition_index, told.error_code),
+        (0, NOT_LEADER_OR_FOLLOWER)
+    );
 }
 
 fn moved_high_watermarks_are_written_down(cluster: &Cluster) {
@@ -223,7 +250,6 @@ fn wait_for_isr(cluster: &Cluster, topic: &str, size: usize) {
 }
 
 fn append(cluster: &Cluster, topic: &str, index: i32, acks: i16, batch: Bytes) {
-    const NOT_LEADER_OR_FOLLOWER: i16 = 6;
     let request = produce_request(topic, index, acks, batch);
     // A broker may show a new partition before it has opened it.
     let error = wait_for("the leader", LIMIT, || {

@@ -208,10 +208,15 @@ impl Cluster {
 
     /// Moves the partition's replicas.
     fn reassign(&self, brokers: &[i32]) {
+        self.reassign_topic("t", brokers);
+    }
+
+    /// The same for the first partition of any topic.
+    fn reassign_topic(&self, topic: &str, brokers: &[i32]) {
         let brokers = brokers.iter().copied().map(BrokerId).collect();
         let partition = ReassignablePartition::default().with_replicas(Some(brokers));
         let topic = ReassignableTopic::default()
-            .with_name(name())
+            .with_name(TopicName(text(topic)))
             .with_partitions(vec![partition]);
         let request = AlterPartitionReassignmentsRequest::default()
             .with_topics(vec![topic])
