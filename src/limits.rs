@@ -148,6 +148,10 @@ pub(crate) const WAYPOINT_DISTANCE_MIN: u32 = if cfg!(feature = "sim") {
 pub(crate) const WAYPOINT_DISTANCE_PER_PRODUCER: usize =
     if cfg!(feature = "sim") { 1 } else { 4096 };
 
+/// A partition passes its waypoints to the disk once for so many bytes of records. It has at least as many before it syncs for a
+/// waypoint alone. Both then cost little beside the writes of the records.
+pub(crate) const WAYPOINT_DISK_DISTANCE: u32 = 1 << 20;
+
 /// A round takes no further waypoints after this many bytes. The first one of a large segment has its whole index.
 pub(crate) const WAYPOINT_BYTES_PER_ROUND: usize = 1 << 20;
 

@@ -14,8 +14,11 @@ use crate::common::broker::Kind;
 use crate::common::codes::{CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR, UNKNOWN_TOPIC_OR_PARTITION};
 use crate::common::files::{overwrite, segments};
 use crate::common::history::{Producer, judge};
+use crate::common::mount::{self, broker_on};
 use crate::common::wire::{Connection, EARLIEST, Heard, LATEST, batch, produce_to_all};
-use crate::common::{Broker, Options, announce, client, is_ringlog, topics, wait_for, wait_until};
+use crate::common::{
+    Broker, Options, announce, client, deps, is_ringlog, topics, wait_for, wait_until,
+};
 
 const ROUNDS: u64 = 10;
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);
@@ -69,6 +72,36 @@ fn a_start_from_a_waypoint_knows_all_records_and_producers() {
         producers[0].repeat_last(&mut connection);
         judge(&mut connection, &producers);
     }
+}
+
+/// Nobody waits for a sync of these records, and the kernel would keep the waypoints in its cache.
+#[test]
+fn a_power_cut_leaves_waypoints_even_with_acks_1() {
+    let test = "a_power_cut_leaves_waypoints_even_with_acks_1";
+    if !deps::on_path("python3") {
+        return deps::skip(test, "Python");
+    }
+    let options = Options::default().one_shard();
+    let Some((mut broker, mount)) = broker_on(test, mount::Kind::Ext4(1024), options) else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("kept", 600, &[]);
+    let directory = broker.data_dir().join("kept-0");
+    let size = |name| fs::metadata(directory.join(name)).map_or(0, |it| it.len());
+    let request = produce_to_all("kept", 1, 1, batch(&[&[7; 600_000]]));
+    for _ in 0..6 {
+        let before = size("waypoints");
+        wait_until("another waypoint", ANSWER_LIMIT, || {
+            connection.call(7, &request);
+            size("waypoints") > before
+        });
+    }
+    mount.cut_power();
+    broker.kill();
+    mount.remount();
+    assert!(size("waypoints") > 0 && size("recovery-point") > 0);
+    broker.restart();
 }
 
 /// A clean shutdown must not lose anything, either.

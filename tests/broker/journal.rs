@@ -1,5 +1,6 @@
 //! Small appends are durable in the journal first, and reach their segments later. Nothing may show that, except the speed.
 
+mod by_hand;
 mod first_records;
 mod power_cuts;
 
@@ -191,49 +192,6 @@ fn a_partition_takes_its_journaled_records_to_another_data_directory() {
     }
     broker.kill_and_restart();
     check(&broker, 1, 0..20);
-}
-
-/// A broker with two data directories was killed. Returns the one with `t-0`, and the other one.
-fn killed_with_two_directories(disks: &Path) -> Option<(Broker, [PathBuf; 2])> {
-    let mut paths = ["a", "b"].map(|name| disks.join(name));
-    let both = format!("{},{}", paths[0].display(), paths[1].display());
-    let options = Options::default().set("log.dirs", both);
-    let (mut broker, mut connection) = start(
-        options.set("metadata.log.dir", disks.join("m").display()),
-        1,
-    )?;
-    produce(&mut connection, 1, -1, 0..10);
-    broker.kill();
-    paths.sort_by_key(|it| !it.join("t-0").exists());
-    Some((broker, paths))
-}
-
-#[test]
-fn the_records_follow_a_partition_that_is_moved_by_hand() {
-    let disks = tempfile::tempdir().expect("a directory");
-    let Some((mut broker, [from, to])) = killed_with_two_directories(disks.path()) else {
-        return;
-    };
-    fs::rename(from.join("t-0"), to.join("t-0")).expect("a directory");
-    broker.restart();
-    check(&broker, 1, 0..10);
-}
-
-#[test]
-fn a_journal_that_comes_back_late_replaces_no_records() {
-    let disks = tempfile::tempdir().expect("a directory");
-    let Some((mut broker, [from, to])) = killed_with_two_directories(disks.path()) else {
-        return;
-    };
-    fs::rename(from.join("t-0"), to.join("t-0")).expect("a directory");
-    broker.configure("log.dirs", &to.display().to_string());
-    broker.restart();
-    produce(&mut broker.connect(), 1, -1, 20..30);
-    let before = values(&mut broker.connect(), 0);
-    broker.terminate("TERM");
-    broker.configure("log.dirs", &format!("{},{}", to.display(), from.display()));
-    broker.restart();
-    assert!(values(&mut broker.connect(), 0) == before);
 }
 
 #[test]

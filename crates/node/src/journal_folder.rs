@@ -98,11 +98,15 @@ impl JournalFolder {
 }
 
 /// The files that have to be in the folder.
-pub fn needed(data_dir: &Path) -> Vec<PathBuf> {
-    let text = std::fs::read_to_string(data_dir.join(META_PROPERTIES)).unwrap_or_default();
+pub fn needed(data_dir: &Path) -> io::Result<Vec<PathBuf>> {
+    let text = match std::fs::read(data_dir.join(META_PROPERTIES)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+        read => read?,
+    };
+    let text = String::from_utf8_lossy(&text);
     let folder = data_dir.join(JOURNAL_FOLDER);
     let names = needed_in(&text).filter(|_| has_mark(&text));
-    names.map(|(_, name)| folder.join(name)).collect()
+    Ok(names.map(|(_, name)| folder.join(name)).collect())
 }
 
 /// Their names, with the positions of their lines. Lines before the mark are left from an earlier one, which a release without such
@@ -137,7 +141,7 @@ pub fn remove_if_empty(data_dir: &Path) -> io::Result<bool> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         Err(error) => return Err(error),
     }
-    if !needed(data_dir).is_empty() {
+    if !needed(data_dir)?.is_empty() {
         return Ok(false);
     }
     if is_marked(data_dir) {
@@ -215,9 +219,9 @@ mod tests {
             fs::write(file, "").unwrap();
             folder.add(file).unwrap();
         }
-        assert_eq!(needed(data.path()), files);
+        assert_eq!(needed(data.path()).unwrap(), files);
         folder.remove(&files[0]).unwrap();
-        assert_eq!(needed(data.path()), files[1..]);
+        assert_eq!(needed(data.path()).unwrap(), files[1..]);
         assert!(!remove_if_empty(data.path()).unwrap());
         let marked = fs::read_to_string(&meta).unwrap();
         assert_eq!(marked.matches("\nversion").count(), 2);

@@ -37,6 +37,7 @@ mod segment;
 mod stray;
 #[cfg(test)]
 mod tests;
+mod unreplayed;
 
 use std::collections::{HashMap, HashSet};
 use std::fs;
@@ -232,6 +233,7 @@ impl Recovery<'_> {
                 io::Error::new(why.kind(), message)
             })?;
         }
+        jobs.extend(self.plan_unreplayed());
         for job in &mut jobs {
             let place = self.log_dir(job.id).id;
             job.moves_to = moves.remove(&job.id).filter(|to| *to != place);

@@ -61,11 +61,15 @@ pub fn find<'p>(
     Ok(places.collect())
 }
 
-/// The partitions that had records at the last checkpoint, and now have no directory.
+/// The partitions that had records at the last checkpoint, and now begin without a directory.
 pub fn emptied(log_dirs: &LogDirs, image: &ClusterImage, places: &Places) -> Vec<String> {
+    let is_offline = |id, info: &PartitionInfo| {
+        info.replicas.len() == 1 && log_dirs.iter().any(|it| it.unreplayed.contains(&id))
+    };
     let emptied = replicas(image)
         .filter(|(topic, id, _)| !places.contains_key(id) && had_records(log_dirs, topic, *id));
     emptied
+        .filter(|(_, id, info)| !is_offline(*id, info))
         .map(|(topic, id, _)| partition_directory(&topic.name, id.partition))
         .collect()
 }
@@ -172,7 +176,7 @@ fn partition_of(path: &Path, image: &ClusterImage) -> Option<TopicPartition> {
 }
 
 /// True if the partition has moved from here to another data directory.
-fn was_moved(directory: &Path) -> bool {
+pub(crate) fn was_moved(directory: &Path) -> bool {
     directory.join(MOVED).exists()
 }
 

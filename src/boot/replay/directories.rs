@@ -1,13 +1,15 @@
 //! Finds the directory that an entry of the journal belongs to.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
 use super::paths_in;
 use crate::base::{PartitionIndex, TopicPartition};
-use crate::boot::recover::places::has_records;
-use crate::log::files::{PARTITION_METADATA, parse_partition_directory, partition_directory};
+use crate::boot::recover::places::{has_records, was_moved};
+use crate::log::files::{
+    PARTITION_METADATA, parse_deleted_directory, parse_partition_directory, partition_directory,
+};
 use crate::log::journal::{NameHash, Target};
 use crate::shard::storage::files::owner;
 
@@ -15,6 +17,8 @@ use crate::shard::storage::files::owner;
 pub(super) struct Directories {
     /// The directories of partitions by their names, first those beside the journal.
     named: BTreeMap<(NameHash, PartitionIndex), Vec<PathBuf>>,
+    /// The partitions whose directories the broker has renamed for their deletion.
+    pub deleted: BTreeSet<TopicPartition>,
     /// Those that this replay has created or completed. `None` if it has failed to, and goes on without the records.
     pub made: BTreeMap<TopicPartition, Option<PathBuf>>,
     /// Those in which a sync has failed, with the reasons. A second one would succeed without saving anything.
@@ -30,7 +34,11 @@ impl Directories {
         let mut all = Directories::default();
         for path in paths {
             let name = path.file_name().and_then(|name| name.to_str());
-            if let Some((topic, index)) = name.and_then(parse_partition_directory)
+            if let Some((_, partition)) = name.and_then(parse_deleted_directory) {
+                let topic = owner(&path).ok().flatten().filter(|_| !was_moved(&path));
+                all.deleted
+                    .extend(topic.map(|topic| TopicPartition { topic, partition }));
+            } else if let Some((topic, index)) = name.and_then(parse_partition_directory)
                 && path.ends_with(partition_directory(topic, index))
             {
                 let key = (NameHash::of(topic), index);
@@ -40,13 +48,14 @@ impl Directories {
         Ok(all)
     }
 
-    /// The directory of an entry's partition. It comes with an error if only its name shows that, or if it has failed.
+    /// The directory of an entry's partition. It comes with an error if only its name shows that, if it has failed, or if
+    /// another one has records, too.
     pub(super) fn find(&self, target: &Target) -> Option<(&Path, io::Result<()>)> {
         let named = match self.made.get(&target.partition) {
             Some(made) => made.as_slice(),
             None => self.named.get(&(target.name, target.partition.partition))?,
         };
-        named.iter().find_map(|path| {
+        let mut found = named.iter().filter_map(|path| {
             let checked = match owner(path) {
                 Ok(Some(topic)) if topic == target.partition.topic => {
                     let failure = self.failed.get(path).cloned();
@@ -59,6 +68,17 @@ impl Directories {
                 Err(why) => Err(why),
             };
             Some((path.as_path(), checked))
+        });
+        let (first, checked) = found.next()?;
+        // The operator has yet to choose, and might remove the one with the records.
+        let rival = found.find(|(path, _)| !was_moved(path) && has_records(path));
+        Some(match rival {
+            None => (first, checked),
+            Some(rival) if was_moved(first) => rival,
+            Some((rival, _)) => {
+                let why = format!("the same partition is in {}", rival.display());
+                (first, Err(io::Error::other(why)))
+            }
         })
     }
 }

@@ -10,7 +10,7 @@ mod directories;
 mod founding;
 mod segments;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -23,7 +23,7 @@ use crate::boot::recover::nameless;
 use crate::io::blocking::side_by_side;
 use crate::io::files::{self, replace};
 use crate::io::fs::remove_file;
-use crate::log::files::{JOURNAL_FOLDER, JOURNAL_SUFFIX};
+use crate::log::files::{JOURNAL_FOLDER, JOURNAL_SUFFIX, META_PROPERTIES};
 use crate::log::journal::{self, Entry, HeadError, Target};
 use crate::node::journal_folder::{self, JournalFolder};
 use crate::shard::storage::files::owner;
@@ -70,8 +70,10 @@ pub(crate) enum OnDamage {
 pub(crate) struct Replayed {
     pub partitions: usize,
     pub bytes: u64,
-    /// The partitions with entries that have no directory. They were deleted, or are in a data directory that was not named.
+    /// The partitions with entries that were left out, because they have no directory.
     pub absent: usize,
+    /// Those without a directory that nothing shows to be deleted. Their entries are left for the next replay.
+    pub missing: BTreeSet<TopicPartition>,
     /// The files and partitions of which records were left out for good.
     pub skipped: Vec<PathBuf>,
     /// The directories of the partitions whose entries are left for the next replay, with the reasons.
@@ -142,7 +144,8 @@ pub(crate) fn replay(
     if !progress.replayed.nameless.is_empty() {
         handled.push(nameless::list_in(data_dir));
     }
-    let released = JournalFolder::of(data_dir).release(&journal_folder::needed(data_dir));
+    let needed = journal_folder::needed(data_dir);
+    let released = needed.and_then(|files| JournalFolder::of(data_dir).release(&files));
     released.map_err(at(data_dir))?;
     // The oldest go first, so that no note of missing files outlives the one that says that they were made.
     progress.noted.sort();
@@ -192,7 +195,8 @@ fn missing(
     files: &[PathBuf],
     on_damage: OnDamage,
 ) -> Result<Vec<PathBuf>, ReplayError> {
-    let mut missing = journal_folder::needed(data_dir);
+    let mut missing =
+        journal_folder::needed(data_dir).map_err(at(&data_dir.join(META_PROPERTIES)))?;
     missing.retain(|it| !files.contains(it));
     match (missing.first(), on_damage) {
         (Some(path), OnDamage::Refuse) => Err(ReplayError::MissingFile(path.clone())),
@@ -246,6 +250,7 @@ fn apply(
         all.noted.extend(noted);
         all.replayed.skipped.extend(replayed.skipped);
         all.replayed.left.extend(replayed.left);
+        all.replayed.missing.extend(replayed.missing);
     }
     Ok(all)
 }
@@ -278,8 +283,15 @@ fn apply_files(
             progress.unfounded.push(unfounded);
             continue;
         }
+        let id = first.target.partition;
+        let copy = |it: &Entry<'_>| (it.target, it.bytes.to_vec());
         let Some((directory, checked)) = directories.find(&first.target) else {
-            replayed.absent += 1;
+            if directories.deleted.contains(&id) || on_damage == OnDamage::Skip {
+                replayed.absent += 1;
+            } else {
+                replayed.missing.insert(id);
+                progress.left.extend(entries.iter().map(copy));
+            }
             continue;
         };
         match checked.and_then(|()| segments::write(directory, entries)) {
@@ -287,12 +299,10 @@ fn apply_files(
             Err(why) if on_damage == OnDamage::Refuse => {
                 replayed.left.insert(directory.to_owned(), why.to_string());
                 // Only its notes lead the next replay to a directory that lacks its name, or let it create one.
-                let id = first.target.partition;
                 let is_known = !directories.made.contains_key(&id)
                     && matches!(owner(directory), Ok(Some(topic)) if topic == id.topic);
                 let kept = if is_known { entries } else { all };
-                let copies = kept.iter().map(|it| (it.target, it.bytes.to_vec()));
-                progress.left.extend(copies);
+                progress.left.extend(kept.iter().map(copy));
             }
             Ok(None) | Err(_) => replayed.skipped.push(directory.to_owned()),
         }

@@ -7,6 +7,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::LogFileError;
+use crate::base::TopicPartition;
 use crate::base::text::escaped;
 use crate::boot::BootError;
 use crate::boot::data_dir::{DataDirError, take_lock};
@@ -70,6 +71,14 @@ pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
                 directory.display()
             ));
         }
+        for id in replayed.iter().flat_map(|it| &it.missing) {
+            is_complete = false;
+            terminal::note(format!(
+                "ringlog: the journal has records for partition {} of the topic with the id {}, whose directory is missing: name all \
+                 data directories, or put it back. If it is deleted, go on with --skip-damage",
+                id.partition, id.topic
+            ));
+        }
         for (directory, why) in replayed.iter().flat_map(|it| &it.left) {
             is_complete = false;
             terminal::note(format!(
@@ -107,6 +116,7 @@ fn object(path: &Path, replayed: Option<&Replayed>) -> String {
     let nothing = Replayed::default();
     let counts = replayed.unwrap_or(&nothing);
     let text = |path: &PathBuf| path.to_string_lossy().into_owned();
+    let partition = |id: &TopicPartition| json!({ "topic_id": id.topic.to_string(), "partition": id.partition.0 });
     let object = json!({
         "directory": path.to_string_lossy(),
         "had_journal": replayed.is_some(),
@@ -115,6 +125,7 @@ fn object(path: &Path, replayed: Option<&Replayed>) -> String {
         "absent": counts.absent,
         "skipped": counts.skipped.iter().map(text).collect::<Vec<_>>(),
         "nameless": counts.nameless.iter().map(text).collect::<Vec<_>>(),
+        "missing": counts.missing.iter().map(partition).collect::<Vec<_>>(),
         "left": counts.left.keys().map(text).collect::<Vec<_>>(),
     });
     object.to_string()

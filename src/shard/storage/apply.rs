@@ -226,7 +226,7 @@ impl Storage {
                 hosted.state.borrow_mut().on_synced(result, effects);
             }
         }
-        if !matches!(op, DiskOp::Write) {
+        if !matches!(op, DiskOp::Write) || self.recovery_points.lacks_sync(&hosted.state.borrow()) {
             self.recovery_point_moved(hosted);
         }
         self.apply(hosted, effects);

@@ -107,7 +107,7 @@ impl Storage {
             sleep(Duration::from_millis(PAUSE_MS_MAX)).await;
         }
         // And a replay would write its records to them.
-        self.forget_entries(hosted).await?;
+        self.forget_entries(hosted.id).await?;
         self.created(hosted, segment).await
     }
 

@@ -4,26 +4,27 @@
 //! file is at most one round old. After a power cut, it may be about 30 seconds old, because it was only in the page
 //! cache. An older point is still correct.
 //!
-//! The same rounds store the [waypoints](crate::log::waypoints).
+//! The same rounds store the [waypoints](crate::log::waypoints), which keep a start short. So a busy partition passes both files to the
+//! disk now and then, and syncs records that nobody waits for.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::Offset;
 use crate::io::blocking;
-use crate::io::files::overwrite;
 use crate::io::fs::WriteFile;
 use crate::io::timer::{TaskBell, sleep};
 use crate::limits::{
     RECOVERY_POINT_PAUSE_MS, RECOVERY_POINTS_PER_ROUND, RESCAN_BYTES, WAYPOINT_BYTES_PER_ROUND,
-    WAYPOINT_DISTANCE_MIN, WAYPOINT_DISTANCE_PER_PRODUCER,
+    WAYPOINT_DISK_DISTANCE, WAYPOINT_DISTANCE_MIN, WAYPOINT_DISTANCE_PER_PRODUCER,
 };
 use crate::log::files::{RECOVERY_POINT, WAYPOINTS, format_recovery_point};
 use crate::log::waypoints::WaypointWrite;
+use crate::partition::Partition;
 use crate::shard::hosted::{FileJob, Hosted};
 use crate::shard::storage::Storage;
 
@@ -43,19 +44,49 @@ struct Points {
     waypoint: Option<WaypointWrite>,
 }
 
+impl RecoveryPoints {
+    /// The distance of two waypoints of a partition.
+    fn distance(&self, state: &Partition) -> u32 {
+        let share = RESCAN_BYTES / self.partitions.get().max(1);
+        let for_producers = state.log().producers().len() * WAYPOINT_DISTANCE_PER_PRODUCER;
+        let distance = u32::try_from(share.max(for_producers)).unwrap_or(u32::MAX);
+        distance.max(WAYPOINT_DISTANCE_MIN)
+    }
+
+    /// True if the lack of a sync holds up the partition's waypoints.
+    pub(super) fn lacks_sync(&self, state: &Partition) -> bool {
+        let unsynced = state.unsynced_bytes();
+        unsynced >= WAYPOINT_DISK_DISTANCE && unsynced >= self.distance(state)
+    }
+}
+
 impl Points {
     /// Returns true if it has stored a waypoint.
     fn store(&self) -> bool {
         let point = format_recovery_point(self.recovery_point);
-        self.try_to_write(RECOVERY_POINT, |path| overwrite(path, point.as_bytes()));
+        self.try_to_write(RECOVERY_POINT, |it| it.write_all_at(point.as_bytes(), 0));
         let waypoint = self.waypoint.as_ref();
-        waypoint.is_some_and(|it| self.try_to_write(WAYPOINTS, |path| write_waypoint(path, it)))
+        waypoint.is_some_and(|it| self.try_to_write(WAYPOINTS, |file| write_waypoint(file, it)))
+    }
+
+    /// True if the files should not wait for the kernel's write-back. A waypoint counts only with its recovery point.
+    fn are_for_disk(&self) -> bool {
+        let covered = self.waypoint.as_ref().map(|it| &it.covers);
+        covered
+            .is_some_and(|it| it.start / WAYPOINT_DISK_DISTANCE < it.end / WAYPOINT_DISK_DISTANCE)
     }
 
     /// An older point is also correct, and the next sync writes a newer one.
-    fn try_to_write(&self, name: &str, write: impl FnOnce(&Path) -> io::Result<()>) -> bool {
+    fn try_to_write(&self, name: &str, write: impl FnOnce(&WriteFile) -> io::Result<()>) -> bool {
         let path = self.directory.join(name);
-        let written = write(&path).inspect_err(|error| {
+        let written = WriteFile::open(&path).and_then(|file| {
+            write(&file)?;
+            match self.are_for_disk() {
+                true => file.begin_write_back(),
+                false => Ok(()),
+            }
+        });
+        let written = written.inspect_err(|error| {
             tracing::debug!(
                 target: "ringlog::shard::partitions::recovery_points",
                 file = %path.display(), %error,
@@ -66,8 +97,7 @@ impl Points {
     }
 }
 
-fn write_waypoint(path: &Path, waypoint: &WaypointWrite) -> io::Result<()> {
-    let file = WriteFile::open(path)?;
+fn write_waypoint(file: &WriteFile, waypoint: &WaypointWrite) -> io::Result<()> {
     file.write_all_at(&waypoint.bytes, waypoint.position)?;
     let end = waypoint.position + waypoint.bytes.len() as u64;
     match file.len_bytes()? > end {
@@ -98,6 +128,11 @@ impl Storage {
         loop {
             self.recovery_points.bell.rung().await;
             let (jobs, points) = self.next_points();
+            for hosted in jobs.iter().map(FileJob::hosted) {
+                if self.recovery_points.lacks_sync(&hosted.state.borrow()) {
+                    self.change(hosted, Partition::sync_for_waypoint);
+                }
+            }
             let stored = blocking::run(move || Ok(points.iter().map(Points::store).collect()));
             let stored: Vec<bool> = stored.await.unwrap_or_default();
             for (job, _) in jobs.into_iter().zip(stored).filter(|(_, stored)| *stored) {
@@ -115,8 +150,6 @@ impl Storage {
     /// The points of the next round. The jobs keep the partitions in their directories meanwhile.
     fn next_points(&self) -> (Vec<FileJob>, Vec<Points>) {
         let mut moved = self.recovery_points.moved.borrow_mut();
-        let share = RESCAN_BYTES / self.recovery_points.partitions.get().max(1);
-        let distance = (share as u32).max(WAYPOINT_DISTANCE_MIN);
         let (mut jobs, mut points, mut bytes) = (Vec::new(), Vec::new(), 0);
         while jobs.len() < RECOVERY_POINTS_PER_ROUND
             && bytes < WAYPOINT_BYTES_PER_ROUND
@@ -127,9 +160,8 @@ impl Storage {
                 continue;
             };
             let mut state = hosted.state.borrow_mut();
-            let for_producers = state.log().producers().len() * WAYPOINT_DISTANCE_PER_PRODUCER;
-            let for_producers = u32::try_from(for_producers).unwrap_or(u32::MAX);
-            let waypoint = state.next_waypoint(distance.max(for_producers));
+            let distance = self.recovery_points.distance(&state);
+            let waypoint = state.next_waypoint(distance);
             bytes += waypoint.as_ref().map_or(0, |it| it.bytes.len());
             jobs.push(job);
             points.push(Points {

@@ -82,13 +82,26 @@ impl Storage {
         self.count_unwritten(hosted);
         let topic = hosted.topic.borrow().clone();
         let directory = hosted.directory().to_owned();
-        self.remove_directory(hosted.id, &topic, &hosted.log_dir(), directory)
+        let aside = self
+            .rename_directory(hosted.id, &topic, &hosted.log_dir(), directory)
             .await;
-        // This comes last, because the checkpoint may wait for a new topic that needs the name.
         let may_return = hosted.state.borrow().writes().may_be_created();
+        if let Some(aside) = aside {
+            let (storage, id, delay) = (self.clone(), hosted.id, delay_of(&topic));
+            spawn(async move {
+                sleep(delay).await;
+                // The directory shows a replay that these entries are not needed. Without it, only a start can tell.
+                let _ = storage.forget_entries(id).await;
+                remove_renamed(aside).await;
+            });
+        } else if !may_return {
+            // Its directory was missing at the start. The entries would keep Kafka out after a clean shutdown.
+            let _ = self.forget_entries(hosted.id).await;
+        }
+        // This comes last, because the checkpoint may wait for a new topic that needs the name.
         if may_return && !has(Defect::DeletionKeepsFirstEntries) {
             // If the entries stay on a disk that fails, the next start sets their directory aside.
-            let _ = self.forget_entries(hosted).await;
+            let _ = self.forget_entries(hosted.id).await;
         }
     }
 
@@ -112,6 +125,23 @@ impl Storage {
         log_dir: &Arc<LogDir>,
         directory: PathBuf,
     ) {
+        if let Some(aside) = self.rename_directory(id, topic, log_dir, directory).await {
+            let delay = delay_of(topic);
+            spawn(async move {
+                sleep(delay).await;
+                remove_renamed(aside).await;
+            });
+        }
+    }
+
+    /// Returns its new name, if it was there.
+    async fn rename_directory(
+        &self,
+        id: TopicPartition,
+        topic: &Topic,
+        log_dir: &Arc<LogDir>,
+        directory: PathBuf,
+    ) -> Option<PathBuf> {
         let unique = u128::from_be_bytes(random::bytes());
         let aside = deleted_directory(&topic.name, id.partition, unique);
         let aside = log_dir.path.join(aside);
@@ -133,29 +163,29 @@ impl Storage {
                 renamed => break renamed,
             }
         };
-        match renamed {
-            Ok(false) => return,
-            Ok(true) => {}
-            Err(error) => {
-                return tracing::error!(
-                    target: "ringlog::shard::partitions::removal",
-                    directory = %directory.display(), %error,
-                    "cannot remove the directory of a deleted partition: remove it by hand"
-                );
-            }
-        }
-        let delay = u64::try_from(topic.config.file_delete_delay_ms).unwrap_or(0);
-        spawn(async move {
-            sleep(Duration::from_millis(delay)).await;
-            let removed = blocking::run(move || files::remove_directory(&aside)).await;
-            if let Err(error) = removed {
-                tracing::warn!(
-                    target: "ringlog::shard::partitions::removal",
-                    %error,
-                    "cannot remove the directory of a deleted partition: the next start tries again"
-                );
-            }
+        let renamed = renamed.inspect_err(|error| {
+            tracing::error!(
+                target: "ringlog::shard::partitions::removal",
+                directory = %directory.display(), %error,
+                "cannot remove the directory of a deleted partition: remove it by hand"
+            );
         });
+        renamed.ok()?.then_some(aside)
+    }
+}
+
+/// The time for which a renamed directory stays.
+fn delay_of(topic: &Topic) -> Duration {
+    Duration::from_millis(u64::try_from(topic.config.file_delete_delay_ms).unwrap_or(0))
+}
+
+async fn remove_renamed(directory: PathBuf) {
+    if let Err(error) = blocking::run(move || files::remove_directory(&directory)).await {
+        tracing::warn!(
+            target: "ringlog::shard::partitions::removal",
+            %error,
+            "cannot remove the directory of a deleted partition: the next start tries again"
+        );
     }
 }
 

@@ -96,7 +96,7 @@ impl Storage {
         truncate: Truncate,
     ) -> io::Result<Truncated> {
         if !has(Defect::TruncationKeepsEntries) {
-            while let Err(error) = self.forget_entries(hosted).await {
+            while let Err(error) = self.forget_entries(hosted.id).await {
                 if !is_shortage(&error) || hosted.is_closed() {
                     return Err(error);
                 }

@@ -279,7 +279,7 @@ fn read_entry<'a>(rest: &mut &'a [u8]) -> Option<Entry<'a>> {
     Some(Entry { target, bytes })
 }
 
-fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
+pub(super) fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
     rest.split_off(..N)?.try_into().ok()
 }
 

@@ -1,7 +1,7 @@
 //! Waypoints let a start after a crash skip the synced part of the newest segment.
 //!
 //! A waypoint has all that a scan of the segment knows at one position. It is stored only after the segment is synced up to there.
-//! Its file is never synced: a missing or torn waypoint only makes the scan begin earlier.
+//! Nobody waits for its file to be durable: a missing or torn waypoint only makes the scan begin earlier.
 //!
 //! The file is a chain of waypoints. Each has only the index entries and aborts since the one before. All numbers are big-endian.
 //!
@@ -11,12 +11,14 @@
 //! | body | base offset, size, end offset, first timestamp, largest timestamp and its offset (8 each), then the lists |
 //! | a list | length (4), bytes. They are the `.index`, `.timeindex`, `.txnindex`, `leader-epoch-checkpoint` and `.snapshot` |
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use crc32c::{crc32c, crc32c_append};
 
 use super::files::{format_leader_epochs, parse_leader_epochs};
 use super::index::{self, encode_offsets, encode_times};
+use super::journal::take;
 use super::locate::{Extent, ReadAt, Scan};
 use super::transactions::{AbortedTxn, Transactions, decode_aborted, encode_aborted};
 use super::{ActiveSegment, BatchInfo, LeaderEpochs, Log, Producers, Segment};
@@ -71,6 +73,8 @@ impl Chain {
 pub struct WaypointWrite {
     pub position: u64,
     pub bytes: Arc<[u8]>,
+    /// The part of the segment since the waypoint before.
+    pub covers: Range<u32>,
 }
 
 /// What a log knows of its file.
@@ -158,6 +162,7 @@ impl Log {
         let write = WaypointWrite {
             position: chain.file_bytes,
             bytes: [frame.as_flattened(), &body].concat().into(),
+            covers: chain.size_bytes..segment.size_bytes,
         };
         let file_bytes = write.position + write.bytes.len() as u64;
         (Chain::at(&self.active, end, file_bytes, checksum), write)
@@ -283,10 +288,6 @@ impl Waypoint {
                 && epoch.is_none_or(|epoch| epoch == last.header.leader_epoch),
         )
     }
-}
-
-fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
-    rest.split_off(..N)?.try_into().ok()
 }
 
 fn take_list<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {

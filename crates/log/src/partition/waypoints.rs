@@ -1,6 +1,6 @@
 //! When a replica stores its [waypoints](crate::log::waypoints).
 
-use super::Partition;
+use super::{Effects, Partition};
 use crate::log::waypoints::WaypointWrite;
 
 #[doc(hidden)]
@@ -13,6 +13,21 @@ impl Partition {
         // Records that only the journal has do not count: an operator may give those up.
         let synced = self.writes.synced_offset();
         self.log.next_waypoint(&self.transactions, distance, synced)
+    }
+
+    /// The bytes that the segment has got since its last sync.
+    #[inline]
+    pub fn unsynced_bytes(&self) -> u32 {
+        self.writes.unsynced_bytes()
+    }
+
+    /// Syncs the segment although nobody waits, so that the next waypoint can be stored.
+    pub fn sync_for_waypoint(&mut self, out: &mut Effects) {
+        // A later end would put off the sync that is wanted already, on a slow disk for ever.
+        if self.unavailable().is_none() && !self.writes.is_segment_sync_wanted() {
+            self.writes.want_segment_sync(self.log.log_end_offset());
+            self.pump(out);
+        }
     }
 
     /// Call this before a truncation begins to change the files.

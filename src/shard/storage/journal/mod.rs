@@ -200,11 +200,11 @@ impl Storage {
     }
 
     /// Waits until no replay can write to a partition, whose files are about to be cut or created.
-    pub(super) async fn forget_entries(&self, hosted: &Hosted) -> io::Result<()> {
+    pub(super) async fn forget_entries(&self, id: TopicPartition) -> io::Result<()> {
         // A replay looks for the partition in all data directories.
         let mut result = Ok(());
         for journal in &self.journals {
-            result = result.and(journal.forget(hosted.id).await);
+            result = result.and(journal.forget(id).await);
         }
         result
     }
@@ -230,7 +230,7 @@ impl Storage {
             state.sync_journaled(effects);
         });
         // Entries may stay on a disk that fails, but the segment has them. A move is how the partition gets away from it.
-        let _ = self.forget_entries(hosted).await;
+        let _ = self.forget_entries(hosted.id).await;
     }
 
     /// Takes a partition offline although its disk works. Its segment first gets what the journal has.

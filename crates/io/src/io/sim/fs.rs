@@ -569,6 +569,12 @@ impl WriteFile {
         Ok(())
     }
 
+    /// Makes nothing durable either.
+    #[doc(hidden)]
+    pub fn begin_write_back(&self) -> io::Result<()> {
+        Ok(())
+    }
+
     /// Makes the contents durable.
     pub fn sync_data(&self) -> io::Result<()> {
         self.sync_until(changes())

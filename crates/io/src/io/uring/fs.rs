@@ -143,8 +143,18 @@ impl WriteFile {
     /// Passes the changed pages from `position` on to the disk, and waits for that. They are not durable yet: unlike a sync,
     /// this neither commits the journal nor flushes the disk's cache.
     pub fn write_back(&self, position: u64) -> io::Result<()> {
-        let from = i64::try_from(position).map_err(|_| io::ErrorKind::InvalidInput)?;
         let flags = libc::SYNC_FILE_RANGE_WRITE | libc::SYNC_FILE_RANGE_WAIT_AFTER;
+        self.sync_file_range(position, flags)
+    }
+
+    /// Passes all changed pages to the disk without waiting. They become durable with the file system's next commit and flush.
+    #[doc(hidden)]
+    pub fn begin_write_back(&self) -> io::Result<()> {
+        self.sync_file_range(0, libc::SYNC_FILE_RANGE_WRITE)
+    }
+
+    fn sync_file_range(&self, position: u64, flags: libc::c_uint) -> io::Result<()> {
+        let from = i64::try_from(position).map_err(|_| io::ErrorKind::InvalidInput)?;
         // SAFETY: sync_file_range takes no pointers, and the descriptor is open. The length 0 means "to the end".
         match unsafe { libc::sync_file_range(self.file.as_raw_fd(), from, 0, flags) } {
             0 => Ok(()),

@@ -243,7 +243,13 @@ pub fn parse_future_directory(name: &str) -> Option<(&str, PartitionIndex)> {
 
 /// True if the directory is marked for deletion.
 pub fn is_deleted_directory(name: &str) -> bool {
-    parse_unique_directory(name, DELETED_DIRECTORY_SUFFIX).is_some()
+    parse_deleted_directory(name).is_some()
+}
+
+/// The partition of such a directory. The topic's name may be shortened.
+#[doc(hidden)]
+pub fn parse_deleted_directory(name: &str) -> Option<(&str, PartitionIndex)> {
+    parse_unique_directory(name, DELETED_DIRECTORY_SUFFIX)
 }
 
 fn parse_unique_directory<'n>(name: &'n str, suffix: &str) -> Option<(&'n str, PartitionIndex)> {

@@ -276,7 +276,17 @@ impl WriteQueue {
             && lane.appended - lane.written < DEFERRED_BYTES_MAX
     }
 
-    pub(super) fn is_segment_sync_wanted(&self) -> bool {
+    /// The bytes that are written to the oldest unsealed segment, but not synced there.
+    #[inline]
+    pub(crate) fn unsynced_bytes(&self) -> u32 {
+        let unsynced = |it: &Lane| {
+            it.written_batches
+                .saturating_sub(it.position_of(self.synced_place))
+        };
+        self.lanes.front().map_or(0, unsynced)
+    }
+
+    pub(crate) fn is_segment_sync_wanted(&self) -> bool {
         self.synced_offset < self.journal.sync_wanted
     }
 

@@ -1,0 +1,177 @@
+//! An operator moves, copies or removes directories between a crash and the next start.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use super::{LIMIT, check, produce, start, values};
+use crate::common::codes::KAFKA_STORAGE_ERROR;
+use crate::common::files::{overwrite, segments};
+use crate::common::journal::{FOLDER, replay};
+use crate::common::{Broker, Options, topics, wait_until};
+
+/// A broker with two data directories was killed. Returns the one with `t-0`, and the other one.
+fn killed_with_two_directories(disks: &Path) -> Option<(Broker, [PathBuf; 2])> {
+    let mut paths = ["a", "b"].map(|name| disks.join(name));
+    let both = format!("{},{}", paths[0].display(), paths[1].display());
+    let options = Options::default().set("log.dirs", both);
+    let (mut broker, mut connection) = start(
+        options.set("metadata.log.dir", disks.join("m").display()),
+        1,
+    )?;
+    produce(&mut connection, 1, -1, 0..10);
+    broker.kill();
+    paths.sort_by_key(|it| !it.join("t-0").exists());
+    Some((broker, paths))
+}
+
+#[test]
+fn the_records_follow_a_partition_that_is_moved_by_hand() {
+    let disks = tempfile::tempdir().expect("a directory");
+    let Some((mut broker, [from, to])) = killed_with_two_directories(disks.path()) else {
+        return;
+    };
+    fs::rename(from.join("t-0"), to.join("t-0")).expect("a directory");
+    broker.restart();
+    check(&broker, 1, 0..10);
+}
+
+#[test]
+fn a_journal_that_comes_back_late_replaces_no_records() {
+    let disks = tempfile::tempdir().expect("a directory");
+    let Some((mut broker, [from, to])) = killed_with_two_directories(disks.path()) else {
+        return;
+    };
+    fs::rename(from.join("t-0"), to.join("t-0")).expect("a directory");
+    broker.configure("log.dirs", &to.display().to_string());
+    broker.restart();
+    produce(&mut broker.connect(), 1, -1, 20..30);
+    let before = values(&mut broker.connect(), 0);
+    broker.terminate("TERM");
+    broker.configure("log.dirs", &format!("{},{}", to.display(), from.display()));
+    broker.restart();
+    assert!(values(&mut broker.connect(), 0) == before);
+}
+
+/// As if the segment had got none of the records yet.
+fn blank(partition: &Path) {
+    overwrite(&segments(partition)[0], 0, &[0; 4096]);
+}
+
+#[test]
+fn either_of_two_copies_gets_the_records() {
+    for kept in 0..2 {
+        let disks = tempfile::tempdir().expect("a directory");
+        let Some((mut broker, paths)) = killed_with_two_directories(disks.path()) else {
+            return;
+        };
+        let copies = paths.each_ref().map(|it| it.join("t-0"));
+        blank(&copies[0]);
+        let copied = Command::new("cp").arg("-a").args(&copies).status();
+        assert!(copied.is_ok_and(|it| it.success()));
+        let both = format!("{},{}", paths[0].display(), paths[1].display());
+        let said = replay(Path::new(&both), &[]);
+        let notes = String::from_utf8_lossy(&said.stderr);
+        assert!(!said.status.success() && notes.contains("the same partition is in"));
+        fs::remove_dir_all(&copies[1 - kept]).expect("a directory");
+        broker.restart();
+        check(&broker, 1, 0..10);
+    }
+}
+
+/// A broker was killed, and `t-1` is now at the returned path, out of its sight.
+fn killed_without_a_directory() -> Option<(Broker, PathBuf)> {
+    let (mut broker, mut connection) = start(Options::default(), 2)?;
+    produce(&mut connection, 2, -1, 0..10);
+    let (usual, away) = (
+        broker.data_dir().join("t-1"),
+        broker.data_dir().join("away"),
+    );
+    wait_until("its files", LIMIT, || {
+        usual.join("00000000000000000000.log").exists()
+    });
+    produce(&mut connection, 2, -1, 10..20);
+    broker.kill();
+    blank(&usual);
+    fs::rename(&usual, &away).expect("a directory");
+    Some((broker, away))
+}
+
+#[test]
+fn the_records_wait_for_a_directory_that_is_out_of_sight() {
+    let Some((mut broker, away)) = killed_without_a_directory() else {
+        return;
+    };
+    let said = replay(&broker.data_dir(), &[]);
+    let notes = String::from_utf8_lossy(&said.stderr);
+    assert!(!said.status.success() && notes.contains("partition 1 of the topic"));
+    broker.restart();
+    broker.await_log(&["whose directory is missing", "t-1"]);
+    check(&broker, 1, 0..20);
+    assert_eq!(broker.connect().fetch("t", 1, 0).0, KAFKA_STORAGE_ERROR);
+    broker.terminate("TERM");
+    fs::rename(away, broker.data_dir().join("t-1")).expect("a directory");
+    broker.restart();
+    check(&broker, 2, 0..20);
+}
+
+#[test]
+fn an_operator_can_give_up_a_missing_directory() {
+    for is_by_command in [false, true] {
+        let Some((mut broker, away)) = killed_without_a_directory() else {
+            return;
+        };
+        fs::remove_dir_all(away).expect("a directory");
+        if is_by_command {
+            assert!(
+                replay(&broker.data_dir(), &["--skip-damage"])
+                    .status
+                    .success()
+            );
+        }
+        broker.restart();
+        match is_by_command {
+            true => assert!(values(&mut broker.connect(), 1).is_empty()),
+            false => assert_eq!(topics::delete(&mut broker.connect(), "t"), 0),
+        }
+        broker.terminate("TERM");
+        assert!(!broker.data_dir().join(FOLDER).exists());
+    }
+}
+
+#[test]
+fn the_records_of_a_deleted_topic_hold_nothing_up() {
+    for (delay_ms, is_cleared) in [(0, false), (60_000, false), (60_000, true)] {
+        let options = Options::default().set("log.segment.delete.delay.ms", delay_ms);
+        let Some((mut broker, mut connection)) = start(options, 4) else {
+            return;
+        };
+        let data = broker.data_dir();
+        let directories = |ending: &str| {
+            let all = fs::read_dir(&data).expect("a directory").flatten();
+            let is_it = |name: &str| name.starts_with("t-") && name.ends_with(ending);
+            let found = all.filter(|it| is_it(&it.file_name().to_string_lossy()));
+            found.map(|it| it.path()).collect::<Vec<_>>()
+        };
+        produce(&mut connection, 4, -1, 0..10);
+        wait_until("the files", LIMIT, || directories("").len() == 4);
+        produce(&mut connection, 4, -1, 10..20);
+        assert_eq!(topics::delete(&mut connection, "t"), 0);
+        wait_until("the deletion", LIMIT, || match delay_ms {
+            0 => directories("").is_empty(),
+            _ => directories("-delete").len() == 4,
+        });
+        broker.kill();
+        if is_cleared {
+            // Only the cluster's state then shows that they were deleted.
+            for directory in directories("-delete") {
+                fs::remove_dir_all(directory).expect("a directory");
+            }
+            broker.restart();
+            broker.terminate("TERM");
+        } else {
+            assert!(replay(&data, &[]).status.success());
+        }
+        assert!(!data.join(FOLDER).exists());
+    }
+}
