@@ -10,7 +10,7 @@ use super::checkpoints::{Checkpoints, PartitionCheckpoint};
 use super::journal_folder::{self, JournalFolder};
 use super::turns::{Inflows, Turns};
 use crate::base::{ShardId, TopicId, TopicPartition};
-use crate::io::files::is_shortage;
+use crate::io::files::{is_shortage, remove_file};
 use crate::log::files::{LOG_START_OFFSETS, META_PROPERTIES, future_directory};
 use crate::metadata::{ClusterImage, INCOMPLETE, LOST, is_named};
 
@@ -23,11 +23,9 @@ pub struct LogDir {
     /// True if the last shutdown was clean.
     pub was_clean: bool,
     pub checkpoints: Checkpoints,
-    /// The partitions whose entries the start has left in the folder of the journals.
-    #[doc(hidden)]
-    pub unreplayed: BTreeSet<TopicPartition>,
     #[doc(hidden)]
     pub journal_folder: JournalFolder,
+    unreplayed: Mutex<BTreeSet<TopicPartition>>,
     has_failed: AtomicBool,
     is_gone: AtomicBool,
     is_left_open: AtomicBool,
@@ -50,12 +48,27 @@ impl LogDir {
             path: path.to_owned(),
             was_clean,
             checkpoints: Checkpoints::read(path, was_clean),
-            unreplayed: journal_folder::left(path),
+            unreplayed: Mutex::new(journal_folder::left(path)),
             journal_folder: JournalFolder::of(path),
             has_failed: AtomicBool::new(false),
             is_gone: AtomicBool::new(false),
             is_left_open: AtomicBool::new(false),
         }
+    }
+
+    /// The partitions whose entries the start has left in the folder of the journals, until these are removed.
+    #[doc(hidden)]
+    pub fn unreplayed(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
+        let unreplayed = self.unreplayed.lock();
+        unreplayed.unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Removes such entries for good. This blocks.
+    #[doc(hidden)]
+    pub fn forget_unreplayed(&self, id: TopicPartition) -> io::Result<()> {
+        remove_file(&journal_folder::left_file(&self.path, id))?;
+        self.unreplayed().remove(&id);
+        Ok(())
     }
 
     /// Its path for clients.

@@ -375,7 +375,7 @@ impl Recovery<'_> {
         let found = match self
             .log_dirs
             .iter()
-            .find(|it| it.unreplayed.contains(&job.id))
+            .find(|it| it.unreplayed().contains(&job.id))
         {
             Some(log_dir) => Err(Refusal::Unreplayed(log_dir.path.display().to_string())),
             None => partition::recover(job, self.now),

@@ -64,7 +64,7 @@ pub fn find<'p>(
 /// The partitions that had records at the last checkpoint, and now begin without a directory.
 pub fn emptied(log_dirs: &LogDirs, image: &ClusterImage, places: &Places) -> Vec<String> {
     let is_offline = |id, info: &PartitionInfo| {
-        info.replicas.len() == 1 && log_dirs.iter().any(|it| it.unreplayed.contains(&id))
+        info.replicas.len() == 1 && log_dirs.iter().any(|it| it.unreplayed().contains(&id))
     };
     let emptied = replicas(image)
         .filter(|(topic, id, _)| !places.contains_key(id) && had_records(log_dirs, topic, *id));

@@ -3,16 +3,16 @@
 
 use std::collections::BTreeSet;
 
+use super::places::has_records;
 use super::{Job, Recovery};
 use crate::base::TopicPartition;
-use crate::io::files::remove_file;
-use crate::node::journal_folder;
+use crate::shard::storage::files::owner;
 
 impl Recovery<'_> {
     /// Removes the entries of deleted partitions. Returns the partitions that have to stay offline, although they have no directory.
     pub(super) fn plan_unreplayed(&self) -> Vec<Job> {
-        let all = self.log_dirs.iter().flat_map(|it| &it.unreplayed);
-        let all: BTreeSet<TopicPartition> = all.copied().collect();
+        let all = self.log_dirs.iter().flat_map(|it| it.unreplayed().clone());
+        let all: BTreeSet<TopicPartition> = all.collect();
         let mut offline = Vec::new();
         for id in all {
             let info = self.image.partition(id.topic, id.partition);
@@ -21,11 +21,18 @@ impl Recovery<'_> {
                 continue;
             }
             let topic = self.image.topic_by_id(id.topic);
-            let job = topic.and_then(|topic| self.job(&topic.name, id.partition));
-            let Some(job) = job.filter(|it| it.directory.symlink_metadata().is_err()) else {
+            let Some(job) = topic.and_then(|topic| self.job(&topic.name, id.partition)) else {
                 continue;
             };
-            if job.has_others {
+            if job.directory.symlink_metadata().is_ok() {
+                // Its recovery is planned already. The replay has told every other cause.
+                if matches!(owner(&job.directory), Ok(None)) && !has_records(&job.directory) {
+                    tracing::error!(
+                        directory = %job.directory.display(),
+                        "the journal has records of a partition whose directory is empty: stop the broker, and put its files back"
+                    );
+                }
+            } else if job.has_others {
                 self.note_incomplete(&job);
                 tracing::error!(
                     directory = %job.directory.display(),
@@ -47,7 +54,9 @@ impl Recovery<'_> {
     /// If that fails, the next start tries again.
     fn forget_unreplayed(&self, id: TopicPartition) {
         for log_dir in self.log_dirs.iter() {
-            let _ = remove_file(&journal_folder::left_file(&log_dir.path, id));
+            if log_dir.unreplayed().contains(&id) {
+                let _ = log_dir.forget_unreplayed(id);
+            }
         }
     }
 }

@@ -76,7 +76,10 @@ impl Directories {
             None => (first, checked),
             Some(rival) if was_moved(first) => rival,
             Some((rival, _)) => {
-                let why = format!("the same partition is in {}", rival.display());
+                let why = format!(
+                    "the same partition is in {}, and one of the two must go",
+                    rival.display()
+                );
                 (first, Err(io::Error::other(why)))
             }
         })

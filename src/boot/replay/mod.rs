@@ -70,9 +70,9 @@ pub(crate) enum OnDamage {
 pub(crate) struct Replayed {
     pub partitions: usize,
     pub bytes: u64,
-    /// The partitions with entries that were left out, because they have no directory.
+    /// The partitions with entries that were left out, because they are deleted.
     pub absent: usize,
-    /// Those without a directory that nothing shows to be deleted. Their entries are left for the next replay.
+    /// Those without a directory that nothing shows to be deleted. Their entries are left for the next replay, or skipped.
     pub missing: BTreeSet<TopicPartition>,
     /// The files and partitions of which records were left out for good.
     pub skipped: Vec<PathBuf>,
@@ -286,10 +286,12 @@ fn apply_files(
         let id = first.target.partition;
         let copy = |it: &Entry<'_>| (it.target, it.bytes.to_vec());
         let Some((directory, checked)) = directories.find(&first.target) else {
-            if directories.deleted.contains(&id) || on_damage == OnDamage::Skip {
+            if directories.deleted.contains(&id) {
                 replayed.absent += 1;
-            } else {
-                replayed.missing.insert(id);
+                continue;
+            }
+            replayed.missing.insert(id);
+            if on_damage == OnDamage::Refuse {
                 progress.left.extend(entries.iter().map(copy));
             }
             continue;

@@ -71,13 +71,18 @@ pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
                 directory.display()
             ));
         }
-        for id in replayed.iter().flat_map(|it| &it.missing) {
-            is_complete = false;
-            terminal::note(format!(
-                "ringlog: the journal has records for partition {} of the topic with the id {}, whose directory is missing: name all \
-                 data directories, or put it back. If it is deleted, go on with --skip-damage",
-                id.partition, id.topic
-            ));
+        for TopicPartition { topic, partition } in replayed.iter().flat_map(|it| &it.missing) {
+            let which = format!(
+                "partition {partition} of the topic with the id {topic}, whose directory is missing"
+            );
+            is_complete &= args.skip_damage;
+            terminal::note(match args.skip_damage {
+                true => format!("ringlog: gave up the journal's records for {which}"),
+                false => format!(
+                    "ringlog: the journal has records for {which}: name all data directories, or put it back. If it is deleted, go on \
+                     with --skip-damage"
+                ),
+            });
         }
         for (directory, why) in replayed.iter().flat_map(|it| &it.left) {
             is_complete = false;

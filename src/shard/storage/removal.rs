@@ -85,21 +85,21 @@ impl Storage {
         let aside = self
             .rename_directory(hosted.id, &topic, &hosted.log_dir(), directory)
             .await;
-        let may_return = hosted.state.borrow().writes().may_be_created();
         if let Some(aside) = aside {
             let (storage, id, delay) = (self.clone(), hosted.id, delay_of(&topic));
             spawn(async move {
                 sleep(delay).await;
-                // The directory shows a replay that these entries are not needed. Without it, only a start can tell.
-                let _ = storage.forget_entries(id).await;
+                // The directory shows a replay that these entries are not needed. A start can tell without it, and the disk may be full.
+                let forgotten = storage.forget_entries(id);
+                in_time(RETIRE_WAIT_MS_MAX.unsigned_abs(), forgotten).await;
                 remove_renamed(aside).await;
             });
-        } else if !may_return {
-            // Its directory was missing at the start. The entries would keep Kafka out after a clean shutdown.
-            let _ = self.forget_entries(hosted.id).await;
         }
+        let may_return = hosted.state.borrow().writes().may_be_created()
+            && !has(Defect::DeletionKeepsFirstEntries);
         // This comes last, because the checkpoint may wait for a new topic that needs the name.
-        if may_return && !has(Defect::DeletionKeepsFirstEntries) {
+        // Entries that the start has left would outlast a clean shutdown, and keep Kafka out.
+        if may_return || self.is_unreplayed(hosted.id) {
             // If the entries stay on a disk that fails, the next start sets their directory aside.
             let _ = self.forget_entries(hosted.id).await;
         }

@@ -123,10 +123,11 @@ fn an_operator_can_give_up_a_missing_directory() {
         };
         fs::remove_dir_all(away).expect("a directory");
         if is_by_command {
+            let said = replay(&broker.data_dir(), &["--skip-damage"]);
+            let notes = String::from_utf8_lossy(&said.stderr);
             assert!(
-                replay(&broker.data_dir(), &["--skip-damage"])
-                    .status
-                    .success()
+                said.status.success()
+                    && notes.contains("gave up the journal's records for partition 1")
             );
         }
         broker.restart();
@@ -137,6 +138,20 @@ fn an_operator_can_give_up_a_missing_directory() {
         broker.terminate("TERM");
         assert!(!broker.data_dir().join(FOLDER).exists());
     }
+}
+
+#[test]
+fn an_empty_directory_is_named_and_its_deletion_lets_kafka_in() {
+    let Some((mut broker, away)) = killed_without_a_directory() else {
+        return;
+    };
+    fs::remove_dir_all(away).expect("a directory");
+    fs::create_dir(broker.data_dir().join("t-1")).expect("a directory");
+    broker.restart();
+    broker.await_log(&["whose directory is empty", "t-1"]);
+    assert_eq!(topics::delete(&mut broker.connect(), "t"), 0);
+    broker.terminate("TERM");
+    assert!(!broker.data_dir().join(FOLDER).exists());
 }
 
 #[test]

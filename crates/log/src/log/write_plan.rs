@@ -276,9 +276,9 @@ impl WriteQueue {
     fn is_sync_due(&self, lane: &Lane) -> bool {
         let written = self.written_offset;
         let wanted = self.wanted.front().filter(|_| !self.is_for_journal(lane));
-        let awaited = wanted
-            .is_some_and(|&w| w <= written || (written > self.synced_offset && self.is_stuck()))
-            || self.is_segment_sync_due();
+        let is_ready = |end| end <= written || (written > self.synced_offset && self.is_stuck());
+        let awaited =
+            wanted.copied().is_some_and(is_ready) || self.segment_sync_end().is_some_and(is_ready);
         awaited && !lane.is_to_seal()
     }
 

@@ -28,10 +28,8 @@ use thiserror::Error;
 
 use crate::base::{MonoMs, ShardId, TopicPartition};
 use crate::io::blocking;
-use crate::io::files::remove_file;
 use crate::io::timer::TaskBell;
 use crate::limits::{JOURNAL_ENTRY_BYTES_MAX, JOURNAL_FILE_BYTES};
-use crate::node::journal_folder;
 use crate::node::log_dirs::LogDir;
 use crate::partition::Partition;
 use crate::protocol::ErrorCode;
@@ -128,10 +126,10 @@ impl Journal {
     /// If the entries have to stay, because they share a file with those of a partition whose disk has failed. If that partition
     /// only lacks its first files, the error is a shortage, and a later attempt may succeed.
     async fn forget(&self, id: TopicPartition) -> io::Result<()> {
-        if self.log_dir.unreplayed.contains(&id) {
-            // That replica was offline, so this is another one.
-            let path = journal_folder::left_file(&self.log_dir.path, id);
-            blocking::run(move || remove_file(&path)).await?;
+        if self.log_dir.unreplayed().contains(&id) {
+            // That replica was offline, so it is deleted, or this is another one.
+            let log_dir = self.log_dir.clone();
+            blocking::run(move || log_dir.forget_unreplayed(id)).await?;
         }
         let Some(last) = self.files.borrow().last_lap_with(id) else {
             return Ok(());
@@ -211,10 +209,14 @@ impl Storage {
 
     /// True if a replay could write to the partition.
     pub(crate) fn has_entries(&self, hosted: &Hosted) -> bool {
-        self.journals.iter().any(|journal| {
-            journal.log_dir.unreplayed.contains(&hosted.id)
-                || journal.files.borrow().last_lap_with(hosted.id).is_some()
-        })
+        let mut files = self.journals.iter().map(|it| it.files.borrow());
+        self.is_unreplayed(hosted.id) || files.any(|it| it.last_lap_with(hosted.id).is_some())
+    }
+
+    /// True if the start has left entries of the partition for the next replay.
+    pub(super) fn is_unreplayed(&self, id: TopicPartition) -> bool {
+        let mut log_dirs = self.journals.iter().map(|it| &it.log_dir);
+        log_dirs.any(|it| it.unreplayed().contains(&id))
     }
 
     /// True if the partition's journal takes entries, and no journal has any of an earlier replica.

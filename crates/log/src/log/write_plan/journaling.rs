@@ -290,8 +290,9 @@ impl WriteQueue {
         self.synced_offset < self.journal.sync_wanted
     }
 
-    pub(super) fn is_segment_sync_due(&self) -> bool {
-        self.is_segment_sync_wanted() && self.journal.sync_wanted <= self.written_offset
+    /// The end of the records that are wanted on the disk in their segment, if some of them are not synced there.
+    pub(super) fn segment_sync_end(&self) -> Option<Offset> {
+        Some(self.journal.sync_wanted).filter(|_| self.is_segment_sync_wanted())
     }
 
     /// Only a sync leads back to the journal after a large write. With `acks=1`, nobody else may ever ask for one.

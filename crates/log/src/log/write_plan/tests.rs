@@ -225,6 +225,21 @@ fn what_has_a_place_is_written_though_what_follows_has_none() {
     assert!(queue.is_out_of_space(), "until a reservation succeeds");
 }
 
+/// A checkpoint of the journal may wait for that sync, and a deletion that frees the disk for the checkpoint.
+#[test]
+fn a_full_disk_does_not_put_off_the_sync_of_what_is_written() {
+    let mut queue = WriteQueue::new(Offset(0), 0, Offset(0), 4096);
+    queue.appended(4000, Offset(1));
+    queue.appended(9000, Offset(2));
+    queue.want_segment_sync(Offset(2));
+    fill_disk(&mut queue);
+    queue.next_write(u64::MAX);
+    queue.on_written(Ok(()));
+    assert_eq!(queue.next_sync().map(|op| op.up_to), Some(Offset(1)));
+    queue.on_synced(Ok(()));
+    assert_eq!(queue.next_sync(), None);
+}
+
 #[test]
 fn reserved_space_is_used_to_its_end_on_a_full_disk() {
     let mut queue = WriteQueue::new(Offset(0), 7 << 20, Offset(1), 8 << 20);
