@@ -13,6 +13,9 @@ use std::path::{Path, PathBuf};
 use super::fs::{self, WriteFile};
 use crate::base::ReadAt;
 
+/// The page cache keeps a file in folios, which are aligned to their size. With pages of 4 KiB, this is the largest one.
+const FOLIO_BYTES_MAX: u64 = 2 << 20;
+
 /// An open segment, shared by its writer and its readers. It stays readable after its deletion.
 #[derive(Debug)]
 pub struct SegmentFile {
@@ -83,6 +86,27 @@ impl SegmentFile {
         })
     }
 
+    /// Takes the unchanged pages from `position` on out of the page cache. If that fails, reading is only slower.
+    fn evict_from(&self, position: u64) {
+        let (fd, from) = (self.cached.as_raw_fd(), position.cast_signed());
+        // SAFETY: fadvise takes no pointers.
+        unsafe { libc::posix_fadvise(fd, from, 0, libc::POSIX_FADV_DONTNEED) };
+    }
+
+    fn seek_data(&self, position: u64) -> io::Result<Option<u64>> {
+        let from = i64::try_from(position).map_err(|_| io::ErrorKind::InvalidInput)?;
+        // SAFETY: lseek takes no pointers, and the descriptor is open.
+        let found = unsafe { libc::lseek(self.cached.as_raw_fd(), from, libc::SEEK_DATA) };
+        match u64::try_from(found) {
+            Ok(found) => Ok(Some(found)),
+            Err(_) => match io::Error::last_os_error() {
+                error if error.raw_os_error() == Some(libc::ENXIO) => Ok(None),
+                error if error.raw_os_error() == Some(libc::EINVAL) => Ok(Some(position)),
+                error => Err(error),
+            },
+        }
+    }
+
     #[cfg(not(feature = "sim"))]
     pub(super) fn read_fd(&self) -> std::os::fd::RawFd {
         self.cached.as_raw_fd()
@@ -107,20 +131,15 @@ impl ReadAt for SegmentFile {
     /// The next position with data, so that readers can skip reserved space. This moves the descriptor's own position,
     /// which nothing uses.
     fn next_data(&self, position: u64) -> io::Result<Option<u64>> {
-        let from = i64::try_from(position).map_err(|_| io::ErrorKind::InvalidInput)?;
-        let fd = self.cached.as_raw_fd();
-        // Reserved pages in the page cache count as data, even if only the kernel's read-ahead has loaded them. So they
-        // must leave the cache first. SAFETY: fadvise takes no pointers. If it fails, reading is only slower.
-        unsafe { libc::posix_fadvise(fd, from, 0, libc::POSIX_FADV_DONTNEED) };
-        // SAFETY: lseek takes no pointers, and the descriptor is open.
-        let found = unsafe { libc::lseek(fd, from, libc::SEEK_DATA) };
-        match u64::try_from(found) {
-            Ok(found) => Ok(Some(found)),
-            Err(_) => match io::Error::last_os_error() {
-                error if error.raw_os_error() == Some(libc::ENXIO) => Ok(None),
-                error if error.raw_os_error() == Some(libc::EINVAL) => Ok(Some(position)),
-                error => Err(error),
-            },
+        // Reserved pages in the page cache count as data, even if only the kernel's read-ahead has loaded them.
+        self.evict_from(position);
+        match self.seek_data(position)? {
+            // A folio that begins before the position has stayed whole. Its records are worth keeping in any other case.
+            Some(found) if found == position && !position.is_multiple_of(FOLIO_BYTES_MAX) => {
+                self.evict_from(position - position % FOLIO_BYTES_MAX);
+                self.seek_data(position)
+            }
+            found => Ok(found),
         }
     }
 }
@@ -153,5 +172,25 @@ mod tests {
             steps += 1;
         }
         assert!(steps <= 2, "{steps} steps");
+    }
+
+    #[test]
+    fn reserved_space_is_no_data_beside_the_end_of_a_long_read() {
+        const END: u64 = (7 << 20) + 4096;
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("segment");
+        let file = SegmentFile::create(&path).unwrap();
+        file.allocate(0, 64 << 20).unwrap();
+        let writer = OpenOptions::new().write(true).open(&path).unwrap();
+        writer.write_all_at(&vec![1; END as usize], 0).unwrap();
+        writer.sync_all().unwrap();
+        assert_eq!(file.next_data(0).unwrap(), Some(0));
+        if file.next_data(END).unwrap().is_some() {
+            return; // This file system does not know.
+        }
+        for position in (0..END).step_by(64 << 10) {
+            file.read_at(&mut vec![0; 64 << 10], position).unwrap();
+        }
+        assert_eq!(file.next_data(END).unwrap(), None);
     }
 }
