@@ -10,6 +10,7 @@ pub(crate) mod data_dir;
 pub(crate) mod data_dirs;
 pub(crate) mod environment;
 pub(crate) mod join;
+mod parallel;
 pub(crate) mod preview;
 pub mod recover;
 pub(crate) mod replay;

@@ -45,12 +45,11 @@ use std::io;
 use std::mem;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, Now, Offset, PartitionIndex, ShardId, TopicId, TopicPartition};
-use crate::io::blocking::side_by_side;
+use crate::boot::parallel;
 use crate::io::files::{SINGLE_SYNCS_MAX, create_directory, is_shortage, sync_file_system};
 use crate::io::fs::{remove_dir_all, sync};
 use crate::limits::RECOVERY_THREADS_PER_SHARD;
@@ -350,20 +349,9 @@ impl Recovery<'_> {
     }
 
     fn work_off(&self, jobs: &[Job]) -> Vec<Done> {
-        let next = AtomicUsize::new(0);
-        let done = Mutex::new(Vec::with_capacity(jobs.len()));
-        let work = || {
-            let mut mine = Vec::new();
-            while let Some(job) = jobs.get(next.fetch_add(1, Ordering::Relaxed)) {
-                mine.extend(self.recover(job));
-            }
-            done.lock().expect("no worker panicked").extend(mine);
-        };
-        side_by_side(
-            (self.shards * RECOVERY_THREADS_PER_SHARD).min(jobs.len()),
-            work,
-        );
-        done.into_inner().expect("no worker panicked")
+        let threads = self.shards * RECOVERY_THREADS_PER_SHARD;
+        let done = parallel::map(jobs, threads, |job| self.recover(job));
+        done.into_iter().flatten().collect()
     }
 
     /// Recovers one partition. `None` if it has no files yet, or if its directory belongs to another topic.

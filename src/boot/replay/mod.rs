@@ -14,15 +14,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
 
 use thiserror::Error;
 
 use crate::base::{Offset, TopicPartition};
+use crate::boot::parallel;
 use crate::boot::recover::nameless;
-use crate::io::blocking::side_by_side;
 use crate::io::files::{self, replace};
 use crate::io::fs::remove_file;
+use crate::limits::RECOVERY_THREADS_PER_SHARD;
 use crate::log::files::{JOURNAL_FOLDER, JOURNAL_SUFFIX, META_PROPERTIES};
 use crate::log::journal::{self, Entry, HeadError, Target};
 use crate::node::journal_folder::{self, JournalFolder};
@@ -93,6 +93,21 @@ struct Progress {
     /// The files with notes, and the numbers of their laps.
     noted: Vec<(Offset, PathBuf)>,
     replayed: Replayed,
+}
+
+impl Progress {
+    fn add(&mut self, other: Progress) {
+        self.written.extend(other.written);
+        self.left.extend(other.left);
+        self.unfounded.extend(other.unfounded);
+        self.noted.extend(other.noted);
+        let (all, part) = (&mut self.replayed, other.replayed);
+        all.bytes += part.bytes;
+        all.absent += part.absent;
+        all.missing.extend(part.missing);
+        all.skipped.extend(part.skipped);
+        all.left.extend(part.left);
+    }
 }
 
 fn at(path: &Path) -> impl Fn(io::Error) -> ReplayError {
@@ -166,7 +181,7 @@ pub(crate) fn replay(
 pub(crate) fn check(data_dir: &Path) -> Result<(), ReplayError> {
     let files = files_of(data_dir, OnDamage::Refuse)?.unwrap_or_default();
     missing(data_dir, &files, OnDamage::Refuse)?;
-    for path in journals(&files).flatten() {
+    for path in journals(&files).concat() {
         let bytes = fs::read(path).map_err(at(path))?;
         entries_of(path, &bytes, OnDamage::Refuse, &mut Vec::new())?;
     }
@@ -205,7 +220,7 @@ fn missing(
 }
 
 /// The files of each core. With all of them at once, a partition needs a single write.
-fn journals(files: &[PathBuf]) -> impl ExactSizeIterator<Item = Vec<&Path>> + Send {
+fn journals(files: &[PathBuf]) -> Vec<Vec<&Path>> {
     let mut journals: BTreeMap<&str, Vec<&Path>> = BTreeMap::new();
     for path in files {
         let name = path.file_name().and_then(|name| name.to_str());
@@ -214,7 +229,7 @@ fn journals(files: &[PathBuf]) -> impl ExactSizeIterator<Item = Vec<&Path>> + Se
             journals.entry(core).or_default().push(path);
         }
     }
-    journals.into_values()
+    journals.into_values().collect()
 }
 
 fn apply(
@@ -223,34 +238,10 @@ fn apply(
     threads: usize,
     on_damage: OnDamage,
 ) -> Result<Progress, ReplayError> {
-    let journals = journals(files);
-    let threads = threads.min(journals.len());
-    let (journals, results) = (Mutex::new(journals), Mutex::new(Vec::new()));
-    let next = || journals.lock().expect("no worker panicked").next();
-    side_by_side(threads, || {
-        while let Some(paths) = next() {
-            let result = apply_files(&paths, directories, on_damage);
-            results.lock().expect("no worker panicked").push(result);
-        }
-    });
+    let work = |paths: &Vec<&Path>| apply_files(paths, directories, on_damage);
     let mut all = Progress::default();
-    for progress in results.into_inner().expect("no worker panicked") {
-        let Progress {
-            written,
-            left,
-            unfounded,
-            noted,
-            replayed,
-        } = progress?;
-        all.replayed.bytes += written.iter().map(|it| it.bytes).sum::<u64>();
-        all.replayed.absent += replayed.absent;
-        all.written.extend(written);
-        all.left.extend(left);
-        all.unfounded.extend(unfounded);
-        all.noted.extend(noted);
-        all.replayed.skipped.extend(replayed.skipped);
-        all.replayed.left.extend(replayed.left);
-        all.replayed.missing.extend(replayed.missing);
+    for progress in parallel::map(&journals(files), threads, work) {
+        all.add(progress?);
     }
     Ok(all)
 }
@@ -273,43 +264,56 @@ fn apply_files(
         entries.extend(of_file);
     }
     entries.sort_unstable_by_key(|entry| entry.target);
-    for all in entries.chunk_by(|one, next| one.target.partition == next.target.partition) {
-        let (notes, entries) =
-            all.split_at(all.partition_point(|it| it.target.segment == Target::NOTE));
-        let Some(first) = entries.first() else {
-            continue;
-        };
-        if let Some(unfounded) = Unfounded::of(notes, &first.target, directories) {
-            progress.unfounded.push(unfounded);
-            continue;
-        }
-        let id = first.target.partition;
-        let copy = |it: &Entry<'_>| (it.target, it.bytes.to_vec());
-        let Some((directory, checked)) = directories.find(&first.target) else {
-            if directories.deleted.contains(&id) {
-                replayed.absent += 1;
-                continue;
-            }
+    let same = |one: &Entry<'_>, next: &Entry<'_>| one.target.partition == next.target.partition;
+    let partitions: Vec<_> = entries.chunk_by(same).collect();
+    let work = |all: &&[Entry<'_>]| apply_partition(all, directories, on_damage);
+    for part in parallel::map(&partitions, RECOVERY_THREADS_PER_SHARD, work) {
+        progress.add(part);
+    }
+    Ok(progress)
+}
+
+/// Takes all notes and entries of one partition, in their order.
+fn apply_partition(all: &[Entry<'_>], directories: &Directories, on_damage: OnDamage) -> Progress {
+    let mut progress = Progress::default();
+    let (notes, entries) =
+        all.split_at(all.partition_point(|it| it.target.segment == Target::NOTE));
+    let Some(first) = entries.first() else {
+        return progress;
+    };
+    if let Some(unfounded) = Unfounded::of(notes, &first.target, directories) {
+        progress.unfounded.push(unfounded);
+        return progress;
+    }
+    let (id, replayed) = (first.target.partition, &mut progress.replayed);
+    let copy = |it: &Entry<'_>| (it.target, it.bytes.to_vec());
+    let Some((directory, checked)) = directories.find(&first.target) else {
+        if directories.deleted.contains(&id) {
+            replayed.absent += 1;
+        } else {
             replayed.missing.insert(id);
             if on_damage == OnDamage::Refuse {
                 progress.left.extend(entries.iter().map(copy));
             }
-            continue;
-        };
-        match checked.and_then(|()| segments::write(directory, entries)) {
-            Ok(Some(written)) => progress.written.push(written),
-            Err(why) if on_damage == OnDamage::Refuse => {
-                replayed.left.insert(directory.to_owned(), why.to_string());
-                // Only its notes lead the next replay to a directory that lacks its name, or let it create one.
-                let is_known = !directories.made.contains_key(&id)
-                    && matches!(owner(directory), Ok(Some(topic)) if topic == id.topic);
-                let kept = if is_known { entries } else { all };
-                progress.left.extend(kept.iter().map(copy));
-            }
-            Ok(None) | Err(_) => replayed.skipped.push(directory.to_owned()),
         }
+        return progress;
+    };
+    match checked.and_then(|()| segments::write(directory, entries)) {
+        Ok(Some(written)) => {
+            replayed.bytes = written.bytes;
+            progress.written.push(written);
+        }
+        Err(why) if on_damage == OnDamage::Refuse => {
+            replayed.left.insert(directory.to_owned(), why.to_string());
+            // Only its notes lead the next replay to a directory that lacks its name, or let it create one.
+            let is_known = !directories.made.contains_key(&id)
+                && matches!(owner(directory), Ok(Some(topic)) if topic == id.topic);
+            let kept = if is_known { entries } else { all };
+            progress.left.extend(kept.iter().map(copy));
+        }
+        Ok(None) | Err(_) => replayed.skipped.push(directory.to_owned()),
     }
-    Ok(progress)
+    progress
 }
 
 fn entries_of<'a>(

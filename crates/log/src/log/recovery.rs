@@ -5,6 +5,7 @@
 //! write or damage. The [`Cut`] says how many bytes to remove, and whether intact batches seem to follow.
 
 use std::io;
+use std::ops::Range;
 
 use thiserror::Error;
 
@@ -236,9 +237,9 @@ fn find_cut<R: ReadAt + ?Sized>(
                 valid_after: false,
             });
             cut.bytes = at - position + last as u64 + 1;
-            // No valid batch begins at the position itself.
+            // No valid batch begins at the position itself, or in the zeros at the end.
             let from = usize::from(at == position);
-            cut.valid_after = cut.valid_after || holds_batch(ahead, from, next_offset);
+            cut.valid_after = cut.valid_after || holds_batch(ahead, from..last, next_offset);
         }
         let looked_at = at + ahead.len() as u64;
         match window.next_data(looked_at)? {
@@ -248,12 +249,12 @@ fn find_cut<R: ReadAt + ?Sized>(
     }
 }
 
-/// True if a valid batch with later offsets begins at or after `from`. It compares the fixed parts of a header first,
+/// True if a valid batch with later offsets begins at one of the `positions`. It compares the fixed parts of a header first,
 /// so that few positions need a checksum. Records may contain bytes that look like headers, so the number of bytes to
 /// checksum is bounded.
-fn holds_batch(ahead: &[u8], from: usize, next_offset: Offset) -> bool {
+fn holds_batch(ahead: &[u8], positions: Range<usize>, next_offset: Offset) -> bool {
     let mut budget = ahead.len().saturating_mul(8);
-    let candidates = (from..ahead.len()).filter_map(|at| {
+    let candidates = positions.filter_map(|at| {
         let batch = BatchView::first(ahead.get(at..)?).ok()?;
         let header = batch.header();
         let plausible = header.base_offset > next_offset
