@@ -10,6 +10,8 @@ use thiserror::Error;
 
 use super::old_format;
 use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
+use crate::boot::parallel;
+use crate::limits::RECOVERY_THREADS_PER_SHARD;
 use crate::log::files::{MOVED, parse_partition_directory, partition_directory};
 use crate::metadata::{ClusterImage, INCOMPLETE, PartitionInfo, Places, Topic, is_named};
 use crate::node::log_dirs::LogDirs;
@@ -124,12 +126,16 @@ fn visit(
         let path = directory.to_owned();
         PlaceError::Unreadable { path, why }
     };
+    let mut partitions = Vec::new();
     for entry in fs::read_dir(directory).map_err(unreadable)? {
         let path = entry.map_err(unreadable)?.path();
-        let Some(id) = partition_of(&path, image) else {
-            continue;
-        };
-        if old_format::is_in(&path).unwrap_or(false) {
+        partitions.extend(partition_of(&path, image).map(|id| (id, path)));
+    }
+    let are_old = parallel::map(&partitions, RECOVERY_THREADS_PER_SHARD, |(_, path)| {
+        old_format::is_in(path).unwrap_or(false)
+    });
+    for ((id, path), is_old) in partitions.into_iter().zip(are_old) {
+        if is_old {
             return Err(PlaceError::OldFormat { path });
         }
         match found.entry(id) {

@@ -1,6 +1,7 @@
 //! Writes the entries of a partition to its newest segment. The others were synced before their successors were created, and may be
 //! compacted by now.
 
+use std::cmp::Reverse;
 use std::fs;
 use std::io;
 use std::os::unix::fs::{MetadataExt, chown};
@@ -9,9 +10,11 @@ use std::path::{Path, PathBuf};
 use super::paths_in;
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, ReadAt};
+use crate::boot::parallel;
 use crate::io::files::{SINGLE_SYNCS_MAX, overwrite, sync_file_system};
 use crate::io::fs::{WriteFile, sync};
 use crate::io::segment_file::SegmentFile;
+use crate::limits::RECOVERY_THREADS_PER_SHARD;
 use crate::log::files::{
     FileKind, FileName, RECOVERY_POINT, format_recovery_point, parse_recovery_point,
 };
@@ -121,7 +124,7 @@ pub(super) fn complete(data_dir: &Path, all: &[Written]) -> Vec<(PathBuf, String
         && !has(Defect::ReplayIsNotSynced)
         && sync_file_system(data_dir).is_ok();
     // XFS may not have flushed the disk's cache, which the sync of any file does.
-    let (mut is_flushed, mut failed) = (false, Vec::new());
+    let (mut is_flushed, mut durable, mut failed) = (false, Vec::new(), Vec::new());
     for written in all {
         let directory = &written.directory;
         let is_here = directory.parent() == Some(data_dir) && !directory.is_symlink();
@@ -130,11 +133,17 @@ pub(super) fn complete(data_dir: &Path, all: &[Written]) -> Vec<(PathBuf, String
         match unsynced.try_for_each(|path| sync(path)) {
             Ok(()) => {
                 is_flushed |= is_here && !written.segments.is_empty();
-                raise_recovery_point(written);
+                durable.push(written);
             }
             Err(why) => failed.push((directory.clone(), why.to_string())),
         }
     }
+    // A partition may have got entries from several journals.
+    durable.sort_by_key(|it| (&it.directory, Reverse(it.end)));
+    durable.dedup_by_key(|it| &it.directory);
+    parallel::map(&durable, RECOVERY_THREADS_PER_SHARD, |it| {
+        raise_recovery_point(it)
+    });
     failed
 }
 
