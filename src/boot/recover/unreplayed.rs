@@ -26,10 +26,14 @@ impl Recovery<'_> {
             };
             if job.directory.symlink_metadata().is_ok() {
                 // Its recovery is planned already. The replay has told every other cause.
-                if matches!(owner(&job.directory), Ok(None)) && !has_records(&job.directory) {
+                let is_foreign = owner(&job.directory).is_ok_and(|owner| {
+                    owner.map_or_else(|| !has_records(&job.directory), |it| it != id.topic)
+                });
+                if is_foreign {
                     tracing::error!(
                         directory = %job.directory.display(),
-                        "the journal has records of a partition whose directory is empty: stop the broker, and put its files back"
+                        "the journal has records of a partition whose directory is empty or belongs to another topic: unless it is copied \
+                         from its leader, stop the broker and put its files back"
                     );
                 }
             } else if job.has_others {

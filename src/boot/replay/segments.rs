@@ -78,6 +78,12 @@ fn runs_of(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Vec<Run>> {
         .filter_map(|it| FileName::parse(it.file_name()?.to_str()?));
     let logs = names.filter(|name| name.kind == FileKind::Log && !name.deleted);
     let bases: Vec<Offset> = logs.map(|name| name.offset).collect();
+    // Only a truncation removes the newest segment, and it leaves no entries.
+    let newest = entries.last().map(|it| it.target.segment);
+    if let Some(lost) = newest.filter(|it| Some(it) > bases.last()) {
+        let name = FileName::new(lost, FileKind::Log);
+        return Err(io::Error::other(format!("the segment {name} is missing")));
+    }
     let is_open = |run: &&[Entry<'_>]| match has(Defect::ReplayIntoSealed) {
         true => bases.contains(&run[0].target.segment),
         false => bases.last() == Some(&run[0].target.segment),

@@ -116,6 +116,23 @@ fn the_records_wait_for_a_directory_that_is_out_of_sight() {
 }
 
 #[test]
+fn the_records_wait_for_a_segment_that_is_missing() {
+    let Some((mut broker, away)) = killed_without_a_directory() else {
+        return;
+    };
+    let (usual, kept) = (broker.data_dir().join("t-1"), away.with_extension("kept"));
+    fs::rename(&away, &usual).expect("a directory");
+    let segment = segments(&usual).remove(0);
+    fs::rename(&segment, &kept).expect("a segment");
+    let said = replay(&broker.data_dir(), &[]);
+    let notes = String::from_utf8_lossy(&said.stderr);
+    assert!(!said.status.success() && notes.contains("0.log is missing"));
+    fs::rename(kept, segment).expect("a segment");
+    broker.restart();
+    check(&broker, 2, 0..20);
+}
+
+#[test]
 fn an_operator_can_give_up_a_missing_directory() {
     for is_by_command in [false, true] {
         let Some((mut broker, away)) = killed_without_a_directory() else {
