@@ -19,6 +19,7 @@ proofs=(
     JournalIsNotSynced:1
     JournalSyncsLastBlockOnly:1
     JournalLeavesGap:2
+    JournalNeedsNoSpace:1
     CheckpointIsNotSynced:4
     FailedPartitionsFreeTheJournal:7
     TornBlocksCount:4
@@ -27,7 +28,7 @@ proofs=(
     ReplayIsNotSynced:1
     ReplayIntoSealed:35
     WaypointsLackAborts:1
-    ReplayCreatesNoFiles:44
+    ReplayCreatesNoFiles:64
     ReplayRestoresRemoved:64
     DeletionKeepsFirstEntries:22
     TakenNameLosesRecords:29

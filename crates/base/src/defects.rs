@@ -70,6 +70,7 @@ defects! {
     TrimBeforeFiles: "DeleteRecords stores a log start offset before the partition has its files.";
     HandoverKeepsEntries: "A partition moves to another core while the journal of the old one has its records.";
     ReportBeforeSync: "A follower in a stream reports records that are not synced.";
+    JournalNeedsNoSpace: "The journal takes records for which their segment has no space yet.";
 }
 
 impl Defect {

@@ -235,7 +235,8 @@ impl WriteQueue {
         let wants_sync = self.wanted.back().is_some_and(|it| !is_syncing(it));
         let is_needed = wants_sync || self.kept().0 < lane.end_offset;
         // Neither the later write to the segment nor a replay may fail for lack of space.
-        let has_place = u64::from(lane.appended) <= lane.reserved;
+        let has_place =
+            u64::from(lane.appended) <= lane.reserved || has(Defect::JournalNeedsNoSpace);
         let may_precede = self.journal.may_precede_files && lane.appended <= self.journal.bytes_max;
         (is_needed && (has_place || may_precede) && !self.poisoned).then(|| JournalOp {
             segment: lane.segment,
