@@ -9,12 +9,15 @@ use gungraun::{library_benchmark, library_benchmark_group};
 use tokio::runtime::Runtime;
 
 use ringlog::access::Access;
-use ringlog::base::{GenerationId, NodeId, PartitionIndex, ShardId, TopicId, TopicPartition};
+use ringlog::base::{
+    GenerationId, LeaderEpoch, NodeId, Offset, PartitionIndex, ShardId, TopicId, TopicPartition,
+};
 use ringlog::calls::Message;
 use ringlog::calls::shard::{Call, ProduceItem, ProduceJob, ProduceResult, Reply};
 use ringlog::coordinator::{Effect, Machine, ReplyToken};
 use ringlog::group::{
-    Coordinator, Effects, GroupConfig, JoinGroup, Memory, Protocol, Request, Response, SyncGroup,
+    CommitPartition, CommitTopic, Coordinator, Effects, GroupConfig, JoinGroup, Memory,
+    OffsetCommit, Protocol, Request, Response, SyncGroup,
 };
 use ringlog::kraft::Record;
 use ringlog::mesh::{Address, MeshBounds, Receiver, Sender, connect};
@@ -307,7 +310,56 @@ fn metadata_of_10_000_partitions(image: ClusterImage) -> (ClusterImage, Encoded)
     (image, encoded)
 }
 
+/// A coordinator whose groups have committed once, and 10,000 more commits.
+fn commits_to_come(groups: u64) -> (Coordinator, Vec<OffsetCommit>) {
+    let mut coordinator = Coordinator::new(GroupConfig::default(), Memory::default());
+    coordinator.on_loaded(NOW, &mut Effects::new());
+    let commit = |number: u64| OffsetCommit {
+        group_id: format!("invoicing-{}", number % groups),
+        api_version: 9,
+        generation_id: GenerationId(-1),
+        member_id: String::new(),
+        group_instance_id: None,
+        retention_time_ms: -1,
+        topics: vec![CommitTopic {
+            name: "orders".into(),
+            topic_id: TopicId([7; 16]),
+            partitions: vec![CommitPartition {
+                partition: PartitionIndex(0),
+                offset: Offset(number as i64),
+                leader_epoch: LeaderEpoch(0),
+                metadata: None,
+            }],
+        }],
+    };
+    commit_all(&mut coordinator, (0..groups).map(commit).collect());
+    (coordinator, (groups..groups + 10_000).map(commit).collect())
+}
+
+fn commit_all(coordinator: &mut Coordinator, commits: Vec<OffsetCommit>) {
+    for commit in commits {
+        let (request, mut effects) = (Request::OffsetCommit(commit), Effects::new());
+        coordinator.on_request(NOW, request, ReplyToken(0), &mut effects);
+        let answers = answers(coordinator, effects);
+        assert!(matches!(&answers[..], [Response::OffsetCommit(it)] if it == &[ErrorCode::None]));
+    }
+}
+
+#[library_benchmark]
+#[bench::a_thousand_groups(args = (1000), setup = commits_to_come)]
+#[bench::ten_thousand_groups(args = (10_000), setup = commits_to_come)]
+fn offset_commits(input: (Coordinator, Vec<OffsetCommit>)) -> Coordinator {
+    let (mut coordinator, commits) = input;
+    commit_all(&mut coordinator, commits);
+    coordinator
+}
+
 library_benchmark_group!(
     name = cluster_scenarios,
-    benchmarks = [mesh_hop, group_join, metadata_of_10_000_partitions]
+    benchmarks = [
+        mesh_hop,
+        group_join,
+        offset_commits,
+        metadata_of_10_000_partitions
+    ]
 );
