@@ -38,7 +38,7 @@ def run(*command: object) -> str:
 def unmount(at: Path) -> None:
     """The kernel closes the files of a ring some time after its process has ended."""
     for _ in range(600):
-        if subprocess.run(["umount", at], stderr=subprocess.DEVNULL).returncode == 0:
+        if subprocess.run(["umount", at], check=False, stderr=subprocess.DEVNULL).returncode == 0:
             return
         time.sleep(0.1)
     raise Failed(f"{at} is still in use")
