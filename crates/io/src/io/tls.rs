@@ -11,6 +11,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker, ready};
 
+use bytes::Bytes;
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConnection, Connection, ServerConfig, ServerConnection};
 
@@ -27,6 +28,9 @@ use crate::base::ReadAt;
 const CHUNK_BYTES: usize = 64 * 1024;
 /// The bytes that one connection encrypts before others get their turn. That takes about half a millisecond.
 const TURN_BYTES: usize = 512 * 1024;
+/// Unused bytes at the start of a buffer. Large buffers begin at a page, and a record adds 5 to 29 bytes to its text. But on AMD's Zen, a
+/// copy is many times slower if its target is less than 32 bytes further into its page than its source.
+const SKEW_BYTES: usize = 128;
 
 /// A connection, with or without TLS.
 pub enum Channel {
@@ -416,12 +420,12 @@ impl TlsSocket {
             }
             Some(Head::File { file, offset, len }) => {
                 let len = usize::try_from(len).unwrap_or(CHUNK_BYTES).min(CHUNK_BYTES);
-                let mut bytes = vec![0; len];
-                if file.read_at(&mut bytes, offset)? < len {
+                let bytes = &mut vec![0; SKEW_BYTES + len][SKEW_BYTES..];
+                if file.read_at(bytes, offset)? < len {
                     // The file is shorter than the frame's length says, so the connection must end.
                     return Err(io::ErrorKind::UnexpectedEof.into());
                 }
-                taken = self.session.here()?.writer().write(&bytes)?;
+                taken = self.session.here()?.writer().write(bytes)?;
             }
         }
         if taken == 0 {
@@ -437,11 +441,12 @@ impl TlsSocket {
             && session.wants_write()
             && !matches!(self.sender, Sender::Kernel(_))
         {
-            let mut encrypted = Vec::new();
+            let mut encrypted = vec![0; SKEW_BYTES];
             while session.wants_write() {
                 session.write_tls(&mut encrypted)?;
             }
-            self.unsent.push(Piece::Vec(encrypted));
+            self.unsent
+                .push(Piece::Bytes(Bytes::from(encrypted).slice(SKEW_BYTES..)));
         }
         self.socket.poll_send(cx, &mut self.unsent)
     }
