@@ -10,6 +10,7 @@ mod cluster;
 mod inputs;
 mod partition;
 mod spread;
+mod tls;
 mod wire;
 
 use gungraun::{Callgrind, LibraryBenchmarkConfig, main};
@@ -17,6 +18,7 @@ use gungraun::{Callgrind, LibraryBenchmarkConfig, main};
 use cluster::cluster_scenarios;
 use partition::partition_scenarios;
 use spread::spread_scenarios;
+use tls::tls_scenarios;
 use wire::wire_scenarios;
 
 /// The allocator of the broker.
@@ -30,6 +32,7 @@ main!(
         wire_scenarios,
         partition_scenarios,
         spread_scenarios,
-        cluster_scenarios
+        cluster_scenarios,
+        tls_scenarios
     ]
 );

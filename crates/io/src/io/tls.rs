@@ -4,14 +4,16 @@
 //! page cache for that. The handshakes of clients run on another thread: a signature takes up to milliseconds, and every
 //! stranger can ask for one.
 
+#[doc(hidden)]
+pub mod records;
+
 use std::future::{Future, poll_fn};
-use std::io::{self, BufRead, Write};
+use std::io::{self, IoSlice, Write};
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker, ready};
 
-use bytes::Bytes;
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConnection, Connection, ServerConfig, ServerConnection};
 
@@ -20,17 +22,12 @@ use super::executor::give_way;
 use super::kernel_tls::{Handover, KernelSender};
 use super::listener::RawConnection;
 use super::recv_buffer::RecvBuffer;
-use super::send_queue::{Head, Piece, SendQueue};
+use super::send_queue::SendQueue;
 use super::socket::{Socket, SocketCounters};
-use crate::base::ReadAt;
+use records::{decrypt, encrypt};
 
-/// The bytes that are encrypted together, and then sent: a few TLS records.
-const CHUNK_BYTES: usize = 64 * 1024;
 /// The bytes that one connection encrypts before others get their turn. That takes about half a millisecond.
 const TURN_BYTES: usize = 512 * 1024;
-/// Unused bytes at the start of a buffer. Large buffers begin at a page, and a record adds 5 to 29 bytes to its text. But on AMD's Zen, a
-/// copy is many times slower if its target is less than 32 bytes further into its page than its source.
-const SKEW_BYTES: usize = 128;
 
 /// A connection, with or without TLS.
 pub enum Channel {
@@ -59,7 +56,6 @@ impl Channel {
                     .map_err(io::Error::other)?
                     .into(),
             )),
-            unsent: SendQueue::new(),
         })))
     }
 
@@ -69,7 +65,6 @@ impl Channel {
             socket,
             sender: Sender::Session,
             session: Session::Here(Box::new(session.into())),
-            unsent: SendQueue::new(),
         }))
     }
 
@@ -79,7 +74,6 @@ impl Channel {
             socket,
             sender: Sender::Session,
             session: Session::Here(Box::new(session.into())),
-            unsent: SendQueue::new(),
         });
         while tls.session.is_handshaking() {
             poll_fn(|cx| tls.poll_unsent(cx)).await?;
@@ -156,7 +150,7 @@ impl Channel {
     pub fn has_unsent(&self) -> bool {
         match self {
             Channel::Plain(_) => false,
-            Channel::Tls(tls) => !tls.unsent.is_empty(),
+            Channel::Tls(tls) => tls.has_unsent(),
         }
     }
 
@@ -171,7 +165,9 @@ impl Channel {
                     tls.socket.end_sending();
                 }
                 // The socket takes nothing more.
-                tls.unsent = SendQueue::new();
+                if let Ok(session) = tls.session.here() {
+                    while session.write_tls(&mut io::sink()).is_ok_and(|it| it > 0) {}
+                }
             }
         }
     }
@@ -219,7 +215,6 @@ impl Detached {
             socket,
             session: Session::Here(session),
             sender,
-            unsent: SendQueue::new(),
         }))
     }
 }
@@ -228,8 +223,6 @@ pub struct TlsSocket {
     socket: Socket,
     session: Session,
     sender: Sender,
-    /// Encrypted bytes that the socket has not taken yet.
-    unsent: SendQueue,
 }
 
 /// Who encrypts what the connection sends.
@@ -292,37 +285,6 @@ impl Session {
     }
 }
 
-/// Decrypts received bytes for `take`. Returns the number of decrypted bytes, and true if the peer has ended the
-/// session.
-fn decrypt(
-    session: &mut Connection,
-    mut bytes: &[u8],
-    mut take: impl FnMut(&[u8]),
-) -> io::Result<(usize, bool)> {
-    let mut decrypted = 0;
-    while !bytes.is_empty() {
-        if session.read_tls(&mut bytes)? == 0 {
-            return Ok((decrypted, true));
-        }
-        let state = session.process_new_packets();
-        let state = state.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
-        let mut left = state.plaintext_bytes_to_read();
-        while left > 0 {
-            let mut reader = session.reader();
-            let piece = reader.fill_buf()?;
-            take(piece);
-            let len = piece.len();
-            reader.consume(len);
-            decrypted += len;
-            left = left.saturating_sub(len.max(1));
-        }
-        if state.peer_has_closed() {
-            return Ok((decrypted, true));
-        }
-    }
-    Ok((decrypted, false))
-}
-
 impl TlsSocket {
     fn poll_recv(
         &mut self,
@@ -378,7 +340,7 @@ impl TlsSocket {
         if let (Sender::Undecided(handover), Session::Here(session)) = (&self.sender, &self.session)
             && !session.is_handshaking()
         {
-            let is_idle = !session.wants_write() && self.unsent.is_empty();
+            let is_idle = !session.wants_write();
             let kernel =
                 is_idle.then(|| KernelSender::begin(cx, &mut self.socket, session, handover));
             self.sender = kernel.flatten().map_or(Sender::Session, Sender::Kernel);
@@ -399,56 +361,26 @@ impl TlsSocket {
                 give_way(cx);
                 return Poll::Pending;
             }
-            turn += self.encrypt(queue)?;
+            turn += encrypt(self.session.here()?, queue)?;
         }
     }
 
-    /// Encrypts the next bytes of the queue, and returns their number.
-    fn encrypt(&mut self, queue: &mut SendQueue) -> io::Result<usize> {
-        let mut taken = 0;
-        match queue.head() {
-            None => return Ok(0),
-            Some(Head::Memory) => {
-                for bytes in queue.front_memory() {
-                    let len = bytes.len().min(CHUNK_BYTES - taken);
-                    let written = self.session.here()?.writer().write(&bytes[..len])?;
-                    taken += written;
-                    if written < bytes.len() {
-                        break;
-                    }
-                }
-            }
-            Some(Head::File { file, offset, len }) => {
-                let len = usize::try_from(len).unwrap_or(CHUNK_BYTES).min(CHUNK_BYTES);
-                let bytes = &mut vec![0; SKEW_BYTES + len][SKEW_BYTES..];
-                if file.read_at(bytes, offset)? < len {
-                    // The file is shorter than the frame's length says, so the connection must end.
-                    return Err(io::ErrorKind::UnexpectedEof.into());
-                }
-                taken = self.session.here()?.writer().write(bytes)?;
-            }
-        }
-        if taken == 0 {
-            return Err(io::ErrorKind::WriteZero.into());
-        }
-        queue.advance(taken as u64);
-        Ok(taken)
-    }
-
-    /// Sends what the session has encrypted.
-    fn poll_unsent(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if let Session::Here(session) = &mut self.session
-            && session.wants_write()
+    /// True if the session has records for the socket.
+    fn has_unsent(&self) -> bool {
+        matches!(&self.session, Session::Here(session) if session.wants_write())
             && !matches!(self.sender, Sender::Kernel(_))
-        {
-            let mut encrypted = vec![0; SKEW_BYTES];
-            while session.wants_write() {
-                session.write_tls(&mut encrypted)?;
-            }
-            self.unsent
-                .push(Piece::Bytes(Bytes::from(encrypted).slice(SKEW_BYTES..)));
+    }
+
+    /// Sends what the session has encrypted, from its own buffers.
+    fn poll_unsent(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        while self.has_unsent() {
+            let socket = &mut self.socket;
+            match self.session.here()?.write_tls(&mut Outlet { socket, cx }) {
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Poll::Pending,
+                sent => sent?,
+            };
         }
-        self.socket.poll_send(cx, &mut self.unsent)
+        Poll::Ready(Ok(()))
     }
 
     /// Ends the session as far as the socket has room. Some clients report an error otherwise.
@@ -467,5 +399,28 @@ impl TlsSocket {
 impl Drop for TlsSocket {
     fn drop(&mut self) {
         self.say_goodbye();
+    }
+}
+
+/// A socket as rustls wants it. If it is full, the task is woken when there is room.
+struct Outlet<'a, 'cx> {
+    socket: &'a mut Socket,
+    cx: &'a mut Context<'cx>,
+}
+
+impl Write for Outlet<'_, '_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.write_vectored(&[IoSlice::new(bytes)])
+    }
+
+    fn write_vectored(&mut self, parts: &[IoSlice<'_>]) -> io::Result<usize> {
+        match self.socket.poll_send_parts(self.cx, parts) {
+            Poll::Ready(sent) => sent,
+            Poll::Pending => Err(io::ErrorKind::WouldBlock.into()),
+        }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
     }
 }

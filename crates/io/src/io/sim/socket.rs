@@ -1,7 +1,7 @@
 //! A simulated connection of a shard or a client.
 
 use std::fmt;
-use std::io;
+use std::io::{self, IoSlice};
 use std::net::SocketAddr;
 use std::os::fd::RawFd;
 use std::task::{Context, Poll, ready};
@@ -87,6 +87,18 @@ impl Socket {
             self.counters.sent_from_memory += sent - of_chunks;
         }
         Poll::Ready(Ok(()))
+    }
+
+    /// Sends once, from buffers that the caller keeps. Returns the number of bytes that the socket has taken.
+    pub(in crate::io) fn poll_send_parts(
+        &mut self,
+        cx: &mut Context<'_>,
+        parts: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let first = parts.first().map_or(&[][..], |it| it);
+        let sent = ready!(self.end().poll_send(cx, first))?;
+        self.counters.sent_from_memory += sent as u64;
+        Poll::Ready(Ok(sent))
     }
 
     /// Fails, because a simulated connection has no descriptor.

@@ -3,7 +3,7 @@
 //! Memory is sent by one sendmsg with several buffers. A file range is sent by sendfile from the page cache. Neither
 //! call blocks: a full socket returns at once.
 
-use std::io;
+use std::io::{self, IoSlice};
 use std::os::fd::RawFd;
 
 use crate::io::segment_file::SegmentFile;
@@ -59,16 +59,9 @@ pub(super) fn send_front(
 }
 
 fn send_memory(fd: RawFd, queue: &SendQueue) -> io::Result<u64> {
-    let mut parts = [libc::iovec {
-        iov_base: std::ptr::null_mut(),
-        iov_len: 0,
-    }; GATHER_MAX];
-    let mut count = 0;
+    let (mut parts, mut count) = ([IoSlice::new(&[]); GATHER_MAX], 0);
     for (part, bytes) in parts.iter_mut().zip(queue.front_memory()) {
-        *part = libc::iovec {
-            iov_base: bytes.as_ptr().cast_mut().cast(),
-            iov_len: bytes.len(),
-        };
+        *part = IoSlice::new(bytes);
         count += 1;
     }
     // Hold a header back until the file range that follows, so that they share packets.
@@ -77,11 +70,16 @@ fn send_memory(fd: RawFd, queue: &SendQueue) -> io::Result<u64> {
     } else {
         0
     };
+    send_parts(fd, &parts[..count], more)
+}
+
+pub(super) fn send_parts(fd: RawFd, parts: &[IoSlice<'_>], more: libc::c_int) -> io::Result<u64> {
     // SAFETY: all zeros are a valid msghdr: a message without name, parts and control data.
     let mut message: libc::msghdr = unsafe { std::mem::zeroed() };
-    message.msg_iov = parts.as_mut_ptr();
+    // An `IoSlice` is an `iovec`.
+    message.msg_iov = parts.as_ptr().cast_mut().cast();
     // The type differs between glibc and musl.
-    message.msg_iovlen = count as _;
+    message.msg_iovlen = parts.len() as _;
     let flags = libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL | more;
     // SAFETY: the message, its parts and the bytes they point to live across the call, which only
     // reads them.

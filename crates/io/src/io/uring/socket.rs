@@ -5,7 +5,7 @@
 
 use std::cell::RefCell;
 use std::fmt;
-use std::io;
+use std::io::{self, IoSlice};
 use std::net::SocketAddr;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::task::{Context, Poll, ready};
@@ -13,7 +13,7 @@ use std::task::{Context, Poll, ready};
 use super::executor::give_way;
 use super::listener::RawConnection;
 use super::readiness::Readiness;
-use super::sendfile::{Attempt, send_front};
+use super::sendfile::{Attempt, send_front, send_parts};
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::SendQueue;
 pub use crate::io::traffic::SocketCounters;
@@ -169,12 +169,24 @@ impl Socket {
         Poll::Ready(Ok(()))
     }
 
-    /// Makes another system call on the sending side. If that finds the socket full, it is repeated when there is room.
-    pub(in crate::io) fn poll_call(
+    /// Sends once, from buffers that the caller keeps. Returns the number of bytes that the socket has taken.
+    pub(in crate::io) fn poll_send_parts(
         &mut self,
         cx: &mut Context<'_>,
-        call: impl Fn(RawFd) -> io::Result<()>,
-    ) -> Poll<io::Result<()>> {
+        parts: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let sent = ready!(self.poll_call(cx, |fd| send_parts(fd, parts, 0)))?;
+        self.counters.send_calls += 1;
+        self.counters.sent_from_memory += sent;
+        Poll::Ready(Ok(sent as usize))
+    }
+
+    /// Makes another system call on the sending side. If that finds the socket full, it is repeated when there is room.
+    pub(in crate::io) fn poll_call<T>(
+        &mut self,
+        cx: &mut Context<'_>,
+        call: impl Fn(RawFd) -> io::Result<T>,
+    ) -> Poll<io::Result<T>> {
         loop {
             if self.full {
                 ready!(self.readiness.poll_writable(cx))?;
@@ -182,6 +194,7 @@ impl Socket {
             }
             match call(self.fd.as_raw_fd()) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => self.full = true,
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 result => return Poll::Ready(result),
             }
         }
