@@ -85,19 +85,19 @@ impl Partition {
         token: u64,
         out: &mut Effects,
     ) -> Result<Appended, AppendError> {
-        if let Err(error) = self.check_open(acks) {
-            if error == AppendError::NotEnoughReplicas {
-                self.postponed.note(batch, &self.log);
+        if let Err(error) = self.check_open(acks).and_then(|()| self.check_place(batch)) {
+            if !matches!(error, AppendError::Unavailable(_)) {
+                self.postponed.note(batch, error, &self.log);
             }
             return Err(error);
         }
-        // A retry needs no place. If it were refused while smaller batches are accepted, the log would soon forget it.
-        if !self.writes.has_place(batch.size_bytes) && !self.log.has_stored(batch) {
-            return Err(AppendError::NoSpace);
+        if let Some(error) = self.postponed.overtaken(batch, &self.log) {
+            return Err(error);
         }
         let appended = self.log.append(now, batch, self.leader_epoch);
         match appended.map_err(|error| self.refused(batch, error))? {
             Append::Planned(plan) => {
+                self.postponed.end(batch);
                 if batch.transactional {
                     let first = &mut self.transactions.first_unstable;
                     first.get_or_insert(plan.base_offset);
@@ -118,9 +118,15 @@ impl Partition {
     /// A batch that has only overtaken a postponed one gets the same error as that one.
     fn refused(&self, batch: &BatchInfo, error: log::AppendError) -> AppendError {
         let is_out_of_order = error.code() == ErrorCode::OutOfOrderSequenceNumber;
-        match is_out_of_order && self.postponed.precedes(batch, &self.log) {
-            true => AppendError::NotEnoughReplicas,
-            false => error.into(),
+        let awaited = self.postponed.awaited(batch, &self.log);
+        awaited.filter(|_| is_out_of_order).unwrap_or(error.into())
+    }
+
+    /// A retry needs no place. If it were refused while smaller batches are accepted, the log would soon forget it.
+    fn check_place(&self, batch: &BatchInfo) -> Result<(), AppendError> {
+        match self.writes.has_place(batch.size_bytes) || self.log.has_stored(batch) {
+            true => Ok(()),
+            false => Err(AppendError::NoSpace),
         }
     }
 

@@ -1,31 +1,49 @@
-//! The batches that producers must send again, because too few replicas were in sync.
+//! The batches that producers must send again, because the partition could not take them for a while.
 //!
-//! The ISR may grow between two requests in flight. The second batch is then out of order, and librdkafka answers that error
+//! That may end between two requests in flight. The second batch is then out of order, and librdkafka answers that error
 //! with a new epoch. It sends all batches without an answer again in that epoch, so those that a log has already are doubled.
+//! A new producer may begin with any sequence number. Its second batch would be stored, and librdkafka would report both as delivered.
 
 use std::collections::BTreeMap;
 
+use super::AppendError;
 use crate::base::ProducerId;
 use crate::limits::POSTPONED_PRODUCERS_MAX;
 use crate::log::{BatchInfo, Log};
 
 /// For each producer, the refused batch that would have continued its sequence.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Postponed(BTreeMap<ProducerId, BatchInfo>);
+pub(super) struct Postponed(BTreeMap<ProducerId, (BatchInfo, AppendError)>);
 
 impl Postponed {
-    pub(super) fn note(&mut self, batch: &BatchInfo, log: &Log) {
-        if batch.has_producer() && log.is_next(batch) {
+    pub(super) fn note(&mut self, batch: &BatchInfo, error: AppendError, log: &Log) {
+        if batch.has_producer() && log.is_next(batch) && self.overtaken(batch, log).is_none() {
             if self.0.len() >= POSTPONED_PRODUCERS_MAX {
                 self.0.clear();
             }
-            self.0.insert(batch.producer_id, *batch);
+            self.0.insert(batch.producer_id, (*batch, error));
         }
     }
 
-    /// True if the log still waits for a refused batch of the same producer and epoch.
-    pub(super) fn precedes(&self, batch: &BatchInfo, log: &Log) -> bool {
-        let refused = self.0.get(&batch.producer_id);
-        refused.is_some_and(|it| it.producer_epoch == batch.producer_epoch && log.is_next(it))
+    /// The error of a refused batch of the same producer and epoch, if the log still waits for that one.
+    pub(super) fn awaited(&self, batch: &BatchInfo, log: &Log) -> Option<AppendError> {
+        let (refused, error) = self.0.get(&batch.producer_id)?;
+        (refused.producer_epoch == batch.producer_epoch && log.is_next(refused)).then_some(*error)
+    }
+
+    /// The same for a later batch that the log would take, because it does not know the producer.
+    #[inline]
+    pub(super) fn overtaken(&self, batch: &BatchInfo, log: &Log) -> Option<AppendError> {
+        let (refused, _) = self.0.get(&batch.producer_id)?;
+        let overtakes = refused.base_sequence < batch.base_sequence && log.is_next(batch);
+        self.awaited(batch, log).filter(|_| overtakes)
+    }
+
+    /// The log has taken a batch of this producer. It may forget the producer later, and must not wait again then.
+    #[inline]
+    pub(super) fn end(&mut self, batch: &BatchInfo) {
+        if !self.0.is_empty() {
+            self.0.remove(&batch.producer_id);
+        }
     }
 }

@@ -104,6 +104,7 @@ impl Partition {
         if epoch < self.leader_epoch || (epoch == self.leader_epoch && !self.leads()) {
             return;
         }
+        self.postponed = Default::default(); // The next leader gets those batches.
         if let Some(truncating) = &mut self.truncating {
             truncating.leads_next.take_if(|next| *next <= epoch);
         }

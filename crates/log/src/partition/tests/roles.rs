@@ -158,6 +158,30 @@ fn a_batch_behind_one_without_enough_replicas_is_not_out_of_order() {
 }
 
 #[test]
+fn the_second_batch_of_a_new_producer_waits_for_its_first() {
+    let config = LogConfig {
+        min_insync_replicas: 2,
+        ..LogConfig::default()
+    };
+    let mut bench = Bench::with_replicas(config, &[true]);
+    let few = Some(ErrorCode::NotEnoughReplicas);
+    let steps = [
+        (false, 0, few),
+        (false, 1, few),
+        (true, 1, few),
+        (true, 2, few),
+        (true, 0, None),
+        (true, 1, None),
+    ];
+    for (epoch, (is_in_sync, sequence, expected)) in (1..).zip(steps) {
+        let (partition, out) = (&mut bench.partition, &mut bench.out);
+        partition.set_replicas(now(), others(epoch, &[is_in_sync]), out);
+        let error = bench.append_again(sequence, Acks::All, 9).err();
+        assert_eq!(error.map(|it| it.code()), expected, "step {epoch}");
+    }
+}
+
+#[test]
 fn acks_all_needs_enough_replicas() {
     let config = LogConfig {
         min_insync_replicas: 2,
