@@ -19,6 +19,7 @@ pub(crate) mod users;
 
 use std::io;
 use std::net::TcpListener;
+use std::path::Path;
 use std::sync::Arc;
 
 use thiserror::Error;
@@ -325,15 +326,15 @@ fn warn_of_indirect(data_dirs: &DataDirs) {
 
 fn replay_journals(data_dirs: &DataDirs, threads: usize) -> Result<(), BootError> {
     let paths: Vec<_> = data_dirs.iter().map(|it| &*it.path).collect();
-    for path in &paths {
-        let began = clock::now().mono;
-        let Some(replayed) = replay::replay(path, &paths, threads, replay::OnDamage::Refuse)?
-        else {
-            continue;
+    let mut last = clock::now().mono;
+    let report = |path: &Path, replayed: Option<replay::Replayed>| {
+        let began = std::mem::replace(&mut last, clock::now().mono);
+        let Some(replayed) = replayed else {
+            return;
         };
         tracing::info!(
             directory = %path.display(), partitions = replayed.partitions, bytes = replayed.bytes,
-            deleted = replayed.absent, ms = clock::now().mono.0 - began.0, "replayed the journal"
+            deleted = replayed.absent, ms = last.0 - began.0, "replayed the journal"
         );
         for (directory, why) in &replayed.left {
             tracing::error!(
@@ -347,8 +348,13 @@ fn replay_journals(data_dirs: &DataDirs, threads: usize) -> Result<(), BootError
                 "the journal had records of a partition that has gone on without them: they are lost"
             );
         }
-    }
-    Ok(())
+    };
+    Ok(replay::replay(
+        &paths,
+        threads,
+        replay::OnDamage::Refuse,
+        report,
+    )?)
 }
 
 /// Recovers all partitions of this node.
@@ -482,8 +488,16 @@ fn warn_of_lost(log_dirs: &LogDirs, image: &ClusterImage, places: &Places) -> bo
     if let Some(first) = emptied.first() {
         tracing::warn!(
             partitions = emptied.len(), %first,
-            "partitions begin empty: they had records, but their directories are missing. Unless you removed them on \
-             purpose, stop the broker and restore them"
+            "partitions begin empty: they had records, but their directories are missing. Unless other replicas have the \
+             records, or you removed them on purpose, stop the broker and restore them"
+        );
+    }
+    let hasty = places::moved_after_crash(log_dirs, image, places);
+    if let Some(first) = hasty.first() {
+        tracing::error!(
+            partitions = hasty.len(), %first,
+            "partitions were moved after a crash, and their former data directory is not in log.dirs: unless `ringlog log replay` has \
+             run there, they may lack their newest records. Stop the broker before they get new ones, and add that directory again"
         );
     }
     let lost = image.lost(places);

@@ -71,6 +71,15 @@ defects! {
     HandoverKeepsEntries: "A partition moves to another core while the journal of the old one has its records.";
     ReportBeforeSync: "A follower in a stream reports records that are not synced.";
     JournalNeedsNoSpace: "The journal takes records for which their segment has no space yet.";
+    MoveKeepsEntries: "A partition moves to another data directory while the journal of the old one has its records.";
+    ReplayPassesDamage: "A replay goes on although a durable block is damaged.";
+    ReplayMissesFiles: "A replay goes on although a file of the journal is missing.";
+    ReplayMissesFolder: "A start goes on although the journal's folder is missing.";
+    MissingIsDeleted: "A replay takes a partition without a directory for deleted.";
+    MissingIsSealed: "A replay takes a newest segment that is missing for a sealed one.";
+    ReplayOverwritesOthers: "A replay writes an entry over another intact batch.";
+    ReplayLeavesGap: "A replay writes entries to a segment that lacks the batch before them.";
+    EntriesProveNothing: "A replay does not raise the recovery points.";
 }
 
 impl Defect {

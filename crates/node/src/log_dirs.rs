@@ -26,6 +26,7 @@ pub struct LogDir {
     #[doc(hidden)]
     pub journal_folder: JournalFolder,
     unreplayed: Mutex<BTreeSet<TopicPartition>>,
+    leftovers: Mutex<Vec<PathBuf>>,
     has_failed: AtomicBool,
     is_gone: AtomicBool,
     is_left_open: AtomicBool,
@@ -50,6 +51,7 @@ impl LogDir {
             checkpoints: Checkpoints::read(path, was_clean),
             unreplayed: Mutex::new(journal_folder::left(path)),
             journal_folder: JournalFolder::of(path),
+            leftovers: Mutex::default(),
             has_failed: AtomicBool::new(false),
             is_gone: AtomicBool::new(false),
             is_left_open: AtomicBool::new(false),
@@ -69,6 +71,14 @@ impl LogDir {
         remove_file(&journal_folder::left_file(&self.path, id))?;
         self.unreplayed().remove(&id);
         Ok(())
+    }
+
+    /// The directories of deleted topics that the start has found, until a shard removes them.
+    #[doc(hidden)]
+    pub fn leftovers(&self) -> MutexGuard<'_, Vec<PathBuf>> {
+        self.leftovers
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Its path for clients.
@@ -191,6 +201,12 @@ impl LogDirs {
 
     pub fn iter(&self) -> impl Iterator<Item = &Arc<LogDir>> {
         self.all.iter()
+    }
+
+    /// The directory in which the start has left entries of a partition for the next replay, if any.
+    #[doc(hidden)]
+    pub fn with_unreplayed(&self, id: TopicPartition) -> Option<&Arc<LogDir>> {
+        self.iter().find(|it| it.unreplayed().contains(&id))
     }
 
     /// The replicas that lack records which they once had. They must not be elected before they have copied them again.

@@ -64,6 +64,7 @@ use crate::node::log_dirs::{LogDir, LogDirs};
 use crate::partition::{Effects, Partition};
 use crate::shard::partitions::settings::log_config;
 use crate::shard::start::RecoveredPartition;
+use crate::shard::storage::files::{has_records, owner};
 use partition::Found;
 use refusal::Refusal;
 
@@ -257,13 +258,19 @@ impl Recovery<'_> {
                 continue;
             };
             if is_deleted_directory(&name) {
-                remove_deleted(&entry.path());
+                // Thousands would hold up the start. But a replica that may return must not find that of an earlier one.
+                match owner(&entry.path()) {
+                    Ok(Some(topic)) if self.image.topic_by_id(topic).is_none() => {
+                        log_dir.leftovers().push(entry.path());
+                    }
+                    _ => remove_deleted(&entry.path()),
+                }
                 continue;
             }
             if let Some((topic, index)) = parse_future_directory(&name) {
                 let job = self.job(topic, index);
                 let is_lost = job.as_ref().is_some_and(|job| !job.directory.exists());
-                if is_lost && places::has_records(&entry.path()) {
+                if is_lost && has_records(&entry.path()) {
                     keep_copy(&entry.path(), topic, index)?;
                 } else if job.is_some() || self.image.topic(topic).is_none() {
                     remove_deleted(&entry.path());
@@ -360,11 +367,7 @@ impl Recovery<'_> {
         if topic.is_some_and(|topic| topic.is_tiered()) {
             return Some(self.offline(job)); // Its files stay as Kafka has left them. Its shard logs why.
         }
-        let found = match self
-            .log_dirs
-            .iter()
-            .find(|it| it.unreplayed().contains(&job.id))
-        {
+        let found = match self.log_dirs.with_unreplayed(job.id) {
             Some(log_dir) => Err(Refusal::Unreplayed(log_dir.path.display().to_string())),
             None => partition::recover(job, self.now),
         };

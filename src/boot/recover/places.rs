@@ -15,7 +15,7 @@ use crate::limits::RECOVERY_THREADS_PER_SHARD;
 use crate::log::files::{MOVED, parse_partition_directory, partition_directory};
 use crate::metadata::{ClusterImage, INCOMPLETE, PartitionInfo, Places, Topic, is_named};
 use crate::node::log_dirs::LogDirs;
-use crate::shard::storage::files::owner;
+use crate::shard::storage::files::{has_records, owner};
 
 /// The reasons why a partition has no clear place.
 #[derive(Debug, Error)]
@@ -66,7 +66,7 @@ pub fn find<'p>(
 /// The partitions that had records at the last checkpoint, and now begin without a directory.
 pub fn emptied(log_dirs: &LogDirs, image: &ClusterImage, places: &Places) -> Vec<String> {
     let is_offline = |id, info: &PartitionInfo| {
-        info.replicas.len() == 1 && log_dirs.iter().any(|it| it.unreplayed().contains(&id))
+        info.replicas.len() == 1 && log_dirs.with_unreplayed(id).is_some()
     };
     let emptied = replicas(image)
         .filter(|(topic, id, _)| !places.contains_key(id) && had_records(log_dirs, topic, *id));
@@ -74,6 +74,21 @@ pub fn emptied(log_dirs: &LogDirs, image: &ClusterImage, places: &Places) -> Vec
         .filter(|(_, id, info)| !is_offline(*id, info))
         .map(|(topic, id, _)| partition_directory(&topic.name, id.partition))
         .collect()
+}
+
+/// The partitions that have left a data directory which is missing now, and whose journal may have records of them.
+pub(crate) fn moved_after_crash(
+    log_dirs: &LogDirs,
+    image: &ClusterImage,
+    places: &Places,
+) -> Vec<String> {
+    let has_crashed = log_dirs.iter().any(|it| !it.was_clean);
+    let moved = replicas(image).filter(|(_, id, info)| {
+        let is_here = places.get(id).is_some_and(|it| !log_dirs.lacks(*it));
+        has_crashed && is_here && log_dirs.lacks(info.directory)
+    });
+    let names = moved.map(|(topic, id, _)| partition_directory(&topic.name, id.partition));
+    names.collect()
 }
 
 /// Finds the replicas in a cluster that have lost their files, or have not finished to copy them again. A partition without other
@@ -184,17 +199,6 @@ fn partition_of(path: &Path, image: &ClusterImage) -> Option<TopicPartition> {
 /// True if the partition has moved from here to another data directory.
 pub(crate) fn was_moved(directory: &Path) -> bool {
     directory.join(MOVED).exists()
-}
-
-/// True if a segment has bytes, or if the files cannot be read.
-pub(crate) fn has_records(directory: &Path) -> bool {
-    let is_filled = |entry: io::Result<fs::DirEntry>| {
-        entry.is_ok_and(|entry| {
-            let is_log = entry.path().extension().is_some_and(|it| it == "log");
-            is_log && entry.metadata().is_ok_and(|file| file.len() > 0)
-        })
-    };
-    fs::read_dir(directory).map_or(true, |mut entries| entries.any(is_filled))
 }
 
 /// False if the directory belongs to a deleted topic with the same name.

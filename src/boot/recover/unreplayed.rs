@@ -3,10 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use super::places::has_records;
 use super::{Job, Recovery};
 use crate::base::TopicPartition;
-use crate::shard::storage::files::owner;
+use crate::shard::storage::files::{has_records, owner};
 
 impl Recovery<'_> {
     /// Removes the entries of deleted partitions. Returns the partitions that have to stay offline, although they have no directory.
@@ -40,8 +39,8 @@ impl Recovery<'_> {
                 self.note_incomplete(&job);
                 tracing::error!(
                     directory = %job.directory.display(),
-                    "the journal has records of a partition whose directory is missing: it is copied from another replica. If none \
-                     has them, stop the broker and put the directory back"
+                    "the journal has records of a partition whose directory is missing: it is copied as soon as another replica \
+                     leads. If none has them, stop the broker before that, and put the directory back"
                 );
             } else {
                 tracing::error!(
@@ -58,8 +57,11 @@ impl Recovery<'_> {
     /// If that fails, the next start tries again.
     fn forget_unreplayed(&self, id: TopicPartition) {
         for log_dir in self.log_dirs.iter() {
-            if log_dir.unreplayed().contains(&id) {
-                let _ = log_dir.forget_unreplayed(id);
+            if log_dir.unreplayed().contains(&id) && log_dir.forget_unreplayed(id).is_ok() {
+                tracing::warn!(
+                    topic_id = %id.topic, partition = %id.partition,
+                    "removed the journal's records of a partition that does not exist here"
+                );
             }
         }
     }

@@ -6,12 +6,13 @@ use std::path::{Path, PathBuf};
 
 use super::paths_in;
 use crate::base::{PartitionIndex, TopicPartition};
-use crate::boot::recover::places::{has_records, was_moved};
+use crate::boot::recover::places::was_moved;
 use crate::log::files::{
-    PARTITION_METADATA, parse_deleted_directory, parse_partition_directory, partition_directory,
+    JOURNAL_FOLDER, PARTITION_METADATA, parse_deleted_directory, parse_partition_directory,
+    partition_directory,
 };
 use crate::log::journal::{NameHash, Target};
-use crate::shard::storage::files::owner;
+use crate::shard::storage::files::{has_records, owner};
 
 #[derive(Default)]
 pub(super) struct Directories {
@@ -23,6 +24,8 @@ pub(super) struct Directories {
     pub made: BTreeMap<TopicPartition, Option<PathBuf>>,
     /// Those in which a sync has failed, with the reasons. A second one would succeed without saving anything.
     pub failed: BTreeMap<PathBuf, String>,
+    /// The data directories whose own journals are not replayed yet.
+    pub later: Vec<PathBuf>,
 }
 
 impl Directories {
@@ -46,6 +49,12 @@ impl Directories {
             }
         }
         Ok(all)
+    }
+
+    /// True if the journal beside this directory may have newer entries for it.
+    pub(super) fn is_for_later(&self, directory: &Path) -> bool {
+        let mut later = self.later.iter();
+        later.any(|it| directory.parent() == Some(it) && it.join(JOURNAL_FOLDER).exists())
     }
 
     /// The directory of an entry's partition. It comes with an error if only its name shows that, if it has failed, or if

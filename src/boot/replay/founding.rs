@@ -10,7 +10,6 @@ use super::{OnDamage, ReplayError, Replayed, at, paths_in};
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicId, TopicPartition};
 use crate::boot::recover::nameless::interim_name;
-use crate::boot::recover::places::has_records;
 use crate::limits::FOUNDED_TOGETHER_MAX;
 use crate::log::files::{
     CLEANER_OFFSETS, FileKind, FileName, LOG_START_OFFSETS, format_leader_epochs,
@@ -18,7 +17,7 @@ use crate::log::files::{
 };
 use crate::log::journal::{Entry, Target};
 use crate::node::log_dirs::LogDir;
-use crate::shard::storage::files::{Site, found, owner};
+use crate::shard::storage::files::{Site, found, has_records, owner};
 
 /// A partition whose files are missing or incomplete, because the broker has ended before it had made them.
 pub(super) struct Unfounded {

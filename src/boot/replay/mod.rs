@@ -7,6 +7,7 @@
 //! A new partition may have entries and no files. [`founding`] creates them.
 
 mod directories;
+mod fit;
 mod founding;
 mod segments;
 
@@ -17,6 +18,7 @@ use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
+use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicPartition};
 use crate::boot::parallel;
 use crate::boot::recover::nameless;
@@ -80,6 +82,18 @@ pub(crate) struct Replayed {
     pub left: BTreeMap<PathBuf, String>,
     /// The directories of new partitions whose names other topics have. Only a start knows which of the two is deleted.
     pub nameless: Vec<PathBuf>,
+    /// Some entries wait for the replay of another data directory.
+    is_unfinished: bool,
+}
+
+impl Replayed {
+    fn add(&mut self, other: Replayed) {
+        self.bytes += other.bytes;
+        self.absent += other.absent;
+        self.missing.extend(other.missing);
+        self.skipped.extend(other.skipped);
+        self.left.extend(other.left);
+    }
 }
 
 /// The work on some files, until it is durable.
@@ -92,6 +106,8 @@ struct Progress {
     unfounded: Vec<Unfounded>,
     /// The files with notes, and the numbers of their laps.
     noted: Vec<(Offset, PathBuf)>,
+    /// The files without notes, and without entries that stay.
+    spare: Vec<PathBuf>,
     replayed: Replayed,
 }
 
@@ -101,12 +117,9 @@ impl Progress {
         self.left.extend(other.left);
         self.unfounded.extend(other.unfounded);
         self.noted.extend(other.noted);
-        let (all, part) = (&mut self.replayed, other.replayed);
-        all.bytes += part.bytes;
-        all.absent += part.absent;
-        all.missing.extend(part.missing);
-        all.skipped.extend(part.skipped);
-        all.left.extend(part.left);
+        self.spare.extend(other.spare);
+        self.replayed.is_unfinished |= other.replayed.is_unfinished;
+        self.replayed.add(other.replayed);
     }
 }
 
@@ -117,11 +130,39 @@ fn at(path: &Path) -> impl Fn(io::Error) -> ReplayError {
     }
 }
 
-/// Replays the journals of a data directory. `None` if it has none. `others` are the data directories to which an operator may have
-/// moved its partitions. The caller has locked them all.
+/// Replays the journals of all data directories, which the caller has locked. `report` gets the result for each one that has journals.
+///
+/// An operator may have moved a partition, and started the broker without its old data directory. So the journal beside a partition
+/// is the newer one, and comes first.
 pub(crate) fn replay(
+    data_dirs: &[&Path],
+    threads: usize,
+    on_damage: OnDamage,
+    mut report: impl FnMut(&Path, Option<Replayed>),
+) -> Result<(), ReplayError> {
+    let mut unfinished = Vec::new();
+    for (at, &data_dir) in data_dirs.iter().enumerate() {
+        let later = &data_dirs[at + 1..];
+        match replay_one(data_dir, data_dirs, later, threads, on_damage)? {
+            Some(first) if first.is_unfinished => unfinished.push((data_dir, first)),
+            replayed => report(data_dir, replayed),
+        }
+    }
+    for (data_dir, first) in unfinished {
+        let rest = replay_one(data_dir, data_dirs, &[], threads, on_damage)?;
+        let mut all = rest.unwrap_or_default();
+        all.partitions += first.partitions;
+        all.add(first);
+        report(data_dir, Some(all));
+    }
+    Ok(())
+}
+
+/// `None` if the data directory has no journals. It keeps the entries of partitions in the `later` ones.
+fn replay_one(
     data_dir: &Path,
     others: &[&Path],
+    later: &[&Path],
     threads: usize,
     on_damage: OnDamage,
 ) -> Result<Option<Replayed>, ReplayError> {
@@ -130,6 +171,7 @@ pub(crate) fn replay(
     };
     let missing = missing(data_dir, &files, on_damage)?;
     let mut directories = Directories::list(data_dir, others).map_err(at(data_dir))?;
+    directories.later = later.iter().map(|it| it.to_path_buf()).collect();
     let mut made = Replayed::default();
     let mut progress = loop {
         let progress = apply(&files, &directories, threads, on_damage)?;
@@ -154,10 +196,10 @@ pub(crate) fn replay(
     progress.replayed.skipped.extend(skipped);
     progress.replayed.partitions = progress.written.len();
     progress.replayed.skipped.extend(made.skipped);
-    let mut handled = leave(data_dir, &progress.left)?;
+    let mut handled = leave(data_dir, &progress.left, &progress.spare)?;
     progress.replayed.nameless = nameless::note(data_dir, made.nameless).map_err(at(data_dir))?;
     if !progress.replayed.nameless.is_empty() {
-        handled.push(nameless::list_in(data_dir));
+        handled.insert(nameless::list_in(data_dir));
     }
     let needed = journal_folder::needed(data_dir);
     let released = needed.and_then(|files| JournalFolder::of(data_dir).release(&files));
@@ -167,10 +209,10 @@ pub(crate) fn replay(
     for (_, file) in progress.noted {
         if !handled.contains(&file) {
             files::remove_file(&file).map_err(at(&file))?;
-            handled.push(file);
+            handled.insert(file);
         }
     }
-    for file in files.iter().filter(|file| !handled.contains(file)) {
+    for file in files.iter().filter(|file| !handled.contains(*file)) {
         remove_file(file).map_err(at(file))?;
     }
     journal_folder::remove_if_empty(data_dir).map_err(at(data_dir))?;
@@ -194,6 +236,7 @@ fn files_of(data_dir: &Path, on_damage: OnDamage) -> Result<Option<Vec<PathBuf>>
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             match (journal_folder::is_marked(data_dir), on_damage) {
                 (false, _) => Ok(None),
+                (true, _) if has(Defect::ReplayMissesFolder) => Ok(None),
                 (true, OnDamage::Skip) => Ok(Some(Vec::new())),
                 (true, OnDamage::Refuse) => {
                     Err(ReplayError::Missing(data_dir.display().to_string()))
@@ -212,7 +255,7 @@ fn missing(
 ) -> Result<Vec<PathBuf>, ReplayError> {
     let mut missing =
         journal_folder::needed(data_dir).map_err(at(&data_dir.join(META_PROPERTIES)))?;
-    missing.retain(|it| !files.contains(it));
+    missing.retain(|it| !files.contains(it) && !has(Defect::ReplayMissesFiles));
     match (missing.first(), on_damage) {
         (Some(path), OnDamage::Refuse) => Err(ReplayError::MissingFile(path.clone())),
         _ => Ok(missing),
@@ -254,15 +297,17 @@ fn apply_files(
     let files = paths.iter().map(|path| fs::read(path).map_err(at(path)));
     let files: Vec<Vec<u8>> = files.collect::<Result<_, _>>()?;
     let (mut entries, mut progress) = (Vec::new(), Progress::default());
-    let replayed = &mut progress.replayed;
+    let (replayed, mut unnoted) = (&mut progress.replayed, Vec::new());
     for (path, bytes) in paths.iter().zip(&files) {
         let of_file = entries_of(path, bytes, on_damage, &mut replayed.skipped)?;
         let note = of_file.iter().find(|it| it.target.segment == Target::NOTE);
-        progress
-            .noted
-            .extend(note.map(|it| (it.target.up_to, path.to_path_buf())));
+        match note {
+            Some(note) => progress.noted.push((note.target.up_to, path.to_path_buf())),
+            None => unnoted.push((path, entries.len()..entries.len() + of_file.len())),
+        }
         entries.extend(of_file);
     }
+    let owners: Vec<_> = entries.iter().map(|it| it.target.partition).collect();
     entries.sort_unstable_by_key(|entry| entry.target);
     let same = |one: &Entry<'_>, next: &Entry<'_>| one.target.partition == next.target.partition;
     let partitions: Vec<_> = entries.chunk_by(same).collect();
@@ -270,6 +315,9 @@ fn apply_files(
     for part in parallel::map(&partitions, RECOVERY_THREADS_PER_SHARD, work) {
         progress.add(part);
     }
+    let staying: BTreeSet<_> = progress.left.iter().map(|it| it.0.partition).collect();
+    unnoted.retain(|(_, range)| !owners[range.clone()].iter().any(|it| staying.contains(it)));
+    progress.spare = unnoted.iter().map(|it| it.0.to_path_buf()).collect();
     Ok(progress)
 }
 
@@ -288,7 +336,7 @@ fn apply_partition(all: &[Entry<'_>], directories: &Directories, on_damage: OnDa
     let (id, replayed) = (first.target.partition, &mut progress.replayed);
     let copy = |it: &Entry<'_>| (it.target, it.bytes.to_vec());
     let Some((directory, checked)) = directories.find(&first.target) else {
-        if directories.deleted.contains(&id) {
+        if directories.deleted.contains(&id) || has(Defect::MissingIsDeleted) {
             replayed.absent += 1;
         } else {
             replayed.missing.insert(id);
@@ -298,6 +346,11 @@ fn apply_partition(all: &[Entry<'_>], directories: &Directories, on_damage: OnDa
         }
         return progress;
     };
+    if checked.is_ok() && directories.is_for_later(directory) {
+        replayed.is_unfinished = true;
+        progress.left.extend(entries.iter().map(copy));
+        return progress;
+    }
     match checked.and_then(|()| segments::write(directory, entries)) {
         Ok(Some(written)) => {
             replayed.bytes = written.bytes;
@@ -328,6 +381,7 @@ fn entries_of<'a>(
         Err(HeadError::Damaged) => (Vec::new(), Some(0)),
         Err(why) => return Err(ReplayError::Unknown { path, why }),
     };
+    let damaged_at = damaged_at.filter(|_| !has(Defect::ReplayPassesDamage));
     match (damaged_at, on_damage) {
         (Some(position), OnDamage::Refuse) => return Err(ReplayError::Damaged { path, position }),
         (Some(_), OnDamage::Skip) => skipped.push(path),
@@ -336,19 +390,41 @@ fn entries_of<'a>(
     Ok(entries)
 }
 
-/// Stores the entries that stay. Returns their files.
-fn leave(data_dir: &Path, left: &[(Target, Vec<u8>)]) -> Result<Vec<PathBuf>, ReplayError> {
-    let mut by_partition: BTreeMap<TopicPartition, Vec<Entry<'_>>> = BTreeMap::new();
+/// Stores the entries that stay. Returns their files, and the `spare` ones that had to make room for them.
+fn leave(
+    data_dir: &Path,
+    left: &[(Target, Vec<u8>)],
+    spare: &[PathBuf],
+) -> Result<BTreeSet<PathBuf>, ReplayError> {
+    let mut by_file: BTreeMap<PathBuf, Vec<Entry<'_>>> = BTreeMap::new();
     for &(target, ref bytes) in left {
-        let entries = by_partition.entry(target.partition).or_default();
-        entries.push(Entry { target, bytes });
+        let path = journal_folder::left_file(data_dir, target.partition);
+        by_file
+            .entry(path)
+            .or_default()
+            .push(Entry { target, bytes });
     }
-    let store = |(id, entries): (TopicPartition, Vec<Entry<'_>>)| {
-        let path = journal_folder::left_file(data_dir, id);
-        replace(&path, &journal::file_of(&entries)).map_err(at(&path))?;
-        Ok(path)
-    };
-    by_partition.into_iter().map(store).collect()
+    let mut handled: BTreeSet<PathBuf> = by_file.keys().cloned().collect();
+    let mut spare = spare.iter().filter(|it| !by_file.contains_key(*it));
+    for (path, entries) in &by_file {
+        let contents = journal::file_of(entries);
+        if fs::read(path).is_ok_and(|it| it == contents) {
+            continue;
+        }
+        // A full disk must not stop the start, because only a running broker can delete topics.
+        while let Err(why) = replace(path, &contents) {
+            let Some(file) = spare.next().filter(|_| files::is_full(&why)) else {
+                return Err(at(path)(why));
+            };
+            (JournalFolder::of(data_dir).remove(file)).map_err(at(file))?;
+            handled.insert(file.clone());
+        }
+    }
+    if let Some(path) = by_file.keys().next() {
+        // An interrupted replay may not have synced the name of its file.
+        files::sync_parent(path).map_err(at(path))?;
+    }
+    Ok(handled)
 }
 
 fn paths_in(directory: &Path) -> io::Result<Vec<PathBuf>> {

@@ -7,9 +7,9 @@ use std::io;
 use std::os::unix::fs::{MetadataExt, chown};
 use std::path::{Path, PathBuf};
 
-use super::paths_in;
+use super::{fit, paths_in};
+use crate::base::Offset;
 use crate::base::defects::{Defect, has};
-use crate::base::{Offset, ReadAt};
 use crate::boot::parallel;
 use crate::io::files::{SINGLE_SYNCS_MAX, overwrite, sync_file_system};
 use crate::io::fs::{WriteFile, sync};
@@ -19,8 +19,6 @@ use crate::log::files::{
     FileKind, FileName, RECOVERY_POINT, format_recovery_point, parse_recovery_point,
 };
 use crate::log::journal::Entry;
-use crate::log::locate::{Extent, Scan};
-use crate::protocol::records::{BatchHeader, Batches};
 use crate::shard::storage::open_files::segment_path;
 
 /// A partition that has its entries, but not durably yet.
@@ -42,17 +40,12 @@ struct Run {
 /// Takes entries in the order of their places. `None` if the log has gone on without them, because their data directory was missing
 /// at an earlier start.
 pub(super) fn write(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Option<Written>> {
-    let mut runs = Vec::new();
-    for run in runs_of(directory, entries)? {
-        let mut present = vec![0; run.bytes.len()];
-        let file = SegmentFile::open(&run.path)?;
-        file.read_at(&mut present, run.position)?;
-        // In most compacted segments, this check would hide that defect.
-        let differs = present != run.bytes && !has(Defect::ReplayIntoSealed);
-        if differs && has_other_batch(&file, &run, &present)? {
-            return Ok(None);
-        }
-        runs.push(run);
+    let Some(runs) = runs_of(directory, entries)? else {
+        return Ok(None);
+    };
+    // In most compacted segments, these checks would hide that defect.
+    if !has(Defect::ReplayIntoSealed) && !are_wanted(&runs)? {
+        return Ok(None);
     }
     let end = entries.iter().map(|entry| entry.target.up_to).max();
     let mut written = Written {
@@ -71,7 +64,34 @@ pub(super) fn write(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Optio
     Ok(Some(written))
 }
 
-fn runs_of(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Vec<Run>> {
+/// False if the segment has other records in the place of these.
+///
+/// # Errors
+/// If it lacks those before them. Whoever restores the file would overwrite the entries.
+fn are_wanted(runs: &[Run]) -> io::Result<bool> {
+    let Some(path) = runs.first().map(|it| &it.path) else {
+        return Ok(true);
+    };
+    let (file, mut reached) = (SegmentFile::open(path)?, 0);
+    for run in runs {
+        if fit::has_other_batch(&file, run.position, &run.bytes)? {
+            return Ok(has(Defect::ReplayOverwritesOthers));
+        }
+        let is_joined = run.position <= reached || has(Defect::ReplayLeavesGap);
+        if !is_joined && !fit::leads_up_to(&file, run.position, &run.bytes)? {
+            let name = path.file_name().unwrap_or_default().display();
+            return Err(io::Error::other(format!(
+                "they belong at position {}, but no batch of {name} ends there: the file is damaged, incomplete or another one",
+                run.position
+            )));
+        }
+        reached = reached.max(run.position + run.bytes.len() as u64);
+    }
+    Ok(true)
+}
+
+/// `None` if the log has begun another segment within the entries.
+fn runs_of(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Option<Vec<Run>>> {
     let paths = paths_in(directory)?;
     let names = paths
         .iter()
@@ -80,9 +100,18 @@ fn runs_of(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Vec<Run>> {
     let bases: Vec<Offset> = logs.map(|name| name.offset).collect();
     // Only a truncation removes the newest segment, and it leaves no entries.
     let newest = entries.last().map(|it| it.target.segment);
-    if let Some(lost) = newest.filter(|it| Some(it) > bases.last()) {
+    if let Some(lost) = newest.filter(|it| Some(it) > bases.last() && !has(Defect::MissingIsSealed))
+    {
         let name = FileName::new(lost, FileKind::Log);
         return Err(io::Error::other(format!("the segment {name} is missing")));
+    }
+    let crosses =
+        |it: &Entry<'_>, base: &Offset| it.target.segment < *base && *base < it.target.up_to;
+    if bases
+        .last()
+        .is_some_and(|base| entries.iter().any(|it| crosses(it, base)))
+    {
+        return Ok(None);
     }
     let is_open = |run: &&[Entry<'_>]| match has(Defect::ReplayIntoSealed) {
         true => bases.contains(&run[0].target.segment),
@@ -97,31 +126,8 @@ fn runs_of(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Vec<Run>> {
         position: run[0].target.position.into(),
         bytes: run.iter().map(|it| it.bytes).collect::<Vec<_>>().concat(),
     };
-    Ok(entries
-        .chunk_by(follows)
-        .filter(is_open)
-        .map(joined)
-        .collect())
-}
-
-/// True if another intact batch begins where one of the journal's does. A crash leaves only zeros, garbage or the same batch there.
-fn has_other_batch(file: &SegmentFile, run: &Run, present: &[u8]) -> io::Result<bool> {
-    let (mut at, end) = (0, file.len_bytes()?);
-    for batch in Batches::new(&run.bytes).map_while(Result::ok) {
-        let from = run.position + at as u64;
-        let differs =
-            BatchHeader::parse(&present[at..]).is_ok_and(|it| it.crc != batch.header().crc);
-        let is_intact = || {
-            Scan::new(file, Extent { from, end })
-                .next_whole()
-                .is_ok_and(|it| it.is_some())
-        };
-        if differs && is_intact() {
-            return Ok(true);
-        }
-        at += batch.bytes().len();
-    }
-    Ok(false)
+    let runs = entries.chunk_by(follows).filter(is_open);
+    Ok(Some(runs.map(joined).collect()))
 }
 
 /// Makes the segments durable, and notes how far they are. Returns the directories in which that fails, with the reasons.
@@ -157,7 +163,9 @@ pub(super) fn complete(data_dir: &Path, all: &[Written]) -> Vec<(PathBuf, String
 fn raise_recovery_point(written: &Written) {
     let path = written.directory.join(RECOVERY_POINT);
     let stored = fs::read_to_string(&path).ok();
-    if stored.as_deref().and_then(parse_recovery_point) >= Some(written.end) {
+    if stored.as_deref().and_then(parse_recovery_point) >= Some(written.end)
+        || has(Defect::EntriesProveNothing)
+    {
         return;
     }
     // An older point is also correct.

@@ -54,9 +54,7 @@ pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
         why => BootError::from(why).into(),
     })?;
     let mut is_complete = true;
-    for path in &paths {
-        let replayed =
-            replay(path, &paths, config.cores.len(), on_damage).map_err(BootError::from)?;
+    let report = |path: &Path, replayed: Option<Replayed>| {
         let line = match args.json {
             true => object(path, replayed.as_ref()),
             false => sentence(path, replayed.as_ref()),
@@ -91,7 +89,8 @@ pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
                 directory.display()
             ));
         }
-    }
+    };
+    replay(&paths, config.cores.len(), on_damage, report).map_err(BootError::from)?;
     Ok(is_complete)
 }
 

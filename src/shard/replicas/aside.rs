@@ -14,7 +14,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::{NodeId, TopicId};
+use crate::base::{NodeId, Offset, TopicId};
 use crate::io::blocking;
 use crate::io::clock;
 use crate::io::timer::sleep;
@@ -62,6 +62,9 @@ struct Watched {
     is_withheld: bool,
     /// Its log is online, and on the disk.
     has_files: bool,
+    has_records: bool,
+    /// The start has left its newest records in the journal's folder. New files would replace them.
+    is_unreplayed: bool,
     /// It has removed damaged records, and has not reached the high watermark of a leader since.
     is_refilling: bool,
 }
@@ -88,9 +91,16 @@ fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
         // A fetch from before the repair may arrive late, and bring the replica into the ISR too early.
         let has_copied = is_in_sync && has_joined && !watched.is_refilling;
         // If no replica has more, nobody is left to copy from.
-        let may_return = has_copied || info.replicas.iter().all(is_marked);
+        let is_alone = info.replicas.iter().all(is_marked);
+        // Nobody has led since this one, so its records are not a copy: an operator has put its files back.
+        let is_restored = info.has_led_last(me)
+            && watched.has_files
+            && watched.has_records
+            && !watched.is_damaged;
+        let may_return = has_copied || is_alone || is_restored;
         return match (is_marked(&me), may_repair, may_return) {
             (false, ..) if watched.is_incomplete || watched.is_proved => Step::Mark,
+            _ if watched.is_unreplayed && !follows => Step::Wait,
             (_, true, _) => Step::Repair,
             (_, false, true) => Step::Return,
             (_, false, false) if !is_in_sync && !watched.has_files => Step::Found,
@@ -140,6 +150,8 @@ impl Replication {
                 is_withheld,
                 has_files: hosted.has_directory.get()
                     && hosted.state.borrow().unavailable().is_none(),
+                has_records: hosted.state.borrow().log().log_end_offset() > Offset::ZERO,
+                is_unreplayed: self.partitions.storage.is_unreplayed(hosted.id),
                 is_refilling: hosted.health.is_refilling.get(),
             };
             let is_here = self
@@ -323,6 +335,8 @@ mod tests {
                 is_incomplete: false,
                 is_withheld: false,
                 has_files: true,
+                has_records: false,
+                is_unreplayed: false,
                 is_refilling: false,
             };
             let step = next_step(&info, NodeId(1), watched);
@@ -342,6 +356,8 @@ mod tests {
             is_incomplete: false,
             is_withheld: true,
             has_files: true,
+            has_records: false,
+            is_unreplayed: false,
             is_refilling: false,
         };
         // The leader, and the reported directories. Without a leader, the first two replicas are eligible.
@@ -370,6 +386,46 @@ mod tests {
     }
 
     #[test]
+    fn the_last_leader_keeps_its_entries_and_returns_with_its_files() {
+        let watched = |has_records, is_unreplayed: bool| Watched {
+            is_resting: false,
+            is_aside: true,
+            is_fit: true,
+            is_damaged: false,
+            is_proved: false,
+            is_incomplete: true,
+            is_withheld: false,
+            has_files: !is_unreplayed,
+            has_records,
+            is_unreplayed,
+            is_refilling: false,
+        };
+        // The leader, and the last one.
+        for (leader, last, watched, expected) in [
+            (-1, 1, watched(false, true), Step::Wait),
+            (2, 1, watched(false, true), Step::Found),
+            (-1, 1, watched(true, false), Step::Return),
+            (-1, 1, watched(false, false), Step::Wait),
+            (-1, 2, watched(true, false), Step::Wait),
+            (2, 1, watched(true, false), Step::Wait),
+        ] {
+            let standing = Standing {
+                eligible: Vec::new(),
+                last_known_eligible: vec![last],
+                directories: vec![INCOMPLETE, TopicId([7; 16])],
+            };
+            let info = PartitionInfo {
+                leader: NodeId(leader),
+                isr: Vec::from_iter((leader >= 0).then_some(NodeId(leader))),
+                standing: Some(Arc::new(standing)),
+                ..PartitionInfo::new(vec![NodeId(1), NodeId(2)], TopicId::ZERO)
+            };
+            let step = next_step(&info, NodeId(1), watched);
+            assert_eq!(step, expected, "{info:?} {watched:?}");
+        }
+    }
+
+    #[test]
     fn a_replica_that_lacks_records_returns_only_with_them() {
         let empty = Watched {
             is_resting: false,
@@ -380,6 +436,8 @@ mod tests {
             is_incomplete: true,
             is_withheld: false,
             has_files: false,
+            has_records: false,
+            is_unreplayed: false,
             is_refilling: false,
         };
         let copying = Watched {

@@ -350,6 +350,10 @@ impl Storage {
                 target: LOGGER, partition = %hosted.name(), %error,
                 "cannot create a new replica of the partition"
             ),
+            Some(error) if !files::is_shortage(error) => tracing::warn!(
+                target: LOGGER, partition = %hosted.name(), %error,
+                "cannot create the partition's files: produce is refused until a retry succeeds"
+            ),
             Some(error) => tracing::warn!(
                 target: LOGGER, partition = %hosted.name(), %error,
                 "out of disk space or file descriptors: produce is refused when the reserved space is used, until a retry succeeds"

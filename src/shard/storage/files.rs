@@ -94,6 +94,8 @@ fn lay_out(log_dir: &LogDir, site: &Site) -> io::Result<Option<Drafts>> {
     let metadata = match owner(&site.directory)? {
         Some(owner) if owner != site.topic => return Ok(None),
         Some(_) => None,
+        // They are a deleted topic's, which the new one would continue.
+        None if has_records(&site.directory) => return Ok(None),
         None => {
             // The failed move of an earlier topic may have left offsets under this name.
             let name = site.directory.file_name().and_then(|it| it.to_str());
@@ -142,9 +144,23 @@ pub(crate) fn owner(directory: &Path) -> io::Result<Option<TopicId>> {
     }
 }
 
+/// True if a segment has bytes, or if the files cannot be read.
+pub(crate) fn has_records(directory: &Path) -> bool {
+    let is_filled = |entry: io::Result<std::fs::DirEntry>| {
+        entry.is_ok_and(|entry| {
+            let is_log = entry.path().extension().is_some_and(|it| it == "log");
+            is_log && entry.metadata().is_ok_and(|file| file.len() > 0)
+        })
+    };
+    std::fs::read_dir(directory).map_or(true, |mut entries| entries.any(is_filled))
+}
+
 /// Renames the directory of a deleted topic's partition. Returns false if it no longer exists, or belongs to a newer
 /// topic with the same name.
 pub(crate) fn move_aside(directory: &Path, deleted: TopicId, aside: &Path) -> io::Result<bool> {
+    if is_ruin(directory) {
+        return files::rename(directory, aside).map(|()| true);
+    }
     match owner(directory)? {
         Some(owner) if owner == deleted || has(Defect::DeletionByName) => {
             files::rename(directory, aside).map(|()| true)
@@ -155,6 +171,16 @@ pub(crate) fn move_aside(directory: &Path, deleted: TopicId, aside: &Path) -> io
             let _ = fs::remove_dir(directory);
             Ok(false)
         }
+    }
+}
+
+/// True if a directory, or a link, names no topic, and is not about to. Its partition was offline.
+pub(super) fn is_ruin(directory: &Path) -> bool {
+    // A new partition gets its records after its topic's id, so look for them first.
+    let is_filled = directory.symlink_metadata().is_ok() && has_records(directory);
+    match owner(directory) {
+        Ok(owner) => is_filled && owner.is_none(),
+        Err(error) => error.kind() == io::ErrorKind::InvalidData,
     }
 }
 
@@ -359,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_that_names_no_topic_goes_only_if_it_is_empty() {
+    fn a_directory_that_may_be_a_successors_goes_only_if_it_is_empty() {
         let data = tempfile::tempdir().unwrap();
         let (directory, aside) = (data.path().join("t-0"), data.path().join("aside"));
         let deleted = TopicId([1; 16]);
@@ -371,6 +397,33 @@ mod tests {
         std::fs::write(directory.join("records"), "of a successor").unwrap();
         assert!(!move_aside(&directory, deleted, &aside).unwrap());
         assert!(directory.join("records").exists() && !aside.exists());
+    }
+
+    #[test]
+    fn the_ruin_of_a_deleted_partition_makes_way_for_the_next_one() {
+        let ruins: [fn(&Path) -> io::Result<()>; 3] = [
+            |it| std::fs::write(segment_path(it, Offset::ZERO, FileKind::Log), "records"),
+            |it| std::fs::write(it.join(names::PARTITION_METADATA), "version: 7"),
+            |it| std::fs::remove_dir(it).and_then(|()| std::os::unix::fs::symlink("gone", it)),
+        ];
+        for ruin in ruins {
+            let data = tempfile::tempdir().unwrap();
+            let (directory, aside) = (data.path().join("t-0"), data.path().join("aside"));
+            std::fs::create_dir(&directory).unwrap();
+            ruin(&directory).unwrap();
+            let is_founded = || {
+                let site = Site {
+                    directory: directory.clone(),
+                    topic: TopicId([2; 16]),
+                    epochs: String::new(),
+                    segment: Offset::ZERO,
+                };
+                matches!(found(&log_dir(&data), &[site]).remove(0), Ok(Some(_)))
+            };
+            assert!(!is_founded());
+            assert!(move_aside(&directory, TopicId([1; 16]), &aside).unwrap());
+            assert!(is_founded() && !has_records(&directory));
+        }
     }
 
     /// Directories of deleted topics disappear while new partitions are created.

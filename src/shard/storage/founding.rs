@@ -148,6 +148,7 @@ impl Storage {
     }
 
     async fn next_round(&self, hosted: &Rc<Hosted>, segment: Offset) -> io::Result<Founded> {
+        self.leaving.disown(hosted.id).await?;
         let (done, result) = oneshot();
         let site = Site {
             directory: hosted.directory().to_owned(),

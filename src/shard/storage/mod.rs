@@ -110,7 +110,10 @@ impl Storage {
         for founding in &self.founding {
             spawn(founding.clone().run_rounds());
         }
-        self.journals.iter().for_each(|journal| journal.start(self));
+        for journal in &self.journals {
+            journal.start(self);
+            spawn(removal::remove_leftovers(journal.log_dir.clone()));
+        }
         spawn(self.clone().complete_disk_ops());
     }
 

@@ -1,12 +1,14 @@
 //! Removes the files of deleted partitions: their directories are renamed first, and removed later.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
+
+use tokio::sync::Semaphore;
 
 use crate::base::defects::{Defect, has};
 use crate::base::{PartitionIndex, TopicId, TopicPartition};
@@ -14,8 +16,8 @@ use crate::io::files::is_shortage;
 use crate::io::timer::in_time;
 use crate::io::timer::sleep;
 use crate::io::{blocking, files, random};
-use crate::limits::RETIRE_WAIT_MS_MAX;
-use crate::log::files::deleted_directory;
+use crate::limits::{RENAMES_AT_ONCE, RETIRE_WAIT_MS_MAX};
+use crate::log::files::{PARTITION_METADATA, deleted_directory, partition_directory};
 use crate::metadata::Topic;
 use crate::node::checkpoints::Checkpoints;
 use crate::node::log_dirs::LogDir;
@@ -25,26 +27,56 @@ use crate::shard::hosted::Hosted;
 use crate::shard::hosted::moving::Move;
 use crate::shard::storage::Storage;
 use crate::shard::storage::apply::SPACE_RETRY;
-use crate::shard::storage::files::{move_aside, owner};
+use crate::shard::storage::files::{is_ruin, move_aside, owner};
 
-/// The number of removed replicas of each partition whose directories still have their names. A reassignment may bring a
-/// partition back meanwhile, and the topic's id does not tell the two replicas apart.
-#[derive(Default)]
-pub struct Leaving(RefCell<BTreeMap<TopicPartition, usize>>);
+/// What is left of removed replicas. A reassignment may bring a partition back meanwhile, and the topic's id does not tell the two
+/// replicas apart.
+pub struct Leaving {
+    /// The number of those whose directories still have their names.
+    named: RefCell<BTreeMap<TopicPartition, usize>>,
+    /// The directories that are renamed. They show a replay that their partition's entries are not needed.
+    renamed: RefCell<BTreeSet<(TopicPartition, PathBuf)>>,
+    renames: Semaphore,
+}
+
+impl Default for Leaving {
+    fn default() -> Leaving {
+        Leaving {
+            named: RefCell::default(),
+            renamed: RefCell::default(),
+            renames: Semaphore::new(RENAMES_AT_ONCE),
+        }
+    }
+}
 
 impl Leaving {
     pub fn begin(&self, id: TopicPartition) {
-        *self.0.borrow_mut().entry(id).or_default() += 1;
+        *self.named.borrow_mut().entry(id).or_default() += 1;
     }
 
     fn end(&self, id: TopicPartition) {
-        let mut all = self.0.borrow_mut();
+        let mut all = self.named.borrow_mut();
         let left = all.remove(&id).filter(|count| *count > 1);
         all.extend(left.map(|count| (id, count - 1)));
     }
 
     pub fn contains(&self, id: TopicPartition) -> bool {
-        self.0.borrow().contains_key(&id)
+        self.named.borrow().contains_key(&id)
+    }
+
+    /// Takes the topic's id out of the renamed directories of a partition that returns.
+    pub(super) async fn disown(&self, id: TopicPartition) -> io::Result<()> {
+        let first = || {
+            let renamed = self.renamed.borrow();
+            let first = renamed.range((id, PathBuf::new())..).next();
+            first.filter(|it| it.0 == id).cloned()
+        };
+        while let Some(renamed) = first() {
+            let file = renamed.1.join(PARTITION_METADATA);
+            blocking::run(move || files::remove_file(&file)).await?;
+            self.renamed.borrow_mut().remove(&renamed);
+        }
+        Ok(())
     }
 }
 
@@ -52,13 +84,24 @@ impl Storage {
     /// Renames the directories of deleted partitions, and waits for that up to a limit.
     pub async fn remove_all_files(self: &Rc<Self>, gone: Vec<Rc<Hosted>>) {
         let (left, ended) = (Rc::new(Cell::new(gone.len())), Rc::<Condition>::default());
+        let mut by_directory: BTreeMap<TopicId, Vec<Rc<Hosted>>> = BTreeMap::new();
         for hosted in gone {
+            let neighbours = by_directory.entry(hosted.log_dir().id).or_default();
+            neighbours.push(hosted);
+        }
+        for neighbours in by_directory.into_values() {
             let (storage, left, ended) = (self.clone(), left.clone(), ended.clone());
             spawn(async move {
-                storage.remove_files(&hosted).await;
-                storage.leaving.end(hosted.id);
-                left.set(left.get() - 1);
-                ended.notify();
+                forget_together(&neighbours).await;
+                for hosted in neighbours {
+                    let (storage, left, ended) = (storage.clone(), left.clone(), ended.clone());
+                    spawn(async move {
+                        storage.remove_files(&hosted).await;
+                        storage.leaving.end(hosted.id);
+                        left.set(left.get() - 1);
+                        ended.notify();
+                    });
+                }
             });
         }
         let all_ended = ended.until(|| left.get() == 0);
@@ -87,12 +130,15 @@ impl Storage {
             .await;
         if let Some(aside) = aside {
             let (storage, id, delay) = (self.clone(), hosted.id, delay_of(&topic));
+            let renamed = (id, aside.clone());
+            self.leaving.renamed.borrow_mut().insert(renamed.clone());
             spawn(async move {
                 sleep(delay).await;
-                // The directory shows a replay that these entries are not needed. A start can tell without it, and the disk may be full.
-                let forgotten = storage.forget_entries(id);
-                in_time(RETIRE_WAIT_MS_MAX.unsigned_abs(), forgotten).await;
+                if storage.leaving.renamed.borrow().contains(&renamed) {
+                    storage.try_to_forget_entries(id).await;
+                }
                 remove_renamed(aside).await;
+                storage.leaving.renamed.borrow_mut().remove(&renamed);
             });
         }
         let may_return = hosted.state.borrow().writes().may_be_created()
@@ -103,6 +149,11 @@ impl Storage {
             // If the entries stay on a disk that fails, the next start sets their directory aside.
             let _ = self.forget_entries(hosted.id).await;
         }
+    }
+
+    /// The wait has a limit, because the disk may be full. A start can tell from the cluster's state that the entries are not needed.
+    async fn try_to_forget_entries(&self, id: TopicPartition) {
+        in_time(RETIRE_WAIT_MS_MAX.unsigned_abs(), self.forget_entries(id)).await;
     }
 
     /// Forgets the waiting move of a deleted partition. Its directory would move the next partition with that name at the
@@ -149,18 +200,24 @@ impl Storage {
         let renamed = loop {
             let (from, to) = (directory.clone(), aside.clone());
             let (log_dir, name) = (log_dir.clone(), topic.name.clone());
+            let turn = self.leaving.renames.acquire().await;
             let moved = blocking::run(move || {
                 let forgotten = forget(&log_dir.checkpoints, &name, partition, &from, topic_id);
-                let renamed = forgotten.and_then(|()| move_aside(&from, topic_id, &to));
-                if renamed.as_ref().is_err_and(is_shortage) {
-                    free_space(&from, topic_id)?;
-                }
-                renamed
+                forgotten.and_then(|()| move_aside(&from, topic_id, &to))
             });
-            match moved.await {
+            let moved = moved.await;
+            drop(turn);
+            match moved {
                 // The checkpoints and the new name, which is longer, may need another disk block.
-                Err(error) if is_shortage(&error) => sleep(SPACE_RETRY).await,
+                Err(error) if is_shortage(&error) => {}
                 renamed => break renamed,
+            }
+            // A replay would keep the entries of missing segments, which takes space, too.
+            self.try_to_forget_entries(id).await;
+            let from = directory.clone();
+            match blocking::run(move || free_space(&from, topic_id)).await {
+                Err(error) if !is_shortage(&error) => break Err(error),
+                _ => sleep(SPACE_RETRY).await,
             }
         };
         let renamed = renamed.inspect_err(|error| {
@@ -189,6 +246,33 @@ async fn remove_renamed(directory: PathBuf) {
     }
 }
 
+/// Removes the directories that a start has found renamed, one after the other.
+pub(super) async fn remove_leftovers(log_dir: Arc<LogDir>) {
+    let all = std::mem::take(&mut *log_dir.leftovers());
+    for directory in all {
+        remove_renamed(directory).await;
+    }
+}
+
+/// Forgets the checkpoints of deleted partitions in one data directory with one write. Otherwise each would write those of all others.
+async fn forget_together(all: &[Rc<Hosted>]) {
+    let [first, _, ..] = all else {
+        return;
+    };
+    let name = |it: &Hosted| (it.topic.borrow().name.clone(), it.id.partition);
+    let all: BTreeMap<_, _> = all.iter().map(|it| (name(it), it.id.topic)).collect();
+    let log_dir = first.log_dir();
+    let forget = move || {
+        log_dir.checkpoints.retain(|topic, index| {
+            let present = || owner(&log_dir.path.join(partition_directory(topic, index)));
+            let deleted = all.get(&(topic.into(), index));
+            deleted.is_none_or(|deleted| !present().is_ok_and(|it| it == Some(*deleted)))
+        })
+    };
+    // If that fails, each one tries again.
+    let _ = blocking::run(forget).await;
+}
+
 /// Forgets the checkpoints of a deleted partition, unless a newer topic has its name and directory already.
 fn forget(
     checkpoints: &Checkpoints,
@@ -197,15 +281,15 @@ fn forget(
     directory: &Path,
     deleted: TopicId,
 ) -> io::Result<()> {
-    match owner(directory)? {
-        Some(owner) if owner != deleted => Ok(()),
-        _ => checkpoints.forget(name, partition),
+    match !is_ruin(directory) && owner(directory)?.is_some_and(|it| it != deleted) {
+        true => Ok(()),
+        false => checkpoints.forget(name, partition),
     }
 }
 
 /// Removes the segments of a deleted partition, whose directory keeps its name for now.
 fn free_space(directory: &Path, deleted: TopicId) -> io::Result<()> {
-    if owner(directory)? != Some(deleted) {
+    if !is_ruin(directory) && owner(directory)? != Some(deleted) {
         return Ok(());
     }
     for entry in std::fs::read_dir(directory)? {

@@ -4,11 +4,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::{LIMIT, check, produce, start, values};
+use super::{LIMIT, check, produce, start, value, values};
 use crate::common::codes::KAFKA_STORAGE_ERROR;
 use crate::common::files::{overwrite, segments};
-use crate::common::journal::{FOLDER, replay};
-use crate::common::{Broker, Options, topics, wait_until};
+use crate::common::journal::{FOLDER, replay, warm_up};
+use crate::common::wire::batch;
+use crate::common::{Broker, Options, mount, topics, wait_until};
 
 /// A broker with two data directories was killed. Returns the one with `t-0`, and the other one.
 fn killed_with_two_directories(disks: &Path) -> Option<(Broker, [PathBuf; 2])> {
@@ -38,19 +39,28 @@ fn the_records_follow_a_partition_that_is_moved_by_hand() {
 
 #[test]
 fn a_journal_that_comes_back_late_replaces_no_records() {
-    let disks = tempfile::tempdir().expect("a directory");
-    let Some((mut broker, [from, to])) = killed_with_two_directories(disks.path()) else {
-        return;
-    };
-    fs::rename(from.join("t-0"), to.join("t-0")).expect("a directory");
-    broker.configure("log.dirs", &to.display().to_string());
-    broker.restart();
-    produce(&mut broker.connect(), 1, -1, 20..30);
-    let before = values(&mut broker.connect(), 0);
-    broker.terminate("TERM");
-    broker.configure("log.dirs", &format!("{},{}", to.display(), from.display()));
-    broker.restart();
-    assert!(values(&mut broker.connect(), 0) == before);
+    // The newer records are in the segment, only in the other journal, or in the next segment.
+    for (signal, rolls) in [("TERM", false), ("KILL", false), ("KILL", true)] {
+        let disks = tempfile::tempdir().expect("a directory");
+        let Some((mut broker, [from, to])) = killed_with_two_directories(disks.path()) else {
+            return;
+        };
+        fs::rename(from.join("t-0"), to.join("t-0")).expect("a directory");
+        broker.configure("log.dirs", &to.display().to_string());
+        broker.configure("log.roll.ms", if rolls { "1" } else { "600000" });
+        broker.restart();
+        broker.await_log(&["partitions were moved after a crash", "t-0"]);
+        warm_up(&broker);
+        produce(&mut broker.connect(), 1, -1, 20..24);
+        let before = values(&mut broker.connect(), 0);
+        broker.terminate(signal);
+        broker.configure("log.dirs", &format!("{},{}", from.display(), to.display()));
+        broker.restart();
+        assert!(
+            values(&mut broker.connect(), 0) == before,
+            "{signal} {rolls}"
+        );
+    }
 }
 
 /// As if the segment had got none of the records yet.
@@ -130,6 +140,71 @@ fn the_records_wait_for_a_segment_that_is_missing() {
     fs::rename(kept, segment).expect("a segment");
     broker.restart();
     check(&broker, 2, 0..20);
+}
+
+#[test]
+fn the_records_wait_for_the_segment_that_they_continue() {
+    let Some((mut broker, mut connection)) = start(Options::default(), 1) else {
+        return;
+    };
+    produce(&mut connection, 1, -1, 0..10);
+    broker.terminate("TERM");
+    broker.restart();
+    warm_up(&broker);
+    produce(&mut broker.connect(), 1, -1, 10..20);
+    broker.kill();
+    let segment = segments(&broker.data_dir().join("t-0")).remove(0);
+    let whole = fs::read(&segment).expect("a segment");
+    let size = batch(&[&value(0)]).len();
+    let (backup, longer) = (&whole[..5 * size], batch(&[&vec![7; 30 * size]]));
+    // An older copy, the same with reserved space, and a log that has gone on from it.
+    for rest in [&[][..], &vec![0; 1 << 20], &longer] {
+        let other = [backup, rest].concat();
+        fs::write(&segment, &other).expect("a segment");
+        let said = replay(&broker.data_dir(), &[]);
+        let notes = String::from_utf8_lossy(&said.stderr);
+        assert!(
+            !said.status.success() && notes.contains("no batch of"),
+            "{notes}"
+        );
+        assert!(fs::read(&segment).is_ok_and(|it| it == other));
+    }
+    fs::write(&segment, &whole[..10 * size]).expect("a segment");
+    broker.restart();
+    check(&broker, 1, 0..20);
+}
+
+#[test]
+fn records_that_wait_do_not_stop_a_start_on_a_full_disk() {
+    let test = "records_that_wait_do_not_stop_a_start_on_a_full_disk";
+    let Some((mut broker, _disk)) =
+        mount::broker_on(test, mount::Kind::Ext4(256), Options::default())
+    else {
+        return;
+    };
+    warm_up(&broker);
+    let (mut connection, data) = (broker.connect(), broker.data_dir());
+    connection.create_topic("t", 2, &[]);
+    produce(&mut connection, 2, -1, 0..10);
+    let (usual, away) = (data.join("t-1"), data.join("away"));
+    wait_until("its files", LIMIT, || {
+        usual.join("00000000000000000000.log").exists()
+    });
+    produce(&mut connection, 2, -1, 10..200);
+    broker.kill();
+    fs::rename(&usual, &away).expect("a directory");
+    // The first replay has to store the records, and the second one finds them stored.
+    for round in 0..2 {
+        let ballast = mount::fill(&data);
+        fs::rename(&ballast, data.join(format!("b{round}"))).expect("a file");
+        broker.restart();
+        check(&broker, 1, 0..200);
+        broker.kill();
+    }
+    fs::remove_file(data.join("b0")).expect("a file");
+    fs::rename(away, usual).expect("a directory");
+    broker.restart();
+    check(&broker, 2, 0..200);
 }
 
 #[test]

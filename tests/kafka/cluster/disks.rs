@@ -118,3 +118,42 @@ fn a_replica_that_has_lost_records_never_leads() {
         assert_eq!(cluster.read(), (0..1000).collect::<Vec<_>>(), "{loss}");
     }
 }
+
+/// The other replica is down, so only the journal of the first one has the last records.
+#[test]
+fn the_last_leader_returns_with_a_directory_that_was_out_of_sight() {
+    if skips_without_kcat("the_last_leader_returns_with_a_directory_that_was_out_of_sight") {
+        return;
+    }
+    let cluster = Cluster::with_settings("min.insync.replicas=1\nbroker.session.timeout.ms=4000\n");
+    cluster.create_topic();
+    // The directory of its earlier replica is still there, and must not pass for that of a deleted partition.
+    for (number, brokers) in (0..).zip([&[1][..], &[2], &[1, 2]]) {
+        cluster.reassign(brokers);
+        wait_until("the reassignment", LIMIT, || {
+            let response = cluster.connect(1).metadata("t");
+            let partition = &response.topics[0].partitions[0];
+            let replicas = partition.replica_nodes.iter().map(|it| it.0);
+            replicas.eq(brokers.iter().copied()) && partition.isr_nodes.len() == brokers.len()
+        });
+        cluster.write(number * 10..number * 10 + 10);
+    }
+    cluster.script(&["stop", "2"]);
+    cluster.write(30..40);
+    cluster.script(&["kill", "1"]);
+    let (usual, away) = (
+        cluster.data_dir(1).join("t-0"),
+        cluster.data_dir(1).join("away"),
+    );
+    std::fs::rename(&usual, &away).expect("our files");
+    cluster.script(&["start", "1"]);
+    cluster.script(&["start", "2"]);
+    // Nothing shows that the replica has had its chance to begin empty.
+    std::thread::sleep(std::time::Duration::from_secs(3));
+    assert_eq!(cluster.partition(1).0, -1);
+    cluster.script(&["stop", "1"]);
+    std::fs::rename(&away, &usual).expect("no other directory has its name");
+    cluster.script(&["start", "1"]);
+    cluster.wait_for_isr(2);
+    assert_eq!(cluster.read(), (0..40).collect::<Vec<_>>());
+}

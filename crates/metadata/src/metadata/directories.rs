@@ -128,6 +128,13 @@ impl PartitionInfo {
         let mut all = eligible.map(|node| NodeId(*node)).chain(self.isr.clone());
         all.any(|node| node != me && !self.is_aside(node))
     }
+
+    /// True if the partition has no leader, and the controller remembers this node as the last one.
+    #[doc(hidden)]
+    pub fn has_led_last(&self, me: NodeId) -> bool {
+        let standing = self.standing.as_ref().filter(|_| self.leader.get() < 0);
+        standing.is_some_and(|it| it.last_known_eligible == [me.get()])
+    }
 }
 
 /// The record for a replica that has moved to another data directory. `None` if the cluster's controller writes it.

@@ -55,7 +55,7 @@ impl EntriesKept {
 }
 
 pub(crate) struct Journal {
-    log_dir: Arc<LogDir>,
+    pub(super) log_dir: Arc<LogDir>,
     shard: ShardId,
     files_max: usize,
     interval_us: u64,
@@ -214,7 +214,7 @@ impl Storage {
     }
 
     /// True if the start has left entries of the partition for the next replay.
-    pub(super) fn is_unreplayed(&self, id: TopicPartition) -> bool {
+    pub(crate) fn is_unreplayed(&self, id: TopicPartition) -> bool {
         let mut log_dirs = self.journals.iter().map(|it| &it.log_dir);
         log_dirs.any(|it| it.unreplayed().contains(&id))
     }

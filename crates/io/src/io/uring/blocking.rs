@@ -109,11 +109,12 @@ pub(super) fn stop() {
     POOLS.set(None);
 }
 
-/// Runs `work` on this number of threads, including the current one, and waits for all of them.
+/// Runs `work` on up to this number of threads, including the current one, and waits for all of them.
 pub fn side_by_side(threads: usize, work: impl Fn() + Sync) {
     std::thread::scope(|scope| {
         for _ in 1..threads {
-            scope.spawn(&work);
+            // Under a limit of processes, the others do its share.
+            let _ = std::thread::Builder::new().spawn_scoped(scope, &work);
         }
         work();
     });
