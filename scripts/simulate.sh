@@ -36,6 +36,15 @@ proofs=(
     HandoverKeepsEntries:2
     DurableWriteCoversAll:1
     ReportBeforeSync:1
+    MoveKeepsEntries:1
+    ReplayPassesDamage:1
+    ReplayMissesFiles:1
+    ReplayMissesFolder:1
+    MissingIsDeleted:1
+    MissingIsSealed:1
+    ReplayOverwritesOthers:1
+    ReplayLeavesGap:1
+    EntriesProveNothing:1
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then

@@ -2,7 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -48,7 +48,17 @@ struct Stop {
 
 /// Starts a broker on the files in `data_dir`.
 pub fn start(process: Process, data_dir: &Path, shards: usize) -> Result<Running, BootError> {
-    let data_dir = data_dir.to_string_lossy();
+    start_on(process, &[data_dir.to_owned()], shards)
+}
+
+/// The same with any number of data directories.
+pub(super) fn start_on(
+    process: Process,
+    data_dirs: &[PathBuf],
+    shards: usize,
+) -> Result<Running, BootError> {
+    let data_dirs: Vec<_> = data_dirs.iter().map(|it| it.to_string_lossy()).collect();
+    let data_dirs = data_dirs.join(",");
     // Committed offsets are compacted once their segment is closed.
     let roll_ms = if random::one_in(2) {
         "30000"
@@ -56,7 +66,7 @@ pub fn start(process: Process, data_dir: &Path, shards: usize) -> Result<Running
         "604800000"
     };
     let settings = [
-        ("log.dirs", &*data_dir),
+        ("log.dirs", &*data_dirs),
         ("num.partitions", "3"),
         ("offsets.topic.num.partitions", "3"),
         ("transaction.state.log.num.partitions", "2"),

@@ -209,7 +209,7 @@ impl Churn {
     /// Lets a deleted topic have the name of the partition's directory for a while, as on a slow disk. The files have to wait for it.
     fn take_name(&self) {
         let (world, first) = (self.world.clone(), PartitionIndex(0));
-        let data_dir = world.data_dir.borrow().clone();
+        let data_dir = world.data_dirs[0].clone();
         let directory = data_dir.join(partition_directory(&self.name, first));
         if directory.exists() || files::create_directory(&directory).is_err() {
             return;

@@ -5,8 +5,9 @@
 //! | --- | --- |
 //! | what must hold | [`history`], [`model`] |
 //! | what happens to the broker: kills, power cuts, disk troubles | [`run`] |
+//! | what happens to its files after a crash | `mishaps` |
 //! | how the broker is put together | [`broker`] |
-//! | what clients do | [`client`], [`producer`], [`consumer`], [`churn`], [`keeper`], [`member`] |
+//! | what clients do | [`client`], [`producer`], [`consumer`], [`churn`], [`keeper`], [`member`], `mover` |
 //! | exactly-once pipelines | [`transactions`] |
 //! | topics with keys, whose replicas are compared with a model | `tables` |
 //! | a cluster of several brokers | [`cluster`] |
@@ -27,7 +28,11 @@ pub mod history;
 pub mod keeper;
 #[cfg(feature = "sim")]
 pub mod member;
+#[cfg(feature = "sim")]
+mod mishaps;
 pub(crate) mod model;
+#[cfg(feature = "sim")]
+mod mover;
 #[cfg(feature = "sim")]
 pub mod producer;
 #[cfg(feature = "sim")]

@@ -15,6 +15,8 @@ use crate::sim::client::{Client, pause, topic_id};
 use crate::sim::consumer::Consumer;
 use crate::sim::keeper::Keeper;
 use crate::sim::member::Member;
+use crate::sim::mishaps::{self, Mishap};
+use crate::sim::mover;
 use crate::sim::producer::Producer;
 use crate::sim::transactions::{self, ledger::Counts};
 use crate::sim::world::{SECOND_US, World};
@@ -54,37 +56,48 @@ enum End {
 pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
     random::seed(seed);
     fs::mount(directory);
-    let world = Rc::new(World::draw(0, 9..=13));
+    let names = &["data", "more"][..1 + usize::from(random::one_in(3))];
+    let world = Rc::new(World {
+        data_dirs: names.iter().map(|it| directory.join(it)).collect(),
+        ..World::draw(0, 9..=13)
+    });
     executor::start(OUTSIDE, join_all(world.clone()));
     let end_us = (hours * 3600.0 * SECOND_US as f64) as u64;
-    let data_dir = directory.join("data");
-    world.data_dir.replace(data_dir.clone());
     let (mut starts, mut power_cuts) = (0, 0);
-    while clock::mono_us() < end_us {
+    let mut next_process = || {
         starts += 1;
+        Process {
+            host: 0,
+            life: starts,
+        }
+    };
+    let mut before_cuts = Vec::new();
+    while clock::mono_us() < end_us {
         let end = [End::Stop, End::Kill, End::PowerCut, End::PowerCut][random::below(4) as usize];
-        let end = live(
-            &world,
-            Process {
-                host: 0,
-                life: starts,
-            },
-            &data_dir,
-            end,
-        );
+        let end = live(&world, next_process(), end);
         if end == End::PowerCut {
+            before_cuts.extend(mishaps::pending(&world.data_dirs));
+            fs::cut_power().expect("the simulated disk works");
             power_cuts += 1;
             world.history.borrow_mut().cut_power();
+        }
+        fs::trouble(Trouble::default());
+        fs::restart().expect("the simulated disk works");
+        if random::one_in(2) {
+            mishaps::return_outdated(&before_cuts);
+        } else if let Some(mishap) = Mishap::cause(&mishaps::pending(&world.data_dirs)) {
+            let has_started = try_start(&world, next_process());
+            assert!(
+                !(has_started && mishap.must_stop_start()),
+                "the broker starts without its journal"
+            );
+            mishap.undo();
         }
         let back_us = clock::mono_us() + random::below(20 * SECOND_US);
         executor::run(|| clock::mono_us() >= back_us);
     }
     world.is_ending.set(true);
-    let last = Process {
-        host: 0,
-        life: starts + 1,
-    };
-    let _running = start(last, &data_dir).expect("nothing ends the last process");
+    let _running = start(&world, next_process()).expect("nothing ends the last process");
     let calm_us = clock::mono_us() + CALM_US;
     executor::run(|| world.clients.get() == 0 || clock::mono_us() > calm_us);
     assert_eq!(world.clients.get(), 0, "clients do not come to their end");
@@ -92,7 +105,7 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
     let trace = executor::trace();
     executor::forget();
     Summary {
-        starts: starts + 1,
+        starts,
         power_cuts,
         records,
         transactions: world.ledger.borrow().counts,
@@ -103,14 +116,14 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
 }
 
 /// Runs one process from its start to its end.
-fn live(world: &World, process: Process, data_dir: &Path, mut end: End) -> End {
+fn live(world: &World, process: Process, mut end: End) -> End {
     if end != End::Stop && random::one_in(4) {
         // The process may end during its start.
         fs::end_after(Some(random::below(1 << random::between(2, 9))));
     }
     let until_us = clock::mono_us() + random::below(random::between(1, 200) * SECOND_US);
-    if let Some(running) = start(process, data_dir) {
-        check_deleted(world, data_dir);
+    if let Some(running) = start(world, process) {
+        (world.data_dirs.iter()).for_each(|it| check_deleted(world, it));
         let is_broken = disturb(process);
         if is_broken {
             // Reboot a host after a disk error, because its page cache may have bytes that are not on the disk.
@@ -134,17 +147,33 @@ fn live(world: &World, process: Process, data_dir: &Path, mut end: End) -> End {
         if is_broken {
             // Such a disk may keep a directory, or a file of the journal.
             world.deleted.take();
+        } else {
+            check_moved(world);
         }
         if end != End::Stop {
             world.process.set(world.process() + 1);
         }
     }
-    if end == End::PowerCut {
-        fs::cut_power().expect("the simulated disk works");
-    }
-    fs::trouble(Trouble::default());
-    fs::restart().expect("the simulated disk works");
     end
+}
+
+/// Starts a broker, and kills it before it serves anybody. False if it refuses to start.
+fn try_start(world: &World, process: Process) -> bool {
+    let running = broker::start_on(process, &world.data_dirs, 1);
+    fs::end();
+    executor::kill(process);
+    let has_started = running.map(drop).is_ok();
+    fs::restart().expect("the simulated disk works");
+    has_started
+}
+
+/// Checks that a partition no longer needs the data directory that it has left. The operator may take that disk out.
+fn check_moved(world: &World) {
+    for entry in mishaps::pending(&world.data_dirs) {
+        let (journal, directory) = (&entry.journal, &entry.directory);
+        let is_beside = directory.parent().is_some_and(|it| journal.starts_with(it));
+        assert!(is_beside, "{journal:?} still has records of {directory:?}");
+    }
 }
 
 /// Checks that no deleted topic is back, not even as a stray directory.
@@ -186,9 +215,9 @@ fn disturb(process: Process) -> bool {
 }
 
 /// Starts a broker with any number of cores. `None` if it is killed before it is ready.
-fn start(process: Process, data_dir: &Path) -> Option<Running> {
+fn start(world: &World, process: Process) -> Option<Running> {
     let shards = random::between(1, 3) as usize;
-    match broker::start(process, data_dir, shards) {
+    match broker::start_on(process, &world.data_dirs, shards) {
         Ok(running) => Some(running),
         Err(_) if fs::has_ended() => None,
         Err(error) => panic!("the broker does not start: {error}"),
@@ -199,6 +228,9 @@ fn start(process: Process, data_dir: &Path) -> Option<Running> {
 async fn join_all(world: Rc<World>) {
     let (topic, unread) = (create("topic").await, create("unread").await);
     join(&world, topic);
+    if world.data_dirs.len() > 1 {
+        executor::start(OUTSIDE, mover::run(world.clone()));
+    }
     join_unread(world, unread).await;
 }
 

@@ -40,8 +40,8 @@ pub struct World {
     pub(crate) deleted: RefCell<BTreeSet<TopicId>>,
     /// True while a client may choose the moment of the broker's crash.
     pub(crate) may_crash: Cell<bool>,
-    /// The data directory of a single node.
-    pub(crate) data_dir: RefCell<PathBuf>,
+    /// The data directories of a single node.
+    pub(crate) data_dirs: Vec<PathBuf>,
 }
 
 impl World {
@@ -62,7 +62,7 @@ impl World {
             audits: Cell::new(0),
             deleted: RefCell::default(),
             may_crash: Cell::new(false),
-            data_dir: RefCell::default(),
+            data_dirs: Vec::new(),
         }
     }
 

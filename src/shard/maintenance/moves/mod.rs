@@ -22,6 +22,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::TopicPartition;
+use crate::base::defects::{Defect, has};
 use crate::io::timer::{TaskBell, sleep};
 use crate::io::{blocking, files};
 use crate::limits::{MOVE_REST_MS_MAX, MOVE_STEP_BYTES};
@@ -283,7 +284,9 @@ impl Maintenance {
                 continue; // More remains to copy.
             }
             if !is_prepared {
-                self.storage.leave_journal(hosted).await;
+                if !has(Defect::MoveKeepsEntries) {
+                    self.storage.leave_journal(hosted).await;
+                }
                 // The disk may have much to write, also for others. Writes are not held back for that.
                 let prepare = move || copy.prepare().map(|()| copy);
                 copy = blocking::read(prepare).await?;
