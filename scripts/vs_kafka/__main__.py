@@ -22,14 +22,14 @@ ROOT = Path(__file__).resolve().parents[2]
 OUT = ROOT / "target" / "vs-kafka"
 DRIVERS = {"bench": BENCH, "java": JAVA}
 SCENARIO_DEFAULTS = {"rounds": 5, "seconds": 10, "warm_up": 10, "repeats": 3, "drivers": list(DRIVERS), "cold_gb": 5}
-OVERVIEW_DEFAULTS = {"rounds": 3, "seconds": 3, "warm_up": 0, "repeats": 0}
+OVERVIEW_DEFAULTS = {"rounds": 3, "seconds": 2, "warm_up": 0, "repeats": 0}
 
 
 def arguments():
     parser = argparse.ArgumentParser(
         prog="scripts/vs-kafka.sh", description="Compares Ringlog with Apache Kafka, in alternating rounds of the same loads.",
         epilog="Maven downloads Kafka (the newest 4.x, or KAFKA_VERSION), unless KAFKA_HOME names its directory, or KAFKA_JARS "
-               "that of its jars. The overview takes 15 to 20 minutes, and --all takes hours. Where two defaults are given, "
+               "that of its jars. The overview takes about 15 minutes, and --all takes hours. Where two defaults are given, "
                "the first is that of the overview.")
     parser.add_argument("--list", action="store_true", help="print the rows of the overview, and all other scenarios")
     parser.add_argument("--only", metavar="NAME,...", type=words, default=[], help="run only these rows or scenarios "
@@ -39,7 +39,7 @@ def arguments():
                         help="add rows with 10 times the partitions, producers and consumer groups to the overview")
     parser.add_argument("--without", metavar="kafka,floor", type=words, default=[], help="leave these out of the overview")
     parser.add_argument("--rounds", metavar="N", type=positive, help="the number of rounds [3; 5]")
-    parser.add_argument("--seconds", metavar="N", type=positive, help="the length of each measurement in seconds [3; 10]")
+    parser.add_argument("--seconds", metavar="N", type=positive, help="the length of each measurement in seconds [2; 10]")
     parser.add_argument("--warm-up", metavar="N", type=positive, help="the length of the warm-up in seconds, for Kafka's JVM: "
                         "the least before each row of the overview, or that before each other run [one run; 10]")
     parser.add_argument("--warm-up-max", metavar="N", type=positive, default=90, help="the seconds after which the overview "
