@@ -83,7 +83,7 @@ pub enum DataDirError {
     Missing { path: PathBuf, other: PathBuf },
     /// The metadata log is not in the directory of the settings.
     #[error(
-        "the data directory {} holds the metadata log, but the broker would look for it in {}: set metadata.log.dir={}",
+        "the data directory {} holds the metadata log, but the broker would look for it in {}: name it first, or set metadata.log.dir={}",
         path.display(),
         expected.display(),
         path.display()

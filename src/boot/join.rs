@@ -1,5 +1,6 @@
 //! Starts a broker whose cluster has controllers on other nodes (`process.roles=broker`).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::mpsc::channel;
 use std::thread;
@@ -21,6 +22,7 @@ use crate::limits::CONTROLLER_ANSWER_MS_MAX;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, ClusterImage, Places, own_incarnation};
 use crate::node::ids::fresh_id;
+use crate::node::journal_folder;
 use crate::node::log_dirs::LogDirs;
 
 /// Reads the cluster's state, registers the broker, and recovers its replicas. The broker leads nothing before it is ready.
@@ -61,8 +63,14 @@ impl Joining {
         let paths = DataPaths::of(config);
         let data_dirs = DataDirs::open_in(&paths, config.node_id, cluster, fresh_id)?;
         warn_of_indirect(&data_dirs);
-        replay_journals(&data_dirs, shards)?;
+        let left = data_dirs
+            .iter()
+            .flat_map(|it| journal_folder::left(&it.path));
+        let mut restored: BTreeSet<_> = left.collect();
+        let written = replay_journals(&data_dirs, shards)?;
         let log_dirs = Arc::new(data_dirs.log_dirs());
+        restored.retain(|id| written.contains(id) && log_dirs.with_unreplayed(*id).is_none());
+        *log_dirs.restored() = restored;
         let ids = log_dirs.iter().map(|it| it.id).collect();
         let empty = ClusterImage::empty(config.clone());
         let count = u16::try_from(shards).unwrap_or(u16::MAX);

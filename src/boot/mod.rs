@@ -17,6 +17,7 @@ pub(crate) mod replay;
 mod summary;
 pub(crate) mod users;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::net::TcpListener;
 use std::path::Path;
@@ -27,6 +28,7 @@ use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use crate::admin::gate;
 use crate::admin::web::{ConsoleRoutes, Launch};
+use crate::base::TopicPartition;
 use crate::base::{Now, ShardId};
 use crate::control::controller::Controller;
 use crate::control::member::MemberError;
@@ -324,9 +326,13 @@ fn warn_of_indirect(data_dirs: &DataDirs) {
     }
 }
 
-fn replay_journals(data_dirs: &DataDirs, threads: usize) -> Result<(), BootError> {
+/// Replays the journals of all data directories. Returns the partitions that have got records.
+fn replay_journals(
+    data_dirs: &DataDirs,
+    threads: usize,
+) -> Result<BTreeSet<TopicPartition>, BootError> {
     let paths: Vec<_> = data_dirs.iter().map(|it| &*it.path).collect();
-    let mut last = clock::now().mono;
+    let (mut last, mut written) = (clock::now().mono, BTreeSet::new());
     let report = |path: &Path, replayed: Option<replay::Replayed>| {
         let began = std::mem::replace(&mut last, clock::now().mono);
         let Some(replayed) = replayed else {
@@ -336,25 +342,22 @@ fn replay_journals(data_dirs: &DataDirs, threads: usize) -> Result<(), BootError
             directory = %path.display(), partitions = replayed.partitions, bytes = replayed.bytes,
             deleted = replayed.absent, ms = last.0 - began.0, "replayed the journal"
         );
+        written.extend(&replayed.written);
         for (directory, why) in &replayed.left {
             tracing::error!(
                 directory = %directory.display(), why,
                 "cannot write the journal's records to a partition: unless it is copied from its leader, repair that and restart the broker"
             );
         }
-        for directory in &replayed.skipped {
+        for file in &replayed.outdated {
             tracing::error!(
-                directory = %directory.display(),
-                "the journal had records of a partition that has gone on without them: they are lost"
+                kept_as = %file.display(),
+                "the journal had records of a partition that has gone on without them: produce them again if you need them"
             );
         }
     };
-    Ok(replay::replay(
-        &paths,
-        threads,
-        replay::OnDamage::Refuse,
-        report,
-    )?)
+    replay::replay(&paths, threads, replay::OnDamage::Refuse, report)?;
+    Ok(written)
 }
 
 /// Recovers all partitions of this node.

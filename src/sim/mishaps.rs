@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use crate::io::fs::WriteFile;
 use crate::io::{files, random};
 use crate::log::files::{
-    FileKind, JOURNAL_FOLDER, JOURNAL_SUFFIX, MOVED, parse_partition_directory,
+    FileKind, JOURNAL_FOLDER, JOURNAL_SUFFIX, MOVED, RECOVERY_POINT, parse_partition_directory,
 };
 use crate::log::journal::{self, Entry, Target};
 use crate::protocol::records::{BatchView, Batches};
@@ -193,13 +193,14 @@ fn cut(path: PathBuf, len: u64) -> Mishap {
     Mishap::Cut { path, whole }
 }
 
-/// Zeroes one of the two batches before a position, as if a power cut had taken it.
+/// Zeroes one of the two batches before a position, as if a power cut had taken it with the recovery point.
 fn punch_hole(path: &Path, end: usize) -> Option<Mishap> {
     let segment = read(path).expect(WORKS);
     let sizes = Batches::new(segment.get(..end)?).map(|it| Some(it.ok()?.bytes().len()));
     let mut sizes: Vec<usize> = sizes.collect::<Option<_>>()?;
     sizes.truncate(sizes.len().checked_sub(random::below(2) as usize)?);
     let zeros = vec![0; sizes.pop()?];
+    files::remove_file(&path.with_file_name(RECOVERY_POINT)).expect(WORKS);
     Some(overwrite(path, sizes.iter().sum(), &zeros))
 }
 

@@ -176,6 +176,7 @@ pub struct LogDirs {
     pub inflows: Inflows,
     incomplete: Mutex<BTreeSet<TopicPartition>>,
     withheld: Mutex<BTreeSet<TopicPartition>>,
+    restored: Mutex<BTreeSet<TopicPartition>>,
     /// The shards that have reported their partitions in this round of checkpoints.
     round: Mutex<BTreeSet<ShardId>>,
 }
@@ -189,6 +190,7 @@ impl LogDirs {
             inflows: Inflows::default(),
             incomplete: Mutex::default(),
             withheld: Mutex::default(),
+            restored: Mutex::default(),
             round: Mutex::default(),
         }
     }
@@ -221,6 +223,12 @@ impl LogDirs {
     #[doc(hidden)]
     pub fn withheld(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
         self.withheld.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The replicas whose files were missing at an earlier start, and have taken the journal's records at this one.
+    #[doc(hidden)]
+    pub fn restored(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
+        self.restored.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// True if a replica must not report its real directory yet.

@@ -52,7 +52,8 @@ use crate::base::{LeaderEpoch, Now, Offset, PartitionIndex, ShardId, TopicId, To
 use crate::boot::parallel;
 use crate::io::files::{SINGLE_SYNCS_MAX, create_directory, is_shortage, sync_file_system};
 use crate::io::fs::{remove_dir_all, sync};
-use crate::limits::RECOVERY_THREADS_PER_SHARD;
+use crate::io::volume::volume_of;
+use crate::limits::{JOURNAL_FREE_BYTES_MIN, RECOVERY_THREADS_PER_SHARD};
 use crate::log::files::{
     MOVED, PARTITION_METADATA, is_deleted_directory, parse_future_directory,
     parse_partition_directory, partition_directory,
@@ -165,7 +166,9 @@ impl Recovery<'_> {
             self.log_dir(it.id).id == log_dir.id
                 && (it.state.unavailable().is_some() || self.starts_right(it))
         });
-        let known: HashSet<_> = fitting.map(|partition| partition.id).collect();
+        let mut known: HashSet<_> = fitting.map(|partition| partition.id).collect();
+        // Their directories may be put back.
+        known.extend(log_dir.unreplayed().iter());
         let is_known = |topic: &str, partition| {
             let topic = self.image.topic(topic).map(|topic| topic.id);
             topic.is_some_and(|topic| known.contains(&TopicPartition { topic, partition }))
@@ -252,6 +255,8 @@ impl Recovery<'_> {
         jobs: &mut Vec<Job>,
         moves: &mut HashMap<TopicPartition, TopicId>,
     ) -> io::Result<()> {
+        let has_room =
+            volume_of(&log_dir.path).is_ok_and(|it| it.usable_bytes >= JOURNAL_FREE_BYTES_MIN);
         for entry in fs::read_dir(&log_dir.path)? {
             let entry = entry?;
             let Ok(name) = entry.file_name().into_string() else {
@@ -260,7 +265,7 @@ impl Recovery<'_> {
             if is_deleted_directory(&name) {
                 // Thousands would hold up the start. But a replica that may return must not find that of an earlier one.
                 match owner(&entry.path()) {
-                    Ok(Some(topic)) if self.image.topic_by_id(topic).is_none() => {
+                    Ok(Some(topic)) if has_room && self.image.topic_by_id(topic).is_none() => {
                         log_dir.leftovers().push(entry.path());
                     }
                     _ => remove_deleted(&entry.path()),

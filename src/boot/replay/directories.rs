@@ -73,7 +73,10 @@ impl Directories {
                 Ok(Some(_)) => return None, // The name belongs to a later topic.
                 Ok(None) if !has_records(path) => return None,
                 Ok(None) if !path.exists() => Err(io::Error::other("the link leads nowhere")),
-                Ok(None) => Err(io::Error::other(format!("{PARTITION_METADATA} is missing"))),
+                Ok(None) => Err(io::Error::other(format!(
+                    "{PARTITION_METADATA} is missing (if these are the partition's files, write the lines `version: 0` and `topic_id: {}` to it)",
+                    target.partition.topic
+                ))),
                 Err(why) => Err(why),
             };
             Some((path.as_path(), checked))

@@ -124,9 +124,9 @@ pub(super) fn create(
     Ok(())
 }
 
-/// Gives files to the owner of the data directory. The command may run as root, and the broker has to write them later.
-fn hand_over<'a>(data_dir: &Path, paths: impl Iterator<Item = &'a PathBuf>) {
-    let Ok(model) = data_dir.metadata() else {
+/// Gives files to the owner of a directory. The command may run as root, and the broker has to write them later.
+pub(super) fn hand_over<'a>(directory: &Path, paths: impl Iterator<Item = &'a PathBuf>) {
+    let Ok(model) = directory.metadata() else {
         return;
     };
     for path in paths {

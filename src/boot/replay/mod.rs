@@ -72,12 +72,16 @@ pub(crate) enum OnDamage {
 pub(crate) struct Replayed {
     pub partitions: usize,
     pub bytes: u64,
+    /// The partitions that have got records.
+    pub written: BTreeSet<TopicPartition>,
     /// The partitions with entries that were left out, because they are deleted.
     pub absent: usize,
     /// Those without a directory that nothing shows to be deleted. Their entries are left for the next replay, or skipped.
     pub missing: BTreeSet<TopicPartition>,
     /// The files and partitions of which records were left out for good.
     pub skipped: Vec<PathBuf>,
+    /// The files that now have the records of partitions which have gone on without them.
+    pub outdated: Vec<PathBuf>,
     /// The directories of the partitions whose entries are left for the next replay, with the reasons.
     pub left: BTreeMap<PathBuf, String>,
     /// The directories of new partitions whose names other topics have. Only a start knows which of the two is deleted.
@@ -89,9 +93,11 @@ pub(crate) struct Replayed {
 impl Replayed {
     fn add(&mut self, other: Replayed) {
         self.bytes += other.bytes;
+        self.written.extend(other.written);
         self.absent += other.absent;
         self.missing.extend(other.missing);
         self.skipped.extend(other.skipped);
+        self.outdated.extend(other.outdated);
         self.left.extend(other.left);
     }
 }
@@ -106,7 +112,7 @@ struct Progress {
     unfounded: Vec<Unfounded>,
     /// The files with notes, and the numbers of their laps.
     noted: Vec<(Offset, PathBuf)>,
-    /// The files without notes, and without entries that stay.
+    /// The files that may go, in this order, before the entries that stay have their own.
     spare: Vec<PathBuf>,
     replayed: Replayed,
 }
@@ -196,11 +202,12 @@ fn replay_one(
     progress.replayed.skipped.extend(skipped);
     progress.replayed.partitions = progress.written.len();
     progress.replayed.skipped.extend(made.skipped);
-    let mut handled = leave(data_dir, &progress.left, &progress.spare)?;
     progress.replayed.nameless = nameless::note(data_dir, made.nameless).map_err(at(data_dir))?;
+    let mut handled = leave(data_dir, &progress.left, &progress.spare)?;
     if !progress.replayed.nameless.is_empty() {
         handled.insert(nameless::list_in(data_dir));
     }
+    founding::hand_over(data_dir, handled.iter());
     let needed = journal_folder::needed(data_dir);
     let released = needed.and_then(|files| JournalFolder::of(data_dir).release(&files));
     released.map_err(at(data_dir))?;
@@ -297,17 +304,18 @@ fn apply_files(
     let files = paths.iter().map(|path| fs::read(path).map_err(at(path)));
     let files: Vec<Vec<u8>> = files.collect::<Result<_, _>>()?;
     let (mut entries, mut progress) = (Vec::new(), Progress::default());
-    let (replayed, mut unnoted) = (&mut progress.replayed, Vec::new());
+    let (replayed, mut contents) = (&mut progress.replayed, Vec::new());
     for (path, bytes) in paths.iter().zip(&files) {
         let of_file = entries_of(path, bytes, on_damage, &mut replayed.skipped)?;
         let note = of_file.iter().find(|it| it.target.segment == Target::NOTE);
-        match note {
-            Some(note) => progress.noted.push((note.target.up_to, path.to_path_buf())),
-            None => unnoted.push((path, entries.len()..entries.len() + of_file.len())),
-        }
+        let lap = note.map(|it| it.target.up_to);
+        progress
+            .noted
+            .extend(lap.map(|it| (it, path.to_path_buf())));
+        let owners: Vec<_> = of_file.iter().map(|it| it.target.partition).collect();
+        contents.push((lap, path, owners));
         entries.extend(of_file);
     }
-    let owners: Vec<_> = entries.iter().map(|it| it.target.partition).collect();
     entries.sort_unstable_by_key(|entry| entry.target);
     let same = |one: &Entry<'_>, next: &Entry<'_>| one.target.partition == next.target.partition;
     let partitions: Vec<_> = entries.chunk_by(same).collect();
@@ -316,8 +324,15 @@ fn apply_files(
         progress.add(part);
     }
     let staying: BTreeSet<_> = progress.left.iter().map(|it| it.0.partition).collect();
-    unnoted.retain(|(_, range)| !owners[range.clone()].iter().any(|it| staying.contains(it)));
-    progress.spare = unnoted.iter().map(|it| it.0.to_path_buf()).collect();
+    let mut has_older_notes = false;
+    contents.sort_by_key(|(lap, ..)| *lap);
+    for (lap, path, owners) in contents {
+        if has_older_notes || owners.iter().any(|it| staying.contains(it)) {
+            has_older_notes = lap.is_some();
+        } else {
+            progress.spare.push(path.to_path_buf());
+        }
+    }
     Ok(progress)
 }
 
@@ -351,9 +366,19 @@ fn apply_partition(all: &[Entry<'_>], directories: &Directories, on_damage: OnDa
         progress.left.extend(entries.iter().map(copy));
         return progress;
     }
-    match checked.and_then(|()| segments::write(directory, entries)) {
+    let outcome = checked.and_then(|()| match segments::write(directory, entries)? {
+        None if on_damage == OnDamage::Refuse => {
+            segments::keep_aside(directory, entries).map(|it| {
+                replayed.outdated.push(it);
+                None
+            })
+        }
+        written => Ok(written),
+    });
+    match outcome {
         Ok(Some(written)) => {
             replayed.bytes = written.bytes;
+            replayed.written.extend((written.bytes > 0).then_some(id));
             progress.written.push(written);
         }
         Err(why) if on_damage == OnDamage::Refuse => {

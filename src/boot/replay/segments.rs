@@ -4,21 +4,22 @@
 use std::cmp::Reverse;
 use std::fs;
 use std::io;
-use std::os::unix::fs::{MetadataExt, chown};
 use std::path::{Path, PathBuf};
 
+use super::founding::hand_over;
 use super::{fit, paths_in};
-use crate::base::Offset;
 use crate::base::defects::{Defect, has};
+use crate::base::{Offset, TimestampMs};
 use crate::boot::parallel;
-use crate::io::files::{SINGLE_SYNCS_MAX, overwrite, sync_file_system};
+use crate::io::files::{SINGLE_SYNCS_MAX, overwrite, replace, sync_file_system};
 use crate::io::fs::{WriteFile, sync};
 use crate::io::segment_file::SegmentFile;
 use crate::limits::RECOVERY_THREADS_PER_SHARD;
 use crate::log::files::{
-    FileKind, FileName, RECOVERY_POINT, format_recovery_point, parse_recovery_point,
+    FileKind, FileName, RECOVERY_POINT, cut_file, format_recovery_point, parse_recovery_point,
 };
 use crate::log::journal::Entry;
+use crate::protocol::records::BatchHeader;
 use crate::shard::storage::open_files::segment_path;
 
 /// A partition that has its entries, but not durably yet.
@@ -62,6 +63,24 @@ pub(super) fn write(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Optio
     }
     written.segments.dedup();
     Ok(Some(written))
+}
+
+/// Keeps the batches that a log has gone on without in a file beside it. Nothing else has them.
+pub(super) fn keep_aside(directory: &Path, entries: &[Entry<'_>]) -> io::Result<PathBuf> {
+    let batches = entries
+        .iter()
+        .map(|it| it.bytes)
+        .collect::<Vec<_>>()
+        .concat();
+    let first = BatchHeader::parse(&batches).map_err(io::Error::other)?;
+    // A replay that is repeated uses the same name.
+    let path = directory.join(cut_file(
+        first.max_timestamp.max(TimestampMs(0)),
+        first.base_offset,
+    ));
+    replace(&path, &batches)?;
+    hand_over(directory, [&path].into_iter());
+    Ok(path)
 }
 
 /// False if the segment has other records in the place of these.
@@ -170,8 +189,7 @@ fn raise_recovery_point(written: &Written) {
     }
     // An older point is also correct.
     let _ = overwrite(&path, format_recovery_point(written.end).as_bytes());
-    if let (None, Ok(directory)) = (stored, written.directory.metadata()) {
-        // The command may run as root, and the broker has to write the file later.
-        let _ = chown(&path, Some(directory.uid()), Some(directory.gid()));
+    if stored.is_none() {
+        hand_over(&written.directory, [&path].into_iter());
     }
 }

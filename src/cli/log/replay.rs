@@ -82,6 +82,12 @@ pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
                 ),
             });
         }
+        for file in replayed.iter().flat_map(|it| &it.outdated) {
+            terminal::note(format!(
+                "ringlog: a partition has gone on without the journal's records, which are now in {}: produce them again if you need them",
+                file.display()
+            ));
+        }
         for (directory, why) in replayed.iter().flat_map(|it| &it.left) {
             is_complete = false;
             terminal::note(format!(

@@ -14,7 +14,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::{NodeId, Offset, TopicId};
+use crate::base::{NodeId, TopicId};
 use crate::io::blocking;
 use crate::io::clock;
 use crate::io::timer::sleep;
@@ -62,7 +62,8 @@ struct Watched {
     is_withheld: bool,
     /// Its log is online, and on the disk.
     has_files: bool,
-    has_records: bool,
+    /// An operator has put its files back, and the newest records of the journal have continued them.
+    is_restored: bool,
     /// The start has left its newest records in the journal's folder. New files would replace them.
     is_unreplayed: bool,
     /// It has removed damaged records, and has not reached the high watermark of a leader since.
@@ -92,10 +93,10 @@ fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
         let has_copied = is_in_sync && has_joined && !watched.is_refilling;
         // If no replica has more, nobody is left to copy from.
         let is_alone = info.replicas.iter().all(is_marked);
-        // Nobody has led since this one, so its records are not a copy: an operator has put its files back.
+        // If nobody has led since this one, its records are not an incomplete copy.
         let is_restored = info.has_led_last(me)
             && watched.has_files
-            && watched.has_records
+            && watched.is_restored
             && !watched.is_damaged;
         let may_return = has_copied || is_alone || is_restored;
         return match (is_marked(&me), may_repair, may_return) {
@@ -150,7 +151,7 @@ impl Replication {
                 is_withheld,
                 has_files: hosted.has_directory.get()
                     && hosted.state.borrow().unavailable().is_none(),
-                has_records: hosted.state.borrow().log().log_end_offset() > Offset::ZERO,
+                is_restored: self.partitions.log_dirs.restored().contains(&hosted.id),
                 is_unreplayed: self.partitions.storage.is_unreplayed(hosted.id),
                 is_refilling: hosted.health.is_refilling.get(),
             };
@@ -267,6 +268,7 @@ impl Replication {
         hosted.health.is_aside.set(false);
         hosted.health.is_resting.set(false);
         self.partitions.log_dirs.withheld().remove(&hosted.id);
+        self.partitions.log_dirs.restored().remove(&hosted.id);
         if self.partitions.log_dirs.incomplete().remove(&hosted.id) {
             spawn(hosted.clone().delete_copied(clock::now().wall));
         }
@@ -335,7 +337,7 @@ mod tests {
                 is_incomplete: false,
                 is_withheld: false,
                 has_files: true,
-                has_records: false,
+                is_restored: false,
                 is_unreplayed: false,
                 is_refilling: false,
             };
@@ -356,7 +358,7 @@ mod tests {
             is_incomplete: false,
             is_withheld: true,
             has_files: true,
-            has_records: false,
+            is_restored: false,
             is_unreplayed: false,
             is_refilling: false,
         };
@@ -387,7 +389,7 @@ mod tests {
 
     #[test]
     fn the_last_leader_keeps_its_entries_and_returns_with_its_files() {
-        let watched = |has_records, is_unreplayed: bool| Watched {
+        let watched = |is_restored, is_unreplayed: bool| Watched {
             is_resting: false,
             is_aside: true,
             is_fit: true,
@@ -396,7 +398,7 @@ mod tests {
             is_incomplete: true,
             is_withheld: false,
             has_files: !is_unreplayed,
-            has_records,
+            is_restored,
             is_unreplayed,
             is_refilling: false,
         };
@@ -436,7 +438,7 @@ mod tests {
             is_incomplete: true,
             is_withheld: false,
             has_files: false,
-            has_records: false,
+            is_restored: false,
             is_unreplayed: false,
             is_refilling: false,
         };

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicId};
@@ -158,7 +159,7 @@ pub(crate) fn has_records(directory: &Path) -> bool {
 /// Renames the directory of a deleted topic's partition. Returns false if it no longer exists, or belongs to a newer
 /// topic with the same name.
 pub(crate) fn move_aside(directory: &Path, deleted: TopicId, aside: &Path) -> io::Result<bool> {
-    if is_ruin(directory) {
+    if let Some(_held) = hold_ruin(directory) {
         return files::rename(directory, aside).map(|()| true);
     }
     match owner(directory)? {
@@ -174,8 +175,16 @@ pub(crate) fn move_aside(directory: &Path, deleted: TopicId, aside: &Path) -> io
     }
 }
 
+/// `Some` if the directory is a ruin, which then stays until the guard is dropped. Several deleted topics may have had its name, and only
+/// the first one may take it: a living topic may have the name by the turn of the second.
+pub(super) fn hold_ruin(directory: &Path) -> Option<MutexGuard<'static, ()>> {
+    static RUINS: Mutex<()> = Mutex::new(());
+    let hold = || RUINS.lock().unwrap_or_else(PoisonError::into_inner);
+    is_ruin(directory).then(hold).filter(|_| is_ruin(directory))
+}
+
 /// True if a directory, or a link, names no topic, and is not about to. Its partition was offline.
-pub(super) fn is_ruin(directory: &Path) -> bool {
+fn is_ruin(directory: &Path) -> bool {
     // A new partition gets its records after its topic's id, so look for them first.
     let is_filled = directory.symlink_metadata().is_ok() && has_records(directory);
     match owner(directory) {

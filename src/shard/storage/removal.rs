@@ -27,7 +27,7 @@ use crate::shard::hosted::Hosted;
 use crate::shard::hosted::moving::Move;
 use crate::shard::storage::Storage;
 use crate::shard::storage::apply::SPACE_RETRY;
-use crate::shard::storage::files::{is_ruin, move_aside, owner};
+use crate::shard::storage::files::{hold_ruin, move_aside, owner};
 
 /// What is left of removed replicas. A reassignment may bring a partition back meanwhile, and the topic's id does not tell the two
 /// replicas apart.
@@ -281,7 +281,8 @@ fn forget(
     directory: &Path,
     deleted: TopicId,
 ) -> io::Result<()> {
-    match !is_ruin(directory) && owner(directory)?.is_some_and(|it| it != deleted) {
+    let ruin = hold_ruin(directory);
+    match ruin.is_none() && owner(directory)?.is_some_and(|it| it != deleted) {
         true => Ok(()),
         false => checkpoints.forget(name, partition),
     }
@@ -289,7 +290,8 @@ fn forget(
 
 /// Removes the segments of a deleted partition, whose directory keeps its name for now.
 fn free_space(directory: &Path, deleted: TopicId) -> io::Result<()> {
-    if !is_ruin(directory) && owner(directory)? != Some(deleted) {
+    let ruin = hold_ruin(directory);
+    if ruin.is_none() && owner(directory)? != Some(deleted) {
         return Ok(());
     }
     for entry in std::fs::read_dir(directory)? {

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use super::{LIMIT, check, produce, start, value, values};
 use crate::common::codes::KAFKA_STORAGE_ERROR;
-use crate::common::files::{overwrite, segments};
+use crate::common::files::{overwrite, segments, with_extension};
 use crate::common::journal::{FOLDER, replay, warm_up};
 use crate::common::wire::batch;
 use crate::common::{Broker, Options, mount, topics, wait_until};
@@ -60,6 +60,12 @@ fn a_journal_that_comes_back_late_replaces_no_records() {
             values(&mut broker.connect(), 0) == before,
             "{signal} {rolls}"
         );
+        let kept = with_extension(&to.join("t-0"), "cut");
+        let has_last = |it: &PathBuf| {
+            let (bytes, last) = (fs::read(it).expect("a file"), value(9));
+            bytes.windows(last.len()).any(|it| it == last)
+        };
+        assert!(kept.iter().any(has_last), "{signal} {rolls}");
     }
 }
 

@@ -3,7 +3,8 @@
 use crate::cluster::{Cluster, LIMIT, skips_without_kcat};
 use crate::common::files::overwrite;
 use crate::common::mount::{self, Mount};
-use crate::common::wait_until;
+use crate::common::wire::batch;
+use crate::common::{journal, wait_until};
 
 #[test]
 fn others_take_over_from_a_broker_whose_disk_fails() {
@@ -139,7 +140,17 @@ fn the_last_leader_returns_with_a_directory_that_was_out_of_sight() {
         cluster.write(number * 10..number * 10 + 10);
     }
     cluster.script(&["stop", "2"]);
-    cluster.write(30..40);
+    let (mut leader, mut numbers) = (cluster.connect(1), 30..);
+    let mut append = || {
+        let number = numbers.next().expect("a number").to_string();
+        assert_eq!(leader.produce("t", 0, batch(&[number.as_bytes()])).0, 0);
+    };
+    wait_until("a journal", LIMIT, || {
+        (0..20).for_each(|_| append());
+        let data = cluster.data_dir(1);
+        data.join(journal::FOLDER).exists() && !journal::files(&data).is_empty()
+    });
+    (0..50).for_each(|_| append());
     cluster.script(&["kill", "1"]);
     let (usual, away) = (
         cluster.data_dir(1).join("t-0"),
@@ -155,5 +166,5 @@ fn the_last_leader_returns_with_a_directory_that_was_out_of_sight() {
     std::fs::rename(&away, &usual).expect("no other directory has its name");
     cluster.script(&["start", "1"]);
     cluster.wait_for_isr(2);
-    assert_eq!(cluster.read(), (0..40).collect::<Vec<_>>());
+    assert_eq!(cluster.read(), (0..numbers.start).collect::<Vec<_>>());
 }

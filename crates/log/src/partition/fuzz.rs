@@ -7,7 +7,7 @@ mod disk;
 mod endings;
 mod producers;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Acks, AppendError, Appended, Effect, Effects, Isolation, Partition};
 use crate::base::{LeaderEpoch, MonoMs, Now, Offset, ProducerEpoch, ProducerId, TimestampMs};
@@ -85,6 +85,8 @@ struct World {
     /// A truncation in progress.
     truncation: Option<Truncation>,
     waiting: BTreeMap<u64, Waiting>,
+    /// The producers whose last batch was refused. Their next ones may get the same error.
+    postponed: BTreeSet<ProducerId>,
     watching: BTreeMap<u64, Offset>,
     /// The ends of the batches that were acknowledged as written, and as durable.
     acked_written: Offset,
@@ -132,6 +134,7 @@ impl World {
             disk: Disk::default(),
             truncation: None,
             waiting: BTreeMap::new(),
+            postponed: BTreeSet::new(),
             watching: BTreeMap::new(),
             acked_written: Offset::ZERO,
             acked_durable: Offset::ZERO,
@@ -176,6 +179,7 @@ impl World {
         let end_offset = match result {
             Ok(Appended::Stored { plan, .. }) => {
                 assert!(!refused);
+                self.postponed.remove(&info.producer_id);
                 assert_eq!(expected, Ok(None));
                 assert_eq!(plan.base_offset, end);
                 self.store(info, plan.segment, plan.position, end)
@@ -194,7 +198,11 @@ impl World {
                 assert_eq!(expected, Err(error.code()));
                 return;
             }
-            Err(_) => return assert!(refused),
+            Err(_) if refused => {
+                (self.postponed).extend(info.has_producer().then_some(info.producer_id));
+                return;
+            }
+            Err(_) => return assert!(self.postponed.contains(&info.producer_id)),
         };
         if acks != Acks::None {
             self.waiting.insert(token, Waiting { acks, end_offset });
