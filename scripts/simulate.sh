@@ -11,40 +11,40 @@ cd "$(dirname "$0")/.."
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
     StaleAbortsCount:31
-    OrphansCount:8
-    RepairKeepsPrefix:2029
+    OrphansCount:15
+    RepairKeepsPrefix:2221
     AbsenceKeepsPrefix:5
-    CutKeepsProducers:7
+    CutKeepsProducers:35
     TruncationKeepsEntries:2
     JournalIsNotSynced:1
-    JournalSyncsLastBlockOnly:1
+    JournalSyncsLastBlockOnly:4
     JournalLeavesGap:2
-    JournalNeedsNoSpace:1
-    CheckpointIsNotSynced:4
-    FailedPartitionsFreeTheJournal:7
-    TornBlocksCount:4
-    EarlierLapsCount:4
-    ReplayPassesHoles:3
-    ReplayIsNotSynced:1
+    JournalNeedsNoSpace:4
+    CheckpointIsNotSynced:8
+    FailedPartitionsFreeTheJournal:54
+    TornBlocksCount:22
+    EarlierLapsCount:5
+    ReplayPassesHoles:19
+    ReplayIsNotSynced:14
     ReplayIntoSealed:35
     WaypointsLackAborts:1
-    ReplayCreatesNoFiles:64
-    ReplayRestoresRemoved:64
-    DeletionKeepsFirstEntries:22
-    TakenNameLosesRecords:29
-    TrimBeforeFiles:5
+    ReplayCreatesNoFiles:140
+    ReplayRestoresRemoved:152
+    DeletionKeepsFirstEntries:28
+    TakenNameLosesRecords:152
+    TrimBeforeFiles:13
     HandoverKeepsEntries:2
-    DurableWriteCoversAll:1
+    DurableWriteCoversAll:2
     ReportBeforeSync:1
-    MoveKeepsEntries:1
-    ReplayPassesDamage:1
-    ReplayMissesFiles:1
-    ReplayMissesFolder:1
-    MissingIsDeleted:1
-    MissingIsSealed:1
-    ReplayOverwritesOthers:1
-    ReplayLeavesGap:1
-    EntriesProveNothing:1
+    MoveKeepsEntries:7
+    ReplayPassesDamage:12
+    ReplayMissesFiles:13
+    ReplayMissesFolder:3
+    MissingIsDeleted:4
+    MissingIsSealed:4
+    ReplayOverwritesOthers:26
+    ReplayLeavesGap:5
+    EntriesProveNothing:30
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then
