@@ -22,7 +22,7 @@ use crate::boot::recover::lost::{Missing, missing};
 use crate::io::segment_file::SegmentFile;
 use crate::io::terminal;
 use crate::limits::STORED_INFLATED_BYTES_MAX;
-use crate::log::files::{FileKind, FileName, parse_partition_directory};
+use crate::log::files::{FileKind, FileName, cut_offset, parse_partition_directory};
 use crate::log::recovery::{Recovered, recover};
 use crate::log::{ActiveSegment, LogConfig};
 use crate::protocol::records::{BatchView, Record};
@@ -267,9 +267,12 @@ fn topic_of(segment: &Path) -> String {
         .to_owned()
 }
 
-/// The first offset of a segment, by its name.
+/// The first offset of a segment or of a `.cut` file, by its name.
 fn base_of(path: &Path) -> Option<Offset> {
     let name = path.file_name()?.to_str()?;
+    if let Some(offset) = cut_offset(name) {
+        return Some(offset);
+    }
     let name = FileName::parse(name.strip_suffix(".deleted").unwrap_or(name))?;
     (name.kind == FileKind::Log).then_some(name.offset)
 }

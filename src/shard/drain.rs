@@ -148,7 +148,8 @@ async fn close(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>) -> Option<Parti
     let is_complete = hosted.is_as_closed();
     let (sealed, checkpoint) = {
         let mut state = hosted.state.borrow_mut();
-        if !state.is_settled() || state.unavailable().is_some() {
+        let is_unreplayed = partitions.storage.is_unreplayed(hosted.id);
+        if !state.is_settled() || state.unavailable().is_some() || is_unreplayed {
             return None;
         }
         // Another shard may still send a produce request. Its batch would be acknowledged, and then cut off with the

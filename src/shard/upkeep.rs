@@ -119,7 +119,11 @@ async fn remove_expired_tokens(shard: Rc<Shard>, interval_ms: u64) {
 async fn write_checkpoints(shard: &Shard, are_all_due: bool) {
     shard.transit.until_arrived().await;
     let all = shard.partitions.all();
-    let open = all.iter().filter(|hosted| !hosted.is_closed());
+    // A replica whose files may be put back keeps the offsets that the start has found.
+    let is_unreplayed = |hosted: &Hosted| shard.partitions.storage.is_unreplayed(hosted.id);
+    let open = all
+        .iter()
+        .filter(|it| !it.is_closed() && !is_unreplayed(it));
     let reported = open.map(|hosted| hosted.checkpoint(&hosted.state.borrow()));
     let log_dirs = &shard.partitions.log_dirs;
     let reported: Vec<_> = reported.collect();

@@ -384,6 +384,13 @@ impl Recovery<'_> {
                 if !tail.damages.is_empty() {
                     self.withhold(job);
                 }
+                let checkpoints = &self.log_dir(job.id).checkpoints;
+                let committed =
+                    topic.and_then(|it| checkpoints.high_watermark(it, job.id.partition));
+                if committed > Some(state.log().log_end_offset()) {
+                    // Large batches bypass the journal, so its entries may fit an older backup.
+                    self.log_dirs.restored().remove(&job.id);
+                }
                 let partition = RecoveredPartition {
                     id: job.id,
                     state,

@@ -23,6 +23,10 @@ impl Recovery<'_> {
             let Some(job) = topic.and_then(|topic| self.job(&topic.name, id.partition)) else {
                 continue;
             };
+            if let Some(topic) = topic {
+                // They show whether the files that are put back are complete.
+                self.log_dir(id).checkpoints.carry_over(topic, id.partition);
+            }
             if job.directory.symlink_metadata().is_ok() {
                 // Its recovery is planned already. The replay has told every other cause.
                 let is_foreign = owner(&job.directory).is_ok_and(|owner| {

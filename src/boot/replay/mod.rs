@@ -366,14 +366,13 @@ fn apply_partition(all: &[Entry<'_>], directories: &Directories, on_damage: OnDa
         progress.left.extend(entries.iter().map(copy));
         return progress;
     }
-    let outcome = checked.and_then(|()| match segments::write(directory, entries)? {
-        None if on_damage == OnDamage::Refuse => {
-            segments::keep_aside(directory, entries).map(|it| {
-                replayed.outdated.push(it);
-                None
-            })
+    let outcome = checked.and_then(|()| {
+        let written = segments::write(directory, entries)?;
+        if written.is_none() {
+            let kept = segments::keep_aside(directory, entries)?;
+            replayed.outdated.push(kept);
         }
-        written => Ok(written),
+        Ok(written)
     });
     match outcome {
         Ok(Some(written)) => {

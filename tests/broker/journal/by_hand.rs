@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::{LIMIT, check, produce, start, value, values};
+use crate::common::broker::ringlog_binary;
 use crate::common::codes::KAFKA_STORAGE_ERROR;
 use crate::common::files::{overwrite, segments, with_extension};
 use crate::common::journal::{FOLDER, replay, warm_up};
@@ -62,8 +63,13 @@ fn a_journal_that_comes_back_late_replaces_no_records() {
         );
         let kept = with_extension(&to.join("t-0"), "cut");
         let has_last = |it: &PathBuf| {
-            let (bytes, last) = (fs::read(it).expect("a file"), value(9));
-            bytes.windows(last.len()).any(|it| it == last)
+            let mut dump = Command::new(ringlog_binary());
+            let said = dump
+                .args(["log", "dump"])
+                .arg(it)
+                .output()
+                .expect("the binary starts");
+            String::from_utf8_lossy(&said.stdout).contains("baseOffset: 9 ")
         };
         assert!(kept.iter().any(has_last), "{signal} {rolls}");
     }

@@ -10,9 +10,9 @@ pub use names::{
     DELETED_DIRECTORY_SUFFIX, DELETED_SUFFIX, FRESH_SUFFIX, FileKind, FileName, GROUPS_LEFT,
     GROUPS_PLACED, HIGH_WATERMARKS, LEADER_EPOCHS, LOCK, LOG_START_OFFSETS, META_PROPERTIES, MOVED,
     PARTITION_METADATA, RECOVERY_POINT, RECOVERY_POINTS, REMOVED_SUFFIX, SWAP_SUFFIX, cut_file,
-    deleted_directory, future_directory, has_future_directory, is_cut_file, is_deleted_directory,
-    is_passing_file, is_topic_name, parse_deleted_directory, parse_future_directory,
-    parse_partition_directory, partition_directory, stray_directory,
+    cut_offset, deleted_directory, future_directory, has_future_directory, is_cut_file,
+    is_deleted_directory, is_passing_file, is_topic_name, parse_deleted_directory,
+    parse_future_directory, parse_partition_directory, partition_directory, stray_directory,
 };
 #[doc(hidden)]
 pub use names::{JOURNAL_FOLDER, JOURNAL_SUFFIX, WAYPOINTS};

@@ -189,6 +189,13 @@ pub fn cut_file(at: TimestampMs, offset: Offset) -> String {
     format!("{:013}-{:020}{CUT_SUFFIX}", at.0, offset.0)
 }
 
+/// The offset in the name of such a file.
+#[doc(hidden)]
+pub fn cut_offset(name: &str) -> Option<Offset> {
+    let (_, offset) = name.strip_suffix(CUT_SUFFIX)?.split_once('-')?;
+    offset.parse().ok().map(Offset)
+}
+
 /// True if the file holds bytes that recovery cut off a log.
 pub fn is_cut_file(name: &str) -> bool {
     name.ends_with(CUT_SUFFIX)
