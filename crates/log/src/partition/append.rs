@@ -91,13 +91,12 @@ impl Partition {
             }
             return Err(error);
         }
-        if let Some(error) = self.postponed.overtaken(batch, &self.log) {
-            return Err(error);
+        if !self.postponed.is_empty() {
+            self.postponed.admit(batch, &self.log)?;
         }
         let appended = self.log.append(now, batch, self.leader_epoch);
         match appended.map_err(|error| self.refused(batch, error))? {
             Append::Planned(plan) => {
-                self.postponed.end(batch);
                 if batch.transactional {
                     let first = &mut self.transactions.first_unstable;
                     first.get_or_insert(plan.base_offset);

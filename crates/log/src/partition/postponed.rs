@@ -16,6 +16,7 @@ use crate::log::{BatchInfo, Log};
 pub(super) struct Postponed(BTreeMap<ProducerId, (BatchInfo, AppendError)>);
 
 impl Postponed {
+    #[cold]
     pub(super) fn note(&mut self, batch: &BatchInfo, error: AppendError, log: &Log) {
         if batch.has_producer() && log.is_next(batch) && self.overtaken(batch, log).is_none() {
             if self.0.len() >= POSTPONED_PRODUCERS_MAX {
@@ -32,18 +33,26 @@ impl Postponed {
     }
 
     /// The same for a later batch that the log would take, because it does not know the producer.
-    #[inline]
-    pub(super) fn overtaken(&self, batch: &BatchInfo, log: &Log) -> Option<AppendError> {
+    fn overtaken(&self, batch: &BatchInfo, log: &Log) -> Option<AppendError> {
         let (refused, _) = self.0.get(&batch.producer_id)?;
         let overtakes = refused.base_sequence < batch.base_sequence && log.is_next(batch);
         self.awaited(batch, log).filter(|_| overtakes)
     }
 
-    /// The log has taken a batch of this producer. It may forget the producer later, and must not wait again then.
     #[inline]
-    pub(super) fn end(&mut self, batch: &BatchInfo) {
-        if !self.0.is_empty() {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Judges a batch that the partition has room for. The log may forget its producer later, and must not wait again then.
+    #[cold]
+    pub(super) fn admit(&mut self, batch: &BatchInfo, log: &Log) -> Result<(), AppendError> {
+        if let Some(error) = self.overtaken(batch, log) {
+            return Err(error);
+        }
+        if self.0.contains_key(&batch.producer_id) && log.is_next(batch) {
             self.0.remove(&batch.producer_id);
         }
+        Ok(())
     }
 }
