@@ -12,12 +12,15 @@ use crate::limits::{CUT_FILE_BYTES_MAX, CUT_FILES_MAX};
 use crate::log::files::{cut_file, is_cut_file};
 use crate::log::recovery::Cut;
 
-/// Copies the bytes that will be cut off a segment, durably. Removes the oldest copies if too many exist.
+/// Copies the bytes that will be cut off a segment. Removes the oldest copies if too many exist.
+///
+/// The copy is synced only if it has intact records. A power cut leaves an incomplete batch in most partitions with unsynced ones, and
+/// two syncs for each would take seconds.
 pub(super) fn keep(segment: &Path, cut: &Cut, offset: Offset, now: Now) -> io::Result<PathBuf> {
     let directory = segment.parent().unwrap_or(Path::new("."));
     make_room(directory)?;
     let path = directory.join(cut_file(now.wall, offset));
-    let kept = copy(segment, cut, &path).and_then(|()| sync_parent(&path));
+    let kept = copy(segment, cut, &path);
     if kept.is_err() {
         let _ = remove_file(&path); // Do not leave an incomplete copy on a full disk.
     }
@@ -26,7 +29,11 @@ pub(super) fn keep(segment: &Path, cut: &Cut, offset: Offset, now: Now) -> io::R
 
 fn copy(segment: &Path, cut: &Cut, to: &Path) -> io::Result<()> {
     let len = cut.bytes.min(CUT_FILE_BYTES_MAX);
-    copy_part(segment, cut.position..cut.position + len, to, 0)?.sync_all()
+    let copy = copy_part(segment, cut.position..cut.position + len, to, 0)?;
+    match cut.valid_after {
+        true => copy.sync_all().and_then(|()| sync_parent(to)),
+        false => Ok(()),
+    }
 }
 
 /// Removes the oldest files, by name, to make room for one more.

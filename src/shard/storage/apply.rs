@@ -226,8 +226,10 @@ impl Storage {
                 hosted.state.borrow_mut().on_synced(result, effects);
             }
         }
-        if !matches!(op, DiskOp::Write) || self.recovery_points.lacks_sync(&hosted.state.borrow()) {
+        if !matches!(op, DiskOp::Write) {
             self.recovery_point_moved(hosted);
+        } else if self.recovery_points.lacks_sync(&hosted.state.borrow()) {
+            hosted.state.borrow_mut().sync_for_waypoint(effects);
         }
         self.apply(hosted, effects);
     }

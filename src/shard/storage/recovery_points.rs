@@ -5,7 +5,7 @@
 //! cache. An older point is still correct.
 //!
 //! The same rounds store the [waypoints](crate::log::waypoints), which keep a start short. So a busy partition passes both files to the
-//! disk now and then, and syncs records that nobody waits for.
+//! disk now and then. It also syncs records that nobody waits for.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -128,11 +128,6 @@ impl Storage {
         loop {
             self.recovery_points.bell.rung().await;
             let (jobs, points) = self.next_points();
-            for hosted in jobs.iter().map(FileJob::hosted) {
-                if self.recovery_points.lacks_sync(&hosted.state.borrow()) {
-                    self.change(hosted, Partition::sync_for_waypoint);
-                }
-            }
             let stored = blocking::run(move || Ok(points.iter().map(Points::store).collect()));
             let stored: Vec<bool> = stored.await.unwrap_or_default();
             for (job, _) in jobs.into_iter().zip(stored).filter(|(_, stored)| *stored) {

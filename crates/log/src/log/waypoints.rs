@@ -114,6 +114,14 @@ impl Log {
         (chain.end <= synced).then(|| write.clone())
     }
 
+    /// Moves the next waypoint to the end of the log, unless it is synced, and so may be on its way to the file.
+    pub(crate) fn renew_waypoint(&mut self, transactions: &Transactions, synced: Offset) {
+        let next = self.waypoints.next.as_ref();
+        if next.is_none_or(|(chain, _)| synced < chain.end) && self.bytes_since_waypoint() > 0 {
+            self.waypoints.next = Some(self.take_waypoint(transactions));
+        }
+    }
+
     pub(crate) fn on_waypoint_stored(&mut self) {
         if let Some((chain, _)) = self.waypoints.next.take() {
             self.waypoints.stored = Some(chain);

@@ -25,6 +25,10 @@ impl Partition {
     pub fn sync_for_waypoint(&mut self, out: &mut Effects) {
         // A later end would put off the sync that is wanted already, on a slow disk for ever.
         if self.unavailable().is_none() && !self.writes.is_segment_sync_wanted() {
+            if !self.is_truncating() {
+                // An earlier one would leave all that this sync covers for a start to read.
+                (self.log).renew_waypoint(&self.transactions, self.writes.synced_offset());
+            }
             self.writes.want_segment_sync(self.log.log_end_offset());
             self.pump(out);
         }

@@ -146,6 +146,20 @@ fn a_waypoint_waits_for_its_sync_and_is_offered_until_it_is_stored() {
 }
 
 #[test]
+fn only_a_waypoint_that_waits_for_its_sync_is_renewed() {
+    let mut bench = Bench::new();
+    let renewed = |bench: &mut Bench, synced| {
+        bench.append(0, 1, 5000);
+        bench.log.renew_waypoint(&bench.transactions, synced);
+        let end = bench.log.log_end_offset();
+        bench.next(end).unwrap().covers.end as usize == bench.segment.len()
+    };
+    assert!(renewed(&mut bench, BASE) && renewed(&mut bench, BASE));
+    let synced = bench.log.log_end_offset();
+    assert!(!renewed(&mut bench, synced));
+}
+
+#[test]
 fn a_waypoint_does_not_fit_another_log() {
     let log_of = |batches: &[(i32, i64, usize)]| {
         let mut bench = Bench::new();
