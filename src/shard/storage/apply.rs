@@ -228,7 +228,9 @@ impl Storage {
         }
         if !matches!(op, DiskOp::Write) {
             self.recovery_point_moved(hosted);
-        } else if self.recovery_points.lacks_sync(&hosted.state.borrow()) {
+        }
+        // Also after a sync, because a burst may have ended during it.
+        if self.recovery_points.lacks_sync(&hosted.state.borrow()) {
             hosted.state.borrow_mut().sync_for_waypoint(effects);
         }
         self.apply(hosted, effects);
