@@ -180,7 +180,13 @@ fn replay_one(
     directories.later = later.iter().map(|it| it.to_path_buf()).collect();
     let mut made = Replayed::default();
     let mut progress = loop {
-        let progress = apply(&files, &directories, threads, on_damage)?;
+        let progress = apply(
+            &files,
+            !missing.is_empty(),
+            &directories,
+            threads,
+            on_damage,
+        )?;
         if !progress.unfounded.is_empty() {
             let unfounded = &progress.unfounded;
             founding::create(data_dir, unfounded, on_damage, &mut directories, &mut made)?;
@@ -284,11 +290,12 @@ fn journals(files: &[PathBuf]) -> Vec<Vec<&Path>> {
 
 fn apply(
     files: &[PathBuf],
+    lacks_files: bool,
     directories: &Directories,
     threads: usize,
     on_damage: OnDamage,
 ) -> Result<Progress, ReplayError> {
-    let work = |paths: &Vec<&Path>| apply_files(paths, directories, on_damage);
+    let work = |paths: &Vec<&Path>| apply_files(paths, lacks_files, directories, on_damage);
     let mut all = Progress::default();
     for progress in parallel::map(&journals(files), threads, work) {
         all.add(progress?);
@@ -298,6 +305,7 @@ fn apply(
 
 fn apply_files(
     paths: &[&Path],
+    lacks_files: bool,
     directories: &Directories,
     on_damage: OnDamage,
 ) -> Result<Progress, ReplayError> {
@@ -319,7 +327,8 @@ fn apply_files(
     entries.sort_unstable_by_key(|entry| entry.target);
     let same = |one: &Entry<'_>, next: &Entry<'_>| one.target.partition == next.target.partition;
     let partitions: Vec<_> = entries.chunk_by(same).collect();
-    let work = |all: &&[Entry<'_>]| apply_partition(all, directories, on_damage);
+    let has_holes = lacks_files || !progress.replayed.skipped.is_empty();
+    let work = |all: &&[Entry<'_>]| apply_partition(all, has_holes, directories, on_damage);
     for part in parallel::map(&partitions, RECOVERY_THREADS_PER_SHARD, work) {
         progress.add(part);
     }
@@ -337,7 +346,12 @@ fn apply_files(
 }
 
 /// Takes all notes and entries of one partition, in their order.
-fn apply_partition(all: &[Entry<'_>], directories: &Directories, on_damage: OnDamage) -> Progress {
+fn apply_partition(
+    all: &[Entry<'_>],
+    has_holes: bool,
+    directories: &Directories,
+    on_damage: OnDamage,
+) -> Progress {
     let mut progress = Progress::default();
     let (notes, entries) =
         all.split_at(all.partition_point(|it| it.target.segment == Target::NOTE));
@@ -367,7 +381,7 @@ fn apply_partition(all: &[Entry<'_>], directories: &Directories, on_damage: OnDa
         return progress;
     }
     let outcome = checked.and_then(|()| {
-        let written = segments::write(directory, entries)?;
+        let written = segments::write(directory, entries, has_holes)?;
         if written.is_none() {
             let kept = segments::keep_aside(directory, entries)?;
             replayed.outdated.push(kept);

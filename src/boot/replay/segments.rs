@@ -39,13 +39,17 @@ struct Run {
 }
 
 /// Takes entries in the order of their places. `None` if the log has gone on without them, because their data directory was missing
-/// at an earlier start.
-pub(super) fn write(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Option<Written>> {
+/// at an earlier start. A journal `has_holes` if an operator has given up a part of it, and its other entries are still wanted.
+pub(super) fn write(
+    directory: &Path,
+    entries: &[Entry<'_>],
+    has_holes: bool,
+) -> io::Result<Option<Written>> {
     let Some(runs) = runs_of(directory, entries)? else {
         return Ok(None);
     };
     // In most compacted segments, these checks would hide that defect.
-    if !has(Defect::ReplayIntoSealed) && !are_wanted(&runs)? {
+    if !has(Defect::ReplayIntoSealed) && !are_wanted(&runs, has_holes)? {
         return Ok(None);
     }
     let end = entries.iter().map(|entry| entry.target.up_to).max();
@@ -87,7 +91,7 @@ pub(super) fn keep_aside(directory: &Path, entries: &[Entry<'_>]) -> io::Result<
 ///
 /// # Errors
 /// If it lacks those before them. Whoever restores the file would overwrite the entries.
-fn are_wanted(runs: &[Run]) -> io::Result<bool> {
+fn are_wanted(runs: &[Run], has_holes: bool) -> io::Result<bool> {
     let Some(path) = runs.first().map(|it| &it.path) else {
         return Ok(true);
     };
@@ -96,7 +100,7 @@ fn are_wanted(runs: &[Run]) -> io::Result<bool> {
         if fit::has_other_batch(&file, run.position, &run.bytes)? {
             return Ok(has(Defect::ReplayOverwritesOthers));
         }
-        let is_joined = run.position <= reached || has(Defect::ReplayLeavesGap);
+        let is_joined = run.position <= reached || has_holes || has(Defect::ReplayLeavesGap);
         if !is_joined && !fit::leads_up_to(&file, run.position, &run.bytes)? {
             let name = path.file_name().unwrap_or_default().display();
             return Err(io::Error::other(format!(
