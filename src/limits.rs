@@ -132,7 +132,7 @@ pub const RECOVERY_POINT_PAUSE_MS: u64 = 100;
 pub const RECOVERY_POINTS_PER_ROUND: usize = 64;
 
 /// Recovery mostly waits for small reads, of which a disk takes several at a time.
-pub(crate) const RECOVERY_THREADS_PER_SHARD: usize = 4;
+pub(crate) const RECOVERY_THREADS_PER_SHARD: usize = 8;
 
 /// The synced bytes that a start after a crash may have to scan for one shard. That takes a fraction of a second.
 pub(crate) const RESCAN_BYTES: usize = if cfg!(feature = "sim") { 0 } else { 128 << 20 };

@@ -6,6 +6,9 @@ pub use ringlog_protocol::limits::*;
 /// It needs no more memory than a large batch.
 pub const RECOVERY_LOOKAHEAD_BYTES: usize = 4 << 20;
 
+/// It reads as little as this if only reserved space follows. Doubling it must give [`RECOVERY_LOOKAHEAD_BYTES`].
+pub(crate) const RECOVERY_LOOKAHEAD_BYTES_MIN: usize = RECOVERY_LOOKAHEAD_BYTES / 32;
+
 /// Characters of a topic name. With a partition number after it, it must fit in a directory name.
 pub const TOPIC_NAME_CHARS_MAX: usize = 249;
 

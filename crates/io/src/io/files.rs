@@ -107,8 +107,8 @@ pub fn overwrite(path: &Path, contents: &[u8]) -> io::Result<()> {
 /// Copies a part of a file to position `at` of another one, which is created if it is missing.
 pub fn copy_part(from: &Path, part: Range<u64>, to: &Path, at: u64) -> io::Result<WriteFile> {
     let (from, to) = (File::open(from)?, WriteFile::open(to)?);
-    let mut bytes = vec![0; COPY_BYTES];
     let (mut copied, len) = (0, part.end - part.start);
+    let mut bytes = vec![0; len.min(COPY_BYTES as u64) as usize];
     while copied < len {
         let wanted = usize::try_from(len - copied).map_or(COPY_BYTES, |left| left.min(COPY_BYTES));
         let read = from.read_at(&mut bytes[..wanted], part.start + copied)?;

@@ -12,7 +12,7 @@ use thiserror::Error;
 use super::locate::{BatchAt, Extent, ReadAt, Scan, Window};
 use super::{ActiveSegment, BatchInfo, LogConfig};
 use crate::base::{Offset, TimestampMs};
-use crate::limits::{PAGE_BYTES, RECOVERY_LOOKAHEAD_BYTES};
+use crate::limits::{PAGE_BYTES, RECOVERY_LOOKAHEAD_BYTES, RECOVERY_LOOKAHEAD_BYTES_MIN};
 use crate::protocol::records::{BatchFault, BatchHeader, BatchView, HEADER_BYTES};
 
 /// The result of recovering a segment.
@@ -226,10 +226,10 @@ fn find_cut<R: ReadAt + ?Sized>(
     let mut found: Option<Cut> = None;
     let mut at = position;
     loop {
-        // Read up to the end of a page. Otherwise the rest of that page would be in the page cache and count as data,
-        // and so on up to the end of the file.
-        let ahead = window.read(at, RECOVERY_LOOKAHEAD_BYTES - (at % PAGE_BYTES) as usize)?;
-        if let Some(last) = ahead.iter().rposition(|byte| *byte != 0) {
+        let len = lookahead(window, at)?;
+        let ahead = window.read(at, len)?;
+        let looked_at = at + ahead.len() as u64;
+        if let Some(last) = last_filled(ahead) {
             let cut = found.get_or_insert(Cut {
                 position,
                 bytes: 0,
@@ -239,9 +239,8 @@ fn find_cut<R: ReadAt + ?Sized>(
             cut.bytes = at - position + last as u64 + 1;
             // No valid batch begins at the position itself, or in the zeros at the end.
             let from = usize::from(at == position);
-            cut.valid_after = cut.valid_after || holds_batch(ahead, from..last, next_offset);
+            cut.valid_after = cut.valid_after || holds_batch(window, at, from..last, next_offset)?;
         }
-        let looked_at = at + ahead.len() as u64;
         match window.next_data(looked_at)? {
             Some(next) if next > at => at = next,
             _ => return Ok(found),
@@ -249,27 +248,65 @@ fn find_cut<R: ReadAt + ?Sized>(
     }
 }
 
-/// True if a valid batch with later offsets begins at one of the `positions`. It compares the fixed parts of a header first,
-/// so that few positions need a checksum. Records may contain bytes that look like headers, so the number of bytes to
+/// The bytes to read at this position. A power cut may leave a part of a batch in thousands of partitions, and reading the reserved
+/// space behind each would take most of the start.
+///
+/// They end with a page. Otherwise the rest of that page would be in the page cache and count as data, and so on up to the end of the file.
+fn lookahead<R: ReadAt + ?Sized>(window: &Window<'_, R>, at: u64) -> io::Result<usize> {
+    let in_page = (at % PAGE_BYTES) as usize;
+    let mut bytes = RECOVERY_LOOKAHEAD_BYTES_MIN;
+    while bytes < RECOVERY_LOOKAHEAD_BYTES
+        && window.next_data(at + (bytes - in_page) as u64)?.is_some()
+    {
+        bytes *= 2;
+    }
+    Ok(bytes - in_page)
+}
+
+/// The position of the last byte that is not zero.
+fn last_filled(bytes: &[u8]) -> Option<usize> {
+    // Without an early exit, the compiler checks many bytes at a time.
+    let is_filled = |sector: &[u8]| sector.iter().fold(0, |all, it| all | it) != 0;
+    let sectors = bytes.chunks(SECTOR_BYTES).rposition(is_filled)? + 1;
+    let filled = &bytes[..bytes.len().min(sectors * SECTOR_BYTES)];
+    filled.iter().rposition(|byte| *byte != 0)
+}
+
+/// True if a valid batch with later offsets begins at one of the `positions` after `start`. It compares the fixed parts of a header
+/// first, so that few positions need a checksum. Records may contain bytes that look like headers, so the number of bytes to
 /// checksum is bounded.
-fn holds_batch(ahead: &[u8], positions: Range<usize>, next_offset: Offset) -> bool {
-    let mut budget = ahead.len().saturating_mul(8);
+fn holds_batch<R: ReadAt + ?Sized>(
+    window: &mut Window<'_, R>,
+    start: u64,
+    positions: Range<usize>,
+    next_offset: Offset,
+) -> io::Result<bool> {
+    // A batch may end with zeros, which a sparse copy has turned into a hole.
+    let reach = (window.end - start).min(RECOVERY_LOOKAHEAD_BYTES as u64) as usize;
+    let mut budget = reach * 8;
+    let ahead = window.read(start, positions.end + HEADER_BYTES)?;
     let candidates = positions.filter_map(|at| {
-        let batch = BatchView::first(ahead.get(at..)?).ok()?;
-        let header = batch.header();
+        let header = BatchHeader::parse(ahead.get(at..)?).ok()?;
         let plausible = header.base_offset > next_offset
             && header.last_offset_delta >= 0
             && header.attributes.0 & !0x7f == 0
-            && header.record_count >= 0;
-        plausible.then_some(batch)
+            && header.record_count >= 0
+            && at + header.size_bytes() <= reach;
+        plausible.then_some((at, header.size_bytes()))
     });
-    candidates
-        .take_while(|batch| {
-            let within = budget >= batch.bytes().len();
-            budget = budget.saturating_sub(batch.bytes().len());
-            within
-        })
-        .any(|batch| batch.verify_checksum().is_ok())
+    let is_affordable = |(_, size): &(usize, usize)| {
+        let within = budget >= *size;
+        budget = budget.saturating_sub(*size);
+        within
+    };
+    let candidates: Vec<_> = candidates.take_while(is_affordable).collect();
+    for (at, size) in candidates {
+        let batch = BatchView::first(window.read(start + at as u64, size)?);
+        if batch.is_ok_and(|it| it.verify_checksum().is_ok()) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Fuzz entry: from arbitrary bytes, recovery keeps the complete and valid batches at the beginning. All readers find

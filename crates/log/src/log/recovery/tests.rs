@@ -85,6 +85,28 @@ struct Reserved {
     read_to: Cell<u64>,
 }
 
+impl Reserved {
+    /// The result of its recovery, and the bytes that this has read.
+    fn recover(written: &[u8]) -> (Recovered, usize) {
+        let file = Reserved {
+            written: written.to_vec(),
+            read_bytes: Cell::new(0),
+            read_to: Cell::new(0),
+        };
+        let segment = ActiveSegment::empty(BASE, MODIFIED);
+        let recovered = recover(
+            &file,
+            1 << 30,
+            segment,
+            BASE,
+            &config(),
+            MODIFIED,
+            |_, _| {},
+        );
+        (recovered.unwrap(), file.read_bytes.get())
+    }
+}
+
 impl ReadAt for Reserved {
     fn read_at(&self, buf: &mut [u8], position: u64) -> io::Result<usize> {
         buf.fill(0);
@@ -96,31 +118,52 @@ impl ReadAt for Reserved {
     }
 
     fn next_data(&self, position: u64) -> io::Result<Option<u64>> {
-        Ok((position < self.read_to.get()).then_some(position))
+        let end = self.read_to.get().max(self.written.len() as u64);
+        Ok((position < end).then_some(position))
     }
 }
 
 #[test]
 fn reserved_space_is_not_read() {
-    let file = Reserved {
-        written: batches(6).concat(),
-        read_bytes: Cell::new(0),
-        read_to: Cell::new(0),
-    };
-    let segment = ActiveSegment::empty(BASE, MODIFIED);
-    let recovered = recover(
-        &file,
-        1 << 30,
-        segment,
-        BASE,
-        &config(),
-        MODIFIED,
-        |_, _| {},
-    );
-    let recovered = recovered.unwrap();
-    assert_eq!((recovered.batches, recovered.cut), (6, None));
-    let read_bytes = file.read_bytes.get();
-    assert!(read_bytes <= 2 * RECOVERY_LOOKAHEAD_BYTES, "{read_bytes}");
+    let whole = batches(6).concat();
+    for (lost, intact) in [(0, 6), (20, 5)] {
+        let (recovered, read_bytes) = Reserved::recover(&whole[..whole.len() - lost]);
+        assert_eq!(
+            (recovered.batches, recovered.cut.is_some()),
+            (intact, lost > 0)
+        );
+        assert!(
+            read_bytes <= 2 * RECOVERY_LOOKAHEAD_BYTES_MIN,
+            "{read_bytes}"
+        );
+    }
+}
+
+#[test]
+fn a_batch_after_damage_is_found_at_any_distance_and_in_a_sparse_copy() {
+    let valid = batches(2).concat();
+    let mut builder = BatchBuilder::new().base_offset(BASE.plus(50));
+    builder.push(TimestampMs(0), None, Some(&vec![0; 300_000]), &[]);
+    let later = builder.build().unwrap();
+    let stored = &later[..=last_filled(&later).unwrap()];
+    let edges = [
+        RECOVERY_LOOKAHEAD_BYTES_MIN,
+        4 * RECOVERY_LOOKAHEAD_BYTES_MIN,
+    ];
+    let around = edges
+        .into_iter()
+        .flat_map(|it| it - 100..it + 1)
+        .step_by(20);
+    for position in around.chain([valid.len() + 1, RECOVERY_LOOKAHEAD_BYTES + 9]) {
+        let damage = vec![9; position - valid.len()];
+        let (recovered, _) = Reserved::recover(&[&valid, &damage, stored].concat());
+        let cut = recovered.cut.unwrap();
+        assert_eq!(
+            (cut.valid_after, cut.bytes as usize),
+            (true, damage.len() + stored.len()),
+            "{position}"
+        );
+    }
 }
 
 #[test]
