@@ -339,7 +339,7 @@ fn replay_journals(
             return;
         };
         tracing::info!(
-            directory = %path.display(), partitions = replayed.partitions, bytes = replayed.bytes,
+            directory = %path.display(), partitions = replayed.written.len(), bytes = replayed.bytes,
             deleted = replayed.absent, ms = last.0 - began.0, "replayed the journal"
         );
         written.extend(&replayed.written);

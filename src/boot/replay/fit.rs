@@ -38,6 +38,18 @@ pub(super) fn has_other_batch(
     Ok(false)
 }
 
+/// True if the file has only zeros or the same bytes in the place of these.
+pub(super) fn overwrites_nothing(
+    file: &SegmentFile,
+    position: u64,
+    batches: &[u8],
+) -> io::Result<bool> {
+    let mut present = vec![0; batches.len()];
+    file.read_at(&mut present, position)?;
+    let mut pairs = present.iter().zip(batches);
+    Ok(pairs.all(|(old, new)| *old == 0 || old == new))
+}
+
 /// True if the file begins at this position, or has a batch that ends there and may precede these. An entry begins where the synced
 /// part ends, so that holds after every crash.
 pub(super) fn leads_up_to(file: &SegmentFile, position: u64, batches: &[u8]) -> io::Result<bool> {

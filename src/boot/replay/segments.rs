@@ -100,13 +100,19 @@ fn are_wanted(runs: &[Run], has_holes: bool) -> io::Result<bool> {
         if fit::has_other_batch(&file, run.position, &run.bytes)? {
             return Ok(has(Defect::ReplayOverwritesOthers));
         }
-        let is_joined = run.position <= reached || has_holes || has(Defect::ReplayLeavesGap);
+        let is_joined = run.position <= reached || has(Defect::ReplayLeavesGap);
         if !is_joined && !fit::leads_up_to(&file, run.position, &run.bytes)? {
-            let name = path.file_name().unwrap_or_default().display();
-            return Err(io::Error::other(format!(
-                "they belong at position {}, but no batch of {name} ends there: the file is damaged, incomplete or another one",
-                run.position
-            )));
+            if !has_holes {
+                let name = path.file_name().unwrap_or_default().display();
+                return Err(io::Error::other(format!(
+                    "they belong at position {}, but no batch of {name} ends there: the file is damaged, incomplete or another one",
+                    run.position
+                )));
+            }
+            // Nothing tells which partitions the lost entries were for. But a gap that they explain is blank.
+            if !fit::overwrites_nothing(&file, run.position, &run.bytes)? {
+                return Ok(false);
+            }
         }
         reached = reached.max(run.position + run.bytes.len() as u64);
     }

@@ -105,7 +105,7 @@ fn sentence(path: &Path, replayed: Option<&Replayed>) -> String {
     let Some(replayed) = replayed else {
         return format!("{}: no journal", shown(path));
     };
-    let (bytes, partitions) = (replayed.bytes, replayed.partitions);
+    let (bytes, partitions) = (replayed.bytes, replayed.written.len());
     let mut lines = vec![format!(
         "{}: replayed the journal (partitions: {partitions}, bytes: {bytes})",
         shown(path)
@@ -130,7 +130,7 @@ fn object(path: &Path, replayed: Option<&Replayed>) -> String {
     let object = json!({
         "directory": path.to_string_lossy(),
         "had_journal": replayed.is_some(),
-        "partitions": counts.partitions,
+        "partitions": counts.written.len(),
         "bytes": counts.bytes,
         "absent": counts.absent,
         "skipped": counts.skipped.iter().map(text).collect::<Vec<_>>(),

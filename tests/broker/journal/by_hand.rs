@@ -8,7 +8,7 @@ use super::{LIMIT, check, produce, start, value, values};
 use crate::common::broker::ringlog_binary;
 use crate::common::codes::KAFKA_STORAGE_ERROR;
 use crate::common::files::{overwrite, segments, with_extension};
-use crate::common::journal::{FOLDER, replay, warm_up};
+use crate::common::journal::{FOLDER, files, replay, warm_up};
 use crate::common::wire::batch;
 use crate::common::{Broker, Options, mount, topics, wait_until};
 
@@ -184,6 +184,38 @@ fn the_records_wait_for_the_segment_that_they_continue() {
     fs::write(&segment, &whole[..10 * size]).expect("a segment");
     broker.restart();
     check(&broker, 1, 0..20);
+}
+
+#[test]
+fn giving_up_a_journal_file_overwrites_no_other_records() {
+    let Some((mut broker, mut connection)) = start(Options::default().one_shard(), 1) else {
+        return;
+    };
+    produce(&mut connection, 1, -1, 0..10);
+    broker.terminate("TERM");
+    broker.restart();
+    warm_up(&broker);
+    produce(&mut broker.connect(), 1, -1, 10..20);
+    broker.kill();
+    let (data, size) = (broker.data_dir(), batch(&[&value(0)]).len());
+    let segment = segments(&data.join("t-0")).remove(0);
+    let whole = fs::read(&segment).expect("a segment");
+    let gone_on = [&whole[..5 * size], &batch(&[&vec![7; 30 * size]])].concat();
+    fs::write(&segment, &gone_on).expect("a segment");
+    let damaged = files(&data)[0].with_file_name("0-99.journal");
+    fs::write(damaged, [1; 8192]).expect("a file");
+    let said = replay(&data, &["--skip-damage"]);
+    let (lines, notes) = (
+        String::from_utf8_lossy(&said.stdout),
+        String::from_utf8_lossy(&said.stderr),
+    );
+    assert!(
+        lines.contains("0-99.journal: some records were left out"),
+        "{lines}"
+    );
+    assert!(notes.contains("has gone on without"), "{notes}");
+    assert!(fs::read(&segment).is_ok_and(|it| it == gone_on));
+    assert_eq!(with_extension(&data.join("t-0"), "cut").len(), 1);
 }
 
 #[test]
