@@ -6,7 +6,9 @@ use std::time::{Duration, Instant};
 use kafka_protocol::messages::ProduceRequest;
 
 use crate::common::codes::UNKNOWN_TOPIC_OR_PARTITION;
-use crate::common::wire::{Connection, EARLIEST, Heard, LATEST, batch, produce_request};
+use crate::common::wire::{
+    Connection, EARLIEST, Heard, LATEST, batch, produce_request, produce_to_all,
+};
 use crate::common::{Broker, Options, announce, is_ringlog, mount, topics, wait_until};
 
 const DISK_MIB: u32 = 64;
@@ -44,6 +46,65 @@ fn a_deleted_topic_leaves_nothing_and_its_successor_is_empty() {
     assert!(left.is_empty(), "after a restart: {left:?}");
     let unknown = broker.connect().metadata("again");
     assert_eq!(unknown.topics[0].error_code, UNKNOWN_TOPIC_OR_PARTITION);
+}
+
+/// Each partition has a line in the checkpoint of log start offsets, so a write for each would take quadratic time.
+#[test]
+fn a_deletion_writes_the_checkpoints_once() {
+    const PARTITIONS: i32 = 300;
+    if !is_ringlog() {
+        return;
+    }
+    let (broker, name) = (Broker::start(Options::default()), "n".repeat(200));
+    let mut connection = broker.connect();
+    connection.create_topic(&name, PARTITIONS, &[]);
+    connection.call(7, &produce_to_all(&name, PARTITIONS, -1, batch(&[b"one"])));
+    let mut request = topics::delete_records_request(&name, 1);
+    let first = request.topics[0].partitions[0].clone();
+    let all = (0..PARTITIONS).map(|index| first.clone().with_partition_index(index));
+    request.topics[0].partitions = all.collect();
+    connection.call(2, &request);
+    let checkpoint = broker.data_dir().join("log-start-offset-checkpoint");
+    let lines = || {
+        std::fs::read_to_string(&checkpoint)
+            .expect("a checkpoint")
+            .matches(&name)
+            .count()
+    };
+    assert_eq!(lines(), PARTITIONS as usize);
+    let written = || {
+        let counters = std::fs::read_to_string(format!("/proc/{}/io", broker.pid()));
+        let counters = counters.expect("the counters");
+        let own = counters.lines().find_map(|it| it.strip_prefix("wchar: "));
+        own.and_then(|it| it.parse::<usize>().ok())
+            .expect("a number")
+    };
+    let before = written();
+    assert_eq!(topics::delete(&mut connection, &name), 0);
+    wait_until("the checkpoint", LIMIT, || lines() == 0);
+    let (bytes, once) = (written() - before, PARTITIONS as usize * name.len());
+    assert!(bytes < 20 * once, "{bytes}");
+}
+
+#[test]
+fn a_start_completes_the_removal_of_deleted_partitions() {
+    if !is_ringlog() {
+        return;
+    }
+    let mut broker = Broker::start(Options::default());
+    let mut connection = broker.connect();
+    connection.create_topic("gone", 8, &[]);
+    connection.call(7, &produce_to_all("gone", 8, -1, batch(&[b"one"])));
+    broker.stop_and_restart();
+    assert_eq!(topics::delete(&mut broker.connect(), "gone"), 0);
+    wait_until("the new names", LIMIT, || {
+        let all = directories(&broker, "gone");
+        all.iter().filter(|it| it.ends_with("-delete")).count() == 8
+    });
+    broker.kill_and_restart();
+    wait_until("the directories to go", LIMIT, || {
+        directories(&broker, "gone").is_empty()
+    });
 }
 
 /// A partition has its own disk, which hangs while the partition is deleted.

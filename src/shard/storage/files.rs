@@ -321,6 +321,29 @@ pub(crate) fn rename_deleted(directory: &Path, base: Offset) -> io::Result<Vec<P
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::log::files::{PARTITION_METADATA, format_partition_metadata};
+
+    #[test]
+    fn a_second_deletion_leaves_the_successor_of_a_ruin_alone() {
+        let data = tempfile::tempdir().unwrap();
+        let [directory, first, second] = ["t-0", "a", "b"].map(|it| data.path().join(it));
+        let fill = |metadata: &str| {
+            std::fs::create_dir(&directory).unwrap();
+            std::fs::write(directory.join(PARTITION_METADATA), metadata).unwrap();
+        };
+        fill("damaged");
+        std::thread::scope(|scope| {
+            let held = hold_ruin(&directory).unwrap();
+            let late = scope.spawn(|| move_aside(&directory, TopicId([1; 16]), &second));
+            // It has most likely seen the ruin by then.
+            std::thread::sleep(std::time::Duration::from_millis(50));
+            std::fs::rename(&directory, &first).unwrap();
+            fill(&format_partition_metadata(TopicId([2; 16])));
+            drop(held);
+            assert!(!late.join().unwrap().unwrap());
+        });
+        assert!(directory.exists() && !second.exists());
+    }
 
     #[test]
     fn a_deleted_segment_leaves_nothing_behind() {

@@ -4,6 +4,7 @@ use super::*;
 use crate::base::testing::Random;
 use crate::kraft::Record;
 use crate::limits::PAGE_BYTES;
+use crate::log::files::HIGH_WATERMARKS;
 use crate::log::write_plan::{WriteOp, WriteQueue};
 use crate::protocol::messages::metadata_records::PartitionRecord;
 
@@ -233,5 +234,29 @@ fn a_replica_whose_directory_was_emptied_after_a_crash_is_incomplete() {
         };
         recovery.run(&[]).unwrap();
         assert_eq!(recovery.log_dirs.incomplete().len(), incomplete);
+    }
+}
+
+/// Large batches bypass the journal, so its entries may fit a backup that lacks committed records.
+#[test]
+fn a_backup_below_the_high_watermark_does_not_count_as_restored() {
+    let root = tempfile::tempdir().unwrap();
+    make_partition(root.path(), "topic-0", TOPIC, &batches(0, 20));
+    let id = TopicPartition {
+        topic: TOPIC,
+        partition: PartitionIndex(0),
+    };
+    for (committed, is_restored) in [(20, true), (21, false)] {
+        let checkpoint = format!("0\n1\ntopic 0 {committed}\n");
+        fs::write(root.path().join(HIGH_WATERMARKS), checkpoint).unwrap();
+        let recovery = Recovery {
+            log_dirs: &LogDirs::one(root.path(), false),
+            image: &image(1),
+            shards: 2,
+            now: NOW,
+        };
+        recovery.log_dirs.restored().insert(id);
+        recovery.run(&[]).unwrap();
+        assert_eq!(recovery.log_dirs.restored().contains(&id), is_restored);
     }
 }
