@@ -79,7 +79,7 @@ def percentile(values, percent):
 
 def probe(folder, seconds=2.0):
     took = fdatasync_ms(folder, seconds)
-    return Probe(percentile(took, 50), percentile(took, 99), memcpy_gb_per_s())
+    return Probe(percentile(took, 50), percentile(took, 99), memcpy_gb_per_s(min(seconds, MEMCPY_SECONDS)))
 
 
 class NoiseWatch:

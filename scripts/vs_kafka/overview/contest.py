@@ -154,11 +154,12 @@ class Contest:
                 self.play(entry, 0, FIRST_SECONDS)
         while True:
             # Kafka's runs are those of the rounds, so that the CPU times can be compared.
-            entry.warm_up.append(sample(self.play(entry, turn.RUN_UP_SECONDS * is_kafka, self.plan.seconds)))
+            lengths = (turn.RUN_UP_SECONDS, self.plan.seconds) if is_kafka else (0, FIRST_SECONDS)
+            entry.warm_up.append(sample(self.play(entry, *lengths)))
             entry.warm_up_seconds = seconds = time.monotonic() - begin
             last = entry.warm_up[-1]
-            print(f"{entry.row.name} warm-up {entry.kind}: {seconds:.0f} s, {last.cpu:.3g} µs a record"
-                  + f", {last.compilers:.0%} of it in compilers" * is_kafka, file=sys.stderr, flush=True)
+            print(f"{entry.row.name} warm-up {entry.kind}: {seconds:.0f} s, {last.cpu:.3g} µs a record outside the kernel"
+                  + f", {last.compilers:.0%} of all in compilers" * is_kafka, file=sys.stderr, flush=True)
             if seconds >= self.plan.warm_up and (not is_kafka or seconds >= most or not warmth.why_cold(entry.warm_up)):
                 return
 
@@ -188,4 +189,4 @@ class Contest:
 
 
 def sample(figures: dict[str, float]) -> warmth.Sample:
-    return warmth.Sample(figures[rows.CPU], figures[turn.COMPILERS])
+    return warmth.Sample(figures[turn.USER_CPU], figures[turn.COMPILERS])

@@ -22,6 +22,8 @@ class Cpu:
     compilers: float
     # All busy time, with the load generator and the kernel's threads, but without the contestants that wait.
     machine: float
+    # The part of `brokers` outside the kernel.
+    user: float = 0
 
 
 @dataclass(frozen=True)
@@ -40,7 +42,7 @@ class Meter:
 
     def cpu(self) -> Cpu:
         return Cpu(sum(map(process.cpu_clock, self.brokers)), sum(map(compiler_seconds, self.brokers)),
-                   busy_seconds() - sum(map(process.cpu_clock, self.waiting)))
+                   busy_seconds() - sum(map(process.cpu_clock, self.waiting)), sum(map(user_seconds, self.brokers)))
 
     def written(self) -> Written:
         own = sum(process.parse_named(Path(f"/proc/{pid}/io").read_text(), "write_bytes") for pid in self.brokers)
@@ -66,6 +68,10 @@ def busy_seconds() -> float:
         return int(Path("/sys/fs/cgroup/cpuacct/cpuacct.usage").read_text()) / 1e9
     idle, io_wait = map(int, Path("/proc/stat").read_text().split()[4:6])
     return (os.cpu_count() or 1) * time.monotonic() - (idle + io_wait) / process.TICKS_PER_SECOND
+
+
+def user_seconds(pid: int) -> float:
+    return float(process.parse_stat(Path(f"/proc/{pid}/stat").read_text()).user)
 
 
 def compiler_seconds(pid: int) -> float:

@@ -25,6 +25,7 @@ FILLED_RECORDS = 200_000
 ERRORS, COMPILERS = "errors", "share of the JVM's compilers in the CPU time"
 # Without the work after the end of the load.
 RUNNING_CPU = "broker CPU while the load runs, µs a record"
+USER_CPU = "the same outside the kernel"
 
 Document = dict[str, Any]
 
@@ -107,6 +108,7 @@ def figures(result: Document, begin: Cpu, end: Cpu, settled: Cpu, share: float) 
     if "end-to-end" in result["totals"]:
         found |= {rows.P50: flow["latency_ms"]["p50"], rows.P99: flow["latency_ms"]["p99"]}
     return found | {RUNNING_CPU: running * 1e6 / flow["records"], ERRORS: sum(result["errors"].values()),
+                    USER_CPU: (end.user - begin.user) * 1e6 / flow["records"],
                     COMPILERS: (end.compilers - begin.compilers) / running if running else 0}
 
 

@@ -1,4 +1,8 @@
-"""Decides if a JVM is warm. A ratio to a cold one flatters Ringlog."""
+"""Decides if a JVM is warm. A ratio to a cold one flatters Ringlog.
+
+Only the time outside the kernel counts. Compilers change nothing else, and at full speed the kernel's share may triple
+from one run to the next.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -6,7 +10,8 @@ from statistics import mean, median
 
 # The last so many runs are compared with as many before them.
 RUNS = 3
-DRIFT_MAX = 0.05
+# Warming only lowers the time, so a rise is the machine's noise.
+FALL_MAX = 0.05
 # The CPU time is level, too, while the compilers are busy all the time.
 COMPILERS_MAX = 0.1
 # A fall by more than this in the rounds shows that the warm-up has ended too early.
@@ -16,9 +21,9 @@ LATE_FALL_MAX = 0.15
 @dataclass(frozen=True)
 class Sample:
     """One run."""
-    # For each record.
+    # For each record, outside the kernel.
     cpu: float
-    # Their share in it.
+    # Their share in all CPU time.
     compilers: float
 
 
@@ -29,8 +34,9 @@ def why_cold(warm_up: Sequence[Sample], rounds: Sequence[Sample] = ()) -> str:
     earlier, last = (median(it.cpu for it in runs) for runs in (warm_up[-2 * RUNS:-RUNS], warm_up[-RUNS:]))
     if (compilers := mean(it.compilers for it in warm_up[-RUNS:])) > COMPILERS_MAX:
         return f"its compilers still took {compilers:.0%} of it"
-    if abs(drift := last / earlier - 1) > DRIFT_MAX:
-        return f"it still changed by {drift:+.0%}"
-    if rounds and (fall := 1 - median(it.cpu for it in rounds) / last) > LATE_FALL_MAX:
-        return f"it fell by another {fall:.0%} in the rounds"
+    if last < (1 - FALL_MAX) * earlier:
+        return f"it still fell by {1 - last / earlier:.0%}"
+    level = min(earlier, last)
+    if rounds and (late := median(it.cpu for it in rounds)) < (1 - LATE_FALL_MAX) * level:
+        return f"it fell by another {1 - late / level:.0%} in the rounds"
     return ""

@@ -34,10 +34,15 @@ class WarmthTest(unittest.TestCase):
     def test_level_times_are_steady(self) -> None:
         self.assertEqual(why_cold(samples(90, 10, 10, 14, 10, 10, 7), samples(10, 9, 11)), "")
 
+    def test_a_busy_moment_neither_prolongs_the_warm_up_nor_hides_a_late_fall(self) -> None:
+        disturbed = samples(10, 10, 10, 14, 15, 14)
+        self.assertEqual(why_cold(disturbed, samples(10, 10, 10)), "")
+        self.assertIn("another 20%", why_cold(disturbed, samples(8, 8, 8)))
+
     def test_all_else_is_not(self) -> None:
         level = samples(*[10] * 6)
         self.assertIn("only 5", why_cold(level[1:]))
-        self.assertIn("-30%", why_cold(samples(11, 10, 9, 8, 7, 6)))
+        self.assertIn("fell by 30%", why_cold(samples(11, 10, 9, 8, 7, 6)))
         self.assertIn("compilers", why_cold(samples(*[10] * 6, compilers=0.4)))
         self.assertIn("in the rounds", why_cold(level, samples(9, 8, 7)))
 
@@ -45,9 +50,9 @@ class WarmthTest(unittest.TestCase):
 class FiguresTest(unittest.TestCase):
     def test_late_work_counts(self) -> None:
         result = {"totals": {"commit": {"records": 1_000_000, "bytes": 0}}, "measured_s": 2, "errors": {}}
-        found = turn.figures(result, Cpu(1, 0, 10), Cpu(3, 1, 14), Cpu(4, 1, 16), 0.5)
-        names = (rows.CPU, rows.MACHINE_CPU, rows.RATE, turn.RUNNING_CPU, turn.COMPILERS)
-        self.assertEqual([found[name] for name in names], [2.5, 5, 500_000, 2, 0.5])
+        found = turn.figures(result, Cpu(1, 0, 10, 0.5), Cpu(3, 1, 14, 2), Cpu(4, 1, 16), 0.5)
+        names = (rows.CPU, rows.MACHINE_CPU, rows.RATE, turn.RUNNING_CPU, turn.COMPILERS, turn.USER_CPU)
+        self.assertEqual([found[name] for name in names], [2.5, 5, 500_000, 2, 0.5, 1.5])
 
 
 class TableTest(unittest.TestCase):
