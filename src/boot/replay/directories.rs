@@ -23,7 +23,7 @@ pub(super) struct Directories {
     /// Those that this replay has created or completed. `None` if it has failed to, and goes on without the records.
     pub made: BTreeMap<TopicPartition, Option<PathBuf>>,
     /// Those in which a sync has failed, with the reasons. A second one would succeed without saving anything.
-    pub failed: BTreeMap<PathBuf, String>,
+    pub failed: BTreeMap<PathBuf, io::Error>,
     /// The data directories whose own journals are not replayed yet.
     pub later: Vec<PathBuf>,
 }
@@ -67,8 +67,7 @@ impl Directories {
         let mut found = named.iter().filter_map(|path| {
             let checked = match owner(path) {
                 Ok(Some(topic)) if topic == target.partition.topic => {
-                    let failure = self.failed.get(path).cloned();
-                    failure.map_or(Ok(()), |why| Err(io::Error::other(why)))
+                    self.failed.get(path).map_or(Ok(()), |why| Err(copy_of(why)))
                 }
                 Ok(Some(_)) => return None, // The name belongs to a later topic.
                 Ok(None) if !has_records(path) => return None,
@@ -96,4 +95,11 @@ impl Directories {
             }
         })
     }
+}
+
+fn copy_of(error: &io::Error) -> io::Error {
+    let other = || io::Error::new(error.kind(), error.to_string());
+    error
+        .raw_os_error()
+        .map_or_else(other, io::Error::from_raw_os_error)
 }

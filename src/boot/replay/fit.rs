@@ -5,7 +5,7 @@ use std::io;
 
 use crate::base::ReadAt;
 use crate::io::segment_file::SegmentFile;
-use crate::log::locate::{Extent, Scan};
+use crate::log::locate::{Extent, LocateError, Scan};
 use crate::protocol::records::{BatchHeader, Batches, HEADER_BYTES};
 
 /// The sizes of the first and of the largest read in search of a batch. Most batches before an entry are small, too.
@@ -38,16 +38,24 @@ pub(super) fn has_other_batch(
     Ok(false)
 }
 
-/// True if the file has only zeros or the same bytes in the place of these.
-pub(super) fn overwrites_nothing(
-    file: &SegmentFile,
-    position: u64,
-    batches: &[u8],
-) -> io::Result<bool> {
-    let mut present = vec![0; batches.len()];
-    file.read_at(&mut present, position)?;
-    let mut pairs = present.iter().zip(batches);
-    Ok(pairs.all(|(old, new)| *old == 0 || old == new))
+/// True if this position is within an intact batch. That reads all headers before it.
+pub(super) fn is_within_batch(file: &SegmentFile, position: u64) -> io::Result<bool> {
+    let end = file.len_bytes()?;
+    let (mut scan, mut from) = (Scan::new(file, Extent { from: 0, end }), 0);
+    let found = loop {
+        match scan.next() {
+            Ok(Some(batch)) if batch.end() <= position => from = batch.end(),
+            Ok(Some(_)) if from < position => {
+                let mut rest = Scan::new(file, Extent { from, end });
+                break rest.next_whole().map(|it| it.is_some());
+            }
+            other => break other.map(|_| false),
+        }
+    };
+    match found {
+        Err(LocateError::Io(why)) => Err(why),
+        found => Ok(found.unwrap_or(false)),
+    }
 }
 
 /// True if the file begins at this position, or has a batch that ends there and may precede these. An entry begins where the synced
@@ -100,6 +108,22 @@ mod tests {
             assert!(fits(end, 2) && fits(0, 0), "{bytes}");
             assert!(!fits(end, 1) && !fits(end - 1, 2), "{bytes}");
             assert!(!fits(end + 70, 2) && !fits(end + 700, 2), "{bytes}");
+        }
+    }
+
+    #[test]
+    fn garbage_is_no_batch() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("segment");
+        let (first, second) = (batch(0, 50), batch(1, 500));
+        let torn = [&batch(2, 500)[..100], &[0; 1000], &[0xff; 100]].concat();
+        std::fs::write(&path, [&first[..], &second, &torn].concat()).unwrap();
+        let file = SegmentFile::open(&path).unwrap();
+        let within = |position: usize| is_within_batch(&file, position as u64).unwrap();
+        let (one, two) = (first.len(), first.len() + second.len());
+        assert!(within(1) && within(one + 1) && within(two - 1));
+        for position in [0, one, two, two + 50, two + 1150, two + 9000] {
+            assert!(!within(position), "{position}");
         }
     }
 }

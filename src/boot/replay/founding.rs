@@ -110,7 +110,7 @@ pub(super) fn create(
                     hand_over(data_dir, files.iter().chain([&directory]));
                     Some(directory)
                 }
-                Err(why) if on_damage == OnDamage::Refuse => return Err(at(&directory)(why)),
+                Err(why) if !on_damage.gives_up(&why) => return Err(at(&directory)(why)),
                 Err(_) => {
                     replayed.skipped.push(directory);
                     None

@@ -66,6 +66,13 @@ pub(crate) enum OnDamage {
     Skip,
 }
 
+impl OnDamage {
+    /// True if this error costs the records. A lack of space or descriptors is no damage, and may pass.
+    fn gives_up(self, why: &io::Error) -> bool {
+        self == OnDamage::Skip && !files::is_shortage(why)
+    }
+}
+
 /// The result of a replay.
 #[derive(PartialEq, Eq, Debug, Default)]
 pub(crate) struct Replayed {

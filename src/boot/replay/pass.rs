@@ -143,7 +143,7 @@ impl Pass<'_> {
                 replayed.written.extend((written.bytes > 0).then_some(id));
                 progress.written.push(written);
             }
-            Err(why) if on_damage == OnDamage::Refuse => {
+            Err(why) if !on_damage.gives_up(&why) => {
                 replayed.left.insert(directory.to_owned(), why.to_string());
                 // Only its notes lead the next replay to a directory that lacks its name, or let it create one.
                 let is_known = !directories.made.contains_key(&id)

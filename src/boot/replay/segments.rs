@@ -109,8 +109,8 @@ fn are_wanted(runs: &[Run], has_holes: bool) -> io::Result<bool> {
                     run.position
                 )));
             }
-            // Nothing tells which partitions the lost entries were for. But a gap that they explain is blank.
-            if !fit::overwrites_nothing(&file, run.position, &run.bytes)? {
+            // Nothing tells which partitions the lost entries were for. But they explain only a gap, not another batch.
+            if fit::is_within_batch(&file, run.position)? {
                 return Ok(false);
             }
         }
@@ -160,7 +160,7 @@ fn runs_of(directory: &Path, entries: &[Entry<'_>]) -> io::Result<Option<Vec<Run
 }
 
 /// Makes the segments durable, and notes how far they are. Returns the directories in which that fails, with the reasons.
-pub(super) fn complete(data_dir: &Path, all: &[Written]) -> Vec<(PathBuf, String)> {
+pub(super) fn complete(data_dir: &Path, all: &[Written]) -> Vec<(PathBuf, io::Error)> {
     let is_synced = all.len() > SINGLE_SYNCS_MAX
         && !has(Defect::ReplayIsNotSynced)
         && sync_file_system(data_dir).is_ok();
@@ -176,7 +176,7 @@ pub(super) fn complete(data_dir: &Path, all: &[Written]) -> Vec<(PathBuf, String
                 is_flushed |= is_here && !written.segments.is_empty();
                 durable.push(written);
             }
-            Err(why) => failed.push((directory.clone(), why.to_string())),
+            Err(why) => failed.push((directory.clone(), why)),
         }
     }
     // A partition may have got entries from several journals.

@@ -13,7 +13,7 @@ use crate::boot::BootError;
 use crate::boot::data_dir::{DataDirError, take_lock};
 use crate::boot::replay::{OnDamage, Replayed, replay};
 use crate::cli::{ServeArgs, serve};
-use crate::io::terminal;
+use crate::io::{checks, terminal};
 use crate::log::files::{JOURNAL_FOLDER, META_PROPERTIES};
 
 #[derive(Clone, Debug, Args)]
@@ -53,6 +53,8 @@ pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
         DataDirError::Locked { path } => LogFileError::InUse(path),
         why => BootError::from(why).into(),
     })?;
+    // Its threads open many files at a time. If the limit stays low, a partition's records wait for the next replay.
+    let _ = checks::nofile(config.cores.len());
     let mut is_complete = true;
     let report = |path: &Path, replayed: Option<Replayed>| {
         let line = match args.json {
@@ -90,8 +92,13 @@ pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
         }
         for (directory, why) in replayed.iter().flat_map(|it| &it.left) {
             is_complete = false;
+            let or = if args.skip_damage {
+                "and try again"
+            } else {
+                "or give them up with --skip-damage"
+            };
             terminal::note(format!(
-                "ringlog: cannot write the journal's records to {}: {why}: repair that, or give them up with --skip-damage",
+                "ringlog: cannot write the journal's records to {}: {why}: repair that, {or}",
                 directory.display()
             ));
         }

@@ -200,7 +200,7 @@ fn giving_up_a_journal_file_overwrites_no_other_records() {
     let (data, size) = (broker.data_dir(), batch(&[&value(0)]).len());
     let segment = segments(&data.join("t-0")).remove(0);
     let whole = fs::read(&segment).expect("a segment");
-    let gone_on = [&whole[..5 * size], &batch(&[&vec![7; 30 * size]])].concat();
+    let gone_on = [&whole[..5 * size], &batch(&[&vec![0; 30 * size]])].concat();
     fs::write(&segment, &gone_on).expect("a segment");
     let damaged = files(&data)[0].with_file_name("0-99.journal");
     fs::write(damaged, [1; 8192]).expect("a file");
@@ -249,6 +249,37 @@ fn records_that_wait_do_not_stop_a_start_on_a_full_disk() {
     fs::rename(away, usual).expect("a directory");
     broker.restart();
     check(&broker, 2, 0..200);
+}
+
+#[test]
+fn a_full_disk_is_no_damage_to_skip() {
+    let test = "a_full_disk_is_no_damage_to_skip";
+    let Some((mut broker, _disk)) =
+        mount::broker_on(test, mount::Kind::Ext4(256), Options::default())
+    else {
+        return;
+    };
+    warm_up(&broker);
+    let (mut connection, data) = (broker.connect(), broker.data_dir());
+    connection.create_topic("t", 1, &[]);
+    produce(&mut connection, 1, -1, 0..10);
+    wait_until("its files", LIMIT, || {
+        data.join("t-0/00000000000000000000.log").exists()
+    });
+    produce(&mut connection, 1, -1, 10..200);
+    broker.kill();
+    // A copy has no reserved space.
+    fs::write(&segments(&data.join("t-0"))[0], []).expect("a segment");
+    let ballast = mount::fill(&data);
+    let said = replay(&data, &["--skip-damage"]);
+    let notes = String::from_utf8_lossy(&said.stderr);
+    assert!(
+        !said.status.success() && notes.contains("No space left"),
+        "{notes}"
+    );
+    fs::remove_file(ballast).expect("a file");
+    broker.restart();
+    check(&broker, 1, 0..200);
 }
 
 #[test]

@@ -281,9 +281,9 @@ fn holds_batch<R: ReadAt + ?Sized>(
     positions: Range<usize>,
     next_offset: Offset,
 ) -> io::Result<bool> {
-    // A batch may end with zeros, which a sparse copy has turned into a hole.
-    let reach = (window.end - start).min(RECOVERY_LOOKAHEAD_BYTES as u64) as usize;
-    let mut budget = reach * 8;
+    // A batch may end beyond these positions, also with zeros that a sparse copy has turned into a hole.
+    let rest = usize::try_from(window.end - start).unwrap_or(usize::MAX);
+    let mut budget = rest.min(RECOVERY_LOOKAHEAD_BYTES) * 8;
     let ahead = window.read(start, positions.end + HEADER_BYTES)?;
     let candidates = positions.filter_map(|at| {
         let header = BatchHeader::parse(ahead.get(at..)?).ok()?;
@@ -291,7 +291,7 @@ fn holds_batch<R: ReadAt + ?Sized>(
             && header.last_offset_delta >= 0
             && header.attributes.0 & !0x7f == 0
             && header.record_count >= 0
-            && at + header.size_bytes() <= reach;
+            && header.size_bytes() <= RECOVERY_LOOKAHEAD_BYTES.min(rest - at);
         plausible.then_some((at, header.size_bytes()))
     });
     let is_affordable = |(_, size): &(usize, usize)| {

@@ -154,7 +154,11 @@ fn a_batch_after_damage_is_found_at_any_distance_and_in_a_sparse_copy() {
         .into_iter()
         .flat_map(|it| it - 100..it + 1)
         .step_by(20);
-    for position in around.chain([valid.len() + 1, RECOVERY_LOOKAHEAD_BYTES + 9]) {
+    for position in around.chain([
+        valid.len() + 1,
+        RECOVERY_LOOKAHEAD_BYTES - 30,
+        RECOVERY_LOOKAHEAD_BYTES + 9,
+    ]) {
         let damage = vec![9; position - valid.len()];
         let (recovered, _) = Reserved::recover(&[&valid, &damage, stored].concat());
         let cut = recovered.cut.unwrap();
