@@ -62,9 +62,9 @@ class Contest:
     runs: list[Run]
     # By row, how Kafka's warm-up has ended.
     notes: dict[str, str] = field(default_factory=dict)
-    # By kind: the contestants that run, and their counters of written bytes after their last turns.
+    # By kind: the contestants that run, and their counters after their last turns.
     running: dict[str, tuple[Site, ExitStack]] = field(default_factory=dict)
-    written: dict[str, int] = field(default_factory=dict)
+    endings: dict[str, turn.Ending] = field(default_factory=dict)
     # The one after the last run.
     probe: machine.Probe = field(init=False)
 
@@ -109,7 +109,7 @@ class Contest:
         return sites.single(kind, self.folder)
 
     def stop(self, kind: str) -> None:
-        self.written.pop(kind, None)
+        self.endings.pop(kind, None)
         self.running.pop(kind)[1].close()
 
     def prepare(self, group: Sequence[Row], entry: Entry) -> None:
@@ -141,8 +141,9 @@ class Contest:
             node.check_alive()
         waiting = [node for kind, (site, _) in self.running.items() if kind != entry.kind for node in site.processes]
         meter = Meter(sites.pids(entry.player.site.brokers), sites.pids(waiting), self.folder)
-        figures = entry.player.play(meter, run_up, seconds, self.written.get(entry.kind))
-        self.written[entry.kind] = meter.written().brokers
+        figures = entry.player.play(meter, run_up, seconds, self.endings.get(entry.kind))
+        # The timers and compilers of a JVM never rest, and the kernel has already written Kafka's records.
+        self.endings[entry.kind] = turn.Ending(meter.written().brokers, None if entry.kind == "kafka" else meter.cpu().brokers)
         return figures
 
     def warm_up(self, entry: Entry) -> None:

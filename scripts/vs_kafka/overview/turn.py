@@ -30,6 +30,14 @@ USER_CPU = "the same outside the kernel"
 Document = dict[str, Any]
 
 
+@dataclass(frozen=True)
+class Ending:
+    """The brokers' counters after their last turn. With them, work that was put off counts however late it is done."""
+    written: int
+    # None if the brokers also work while they are idle.
+    cpu: float | None
+
+
 @dataclass
 class Player:
     """A row on a contestant."""
@@ -66,10 +74,11 @@ class Player:
         if self.row.load.mode == "consume":
             call([*self.bench("produce"), "--batch-size", 65536, "--records", FILLED_RECORDS], 0, lambda _: None)
 
-    def play(self, meter: Meter, run_up: int, seconds: int, written_before: int | None = None) -> dict[str, float]:
-        """`written_before` is the brokers' counter after their last turn, so that bytes count however late they are written."""
+    def play(self, meter: Meter, run_up: int, seconds: int, last: Ending | None = None) -> dict[str, float]:
         marks: dict[str, Cpu] = {}
         before = meter.written()
+        late_bytes = before.brokers - last.written if last else 0
+        between = meter.cpu().brokers - last.cpu if last and last.cpu is not None else 0
         command = self.command(run_up, seconds)
         *live, result = call(command, run_up + seconds, lambda phase: marks.update({phase: meter.cpu()}))
         meter.settle()
@@ -79,11 +88,11 @@ class Player:
         # The work after the end is for the records of the run-up, too.
         records = sum(counted(second["flows"])["records"] for second in live)
         share = min(1, counted(result["totals"])["records"] / records) if records else seconds / (run_up + seconds)
-        found = figures(result, marks["measuring"], marks["measured"], settled, share)
+        found = figures(result, marks["measuring"], marks["measured"], settled, share, between)
         if produced := sum(second["flows"].get("produce", {}).get("bytes", 0) for second in live):
-            found[rows.DISK] = (after.brokers - (before.brokers if written_before is None else written_before)) / produced
+            found[rows.DISK] = (after.brokers - before.brokers + late_bytes) / produced
             if after.device is not None and before.device is not None:
-                found[rows.MACHINE_DISK] = (after.device - before.device) / produced
+                found[rows.MACHINE_DISK] = (after.device - before.device + late_bytes) / produced
         return found
 
 
@@ -93,11 +102,11 @@ def counted(flows: Document) -> Document:
     return next((flows[kind] for kind in kinds if kind in flows), {"records": 0})
 
 
-def figures(result: Document, begin: Cpu, end: Cpu, settled: Cpu, share: float) -> dict[str, float]:
-    """`share` of the time between `end` and `settled` belongs to the measured records."""
+def figures(result: Document, begin: Cpu, end: Cpu, settled: Cpu, share: float, between: float = 0) -> dict[str, float]:
+    """`share` of the time from `end` to `settled`, and of that `between` two turns, belongs to the measured records."""
     flow, running = counted(result["totals"]), end.brokers - begin.brokers
-    own = running + share * (settled.brokers - end.brokers)
-    machine = end.machine - begin.machine + share * (settled.machine - end.machine)
+    own = running + share * (settled.brokers - end.brokers + between)
+    machine = end.machine - begin.machine + share * (settled.machine - end.machine + between)
     found = {rows.CPU: own * 1e6 / flow["records"], rows.MACHINE_CPU: machine * 1e6 / flow["records"],
              rows.RATE: flow["records"] / result["measured_s"]}
     if flow["bytes"]:

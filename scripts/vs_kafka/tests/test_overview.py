@@ -35,14 +35,16 @@ class WarmthTest(unittest.TestCase):
         self.assertEqual(why_cold(samples(90, 10, 10, 14, 10, 10, 7), samples(10, 9, 11)), "")
 
     def test_a_busy_moment_neither_prolongs_the_warm_up_nor_hides_a_late_fall(self) -> None:
-        disturbed = samples(10, 10, 10, 14, 15, 14)
+        disturbed = samples(10, 10, 10, 11, 15, 11)
         self.assertEqual(why_cold(disturbed, samples(10, 10, 10)), "")
-        self.assertIn("another 20%", why_cold(disturbed, samples(8, 8, 8)))
+        self.assertIn("-20% in the rounds", why_cold(disturbed, samples(8, 8, 8)))
 
     def test_all_else_is_not(self) -> None:
         level = samples(*[10] * 6)
         self.assertIn("only 5", why_cold(level[1:]))
-        self.assertIn("fell by 30%", why_cold(samples(11, 10, 9, 8, 7, 6)))
+        self.assertIn("-30%", why_cold(samples(11, 10, 9, 8, 7, 6)))
+        self.assertIn("+100%", why_cold(samples(10, 10, 10, 20, 20, 20)))
+        self.assertIn("+150% in the rounds", why_cold(level, samples(25, 25, 25)))
         self.assertIn("compilers", why_cold(samples(*[10] * 6, compilers=0.4)))
         self.assertIn("in the rounds", why_cold(level, samples(9, 8, 7)))
 
@@ -53,6 +55,11 @@ class FiguresTest(unittest.TestCase):
         found = turn.figures(result, Cpu(1, 0, 10, 0.5), Cpu(3, 1, 14, 2), Cpu(4, 1, 16), 0.5)
         names = (rows.CPU, rows.MACHINE_CPU, rows.RATE, turn.RUNNING_CPU, turn.COMPILERS, turn.USER_CPU)
         self.assertEqual([found[name] for name in names], [2.5, 5, 500_000, 2, 0.5, 1.5])
+
+    def test_work_between_turns_counts(self) -> None:
+        result = {"totals": {"commit": {"records": 1_000_000, "bytes": 0}}, "measured_s": 2, "errors": {}}
+        found = turn.figures(result, Cpu(1, 0, 10), Cpu(3, 0, 14), Cpu(3, 0, 14), 0.5, between=1)
+        self.assertEqual([found[rows.CPU], found[rows.MACHINE_CPU], found[turn.RUNNING_CPU]], [2.5, 4.5, 2])
 
 
 class TableTest(unittest.TestCase):
