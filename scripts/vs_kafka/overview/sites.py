@@ -18,6 +18,9 @@ CERTIFICATES = Path(__file__).resolve().parents[3] / "tests" / "certificates"
 # The files of a finished row must not be removed during the next one.
 SETTINGS = "log.segment.delete.delay.ms=0\n"
 CLUSTER_SETTINGS = f"{SETTINGS}auto.leader.rebalance.enable=false\nmin.insync.replicas=2\n"
+# On two cores a JVM has one optimizing compiler, which a full load starves for minutes. More of them only shorten the warm-up. They
+# must not end, because their CPU time is counted by thread.
+COMPILERS = ["-XX:CICompilerCount=6", "-XX:-UseDynamicNumberOfCompilerThreads"]
 
 
 @dataclass(frozen=True)
@@ -83,6 +86,10 @@ class Kafka(brokers.Kafka):
                          listeners(self.address, self.tls_address, f",CONTROLLER://{controller}"))
         super().prepare()
 
+    def command(self) -> list[object]:
+        java, *rest = super().command()
+        return [java, *COMPILERS, *rest]
+
 
 class Ringlog(brokers.Ringlog):
     def prepare(self) -> None:
@@ -123,7 +130,7 @@ class PlainCluster(Cluster):
 def cluster(kind: str, folder: Path, programs: Programs, size: int, cores: int) -> Iterator[Site]:
     with home_in(folder, kind) as home:
         nodes = PlainCluster(str(home), programs.ringlog, [programs.jars], [kind] * size, 1, CLUSTER_SETTINGS, cores,
-                             brokers.KAFKA_JVM)
+                             [*brokers.KAFKA_JVM, *COMPILERS])
         try:
             yield Site(nodes.address.split(",")[0], "", nodes.brokers, nodes.controllers)
         finally:

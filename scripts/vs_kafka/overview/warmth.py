@@ -38,6 +38,8 @@ def why_cold(warm_up: Sequence[Sample], rounds: Sequence[Sample] = ()) -> str:
         return f"its compilers still took {compilers:.0%} of it"
     if not (1 - FALL_MAX) * earlier <= last <= (1 + RISE_MAX) * earlier:
         return f"it still changed by {last / earlier - 1:+.0%}"
+    if rounds and (compilers := median(it.compilers for it in rounds)) > COMPILERS_MAX:
+        return f"its compilers took {compilers:.0%} of it in the rounds"
     level = min(earlier, last)
     late = median(it.cpu for it in rounds) if rounds else level
     if not (1 - LATE_FALL_MAX) * level <= late <= (1 + LATE_RISE_MAX) * level:

@@ -45,6 +45,7 @@ class WarmthTest(unittest.TestCase):
         self.assertIn("-30%", why_cold(samples(11, 10, 9, 8, 7, 6)))
         self.assertIn("+100%", why_cold(samples(10, 10, 10, 20, 20, 20)))
         self.assertIn("+150% in the rounds", why_cold(level, samples(25, 25, 25)))
+        self.assertIn("14% of it in the rounds", why_cold(level, samples(10, 10, 10, compilers=0.14)))
         self.assertIn("compilers", why_cold(samples(*[10] * 6, compilers=0.4)))
         self.assertIn("in the rounds", why_cold(level, samples(9, 8, 7)))
 
