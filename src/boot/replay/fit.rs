@@ -38,24 +38,29 @@ pub(super) fn has_other_batch(
     Ok(false)
 }
 
-/// True if this position is within an intact batch. That reads all headers before it.
-pub(super) fn is_within_batch(file: &SegmentFile, position: u64) -> io::Result<bool> {
+/// True if these batches would overwrite any part of another intact one. That searches the whole file before their end.
+pub(super) fn overlaps_other_batch(
+    file: &SegmentFile,
+    position: u64,
+    batches: &[u8],
+) -> io::Result<bool> {
     let end = file.len_bytes()?;
-    let (mut scan, mut from) = (Scan::new(file, Extent { from: 0, end }), 0);
-    let found = loop {
-        match scan.next() {
-            Ok(Some(batch)) if batch.end() <= position => from = batch.end(),
-            Ok(Some(_)) if from < position => {
-                let mut rest = Scan::new(file, Extent { from, end });
-                break rest.next_whole().map(|it| it.is_some());
+    any_header_before(
+        file,
+        end.min(position + batches.len() as u64),
+        |from, header| {
+            let own = from
+                .checked_sub(position)
+                .and_then(|at| BatchHeader::parse(&batches[at as usize..]).ok());
+            if from + header.size_bytes() as u64 <= position || own == Some(*header) {
+                return Ok(false);
             }
-            other => break other.map(|_| false),
-        }
-    };
-    match found {
-        Err(LocateError::Io(why)) => Err(why),
-        found => Ok(found.unwrap_or(false)),
-    }
+            match Scan::new(file, Extent { from, end }).next_whole() {
+                Err(LocateError::Io(why)) => Err(why),
+                found => Ok(found.is_ok_and(|it| it.is_some())),
+            }
+        },
+    )
 }
 
 /// True if the file begins at this position, or has a batch that ends there and may precede these. An entry begins where the synced
@@ -65,18 +70,28 @@ pub(super) fn leads_up_to(file: &SegmentFile, position: u64, batches: &[u8]) -> 
     if position == 0 || position > file.len_bytes()? {
         return Ok(position == 0);
     }
-    let (mut end, mut step) = (position, STEP_BYTES_MIN);
+    any_header_before(file, position, |at, it| {
+        Ok(at + it.size_bytes() as u64 == position && it.base_offset < first.base_offset)
+    })
+}
+
+/// Tries all that looks like a header and begins before `end`, from there backwards.
+fn any_header_before(
+    file: &SegmentFile,
+    mut end: u64,
+    is_it: impl Fn(u64, &BatchHeader) -> io::Result<bool>,
+) -> io::Result<bool> {
+    let mut step = STEP_BYTES_MIN;
     while end > 0 {
         let from = end.saturating_sub(step);
-        let mut bytes = vec![0; (position.min(end + HEADER_BYTES as u64) - from) as usize];
+        let mut bytes = vec![0; (end - from) as usize + HEADER_BYTES];
         file.read_at(&mut bytes, from)?;
-        let precedes = |at: u64| {
-            BatchHeader::parse(&bytes[(at - from) as usize..]).is_ok_and(|it| {
-                at + it.size_bytes() as u64 == position && it.base_offset < first.base_offset
-            })
-        };
-        if (from..end).rev().any(precedes) {
-            return Ok(true);
+        for at in (from..end).rev() {
+            if let Ok(header) = BatchHeader::parse(&bytes[(at - from) as usize..])
+                && is_it(at, &header)?
+            {
+                return Ok(true);
+            }
         }
         (end, step) = (from, STEP_BYTES_MAX.min(step * 8));
     }
@@ -112,18 +127,23 @@ mod tests {
     }
 
     #[test]
-    fn garbage_is_no_batch() {
+    fn only_another_intact_batch_is_in_the_way() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("segment");
-        let (first, second) = (batch(0, 50), batch(1, 500));
+        let (intact, other) = (batch(1, 500), batch(7, 9));
         let torn = [&batch(2, 500)[..100], &[0; 1000], &[0xff; 100]].concat();
-        std::fs::write(&path, [&first[..], &second, &torn].concat()).unwrap();
-        let file = SegmentFile::open(&path).unwrap();
-        let within = |position: usize| is_within_batch(&file, position as u64).unwrap();
-        let (one, two) = (first.len(), first.len() + second.len());
-        assert!(within(1) && within(one + 1) && within(two - 1));
-        for position in [0, one, two, two + 50, two + 1150, two + 9000] {
-            assert!(!within(position), "{position}");
+        // A scan from the beginning would end at these zeros.
+        std::fs::write(&path, [&[0; 200][..], &intact, &torn].concat()).unwrap();
+        let (file, end) = (SegmentFile::open(&path).unwrap(), 200 + intact.len());
+        let overlaps = |position: usize, batches: &[u8]| {
+            overlaps_other_batch(&file, position as u64, batches).unwrap()
+        };
+        for position in [201 - other.len(), 200, 201, end - 1] {
+            assert!(overlaps(position, &other), "{position}");
         }
+        for position in [200 - other.len(), end, end + 50, end + 1150, end + 9000] {
+            assert!(!overlaps(position, &other), "{position}");
+        }
+        assert!(!overlaps(200, &intact));
     }
 }

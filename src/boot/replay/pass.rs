@@ -83,7 +83,7 @@ impl Pass<'_> {
         let has_holes = self.lacks_files || !progress.replayed.skipped.is_empty();
         let work = |all: &&[Entry<'_>]| self.apply_partition(all, has_holes);
         for part in parallel::map(&partitions, RECOVERY_THREADS_PER_SHARD, work) {
-            progress.add(part);
+            progress.add(part?);
         }
         let staying: BTreeSet<_> = progress.left.iter().map(|it| it.0.partition).collect();
         let mut has_older_notes = false;
@@ -99,17 +99,17 @@ impl Pass<'_> {
     }
 
     /// Takes all notes and entries of one partition, in their order.
-    fn apply_partition(&self, all: &[Entry<'_>], has_holes: bool) -> Progress {
+    fn apply_partition(&self, all: &[Entry<'_>], has_holes: bool) -> Result<Progress, ReplayError> {
         let (directories, on_damage) = (self.directories, self.on_damage);
         let mut progress = Progress::default();
         let (notes, entries) =
             all.split_at(all.partition_point(|it| it.target.segment == Target::NOTE));
         let Some(first) = entries.first() else {
-            return progress;
+            return Ok(progress);
         };
         if let Some(unfounded) = Unfounded::of(notes, &first.target, directories) {
             progress.unfounded.push(unfounded);
-            return progress;
+            return Ok(progress);
         }
         let (id, replayed) = (first.target.partition, &mut progress.replayed);
         let copy = |it: &Entry<'_>| (it.target, it.bytes.to_vec());
@@ -122,12 +122,12 @@ impl Pass<'_> {
                     progress.left.extend(entries.iter().map(copy));
                 }
             }
-            return progress;
+            return Ok(progress);
         };
         if checked.is_ok() && directories.is_for_later(directory) {
             replayed.is_unfinished = true;
             progress.left.extend(entries.iter().map(copy));
-            return progress;
+            return Ok(progress);
         }
         let outcome = checked.and_then(|()| {
             let written = segments::write(directory, entries, has_holes)?;
@@ -143,7 +143,7 @@ impl Pass<'_> {
                 replayed.written.extend((written.bytes > 0).then_some(id));
                 progress.written.push(written);
             }
-            Err(why) if !on_damage.gives_up(&why) => {
+            Err(why) if on_damage == OnDamage::Refuse => {
                 replayed.left.insert(directory.to_owned(), why.to_string());
                 // Only its notes lead the next replay to a directory that lacks its name, or let it create one.
                 let is_known = !directories.made.contains_key(&id)
@@ -151,8 +151,10 @@ impl Pass<'_> {
                 let kept = if is_known { entries } else { all };
                 progress.left.extend(kept.iter().map(copy));
             }
+            // The damaged files must stay for the next attempt: only they explain the gaps between the entries.
+            Err(why) if !on_damage.gives_up(&why) => return Err(at(directory)(why)),
             Ok(None) | Err(_) => replayed.skipped.push(directory.to_owned()),
         }
-        progress
+        Ok(progress)
     }
 }

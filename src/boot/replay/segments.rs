@@ -110,7 +110,7 @@ fn are_wanted(runs: &[Run], has_holes: bool) -> io::Result<bool> {
                 )));
             }
             // Nothing tells which partitions the lost entries were for. But they explain only a gap, not another batch.
-            if fit::is_within_batch(&file, run.position)? {
+            if fit::overlaps_other_batch(&file, run.position, &run.bytes)? {
                 return Ok(false);
             }
         }

@@ -53,8 +53,10 @@ pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
         DataDirError::Locked { path } => LogFileError::InUse(path),
         why => BootError::from(why).into(),
     })?;
-    // Its threads open many files at a time. If the limit stays low, a partition's records wait for the next replay.
-    let _ = checks::nofile(config.cores.len());
+    // Its threads open many files at a time, and one that cannot be opened may look damaged.
+    if let (Err(why), OnDamage::Skip) = (checks::nofile(config.cores.len()), on_damage) {
+        return Err(BootError::from(why).into());
+    }
     let mut is_complete = true;
     let report = |path: &Path, replayed: Option<Replayed>| {
         let line = match args.json {
@@ -92,13 +94,8 @@ pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
         }
         for (directory, why) in replayed.iter().flat_map(|it| &it.left) {
             is_complete = false;
-            let or = if args.skip_damage {
-                "and try again"
-            } else {
-                "or give them up with --skip-damage"
-            };
             terminal::note(format!(
-                "ringlog: cannot write the journal's records to {}: {why}: repair that, {or}",
+                "ringlog: cannot write the journal's records to {}: {why}: repair that, or give them up with --skip-damage",
                 directory.display()
             ));
         }
