@@ -141,7 +141,7 @@ class Contest:
             node.check_alive()
         waiting = [node for kind, (site, _) in self.running.items() if kind != entry.kind for node in site.processes]
         meter = Meter(sites.pids(entry.player.site.brokers), sites.pids(waiting), self.folder)
-        figures = entry.player.play(meter, run_up, seconds, self.endings.get(entry.kind))
+        figures = entry.player.play(meter, run_up, seconds, self.endings.pop(entry.kind, None))
         # The timers and compilers of a JVM never rest, and the kernel has already written Kafka's records.
         self.endings[entry.kind] = turn.Ending(meter.written().brokers, None if entry.kind == "kafka" else meter.cpu().brokers)
         return figures

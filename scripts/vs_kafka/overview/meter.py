@@ -30,7 +30,7 @@ class Cpu:
 class Written:
     """Bytes."""
     brokers: int
-    # With those of the file system. None if the directory is not on a block device.
+    # With those of the file system, but without the contestants that wait. None if the directory is not on a block device.
     device: int | None
 
 
@@ -45,10 +45,10 @@ class Meter:
                    busy_seconds() - sum(map(process.cpu_clock, self.waiting)), sum(map(user_seconds, self.brokers)))
 
     def written(self) -> Written:
-        own = sum(process.parse_named(Path(f"/proc/{pid}/io").read_text(), "write_bytes") for pid in self.brokers)
+        own, others = (sum(map(written_bytes, pids)) for pids in (self.brokers, self.waiting))
         device = self.folder.stat().st_dev
         counters = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
-        return Written(own, int(counters.read_text().split()[6]) * SECTOR_BYTES if counters.exists() else None)
+        return Written(own, int(counters.read_text().split()[6]) * SECTOR_BYTES - others if counters.exists() else None)
 
     def settle(self) -> None:
         """Waits for the writes that were put off, by the brokers or by the page cache."""
@@ -68,6 +68,10 @@ def busy_seconds() -> float:
         return int(Path("/sys/fs/cgroup/cpuacct/cpuacct.usage").read_text()) / 1e9
     idle, io_wait = map(int, Path("/proc/stat").read_text().split()[4:6])
     return (os.cpu_count() or 1) * time.monotonic() - (idle + io_wait) / process.TICKS_PER_SECOND
+
+
+def written_bytes(pid: int) -> int:
+    return int(process.parse_named(Path(f"/proc/{pid}/io").read_text(), "write_bytes"))
 
 
 def user_seconds(pid: int) -> float:

@@ -18,8 +18,8 @@ CERTIFICATES = Path(__file__).resolve().parents[3] / "tests" / "certificates"
 # The files of a finished row must not be removed during the next one.
 SETTINGS = "log.segment.delete.delay.ms=0\n"
 CLUSTER_SETTINGS = f"{SETTINGS}auto.leader.rebalance.enable=false\nmin.insync.replicas=2\n"
-# On two cores a JVM has one optimizing compiler, which a full load starves for minutes. More of them only shorten the warm-up. They
-# must not end, because their CPU time is counted by thread.
+# On two cores a JVM has one optimizing compiler, which a full load starves for minutes. More of them only shorten the warm-up.
+# They must not end, because their CPU time is counted by thread.
 COMPILERS = ["-XX:CICompilerCount=6", "-XX:-UseDynamicNumberOfCompilerThreads"]
 
 
