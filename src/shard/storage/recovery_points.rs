@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::Offset;
+use crate::base::{Offset, TopicPartition};
 use crate::io::blocking;
 use crate::io::fs::WriteFile;
 use crate::io::timer::{TaskBell, sleep};
@@ -39,6 +39,7 @@ pub(super) struct RecoveryPoints {
 
 /// What a round stores for one partition.
 struct Points {
+    id: TopicPartition,
     directory: PathBuf,
     recovery_point: Offset,
     waypoint: Option<WaypointWrite>,
@@ -72,8 +73,7 @@ impl Points {
     /// True if the files should not wait for the kernel's write-back. A waypoint counts only with its recovery point.
     fn are_for_disk(&self) -> bool {
         let covered = self.waypoint.as_ref().map(|it| &it.covers);
-        covered
-            .is_some_and(|it| it.start / WAYPOINT_DISK_DISTANCE < it.end / WAYPOINT_DISK_DISTANCE)
+        covered.is_some_and(|it| stretch(self.id, it.start) < stretch(self.id, it.end))
     }
 
     /// An older point is also correct, and the next sync writes a newer one.
@@ -95,6 +95,15 @@ impl Points {
         });
         written.is_ok()
     }
+}
+
+/// The number of the stretch of [`WAYPOINT_DISK_DISTANCE`] that has this position. Partitions often grow in step, so their stretches are
+/// shifted against each other. Otherwise a power cut could find all of them at the end of one.
+fn stretch(id: TopicPartition, position: u32) -> u64 {
+    const SHIFTS: u64 = 16;
+    let distance = u64::from(WAYPOINT_DISK_DISTANCE);
+    let number = u64::from(id.topic.0[15]) + u64::from(id.partition.0.unsigned_abs());
+    (u64::from(position) + number % SHIFTS * (distance / SHIFTS)) / distance
 }
 
 fn write_waypoint(file: &WriteFile, waypoint: &WaypointWrite) -> io::Result<()> {
@@ -160,11 +169,31 @@ impl Storage {
             bytes += waypoint.as_ref().map_or(0, |it| it.bytes.len());
             jobs.push(job);
             points.push(Points {
+                id: hosted.id,
                 directory: hosted.directory().to_owned(),
                 recovery_point: state.recovery_point(),
                 waypoint,
             });
         }
         (jobs, points)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::{PartitionIndex, TopicId};
+
+    #[test]
+    fn partitions_that_grow_in_step_pass_their_waypoints_to_the_disk_in_turns() {
+        let quarter = WAYPOINT_DISK_DISTANCE / 4;
+        for start in (0..8).map(|it| it * quarter) {
+            let ids = (0..160).map(|index| TopicPartition {
+                topic: TopicId([7; 16]),
+                partition: PartitionIndex(index),
+            });
+            let due = ids.filter(|id| stretch(*id, start) < stretch(*id, start + quarter));
+            assert_eq!(due.count(), 40, "{start}");
+        }
     }
 }
