@@ -1,7 +1,7 @@
 #!/bin/bash
 # Compares Ringlog with Apache Kafka on this machine.
 #
-#   ./scripts/vs-kafka.sh                                               the overview, in about 16 minutes
+#   ./scripts/vs-kafka.sh                                               the overview, in about 15 minutes
 #   ./scripts/vs-kafka.sh --only steady-100,commits --broker FILE       some of its rows, with this binary
 #   ./scripts/vs-kafka.sh --scale                                       also 10 times the partitions, producers and groups
 #   ./scripts/vs-kafka.sh --all                                         all other scenarios, which takes hours

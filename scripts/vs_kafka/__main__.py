@@ -29,7 +29,7 @@ def arguments():
     parser = argparse.ArgumentParser(
         prog="scripts/vs-kafka.sh", description="Compares Ringlog with Apache Kafka, in alternating rounds of the same loads.",
         epilog="Maven downloads Kafka (the newest 4.x, or KAFKA_VERSION), unless KAFKA_HOME names its directory, or KAFKA_JARS "
-               "that of its jars. The overview takes about 16 minutes, and --all takes hours. Where two defaults are given, "
+               "that of its jars. The overview takes about 15 minutes, and --all takes hours. Where two defaults are given, "
                "the first is that of the overview.")
     parser.add_argument("--list", action="store_true", help="print the rows of the overview, and all other scenarios")
     parser.add_argument("--only", metavar="NAME,...", type=words, default=[], help="run only these rows or scenarios "
