@@ -127,13 +127,26 @@ pub(crate) fn replay(
     let mut unfinished = Vec::new();
     for (at, &data_dir) in data_dirs.iter().enumerate() {
         let later = &data_dirs[at + 1..];
-        match replay_one(data_dir, data_dirs, later, threads, on_damage)? {
+        match replay_one(
+            data_dir,
+            data_dirs,
+            Round::First { later },
+            threads,
+            on_damage,
+        )? {
             Some(first) if first.is_unfinished => unfinished.push((data_dir, first)),
             replayed => report(data_dir, replayed),
         }
     }
     for (data_dir, first) in unfinished {
-        let rest = replay_one(data_dir, data_dirs, &[], threads, on_damage)?;
+        let has_skipped = !first.skipped.is_empty();
+        let rest = replay_one(
+            data_dir,
+            data_dirs,
+            Round::Second { has_skipped },
+            threads,
+            on_damage,
+        )?;
         let mut all = rest.unwrap_or_default();
         all.add(first);
         report(data_dir, Some(all));
@@ -141,11 +154,19 @@ pub(crate) fn replay(
     Ok(())
 }
 
-/// `None` if the data directory has no journals. It keeps the entries of partitions in the `later` ones.
+#[derive(Clone, Copy)]
+enum Round<'a> {
+    /// It keeps the entries of partitions in the `later` data directories.
+    First { later: &'a [&'a Path] },
+    /// For those entries. The damaged files that explain their gaps are gone by then.
+    Second { has_skipped: bool },
+}
+
+/// `None` if the data directory has no journals.
 fn replay_one(
     data_dir: &Path,
     others: &[&Path],
-    later: &[&Path],
+    round: Round<'_>,
     threads: usize,
     on_damage: OnDamage,
 ) -> Result<Option<Replayed>, ReplayError> {
@@ -154,13 +175,17 @@ fn replay_one(
     };
     let missing = missing(data_dir, &files, on_damage)?;
     let mut directories = Directories::list(data_dir, others).map_err(at(data_dir))?;
+    let (later, has_skipped) = match round {
+        Round::First { later } => (later, false),
+        Round::Second { has_skipped } => (&[][..], has_skipped),
+    };
     directories.later = later.iter().map(|it| it.to_path_buf()).collect();
     let mut made = Replayed::default();
     let mut progress = loop {
         let pass = Pass {
             directories: &directories,
             on_damage,
-            lacks_files: !missing.is_empty(),
+            lacks_files: has_skipped || !missing.is_empty(),
         };
         let progress = pass.apply(&files, threads)?;
         if !progress.unfounded.is_empty() {

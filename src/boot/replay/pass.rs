@@ -19,7 +19,7 @@ use crate::shard::storage::files::owner;
 pub(super) struct Pass<'a> {
     pub directories: &'a Directories,
     pub on_damage: OnDamage,
-    /// An operator has given up files that are missing.
+    /// An operator has given up files that are missing now.
     pub lacks_files: bool,
 }
 

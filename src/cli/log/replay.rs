@@ -11,9 +11,10 @@ use crate::base::TopicPartition;
 use crate::base::text::escaped;
 use crate::boot::BootError;
 use crate::boot::data_dir::{DataDirError, take_lock};
-use crate::boot::replay::{OnDamage, Replayed, replay};
+use crate::boot::replay::{OnDamage, ReplayError, Replayed, replay};
 use crate::cli::{ServeArgs, serve};
-use crate::io::{checks, terminal};
+use crate::io::checks::{self, HostError};
+use crate::io::terminal;
 use crate::log::files::{JOURNAL_FOLDER, META_PROPERTIES};
 
 #[derive(Clone, Debug, Args)]
@@ -54,8 +55,14 @@ pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
         why => BootError::from(why).into(),
     })?;
     // Its threads open many files at a time, and one that cannot be opened may look damaged.
-    if let (Err(why), OnDamage::Skip) = (checks::nofile(config.cores.len()), on_damage) {
-        return Err(BootError::from(why).into());
+    if let Err(HostError::Nofile { have, least }) = checks::nofile(config.cores.len())
+        && args.skip_damage
+    {
+        let why = io::Error::other(format!(
+            "the limit of open files (ulimit -n) is {have}, but must be at least {least}"
+        ));
+        let path = paths[0].to_owned();
+        return Err(BootError::from(ReplayError::Io { path, why }).into());
     }
     let mut is_complete = true;
     let report = |path: &Path, replayed: Option<Replayed>| {

@@ -39,6 +39,34 @@ fn the_records_follow_a_partition_that_is_moved_by_hand() {
 }
 
 #[test]
+fn a_moved_partition_loses_only_its_damaged_entry() {
+    let disks = tempfile::tempdir().expect("a directory");
+    let Some((broker, [from, to])) = killed_with_two_directories(disks.path()) else {
+        return;
+    };
+    fs::rename(from.join("t-0"), to.join("t-0")).expect("a directory");
+    let segment = segments(&to.join("t-0")).remove(0);
+    overwrite(&segment, 0, &[0; 8192]);
+    let find = |path: &Path, text: &[u8]| {
+        let bytes = fs::read(path).expect("a file");
+        bytes.windows(text.len()).position(|it| it == text)
+    };
+    for journal in files(&from) {
+        if let Some(at) = find(&journal, b"record 5 ") {
+            overwrite(&journal, at as u64, b"R");
+        }
+    }
+    let both = format!("{},{}", from.display(), to.display());
+    assert!(
+        replay(Path::new(&both), &["--skip-damage"])
+            .status
+            .success()
+    );
+    let found = [b"record 4 ", b"record 5 ", b"record 9 "].map(|it| find(&segment, it).is_some());
+    assert_eq!(found, [true, false, true], "{}", broker.log());
+}
+
+#[test]
 fn a_journal_that_comes_back_late_replaces_no_records() {
     // The newer records are in the segment, only in the other journal, or in the next segment.
     for (signal, rolls) in [("TERM", false), ("KILL", false), ("KILL", true)] {
