@@ -246,24 +246,30 @@ fn giving_up_a_journal_file_overwrites_no_other_records() {
     assert_eq!(with_extension(&data.join("t-0"), "cut").len(), 1);
 }
 
+/// A broker on a small disk of its own was killed with 200 records in each partition, the last of which has its files.
+fn killed_on_a_small_disk(test: &str, partitions: i32) -> Option<(Broker, mount::Mount)> {
+    let (mut broker, disk) = mount::broker_on(test, mount::Kind::Ext4(256), Options::default())?;
+    warm_up(&broker);
+    let mut connection = broker.connect();
+    connection.create_topic("t", partitions, &[]);
+    produce(&mut connection, partitions, -1, 0..10);
+    let last = broker.data_dir().join(format!("t-{}", partitions - 1));
+    wait_until("its files", LIMIT, || {
+        last.join("00000000000000000000.log").exists()
+    });
+    produce(&mut connection, partitions, -1, 10..200);
+    broker.kill();
+    Some((broker, disk))
+}
+
 #[test]
 fn records_that_wait_do_not_stop_a_start_on_a_full_disk() {
     let test = "records_that_wait_do_not_stop_a_start_on_a_full_disk";
-    let Some((mut broker, _disk)) =
-        mount::broker_on(test, mount::Kind::Ext4(256), Options::default())
-    else {
+    let Some((mut broker, _disk)) = killed_on_a_small_disk(test, 2) else {
         return;
     };
-    warm_up(&broker);
-    let (mut connection, data) = (broker.connect(), broker.data_dir());
-    connection.create_topic("t", 2, &[]);
-    produce(&mut connection, 2, -1, 0..10);
+    let data = broker.data_dir();
     let (usual, away) = (data.join("t-1"), data.join("away"));
-    wait_until("its files", LIMIT, || {
-        usual.join("00000000000000000000.log").exists()
-    });
-    produce(&mut connection, 2, -1, 10..200);
-    broker.kill();
     fs::rename(&usual, &away).expect("a directory");
     // The first replay has to store the records, and the second one finds them stored.
     for round in 0..2 {
@@ -282,20 +288,10 @@ fn records_that_wait_do_not_stop_a_start_on_a_full_disk() {
 #[test]
 fn a_full_disk_is_no_damage_to_skip() {
     let test = "a_full_disk_is_no_damage_to_skip";
-    let Some((mut broker, _disk)) =
-        mount::broker_on(test, mount::Kind::Ext4(256), Options::default())
-    else {
+    let Some((mut broker, _disk)) = killed_on_a_small_disk(test, 1) else {
         return;
     };
-    warm_up(&broker);
-    let (mut connection, data) = (broker.connect(), broker.data_dir());
-    connection.create_topic("t", 1, &[]);
-    produce(&mut connection, 1, -1, 0..10);
-    wait_until("its files", LIMIT, || {
-        data.join("t-0/00000000000000000000.log").exists()
-    });
-    produce(&mut connection, 1, -1, 10..200);
-    broker.kill();
+    let data = broker.data_dir();
     // A copy has no reserved space.
     fs::write(&segments(&data.join("t-0"))[0], []).expect("a segment");
     let ballast = mount::fill(&data);
