@@ -14,6 +14,9 @@ use crate::log::files::{
 use crate::log::journal::{NameHash, Target};
 use crate::shard::storage::files::{has_records, owner};
 
+/// The kind of the error for a partition with two directories.
+pub(super) const HAS_RIVAL: io::ErrorKind = io::ErrorKind::ResourceBusy;
+
 #[derive(Default)]
 pub(super) struct Directories {
     /// The directories of partitions by their names, first those beside the journal.
@@ -91,7 +94,7 @@ impl Directories {
                     "the same partition is in {}, and one of the two must go",
                     rival.display()
                 );
-                (first, Err(io::Error::other(why)))
+                (first, Err(io::Error::new(HAS_RIVAL, why)))
             }
         })
     }

@@ -67,9 +67,9 @@ pub(crate) enum OnDamage {
 }
 
 impl OnDamage {
-    /// True if this error costs the records. A lack of space or descriptors is no damage, and may pass.
+    /// True if this error costs the records. A lack of space or descriptors is no damage, and neither is a second directory of a partition.
     fn gives_up(self, why: &io::Error) -> bool {
-        self == OnDamage::Skip && !files::is_shortage(why)
+        self == OnDamage::Skip && !files::is_shortage(why) && why.kind() != directories::HAS_RIVAL
     }
 }
 

@@ -130,7 +130,11 @@ impl Pass<'_> {
             return Ok(progress);
         }
         let outcome = checked.and_then(|()| {
-            let written = segments::write(directory, entries, has_holes)?;
+            let written = match segments::write(directory, entries, has_holes) {
+                // Intact entries may not fit because an interrupted replay has removed the damaged file that explains their gap.
+                Err(why) if on_damage.gives_up(&why) => None,
+                written => written?,
+            };
             if written.is_none() {
                 let kept = segments::keep_aside(directory, entries)?;
                 replayed.outdated.push(kept);

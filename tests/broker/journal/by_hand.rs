@@ -120,9 +120,11 @@ fn either_of_two_copies_gets_the_records() {
         let copied = Command::new("cp").arg("-a").args(&copies).status();
         assert!(copied.is_ok_and(|it| it.success()));
         let both = format!("{},{}", paths[0].display(), paths[1].display());
-        let said = replay(Path::new(&both), &[]);
-        let notes = String::from_utf8_lossy(&said.stderr);
-        assert!(!said.status.success() && notes.contains("the same partition is in"));
+        for flags in [&["--skip-damage"][..], &[]] {
+            let said = replay(Path::new(&both), flags);
+            let notes = String::from_utf8_lossy(&said.stderr);
+            assert!(!said.status.success() && notes.contains("the same partition is in"));
+        }
         fs::remove_dir_all(&copies[1 - kept]).expect("a directory");
         broker.restart();
         check(&broker, 1, 0..10);
@@ -180,6 +182,23 @@ fn the_records_wait_for_a_segment_that_is_missing() {
     fs::rename(kept, segment).expect("a segment");
     broker.restart();
     check(&broker, 2, 0..20);
+}
+
+#[test]
+fn intact_records_that_are_given_up_stay_in_a_file() {
+    let Some((broker, away)) = killed_without_a_directory() else {
+        return;
+    };
+    let usual = broker.data_dir().join("t-1");
+    fs::rename(away, &usual).expect("a directory");
+    fs::remove_file(&segments(&usual)[0]).expect("a segment");
+    assert!(
+        replay(&broker.data_dir(), &["--skip-damage"])
+            .status
+            .success()
+    );
+    let kept = fs::read(&with_extension(&usual, "cut")[0]).expect("a file");
+    assert!(kept.windows(10).any(|it| it == b"record 19 "));
 }
 
 #[test]
