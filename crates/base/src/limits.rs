@@ -59,3 +59,7 @@ pub const START_EXTENSION_MS: u64 = 60_000;
 
 /// How often a thread that waits for another node checks its patience, such as whether another controller has taken over.
 pub const CONTROLLER_CHECK_MS: u64 = 200;
+
+/// A text that a person hands in as a whole. The largest real ones, bundles of certificates, have some hundred KiB.
+#[doc(hidden)]
+pub const TEXT_BYTES_MAX: usize = 16 << 20;
