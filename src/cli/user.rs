@@ -1,8 +1,8 @@
 //! `ringlog user`.
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::io::{self, Read};
+use std::fs::File;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -12,6 +12,7 @@ use thiserror::Error;
 
 use super::{CliError, ServeArgs, serve};
 use crate::access::{ALL_OPERATIONS, ALLOW, Acl, Operation, Principal, ResourceType, WILDCARD};
+use crate::base::text;
 use crate::boot::users::{self};
 use crate::io::{random, terminal};
 use crate::net::client::ClientError;
@@ -199,15 +200,33 @@ impl AddArgs {
 }
 
 fn password(path: &Path) -> Result<String, UserError> {
-    let mut text = String::new();
     let read = match path.as_os_str() == "-" {
-        true => io::stdin().read_to_string(&mut text).map(drop),
-        false => fs::read_to_string(path).map(|read| text = read),
+        true => text::read(io::stdin()),
+        false => File::open(path).and_then(text::read),
     };
     let path = path.to_owned();
-    match (read, text.lines().next()) {
-        (Err(why), _) => Err(UserError::Unreadable { path, why }),
-        (Ok(()), None | Some("")) => Err(UserError::NoPassword(path)),
-        (Ok(()), Some(password)) => Ok(password.to_owned()),
+    let text = match read {
+        Ok(read) => read.text,
+        Err(why) => return Err(UserError::Unreadable { path, why }),
+    };
+    let first = text.lines().next().filter(|it| !it.is_empty());
+    first.map(str::to_owned).ok_or(UserError::NoPassword(path))
+}
+
+#[test]
+fn a_password_is_the_same_in_each_form_of_its_file() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let read = |bytes: &[u8]| {
+        std::fs::write(&file, bytes).unwrap();
+        password(file.path()).map_err(|why| why.to_string())
+    };
+    for bytes in [
+        "\u{feff}süß \r\n".as_bytes(),
+        b"s\xfc\xdf \rnote",
+        b"\xff\xfes\0\xfc\0\xdf\0 \0\r\0\n\0",
+    ] {
+        assert_eq!(read(bytes).as_deref(), Ok("süß "));
     }
+    assert!(read(b"\xef\xbb\xbf\n").unwrap_err().contains("is empty"));
+    assert!(read(b"\x30\x82\x01\0\x02").unwrap_err().contains("PKCS12"));
 }

@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::admin::gate::Denied;
+use crate::base::text;
 use crate::limits::{CONSOLE_BODY_BYTES_MAX, CONSOLE_REQUEST_MS_MAX, CONSOLE_ROWS_MAX};
 
 /// The result of a handler.
@@ -98,7 +99,11 @@ impl<S: Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
             Failure::new(StatusCode::PAYLOAD_TOO_LARGE, why)
         })?;
         let wrong = |why| Failure::wrong(format!("The request is wrong: {why}."));
-        serde_json::from_slice(&bytes).map(Body).map_err(wrong)
+        // A script may send a file as an editor has saved it. Latin-1 would be a guess, which a record would keep.
+        let decoded = text::decode(&bytes).ok();
+        let decoded = decoded.filter(|it| it.encoding != text::Encoding::Latin1);
+        let bytes = decoded.as_ref().map_or(&*bytes, |it| it.text.as_bytes());
+        serde_json::from_slice(bytes).map(Body).map_err(wrong)
     }
 }
 

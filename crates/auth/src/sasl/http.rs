@@ -35,7 +35,9 @@ impl Authorization {
         }
         let split = text.split_once(' ');
         let (_, encoded) = split.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("basic"))?;
-        let both = String::from_utf8(BASE64_STANDARD.decode(encoded.trim()).ok()?).ok()?;
+        // Browsers and curl send UTF-8. Python's requests and older clients send Latin-1 (RFC 7617, appendix B).
+        let both = String::from_utf8(BASE64_STANDARD.decode(encoded.trim()).ok()?);
+        let both = both.unwrap_or_else(|it| it.into_bytes().into_iter().map(char::from).collect());
         let (user, password) = both.split_once(':')?;
         Some(Authorization::Basic(Basic {
             user: user.to_owned(),
@@ -126,6 +128,13 @@ mod tests {
         for wrong in ["ann:a", "ann:", "bob:a:b", "bob:", "ann\0ann:a:b"] {
             assert!(!basic(wrong).is_among(&users), "{wrong:?}");
         }
+    }
+
+    #[test]
+    fn a_password_may_be_latin_1() {
+        let header = format!("Basic {}", BASE64_STANDARD.encode(b"ann:s\xfc\xdf"));
+        let expected = Authorization::Basic(basic("ann:süß"));
+        assert_eq!(Authorization::parse(header.as_bytes()), Some(expected));
     }
 
     #[test]

@@ -97,10 +97,8 @@ fn host(uri: &Uri) -> &str {
 }
 
 fn read(path: &str) -> io::Result<Bytes> {
-    let mut bytes = Vec::new();
-    let mut file = File::open(path)?.take(PROVIDER_ANSWER_BYTES_MAX as u64);
-    file.read_to_end(&mut bytes)?;
-    Ok(bytes.into())
+    let file = File::open(path)?.take(PROVIDER_ANSWER_BYTES_MAX as u64);
+    Ok(crate::base::text::read(file)?.text.into())
 }
 
 fn request(uri: &Uri, credentials: Option<&Credentials>) -> Result<Request<Full<Bytes>>, AnyError> {

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::table::{Cell, Table};
 use super::{CommandError, ServerArgs, login};
+use crate::base::text;
 use crate::io::files;
 
 #[derive(Clone, Debug, Args)]
@@ -125,9 +126,9 @@ fn path() -> Result<PathBuf, CommandError> {
 
 fn read() -> Result<Contexts, CommandError> {
     let path = path()?;
-    let read = match fs::read(&path) {
+    let read = match fs::File::open(&path).and_then(text::read) {
         Err(why) if why.kind() == io::ErrorKind::NotFound => Ok(Contexts::new()),
-        read => read.and_then(|text| Ok(serde_json::from_slice(&text)?)),
+        read => read.and_then(|it| Ok(serde_json::from_str(&it.text)?)),
     };
     read.map_err(|why| CommandError::Usage(format!("cannot read {}: {why}", path.display())))
 }
