@@ -3,6 +3,7 @@
 mod administration;
 mod damage;
 mod dead_letters;
+mod input;
 
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};

@@ -199,6 +199,7 @@ pub(super) struct NewRecord {
 }
 
 #[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
 struct NewHeader {
     name: String,
     value: Option<String>,
@@ -208,14 +209,16 @@ pub(super) async fn produce(brokers: Brokers, Body(new): Body<NewRecord>) -> Rep
     let headers = new
         .headers
         .into_iter()
-        .map(|it| (it.name, it.value.map(Vec::from)));
+        .map(|it| (it.name.into(), it.value.map(Vec::from)));
     let line = Line {
         key: new.key.map(Vec::from),
         value: new.value.map(Vec::from),
         headers: headers.collect(),
+        partition: new.partition,
+        time_ms: None,
     };
     let work = move |cluster: &mut Cluster| {
-        let (partition, offset) = write_one(cluster, &new.topic, new.partition, &line)?;
+        let (partition, offset) = write_one(cluster, &new.topic, &line)?;
         Ok(json!({"partition": partition, "offset": offset}))
     };
     brokers.ask(work).await

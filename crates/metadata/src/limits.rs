@@ -189,3 +189,15 @@ pub const OWNER_TOKENS_MAX: usize = 4_000;
 
 /// The expired tokens that one batch of the metadata log removes, as in Kafka.
 pub const TOKENS_REMOVED_TOGETHER_MAX: usize = 1000;
+
+/// A line of `ringlog produce`. It is larger than a whole request, also as UTF-16.
+#[doc(hidden)]
+pub const INPUT_LINE_BYTES_MAX: usize = 512 << 20;
+
+/// If so many bytes of its input have no line feed, CR ends its lines. By default, a broker takes a quarter of it as a record.
+#[doc(hidden)]
+pub const INPUT_WITHOUT_LINE_FEED_BYTES_MAX: usize = 4 << 20;
+
+/// The different remarks about its input. Each line could have fields with new names.
+#[doc(hidden)]
+pub const INPUT_NOTES_MAX: usize = 100;

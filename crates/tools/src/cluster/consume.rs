@@ -128,14 +128,15 @@ pub fn run(args: &ConsumeArgs, commit: Commit) -> Result<ExitCode, CommandError>
         let wait_ms = WAIT_MS / leaders.len().max(1) as i32;
         for leader in leaders.into_iter().filter(|leader| *leader >= 0) {
             let answer = fetch(&mut cluster, &topic, leader, &progress, wait_ms)?;
-            let text = read(args, &filter, &answer, &mut progress, &mut left)?;
+            let bytes = read(args, &filter, &answer, &mut progress, &mut left)?;
             // A program gets the records as they are.
-            let text = match (args.server.json, io::stdout().is_terminal()) {
-                (true, _) => escaped_json(&text),
-                (false, true) => escaped_lines(&text),
-                (false, false) => text.as_str().into(),
+            let text = || String::from_utf8_lossy(&bytes);
+            let bytes = match (args.server.json, io::stdout().is_terminal()) {
+                (true, _) => escaped_json(&text()).into_owned().into(),
+                (false, true) => escaped_lines(&text()).into_owned().into(),
+                (false, false) => bytes,
             };
-            match io::stdout().write_all(text.as_bytes()) {
+            match io::stdout().write_all(&bytes) {
                 // A reader such as `head` has seen enough.
                 Err(why) if why.kind() == io::ErrorKind::BrokenPipe => {
                     return Ok(ExitCode::SUCCESS);
@@ -262,8 +263,8 @@ fn read(
     answer: &Answer,
     progress: &mut Progress,
     left: &mut u64,
-) -> Result<String, CommandError> {
-    let mut text = String::new();
+) -> Result<Vec<u8>, CommandError> {
+    let mut lines = Vec::new();
     each_batch(answer, |partition, batch| {
         let Some((next, _)) = progress.get_mut(&partition).filter(|_| *left > 0) else {
             return Ok(());
@@ -281,7 +282,7 @@ fn read(
             while let Some(record) = next_match(batch, &mut records, &wanted, &matches, &mut 0)
                 .map_err(|why| unreadable(&why))?
             {
-                text += &shown(args, partition, batch, &record);
+                lines.extend(shown(args, partition, batch, &record));
                 *left -= 1;
                 if *left == 0 {
                     *next = batch.offset_of(&record).0 + 1;
@@ -292,18 +293,20 @@ fn read(
         *next = batch.header().next_offset().0.max(*next);
         Ok(())
     })?;
-    Ok(text)
+    Ok(lines)
 }
 
-fn shown(args: &ConsumeArgs, partition: i32, batch: &BatchView<'_>, record: &Record<'_>) -> String {
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+fn shown(
+    args: &ConsumeArgs,
+    partition: i32,
+    batch: &BatchView<'_>,
+    record: &Record<'_>,
+) -> Vec<u8> {
     if !args.server.json {
-        let value = record.value.map_or_else(String::new, text);
-        return match (&args.key_separator, record.key) {
-            (Some(separator), key) => {
-                format!("{}{separator}{value}\n", key.map_or_else(String::new, text))
-            }
-            (None, _) => format!("{value}\n"),
+        let [key, value] = [record.key, record.value].map(Option::unwrap_or_default);
+        return match &args.key_separator {
+            Some(separator) => [key, separator.as_bytes(), value, b"\n"].concat(),
+            None => [value, b"\n"].concat(),
         };
     }
     let exact = |bytes: &[u8]| match str::from_utf8(bytes) {
@@ -311,7 +314,7 @@ fn shown(args: &ConsumeArgs, partition: i32, batch: &BatchView<'_>, record: &Rec
         Err(_) => json!({ "base64": BASE64_STANDARD.encode(bytes) }),
     };
     let headers = record.headers.iter();
-    let headers = headers.map(|header| json!([text(header.key), header.value.map(exact)]));
+    let headers = headers.map(|header| json!([exact(header.key), header.value.map(exact)]));
     let object = json!({
         "partition": partition,
         "offset": batch.offset_of(record).0,
@@ -320,7 +323,7 @@ fn shown(args: &ConsumeArgs, partition: i32, batch: &BatchView<'_>, record: &Rec
         "value": record.value.map(exact),
         "headers": headers.collect::<Value>(),
     });
-    format!("{object}\n")
+    format!("{object}\n").into()
 }
 
 fn parse_filter(text: Option<&str>) -> Result<Filter, CommandError> {

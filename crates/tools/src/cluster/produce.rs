@@ -1,26 +1,30 @@
 //! `ringlog produce`.
 
-use std::collections::BTreeMap;
+mod json;
+mod lines;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Read};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
 use clap::Args;
-use serde_json::Value;
 
+use super::config::{Resource, describe_visible};
 use super::nodes::{Cluster, Topic};
 use super::values::now_ms;
 use super::{CommandError, ServerArgs};
-use crate::base::TimestampMs;
+use crate::base::{TimestampMs, text};
+use crate::io::terminal;
+use crate::limits::INPUT_NOTES_MAX;
 use crate::net::client::check_with;
 use crate::progress::Bar;
 use crate::protocol::messages::produce::{PartitionProduceData, TopicProduceData};
 use crate::protocol::messages::{ProduceRequest, ProduceResponse};
 use crate::protocol::records::{BatchBuilder, Header};
 use crate::protocol::{ApiKey, Records};
+use lines::{Encoding, Lines};
 
 /// The newest version that names topics, and does not need their ids.
 const PRODUCE_BY_NAME: i16 = 12;
@@ -42,6 +46,15 @@ pub struct ProduceArgs {
     /// Write to this partition. By default, the key decides, as with Kafka's clients.
     #[arg(short, long)]
     partition: Option<i32>,
+    /// The encoding of the input. Records are written as UTF-8 [default: UTF-8 or UTF-16].
+    #[arg(long, value_name = "NAME", ignore_case = true)]
+    encoding: Option<Encoding>,
+    /// Write no record for an empty line. With --json or --key-separator, that is always so.
+    #[arg(long)]
+    skip_empty_lines: bool,
+    /// With --json, leave out these fields, such as time,partition.
+    #[arg(long, value_name = "FIELDS", value_delimiter = ',')]
+    ignore: Vec<String>,
 }
 
 /// A line as a record. With `--json`, lines look like those of `ringlog consume --json`.
@@ -49,64 +62,16 @@ pub struct ProduceArgs {
 pub struct Line {
     pub key: Option<Vec<u8>>,
     pub value: Option<Vec<u8>>,
-    pub headers: Vec<(String, Option<Vec<u8>>)>,
-}
-
-impl Line {
-    fn parse(text: String, args: &ProduceArgs) -> Result<Line, String> {
-        if args.server.json {
-            return Line::from_json(&text);
-        }
-        let Some(separator) = &args.key_separator else {
-            return Ok(Line {
-                value: Some(text.into()),
-                ..Line::default()
-            });
-        };
-        let split = text.split_once(separator.as_str());
-        let (key, value) =
-            split.ok_or_else(|| format!("the key separator {separator:?} is missing"))?;
-        Ok(Line {
-            key: Some(key.into()),
-            value: Some(value.into()),
-            ..Line::default()
-        })
-    }
-
-    fn from_json(text: &str) -> Result<Line, String> {
-        let object: Value = serde_json::from_str(text).map_err(|error| error.to_string())?;
-        // A record without a value deletes its key from a compacted topic, so the line must ask for that.
-        if object.get("value").is_none() {
-            return Err(r#"--json needs lines such as {"key":"k","value":"v"}; omit --json to write the line as it is"#.to_owned());
-        }
-        let headers = object.get("headers").and_then(Value::as_array);
-        let headers = headers.into_iter().flatten().map(|header| {
-            let name = header.get(0).and_then(Value::as_str);
-            let name = name.ok_or("headers: give pairs such as [\"name\", \"value\"]")?;
-            Ok((name.to_owned(), bytes_of(&header[1])?))
-        });
-        Ok(Line {
-            key: bytes_of(&object["key"])?,
-            value: bytes_of(&object["value"])?,
-            headers: headers.collect::<Result<_, String>>()?,
-        })
-    }
-}
-
-/// A key, a value or a header. Bytes that are no text come as `{"base64": "…"}`, and other JSON is written as it is.
-fn bytes_of(field: &Value) -> Result<Option<Vec<u8>>, String> {
-    Ok(match (field, field["base64"].as_str()) {
-        (Value::Null, _) => None,
-        (Value::String(text), _) => Some(text.clone().into()),
-        (Value::Object(fields), Some(text)) if fields.len() == 1 => {
-            let bytes = BASE64_STANDARD.decode(text);
-            Some(bytes.map_err(|why| format!("base64: {why}"))?)
-        }
-        (other, _) => Some(other.to_string().into()),
-    })
+    pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+    pub partition: Option<i32>,
+    /// By default, the record gets the time of its writing.
+    pub time_ms: Option<i64>,
 }
 
 pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
+    if args.key_separator.is_some() && args.server.json {
+        terminal::note("--key-separator has no effect with --json: the field \"key\" has the key.");
+    }
     let mut cluster = args.server.connect()?;
     let topic = cluster.topic(&args.topic)?;
     if topic.partitions.is_empty()
@@ -119,46 +84,146 @@ pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
             args.topic
         )));
     }
-    let mut input = BufReader::new(open(args.file.as_deref())?);
-    let (mut batches, mut written, mut number) = (Batches::new(), 0, 0);
-    let mut text = Vec::new();
+    let mut input = Lines::new(open(args.file.as_deref())?, args.encoding);
     // Pipes and terminals have the length 0.
     let source = fs::metadata(args.file.as_deref().unwrap_or(Path::new("/dev/stdin")));
-    let (mut bar, mut read) = (Bar::new(source.map_or(0, |it| it.len())), 0);
-    while input.read_until(b'\n', &mut text)? > 0 {
-        read += text.len() as u64;
-        bar.show(read);
-        number += 1;
-        while text
-            .last()
-            .is_some_and(|byte| [b'\n', b'\r'].contains(byte))
-        {
-            text.pop();
+    let mut reading = Reading {
+        args,
+        partitions: topic.partitions.len() as u32,
+        kept_ms: args
+            .server
+            .json
+            .then(|| kept_ms(&mut cluster, &topic))
+            .flatten(),
+        bar: Bar::new(source.map_or(0, |it| it.len())),
+        number: 0,
+        noted: BTreeSet::new(),
+    };
+    let (mut batches, mut written) = (Batches::new(), 0);
+    loop {
+        reading.number += 1;
+        let number = reading.number;
+        let failed = |why: String| {
+            CommandError::Usage(format!(
+                "line {number}: {why}. {written} records were written."
+            ))
+        };
+        let Some(text) = input.next().map_err(|why| failed(why.to_string()))? else {
+            break;
+        };
+        reading.bar.show(input.read_bytes);
+        if let Some(line) = reading.parse(text).map_err(failed)? {
+            add(&mut batches, reading.partition(&line, written), &line);
         }
-        let line = String::from_utf8(std::mem::take(&mut text)).map_err(|error| error.to_string());
-        let line = line
-            .and_then(|line| Line::parse(line, args))
-            .map_err(|why| {
-                CommandError::Usage(format!(
-                    "line {number}: {why}. {written} records were written."
-                ))
-            })?;
-        let partition = args.partition.unwrap_or_else(|| {
-            let partitions = topic.partitions.len() as u32;
-            match &line.key {
-                Some(key) => partition_of(key, partitions),
-                None => (written / 1000 % u64::from(partitions)) as i32,
-            }
-        });
-        add(&mut batches, partition, &line);
         // Lines from a person are sent at once, those of a file together.
-        let has_more = input.buffer().contains(&b'\n');
-        if !has_more || batches.values().map(BatchBuilder::len_bytes).sum::<usize>() > BATCH_BYTES {
+        let bytes: usize = batches.values().map(BatchBuilder::len_bytes).sum();
+        if !input.has_more() || bytes > BATCH_BYTES {
             written += send(&mut cluster, &topic, std::mem::take(&mut batches))?;
         }
     }
-    send(&mut cluster, &topic, batches)?;
+    if written + send(&mut cluster, &topic, batches)? == 0 {
+        terminal::note("The input has no records.");
+    }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Makes records of lines, and says once what a person may not expect.
+struct Reading<'a> {
+    args: &'a ProduceArgs,
+    partitions: u32,
+    /// How long the topic keeps records, if their own times count for that.
+    kept_ms: Option<i64>,
+    bar: Bar,
+    /// The number of the current line.
+    number: u64,
+    noted: BTreeSet<String>,
+}
+
+impl Reading<'_> {
+    /// The record of a line. An empty line may have none.
+    fn parse(&mut self, text: Vec<u8>) -> Result<Option<Line>, String> {
+        let is_blank = text.trim_ascii().is_empty();
+        if self.args.server.json {
+            return (!is_blank).then(|| self.parse_json(&text)).transpose();
+        }
+        if self.args.encoding.is_none()
+            && text.contains(&0)
+            && matches!(text::utf16_order(&text), Ok(Some(_)))
+        {
+            self.note("this looks like UTF-16, but is written as it is. To convert it, give --encoding utf-16le or utf-16be".into());
+        }
+        let (key, value) = match &self.args.key_separator {
+            Some(separator) => match split(&text, separator.as_bytes()) {
+                Some((key, value)) => (Some(key.to_vec()), value.to_vec()),
+                None if is_blank => return Ok(None),
+                None => return Err(format!("the key separator {separator:?} is missing")),
+            },
+            None if is_blank && self.args.skip_empty_lines => return Ok(None),
+            None => (None, text),
+        };
+        if key.is_none() && is_blank {
+            self.note("an empty line is a record, too. --skip-empty-lines leaves them out".into());
+        }
+        Ok(Some(Line {
+            key,
+            value: Some(value),
+            ..Line::default()
+        }))
+    }
+
+    fn parse_json(&mut self, text: &[u8]) -> Result<Line, String> {
+        let json::Parsed { line, left_out } = json::parse(text, &self.args.ignore)?;
+        for (name, why) in left_out {
+            self.note(format!("the field {name:?} is left out: {why}"));
+        }
+        if let Some((time_ms, kept_ms)) = line.time_ms.zip(self.kept_ms)
+            && now_ms().saturating_sub(time_ms) > kept_ms
+        {
+            self.note(format!(
+                "the record is older than the topic's retention of {}, and may be deleted soon. With --ignore time, records get the current time",
+                text::duration(kept_ms)
+            ));
+        }
+        Ok(line)
+    }
+
+    fn partition(&mut self, line: &Line, written: u64) -> i32 {
+        let own = line.partition.filter(|it| (*it as u32) < self.partitions);
+        if self.args.partition.is_none() && own != line.partition {
+            self.note("the topic lacks the partition of this line, so the key decides. With --ignore partition, it does for all lines".into());
+        }
+        let chosen = self.args.partition.or(own);
+        chosen.unwrap_or_else(|| match &line.key {
+            Some(key) => partition_of(key, self.partitions),
+            None => (written / 1000 % u64::from(self.partitions)) as i32,
+        })
+    }
+
+    fn note(&mut self, what: String) {
+        if self.noted.len() < INPUT_NOTES_MAX && !self.noted.contains(&what) {
+            self.bar.erase();
+            terminal::note(format!("line {}: {what}.", self.number));
+            self.noted.insert(what);
+        }
+    }
+}
+
+fn split<'t>(text: &'t [u8], separator: &[u8]) -> Option<(&'t [u8], &'t [u8])> {
+    let at = (0..=text.len()).find(|at| text[*at..].starts_with(separator))?;
+    Some((&text[..at], &text[at + separator.len()..]))
+}
+
+/// The time after which a topic deletes records by their own timestamps. A user who may write may lack the right to see it.
+fn kept_ms(cluster: &mut Cluster, topic: &Topic) -> Option<i64> {
+    let names = ["retention.ms", "cleanup.policy", "message.timestamp.type"];
+    let described = describe_visible(cluster, &[Resource::Topic(&topic.name)], Some(&names));
+    let settings = described.ok()?.pop()??;
+    let [ms, policy, times] = names.map(|name| {
+        let setting = settings.iter().find(|it| it.name == name);
+        setting.and_then(|it| it.value.as_deref())
+    });
+    let counts = policy?.contains("delete") && times? == "CreateTime";
+    ms?.parse().ok().filter(|ms| counts && *ms >= 0)
 }
 
 /// The file, or the standard input.
@@ -182,15 +247,16 @@ fn add(batches: &mut Batches, partition: i32, line: &Line) {
         .headers
         .iter()
         .map(|(key, value)| Header {
-            key: key.as_bytes(),
+            key,
             value: value.as_deref(),
         })
         .collect();
     let (key, value) = (line.key.as_deref(), line.value.as_deref());
+    let time = TimestampMs(line.time_ms.unwrap_or_else(now_ms));
     batches
         .entry(partition)
         .or_default()
-        .push(TimestampMs(now_ms()), key, value, &headers);
+        .push(time, key, value, &headers);
 }
 
 /// Sends the batches, and waits until all replicas in sync have them. Returns the number of records.
@@ -207,7 +273,6 @@ pub fn send(cluster: &mut Cluster, topic: &Topic, batches: Batches) -> Result<u6
 pub fn write_one(
     cluster: &mut Cluster,
     name: &str,
-    partition: Option<i32>,
     line: &Line,
 ) -> Result<(i32, i64), CommandError> {
     let topic = cluster.topic(name)?;
@@ -216,7 +281,9 @@ pub fn write_one(
         .clone()
         .unwrap_or_else(|| now_ms().to_string().into());
     let partitions = topic.partitions.len().max(1) as u32;
-    let index = partition.unwrap_or_else(|| partition_of(&key, partitions));
+    let index = line
+        .partition
+        .unwrap_or_else(|| partition_of(&key, partitions));
     if topic.partition(index).is_none_or(|it| it.leader < 0) {
         let why = format!("{name}-{index} does not exist, or is offline");
         return Err(CommandError::Usage(why));
@@ -304,23 +371,6 @@ mod tests {
             ("Größe", 951),
         ] {
             assert_eq!(partition_of(key.as_bytes(), 1000), partition, "{key}");
-        }
-    }
-
-    #[test]
-    fn lines_of_json_are_records() {
-        let line = Line::from_json(r#"{"key":"k","value":{"a":1},"headers":[["h",null]]}"#);
-        let expected = Line {
-            key: Some("k".into()),
-            value: Some(r#"{"a":1}"#.into()),
-            headers: vec![("h".to_owned(), None)],
-        };
-        assert_eq!(line, Ok(expected));
-        assert_eq!(Line::from_json(r#"{"value":null}"#), Ok(Line::default()));
-        let binary = Line::from_json(r#"{"value":{"base64":"AP8="}}"#);
-        assert_eq!(binary.unwrap().value, Some(vec![0, 255]));
-        for wrong in ["no json", r#""text""#, r#"{"key":"k","price":1}"#] {
-            assert!(Line::from_json(wrong).is_err(), "{wrong}");
         }
     }
 }

@@ -117,10 +117,14 @@ pub fn now_ms() -> i64 {
 }
 
 /// Reads `2026-12-24`, with or without a time in UTC.
-fn date_ms(text: &str) -> Option<i64> {
+pub(super) fn date_ms(text: &str) -> Option<i64> {
     let (date, time) = text.split_once(['T', ' ']).unwrap_or((text, "00:00"));
     let date: Vec<i64> = numbers(date, '-')?;
-    let time: Vec<i64> = numbers(time.trim_end_matches('Z'), ':')?;
+    let time = time.trim_end_matches('Z');
+    let (time, fraction) = time.split_once('.').unwrap_or((time, "0"));
+    let is_fraction = fraction.bytes().all(|it| it.is_ascii_digit());
+    let ms: i64 = is_fraction.then(|| format!("{fraction:0<3.3}").parse().ok())??;
+    let time: Vec<i64> = numbers(time, ':')?;
     let (&[year, month, day], &[hour, minute, ref second @ ..]) = (&date[..], &time[..]) else {
         return None;
     };
@@ -132,7 +136,7 @@ fn date_ms(text: &str) -> Option<i64> {
         && (0..60).contains(&minute)
         && (0..60).contains(&second);
     let days = is_valid.then(|| days_of_date(year, month, day))?;
-    Some(((days * 24 + hour) * 60 + minute) * 60_000 + second * 1000)
+    Some(((days * 24 + hour) * 60 + minute) * 60_000 + second * 1000 + ms)
 }
 
 fn numbers(text: &str, separator: char) -> Option<Vec<i64>> {

@@ -1,0 +1,232 @@
+//! A line of `ringlog produce --json`. Keys and values are never parsed and printed again, so they keep each digit, and the
+//! order of their fields.
+
+use std::fmt;
+
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
+use serde_json::value::RawValue;
+
+use super::Line;
+use crate::cluster::values::date_ms;
+
+/// The fields that `ringlog consume --json` prints.
+const FIELDS: [&str; 6] = ["key", "value", "headers", "partition", "time", "offset"];
+
+const FORM: &str = r#"--json needs lines such as {"key":"k","value":"v"}"#;
+
+/// A record, and the fields of its line that are not in it.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Parsed {
+    pub line: Line,
+    /// Each name, with the reason.
+    pub left_out: Vec<(String, &'static str)>,
+}
+
+pub(super) fn parse(text: &[u8], ignored: &[String]) -> Result<Parsed, String> {
+    let Fields(mut fields) = serde_json::from_slice(text).map_err(not_an_object)?;
+    fields.retain(|(name, _)| !ignored.contains(name));
+    // A record without a value deletes its key from a compacted topic, so the line must ask for that.
+    if !fields.iter().any(|(name, _)| name == "value") {
+        return Err(format!("{FORM}; omit --json to write the line as it is"));
+    }
+    let (mut parsed, mut seen) = (Parsed::default(), Vec::new());
+    for (name, raw) in &fields {
+        if seen.contains(&name) {
+            return Err(format!("the field {name:?} is there twice: remove one"));
+        }
+        if FIELDS.contains(&name.as_str()) {
+            seen.push(name);
+        }
+        let left_out = set(&mut parsed.line, name, raw);
+        let left_out = left_out.map_err(|why| format!("the field {name:?}: {why}"))?;
+        let left_out = left_out.map(|why| (name.clone(), why));
+        parsed.left_out.extend(left_out);
+    }
+    Ok(parsed)
+}
+
+/// Puts a field into the record, or returns why it has no place there.
+fn set(line: &mut Line, name: &str, raw: &RawValue) -> Result<Option<&'static str>, String> {
+    match name {
+        "key" => line.key = bytes_of(raw)?,
+        "value" => line.value = bytes_of(raw)?,
+        "headers" => line.headers = headers(raw)?,
+        "partition" | "time" | "offset" if raw.get() == "null" => {}
+        "partition" => match raw.get().parse() {
+            Ok(index) => line.partition = Some(index),
+            Err(_) => return Ok(Some("it is no number, so the key decides")),
+        },
+        "time" => match time_ms(raw) {
+            Some(ms) => line.time_ms = Some(ms),
+            None => return Ok(Some("it is no time such as 2026-12-24T18:00:00.123Z")),
+        },
+        "offset" => return Ok(Some("the broker gives each record a new one")),
+        _ => {
+            // A record without its key or its headers would be wrong for good.
+            let is_meant = |it: &&str| strsim::osa_distance(&name.to_lowercase(), it) <= 1;
+            return match FIELDS[..3].iter().copied().find(is_meant) {
+                Some(meant) => Err(format!("write {meant:?}, or give --ignore {name}")),
+                None => Ok(Some(
+                    "a record has only key, value, headers, partition and time",
+                )),
+            };
+        }
+    }
+    Ok(None)
+}
+
+/// A key, a value or a header. Bytes that are no text come as `{"base64": "…"}`, and other JSON is written as it is.
+fn bytes_of(raw: &RawValue) -> Result<Option<Vec<u8>>, String> {
+    let json = raw.get();
+    if json.starts_with('"') {
+        let text = serde_json::from_str::<String>(json);
+        let why = r#"it has half of a surrogate pair: write bytes as {"base64":"…"}"#;
+        return Ok(Some(text.map_err(|_| why)?.into()));
+    }
+    if let Ok(Fields(fields)) = serde_json::from_str(json)
+        && let [(name, encoded)] = &fields[..]
+        && name == "base64"
+        && let Ok(encoded) = serde_json::from_str::<String>(encoded.get())
+    {
+        let bytes = BASE64_STANDARD.decode(encoded);
+        return Ok(Some(bytes.map_err(|why| format!("base64: {why}"))?));
+    }
+    Ok((json != "null").then(|| json.into()))
+}
+
+/// Pairs, as `ringlog consume` prints them, or an object, as most people write them.
+fn headers(raw: &RawValue) -> Result<Vec<(Vec<u8>, Option<Vec<u8>>)>, String> {
+    const WRONG: &str = r#"give pairs such as [["name","value"]], or an object"#;
+    if let Ok(Fields(fields)) = serde_json::from_str(raw.get()) {
+        let header = |(name, value): (String, _)| Ok((name.into(), bytes_of(value)?));
+        return fields.into_iter().map(header).collect();
+    }
+    let pairs: Option<Vec<Vec<&RawValue>>> = serde_json::from_str(raw.get()).map_err(|_| WRONG)?;
+    let header = |pair: Vec<&RawValue>| match pair[..] {
+        [name] => Ok((bytes_of(name)?.ok_or(WRONG)?, None)),
+        [name, value] => Ok((bytes_of(name)?.ok_or(WRONG)?, bytes_of(value)?)),
+        _ => Err(WRONG.to_owned()),
+    };
+    pairs.into_iter().flatten().map(header).collect()
+}
+
+/// A number is no time, because it may count seconds or milliseconds.
+fn time_ms(raw: &RawValue) -> Option<i64> {
+    date_ms(&serde_json::from_str::<String>(raw.get()).ok()?)
+}
+
+fn not_an_object(error: serde_json::Error) -> String {
+    if error.is_syntax() {
+        // The parser sees only this line, so its own count of lines would mislead.
+        let told = error.to_string();
+        let why = told.rsplit_once(" at line ").map_or(&*told, |it| it.0);
+        return format!("{why} in column {}: {FORM}", error.column());
+    }
+    format!(
+        "{FORM}, each a whole object: `jq -c .` writes them so, and `jq -c '.[]'` those of an array"
+    )
+}
+
+/// The fields of an object in their order, with repeated ones.
+struct Fields<'a>(Vec<(String, &'a RawValue)>);
+
+impl<'de> Deserialize<'de> for Fields<'de> {
+    fn deserialize<D: Deserializer<'de>>(json: D) -> Result<Fields<'de>, D::Error> {
+        json.deserialize_map(Fields(Vec::new()))
+    }
+}
+
+impl<'de> Visitor<'de> for Fields<'de> {
+    type Value = Fields<'de>;
+
+    fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(mut self, mut object: A) -> Result<Fields<'de>, A::Error> {
+        while let Some(field) = object.next_entry()? {
+            self.0.push(field);
+        }
+        Ok(self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::testing::Random;
+
+    fn line(text: &str) -> Result<Line, String> {
+        parse(text.as_bytes(), &[]).map(|it| it.line)
+    }
+
+    #[test]
+    fn lines_of_json_are_records() {
+        let expected = Line {
+            key: Some("k".into()),
+            value: Some(r#"{"a":1}"#.into()),
+            headers: vec![("h".into(), None)],
+            partition: Some(2),
+            time_ms: Some(86_400_120),
+        };
+        let all = r#"{"key":"k","value":{"a":1},"headers":[["h",null]],"partition":2,"time":"1970-01-02T00:00:00.12Z"}"#;
+        assert_eq!(line(all), Ok(expected));
+        assert_eq!(line(r#"{"value":null}"#), Ok(Line::default()));
+        let binary = line(r#"{"value":{"base64":"AP8="}}"#);
+        assert_eq!(binary.unwrap().value, Some(vec![0, 255]));
+        let headers = line(r#"{"value":1,"headers":{"z":"1","a":2.50,"z":null}}"#);
+        let expected = [("z", Some("1")), ("a", Some("2.50")), ("z", None)];
+        let expected = expected.map(|(name, value)| (Vec::from(name), value.map(Vec::from)));
+        assert_eq!(headers.unwrap().headers, expected);
+    }
+
+    #[test]
+    fn no_field_is_dropped_in_silence() {
+        for (wrong, cause) in [
+            ("no json", "in column 2"),
+            (r#""text""#, "a whole object"),
+            ("{", "a whole object"),
+            (r#"{"key":"k","price":1}"#, "omit --json"),
+            (r#"{"value":1,"value":2}"#, "twice"),
+            (r#"{"value":1,"Key":2}"#, r#"write "key""#),
+            (r#"{"value":1,"header":[]}"#, r#"write "headers""#),
+            (r#"{"value":1,"headers":"a=b"}"#, "give pairs"),
+            (r#"{"value":1,"headers":[["a","b","c"]]}"#, "give pairs"),
+            (r#"{"value":1}{"value":2}"#, "trailing characters"),
+        ] {
+            let told = line(wrong).unwrap_err();
+            assert!(told.contains(cause), "{wrong}: {told}");
+        }
+        let text = br#"{"value":1,"offset":7,"unit":"C","time":5,"partition":"a","Key":1}"#;
+        let left_out = parse(text, &["Key".into()]).unwrap().left_out;
+        let names: Vec<String> = left_out.into_iter().map(|it| it.0).collect();
+        assert_eq!(names, ["offset", "unit", "time", "partition"]);
+    }
+
+    fn random_json(random: &mut Random, depth: usize) -> String {
+        let plain = ["0.10", "-0", "1E400", "98765432109876543210.5", "true"];
+        let mut inner = || random_json(random, depth.saturating_sub(1));
+        match depth {
+            0 => plain[random.below(plain.len())].to_owned(),
+            1 | 4 => format!(r#"[{} , "\u00e9\/", null]"#, inner()),
+            _ => format!(r#"{{"z": {},"a":{},"z":1}}"#, inner(), inner()),
+        }
+    }
+
+    #[test]
+    fn random_keys_and_values_pass_byte_for_byte() {
+        let mut random = Random(9);
+        for round in 0..500 {
+            let [key, value] = [round % 3, round % 6].map(|it| random_json(&mut random, it));
+            let text = format!(r#"{{"value": {value} ,"key":{key}}}"#);
+            let read = line(&text).unwrap();
+            assert_eq!(
+                (read.key, read.value),
+                (Some(key.into()), Some(value.into()))
+            );
+            assert!(line(&text[..random.below(text.len())]).is_err());
+        }
+    }
+}

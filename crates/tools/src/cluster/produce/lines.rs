@@ -1,0 +1,311 @@
+//! Cuts the input of `ringlog produce` into lines of UTF-8, while it arrives.
+//!
+//! A value may be any bytes, and a wrong guess would be stored for good. So this reader guesses less than
+//! [`text::decode`](crate::base::text::decode): it takes Latin-1 only when told so, and keeps a lone CR inside a line.
+
+use std::io::{self, Read};
+
+use clap::ValueEnum;
+
+use crate::base::text::{self, ByteOrder, MARK, NotText};
+use crate::limits::{INPUT_LINE_BYTES_MAX, INPUT_WITHOUT_LINE_FEED_BYTES_MAX};
+
+const READ_BYTES: usize = 64 << 10;
+
+/// The letters of Windows-1252 for the bytes from 0x80. ISO 8859-1 has only control characters there.
+const WINDOWS_LETTERS: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(super) enum Encoding {
+    #[value(name = "utf-8", alias = "utf8")]
+    Utf8,
+    #[value(name = "utf-16le")]
+    Utf16Le,
+    #[value(name = "utf-16be")]
+    Utf16Be,
+    /// Also Windows-1252.
+    #[value(aliases = ["latin-1", "iso-8859-1", "windows-1252"])]
+    Latin1,
+    /// Only a line feed ends a line, and all other bytes are written as they are.
+    Bytes,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum LineError {
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    #[error("cannot read the input, because {0}, or give --encoding bytes")]
+    NotText(NotText),
+    #[error("the input is {0}, and not a text: unpack or convert it first")]
+    Is(&'static str),
+    #[error(
+        "byte {0} is not UTF-8: give --encoding latin1 for Latin-1 or Windows-1252, or --encoding bytes to write the bytes as they are"
+    )]
+    NotUtf8(usize),
+    #[error(
+        "the input is UTF-16, but this line is cut off or has another encoding: save it as UTF-8"
+    )]
+    BrokenUtf16,
+    #[error("it has more than {} MiB, which no broker takes", INPUT_LINE_BYTES_MAX >> 20)]
+    TooLong,
+}
+
+pub(super) struct Lines<R> {
+    source: R,
+    /// `None` until the first bytes have shown it.
+    encoding: Option<Encoding>,
+    /// A line feed, or CR for an input without line feeds.
+    line_end: u8,
+    buffer: Vec<u8>,
+    /// Where the next line begins in the buffer.
+    start: usize,
+    is_first: bool,
+    has_ended: bool,
+    pub read_bytes: u64,
+}
+
+impl<R: Read> Lines<R> {
+    pub(super) fn new(source: R, encoding: Option<Encoding>) -> Lines<R> {
+        Lines {
+            source,
+            encoding,
+            line_end: b'\n',
+            buffer: Vec::new(),
+            start: 0,
+            is_first: true,
+            has_ended: false,
+            read_bytes: 0,
+        }
+    }
+
+    /// The next line without its end, or `None` after the last one.
+    pub(super) fn next(&mut self) -> Result<Option<Vec<u8>>, LineError> {
+        if self.is_first {
+            self.begin()?;
+        }
+        let (mut searched, width) = (0, self.unit(0).len());
+        let (length, taken) = loop {
+            let waiting = self.buffer.len() - self.start;
+            match self.find(self.line_end, searched) {
+                Some(length) => break (length, length + width),
+                None if self.has_ended => break (waiting, waiting),
+                None if waiting > INPUT_LINE_BYTES_MAX => return Err(LineError::TooLong),
+                None => searched = waiting - waiting % width,
+            }
+            self.fill()?;
+        };
+        let line = self.decode(&self.buffer[self.start..][..length])?;
+        (self.start, self.is_first) = (self.start + taken, false);
+        // An empty file may still have a mark, and DOS ends a file with Ctrl-Z.
+        let is_rest = length == taken && (line.is_empty() || line == b"\x1a" && self.is_text());
+        Ok((!is_rest).then_some(line))
+    }
+
+    /// True if the next line has arrived already.
+    pub(super) fn has_more(&self) -> bool {
+        self.find(self.line_end, 0).is_some()
+    }
+
+    /// Reads the first line, and finds the encoding and the kind of line ends.
+    fn begin(&mut self) -> Result<(), LineError> {
+        let mut searched = 0;
+        while !self.has_ended
+            && searched < INPUT_WITHOUT_LINE_FEED_BYTES_MAX
+            && !self.buffer[searched..].contains(&b'\n')
+        {
+            searched = self.buffer.len();
+            self.fill()?;
+        }
+        if self.encoding.is_none() {
+            self.encoding = Some(detect(&self.buffer)?);
+        }
+        let has_only_cr = self.find(b'\n', 0).is_none() && self.find(b'\r', 0).is_some();
+        let is_binary = self.order().is_none()
+            && (self.buffer.iter()).any(|byte| text::is_control(char::from(*byte)));
+        if has_only_cr && self.is_text() && !is_binary {
+            self.line_end = b'\r';
+        }
+        Ok(())
+    }
+
+    fn fill(&mut self) -> io::Result<()> {
+        self.buffer.drain(..std::mem::take(&mut self.start));
+        let filled = self.buffer.len();
+        self.buffer.resize(filled + READ_BYTES, 0);
+        let count = loop {
+            match self.source.read(&mut self.buffer[filled..]) {
+                Err(why) if why.kind() == io::ErrorKind::Interrupted => {}
+                read => break read?,
+            }
+        };
+        self.buffer.truncate(filled + count);
+        self.read_bytes += count as u64;
+        self.has_ended = count == 0;
+        Ok(())
+    }
+
+    /// The distance of a character from the start of the next line. The search begins at the distance `from`.
+    fn find(&self, character: u8, from: usize) -> Option<usize> {
+        let (rest, unit) = (&self.buffer[self.start + from..], self.unit(character));
+        let found = match unit[..] {
+            [byte] => rest.iter().position(|it| *it == byte),
+            _ => rest.chunks_exact(2).position(|it| it == unit),
+        };
+        Some(from + found? * unit.len())
+    }
+
+    /// The bytes of a character of ASCII.
+    fn unit(&self, character: u8) -> Vec<u8> {
+        match self.order() {
+            None => vec![character],
+            Some(ByteOrder::Little) => vec![character, 0],
+            Some(ByteOrder::Big) => vec![0, character],
+        }
+    }
+
+    fn order(&self) -> Option<ByteOrder> {
+        match self.encoding? {
+            Encoding::Utf16Le => Some(ByteOrder::Little),
+            Encoding::Utf16Be => Some(ByteOrder::Big),
+            Encoding::Utf8 | Encoding::Latin1 | Encoding::Bytes => None,
+        }
+    }
+
+    fn is_text(&self) -> bool {
+        self.encoding != Some(Encoding::Bytes)
+    }
+
+    fn decode(&self, bytes: &[u8]) -> Result<Vec<u8>, LineError> {
+        let line: String = match (self.encoding, self.order()) {
+            (Some(Encoding::Bytes), _) => return Ok(bytes.to_vec()),
+            (Some(Encoding::Latin1), _) => bytes.iter().copied().map(windows_letter).collect(),
+            (_, Some(order)) => {
+                // Lines that were added with single bytes end in half a character.
+                let was_extended = order == ByteOrder::Little && bytes.ends_with(b"\n");
+                let is_whole = bytes.len().is_multiple_of(2) && !(was_extended && self.has_ended);
+                let line = order.characters(bytes).collect::<Option<String>>();
+                line.filter(|_| is_whole).ok_or(LineError::BrokenUtf16)?
+            }
+            (_, None) => String::from_utf8(bytes.to_vec()).map_err(|error| {
+                match text::kind_of_file(bytes).filter(|_| self.is_first) {
+                    Some(kind) => LineError::Is(kind),
+                    None => LineError::NotUtf8(error.utf8_error().valid_up_to() + 1),
+                }
+            })?,
+        };
+        // Any line may begin with a mark, because people join files with `cat`.
+        Ok(line.trim_start_matches(MARK).trim_end_matches('\r').into())
+    }
+}
+
+/// Binary values may look like UTF-16. So an input that is also UTF-8 needs a line end of UTF-16 to count as that.
+fn detect(start: &[u8]) -> Result<Encoding, LineError> {
+    let is_utf8 = str::from_utf8(start).map_or_else(|it| it.error_len().is_none(), |_| true);
+    let has_lines = |order: ByteOrder| {
+        let mut characters = order.characters(start);
+        characters.any(|it| matches!(it, Some('\n' | '\r')))
+    };
+    match text::utf16_order(start) {
+        Ok(Some(order)) if !is_utf8 || has_lines(order) => Ok(match order {
+            ByteOrder::Little => Encoding::Utf16Le,
+            ByteOrder::Big => Encoding::Utf16Be,
+        }),
+        Err(why) if !is_utf8 || start.contains(&b'\n') => Err(LineError::NotText(why)),
+        _ => Ok(Encoding::Utf8),
+    }
+}
+
+fn windows_letter(byte: u8) -> char {
+    let index = byte.checked_sub(0x80).filter(|it| *it < 0x20);
+    let letter = index.and_then(|index| WINDOWS_LETTERS.chars().nth(index.into()));
+    letter.unwrap_or(char::from(byte))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::testing::Random;
+
+    fn all(source: impl Read, encoding: Option<Encoding>) -> Result<Vec<Vec<u8>>, String> {
+        let mut lines = Lines::new(source, encoding);
+        let all = std::iter::from_fn(|| lines.next().map_err(|it| it.to_string()).transpose());
+        all.collect()
+    }
+
+    #[track_caller]
+    fn check(bytes: &[u8], encoding: Option<Encoding>, expected: &[&[u8]]) {
+        assert_eq!(all(bytes, encoding).unwrap(), expected);
+    }
+
+    #[test]
+    fn a_text_gives_the_lines_of_the_clean_file() {
+        check(b"", None, &[]);
+        check(b"\xef\xbb\xbf", None, &[]);
+        check(b"\xef\xbb\xbfa\r\n\r\nb", None, &[b"a", b"", b"b"]);
+        check(b"a\n\xef\xbb\xbfb\r\r\n\x1a", None, &[b"a", b"b"]);
+        check(b"a\rb\r", None, &[b"a", b"b"]);
+        check(b"\xff\xfea\0", None, &[b"a"]);
+        check(b"a\0b\0", Some(Encoding::Utf16Le), &[b"ab"]);
+        check(
+            b"\xfc\x80\x9f\n",
+            Some(Encoding::Latin1),
+            &["ü€Ÿ".as_bytes()],
+        );
+    }
+
+    #[test]
+    fn binary_values_stay_as_they_are() {
+        for value in [
+            &b"\0\0\0\0\x01{\"a\":1}"[..],
+            b"a\0b\0c\0",
+            b"\0a\0b",
+            b"\x08\x01\r\x02",
+            b"\0\0\0*",
+        ] {
+            check(value, None, &[value]);
+            check(&[value, b"\n"].concat(), None, &[value]);
+            check(&[value, b"\n"].concat().repeat(2), None, &[value, value]);
+        }
+        check(b"a\rb\n", None, &[b"a\rb"]);
+        let bytes = Some(Encoding::Bytes);
+        check(b"\xff\xfe\r\n\x1a", bytes, &[b"\xff\xfe\r", b"\x1a"]);
+    }
+
+    #[test]
+    fn a_refusal_names_its_cause() {
+        for (bytes, cause) in [
+            (&b"a\nGr\xfc\xdfe\n"[..], "byte 3 is not UTF-8"),
+            (b"\xff\xfe\0\0a\0\0\0", "UTF-32"),
+            (b"a\0\0\0b\0\0\0\n\0\0\0", "UTF-32"),
+            (b"\x1f\x8b\x08\0", "gzip"),
+            (b"\xff\xfea\0\n\0b", "cut off"),
+            (b"\xff\xfea\0\n\0bcd\n", "another encoding"),
+        ] {
+            let told = all(bytes, None).unwrap_err();
+            assert!(told.contains(cause), "{told}");
+        }
+    }
+
+    #[test]
+    fn random_texts_are_the_same_in_each_form_and_in_any_pieces() {
+        let mut random = Random(5);
+        let words = ["a", "value", " ", "é", "名", "😀", "\t"];
+        for _ in 0..300 {
+            let mut lines = vec!["first".to_owned()];
+            for _ in 0..random.below(8) {
+                let length = [0, 5, 9000][random.below(3)];
+                lines.push((0..length).map(|_| words[random.below(7)]).collect());
+            }
+            let end = ["\n", "\r\n", "\r"][random.below(3)];
+            let text = format!("{MARK}{}{end}", lines.join(end));
+            let bytes: Vec<u8> = match random.below(3) {
+                0 => text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+                1 => text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+                _ => text.into(),
+            };
+            let (first, second) = bytes.split_at(random.below(bytes.len()));
+            let expected: Vec<Vec<u8>> = lines.into_iter().map(Vec::from).collect();
+            assert!(all(first.chain(second), None) == Ok(expected));
+        }
+    }
+}
