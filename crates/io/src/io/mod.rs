@@ -25,10 +25,10 @@
 //! | print names that others have chosen | [`terminal`] |
 //! | give freed memory back to the system | [`memory`] |
 //!
-//! A **back end** is a folder with the modules that are re-exported from `backend` below: `uring/` for Linux, and `sim/` for
+//! A **back end** is a folder with the modules that are re-exported from `backend` below: `linux/` for Linux, and `sim/` for
 //! the feature `sim` (docs/internals/simulation.md). All other files are shared, and reach the back end by those names.
 //!
-//! All `unsafe` code of the process is here, except for one place in the mesh. All zero-copy sends are in `uring/sendfile.rs`.
+//! All `unsafe` code of the process is here, except for one place in the mesh. All zero-copy sends are in `linux/sendfile.rs`.
 
 mod awaiting;
 #[doc(hidden)]
@@ -65,12 +65,12 @@ pub mod volume;
 #[cfg(feature = "sim")]
 mod sim;
 #[cfg(not(feature = "sim"))]
-mod uring;
+mod linux;
 
 #[cfg(feature = "sim")]
 use sim as backend;
 #[cfg(not(feature = "sim"))]
-use uring as backend;
+use linux as backend;
 
 pub use backend::{
     alarm, blocking, clock, connect, disk, event, executor, fs, listener, random, residency, ring,
