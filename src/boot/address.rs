@@ -1,6 +1,5 @@
 //! The addresses that the broker listens on, and those that it advertises to clients.
 
-use std::fs;
 use std::io;
 use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
 use std::thread;
@@ -8,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use thiserror::Error;
 
-use crate::io::listener::{BoundListener, ListenOptions, bind_group};
+use crate::io::listener::{BoundListener, ListenOptions, bind_group, bind_group_for_both_families};
 use crate::io::port_holder;
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::metadata::{Broker, Endpoint, PLAINTEXT};
@@ -63,6 +62,8 @@ pub(crate) struct Addresses {
     kafka: Vec<(Listener, SocketAddr)>,
     /// The address of the admin server.
     admin: SocketAddr,
+    /// True if 0.0.0.0 does not include IPv6.
+    is_ipv4_only: bool,
 }
 
 /// The sockets of a listener.
@@ -100,6 +101,7 @@ impl Addresses {
         Ok(Addresses {
             kafka: kafka?,
             admin: look_up(admin, "--admin")?,
+            is_ipv4_only: java_prefers_ipv4(),
         })
     }
 
@@ -111,21 +113,58 @@ impl Addresses {
         options: ListenOptions,
     ) -> Result<Vec<ListenerSockets>, AddressError> {
         let bind = |(listener, address): &(Listener, SocketAddr)| {
-            let shared = patiently(|| bind_group(*address, shards, options));
-            let shared = shared.map_err(|why| AddressError::Bind(by_whom(why, *address)))?;
+            let shared = self.bind(*address, shards, options)?;
             let first = shared.first().ok_or(io::ErrorKind::InvalidInput.into());
             let bound = first.and_then(BoundListener::local_address);
             Ok(ListenerSockets {
                 listener: listener.clone(),
-                address: bound.map_err(AddressError::Bind)?,
+                address: SocketAddr::new(address.ip(), bound.map_err(AddressError::Bind)?.port()),
                 shared,
                 cores: match per_core {
-                    true => bind_cores(*address, shards, options)?,
+                    true => self.bind_cores(*address, shards, options)?,
                     false => Vec::new(),
                 },
             })
         };
         self.kafka.iter().map(bind).collect()
+    }
+
+    /// Binds one socket for each shard, each to its own port. These are the ports after the shared one, or free ones if the
+    /// shared port is 0.
+    fn bind_cores(
+        &self,
+        shared: SocketAddr,
+        shards: usize,
+        options: ListenOptions,
+    ) -> Result<Vec<BoundListener>, AddressError> {
+        let ports = match shared.port() {
+            0 => vec![0; shards],
+            port => ports_behind(port, shards)?,
+        };
+        let mut sockets = Vec::new();
+        for port in ports {
+            sockets.extend(self.bind(SocketAddr::new(shared.ip(), port), 1, options)?);
+        }
+        Ok(sockets)
+    }
+
+    fn bind(
+        &self,
+        address: SocketAddr,
+        count: usize,
+        options: ListenOptions,
+    ) -> Result<Vec<BoundListener>, AddressError> {
+        // Two listeners may share a port if each has its own family.
+        let has_twin = |(_, it): &(Listener, SocketAddr)| {
+            it.is_ipv6() && it.port() == address.port() && it.port() != 0
+        };
+        let bind = if self.is_ipv4_only || self.kafka.iter().any(has_twin) {
+            bind_group
+        } else {
+            bind_group_for_both_families
+        };
+        let bound = patiently(|| bind(address, count, options));
+        bound.map_err(|why| AddressError::Bind(by_whom(why, address)))
     }
 
     /// Binds the admin server's socket.
@@ -143,25 +182,18 @@ impl Addresses {
     }
 }
 
-/// Binds one socket for each shard, each to its own port. These are the ports after the shared one, or free ones if the
-/// shared port is 0.
-fn bind_cores(
-    shared: SocketAddr,
-    shards: usize,
-    options: ListenOptions,
-) -> Result<Vec<BoundListener>, AddressError> {
-    let ports = match shared.port() {
-        0 => vec![0; shards],
-        port => ports_behind(port, shards)?,
-    };
-    let bind = |port| {
-        let address = SocketAddr::new(shared.ip(), port);
-        let bound = patiently(|| bind_group(address, 1, options));
-        let mut bound = bound.map_err(|why| by_whom(why, address))?;
-        bound.pop().ok_or(io::ErrorKind::InvalidInput.into())
-    };
-    let bound: io::Result<Vec<BoundListener>> = ports.into_iter().map(bind).collect();
-    bound.map_err(AddressError::Bind)
+/// True if the options for Kafka's JVM have kept it off IPv6. A firewall may rely on that.
+fn java_prefers_ipv4() -> bool {
+    let options = [
+        "KAFKA_OPTS",
+        "KAFKA_JVM_PERFORMANCE_OPTS",
+        "KAFKA_JMX_OPTS",
+        "JAVA_TOOL_OPTIONS",
+    ];
+    let mut options = options
+        .into_iter()
+        .filter_map(|name| std::env::var(name).ok());
+    options.any(|it| it.contains("-Djava.net.preferIPv4Stack=true"))
 }
 
 /// This node, with the addresses for its clients.
@@ -256,15 +288,18 @@ fn look_up(
     address: impl ToSocketAddrs + ToText,
     place: &'static str,
 ) -> Result<SocketAddr, AddressError> {
-    let found = address.to_socket_addrs().and_then(|mut found| {
-        let none = || io::Error::new(io::ErrorKind::NotFound, "the name has no address");
-        found.next().ok_or_else(none)
-    });
+    let found = address.to_socket_addrs().and_then(preferred);
     found.map_err(|why| AddressError::Unresolved {
         address: address.to_text(),
         place,
         why,
     })
+}
+
+/// The address that Java takes for a name: the first one of IPv4, if it has any. Java's clients try only that family.
+fn preferred(found: impl Iterator<Item = SocketAddr>) -> io::Result<SocketAddr> {
+    let none = || io::Error::new(io::ErrorKind::NotFound, "the name has no address");
+    found.min_by_key(SocketAddr::is_ipv6).ok_or_else(none)
 }
 
 /// Formats an address as text.
@@ -284,13 +319,18 @@ impl ToText for (&str, u16) {
     }
 }
 
-/// The host name of the machine. Kafka advertises it if a listener has no host.
+/// The canonical name of this host, as Java finds it. Kafka advertises it if a listener has no host.
 fn host_name() -> String {
-    let name = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    match name.trim() {
-        "" => "localhost".to_owned(),
-        name => name.to_owned(),
-    }
+    let short = dns_lookup::get_hostname().unwrap_or_else(|_| "localhost".to_owned());
+    let addresses = |name: &str| (name, 0).to_socket_addrs();
+    let Ok(own) = addresses(&short).and_then(preferred) else {
+        // Kafka does not start then. Clients may know the name all the same.
+        return short;
+    };
+    let leads_back =
+        |name: &String| addresses(name).is_ok_and(|mut all| all.any(|it| it.ip() == own.ip()));
+    let name = dns_lookup::lookup_addr(&own.ip()).ok().filter(leads_back);
+    name.unwrap_or_else(|| own.ip().to_string())
 }
 
 #[cfg(test)]
@@ -348,6 +388,17 @@ mod tests {
         assert_eq!(ports_behind(65_533, 2).unwrap(), [65_534, 65_535]);
         let error = ports_behind(65_533, 3).unwrap_err().to_string();
         assert!(error.contains("from 65534 to 65536"), "{error}");
+    }
+
+    #[test]
+    fn a_name_means_its_first_address_of_ipv4() {
+        for (found, expected) in [
+            ("[::1]:1 127.0.0.1:1 127.0.0.2:1", "127.0.0.1:1"),
+            ("[::2]:1 [::1]:1", "[::2]:1"),
+        ] {
+            let found = found.split(' ').map(|it| it.parse().unwrap());
+            assert_eq!(preferred(found).unwrap().to_string(), expected);
+        }
     }
 
     #[test]

@@ -6,11 +6,11 @@
 use std::cell::Cell;
 use std::future::poll_fn;
 use std::io;
-use std::net::{SocketAddr, TcpStream};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::time::Duration;
 
-use socket2::{Domain, Protocol, Socket, Type};
+use socket2::{Domain, Protocol, SockRef, Socket, Type};
 
 use super::alarm::sleep;
 use super::clock;
@@ -55,22 +55,41 @@ pub fn bind_group(
     count: usize,
     options: ListenOptions,
 ) -> io::Result<Vec<BoundListener>> {
-    let explain = |error: io::Error| {
-        let what = match error.kind() {
-            io::ErrorKind::AddrInUse => {
-                format!("cannot listen on {address}: it is in use")
-            }
-            io::ErrorKind::PermissionDenied => {
-                format!("cannot listen on {address}: ports below 1024 need privileges")
-            }
-            io::ErrorKind::AddrNotAvailable => {
-                format!("cannot listen on {address}: this machine has no such address")
-            }
-            _ => format!("cannot listen on {address}: {error}"),
-        };
-        io::Error::new(error.kind(), what)
+    bind_all(address, count, options).map_err(|error| explain(error, address))
+}
+
+/// The same as Java binds: 0.0.0.0 also accepts IPv6, unless the host has none.
+#[doc(hidden)]
+pub fn bind_group_for_both_families(
+    address: SocketAddr,
+    count: usize,
+    options: ListenOptions,
+) -> io::Result<Vec<BoundListener>> {
+    let any = SocketAddr::from((Ipv6Addr::UNSPECIFIED, address.port()));
+    let has_ipv6 = || {
+        let socket = new_socket(any, options);
+        socket.is_ok_and(|it| it.bind(&SocketAddr::new(any.ip(), 0).into()).is_ok())
     };
-    bind_all(address, count, options).map_err(explain)
+    if address.ip() != Ipv4Addr::UNSPECIFIED || !has_ipv6() {
+        return bind_group(address, count, options);
+    }
+    bind_all(any, count, options).map_err(|error| explain(error, address))
+}
+
+fn explain(error: io::Error, address: SocketAddr) -> io::Error {
+    let what = match error.kind() {
+        io::ErrorKind::AddrInUse => {
+            format!("cannot listen on {address}: it is in use")
+        }
+        io::ErrorKind::PermissionDenied => {
+            format!("cannot listen on {address}: ports below 1024 need privileges")
+        }
+        io::ErrorKind::AddrNotAvailable => {
+            format!("cannot listen on {address}: this machine has no such address")
+        }
+        _ => format!("cannot listen on {address}: {error}"),
+    };
+    io::Error::new(error.kind(), what)
 }
 
 fn bind_all(
@@ -100,6 +119,10 @@ fn new_socket(address: SocketAddr, options: ListenOptions) -> io::Result<Socket>
         Type::STREAM,
         Some(Protocol::TCP),
     )?;
+    if address.is_ipv6() {
+        // As in Java, whatever net.ipv6.bindv6only says.
+        socket.set_only_v6(false)?;
+    }
     // Connections of an earlier process in TIME_WAIT must not block the port.
     socket.set_reuse_address(true)?;
     // Accepted connections inherit the buffer sizes. They must be set before the handshake, which fixes the window
@@ -211,11 +234,15 @@ pub struct RawConnection {
 }
 
 impl RawConnection {
-    /// Prepares a connected socket: it sends without delay (TCP_NODELAY), and no call on it blocks.
+    /// Prepares a connected socket: it sends without delay (TCP_NODELAY), notices a peer that has vanished (SO_KEEPALIVE), and
+    /// no call on it blocks.
     pub fn new(stream: TcpStream) -> io::Result<RawConnection> {
         stream.set_nonblocking(true)?;
         stream.set_nodelay(true)?;
-        let peer = stream.peer_addr()?;
+        SockRef::from(&stream).set_keepalive(true)?;
+        let mut peer = stream.peer_addr()?;
+        // A socket for both families shows IPv4 as ::ffff:a.b.c.d. ACLs, quotas and logs know such a client as a.b.c.d.
+        peer.set_ip(peer.ip().to_canonical());
         Ok(RawConnection {
             fd: stream.into(),
             peer,

@@ -47,6 +47,10 @@ pub fn bind_group(
     Ok((0..count).map(|_| BoundListener(address)).collect())
 }
 
+/// The simulated network has one family.
+#[doc(hidden)]
+pub use bind_group as bind_group_for_both_families;
+
 impl BoundListener {
     /// The address of the socket.
     pub fn local_address(&self) -> io::Result<SocketAddr> {
