@@ -23,5 +23,10 @@ fn check_host(launch: &Launch, data_dirs: &[PathBuf]) -> Vec<Finding> {
         nofile: Some(launch.nofile),
         ..Preview::default()
     };
-    all_findings(&seen, &Host { root: "/".into() }, &launch.cores, data_dirs)
+    all_findings(
+        &seen,
+        &Host { root: "/".into() },
+        &launch.cores_in_use(),
+        data_dirs,
+    )
 }

@@ -15,6 +15,7 @@ pub(crate) mod preview;
 pub mod recover;
 pub(crate) mod replay;
 mod summary;
+mod threads;
 pub(crate) mod users;
 
 use std::collections::BTreeSet;
@@ -24,7 +25,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use thiserror::Error;
-use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+use tokio::sync::mpsc::unbounded_channel;
 
 use crate::admin::gate;
 use crate::admin::web::{ConsoleRoutes, Launch};
@@ -33,8 +34,7 @@ use crate::base::{Now, ShardId};
 use crate::control::controller::Controller;
 use crate::control::member::MemberError;
 use crate::control::metadata_log::{MetadataLog, MetadataLogError};
-use crate::control::run::{ControlError, ControlStart, MetadataLeader, ShardNews};
-use crate::io::executor::spawn_shard;
+use crate::control::run::{ControlError, ControlStart, MetadataLeader};
 use crate::io::listener::ListenOptions;
 use crate::io::{checks, clock, memory, supervisor, topology};
 use crate::limits::{OPEN_FILES_PER_SHARD_MAX, PARTITIONS_PER_REQUEST_MAX, TOPICS_NAMED_MAX};
@@ -49,7 +49,6 @@ use crate::node::ids::fresh_id;
 use crate::node::log_dirs::LogDirs;
 use crate::node::metrics::ShardMetrics;
 use crate::quota::{Buckets, ConnectionCounts};
-use crate::shard;
 use crate::shard::certificates;
 use crate::shard::start::{Descriptors, RecoveredPartition, ShardListener, ShardStart};
 use crate::telemetry::Telemetry;
@@ -150,6 +149,15 @@ fn listen_options(broker: &BrokerConfig) -> ListenOptions {
 
 /// Runs the broker until it shuts down. The current thread becomes the control thread.
 pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> {
+    run_placed(config, true, console)
+}
+
+/// The same. Unless the shards are pinned, only the number of their cores counts.
+pub(crate) fn run_placed(
+    config: BootConfig,
+    is_pinned: bool,
+    console: ConsoleRoutes,
+) -> Result<(), BootError> {
     for warning in &config.warnings {
         tracing::warn!("{warning}");
     }
@@ -163,6 +171,7 @@ pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> 
     }
     let shards = config.cores.len();
     let nofile = checks::host(shards)?;
+    let seats = threads::seats(&config.broker, &config.cores, is_pinned)?;
     let descriptors = Descriptors::of_shard(nofile, shards);
     if descriptors.segment_files < OPEN_FILES_PER_SHARD_MAX {
         tracing::warn!(
@@ -229,10 +238,11 @@ pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> 
             connection_counts: connection_counts.clone(),
             telemetry: telemetry.clone(),
         };
-        spawn(config.cores[index], start, news.clone()).map_err(BootError::Shards)?;
+        threads::spawn(seats[index], start, news.clone()).map_err(BootError::Shards)?;
     }
+    let pinned = seats.iter().filter_map(|seat| seat.core).collect();
     let start = ControlStart {
-        launch: launch(config.cores, config.warnings, &locked, nofile),
+        launch: launch(pinned, config.warnings, &locked, nofile),
         controller: Controller::new(image, shards),
         leader,
         mesh: ends.control,
@@ -536,51 +546,5 @@ fn warn_of_misfits(image: &ClusterImage) {
             topics = others,
             "more topics have settings that this release refuses for new topics"
         );
-    }
-}
-
-/// Starts the thread of a shard. The control thread is always notified when it ends.
-fn spawn(core: usize, start: ShardStart, news: UnboundedSender<ShardNews>) -> io::Result<()> {
-    let id = start.id;
-    let mut teller = Teller {
-        id,
-        news,
-        result: None,
-    };
-    spawn_shard(core, &format!("shard-{id}"), move || async move {
-        teller.tell_start();
-        let result = shard::run::run(start).await;
-        teller.note_end(result);
-    })?;
-    Ok(())
-}
-
-/// Notifies the control thread when a shard's thread ends, also if its executor could not start.
-struct Teller {
-    id: ShardId,
-    news: UnboundedSender<ShardNews>,
-    result: Option<io::Result<()>>,
-}
-
-impl Teller {
-    fn tell_start(&self) {
-        // This fails only if the broker is shutting down anyway.
-        let _ = self.news.send(ShardNews::Started);
-    }
-
-    fn note_end(&mut self, result: io::Result<()>) {
-        self.result = Some(result);
-    }
-}
-
-impl Drop for Teller {
-    fn drop(&mut self) {
-        let no_executor = || {
-            let why =
-                "cannot create its executor: check the limits of locked memory and open files";
-            Err(io::Error::other(why))
-        };
-        let result = self.result.take().unwrap_or_else(no_executor);
-        let _ = self.news.send(ShardNews::Ended(self.id, result));
     }
 }

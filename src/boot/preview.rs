@@ -10,8 +10,9 @@ use super::address::{self, AddressError, Addresses};
 use super::data_dir::{self, DataDirError};
 use super::data_dirs::DataPaths;
 use super::recover::{METADATA_DIRECTORY, places};
-use super::{BootConfig, BootError, check_settings, join, listen_options};
+use super::{BootConfig, BootError, check_settings, join, listen_options, threads};
 use crate::control::metadata_log::MetadataLog;
+use crate::io::backend::Choice;
 use crate::io::checks::{self, HostError};
 use crate::kraft::METADATA_VERSIONS;
 use crate::log::files::JOURNAL_FOLDER;
@@ -45,6 +46,8 @@ pub(crate) struct Preview {
     pub missing_features: Vec<String>,
     /// True if a data directory has a journal, with which Kafka does not start.
     pub has_journal: bool,
+    /// The back end; none if the settings ask for one that the host refuses.
+    pub io: Option<Choice>,
 }
 
 /// Runs all checks that [`run`](super::run) does before it creates anything.
@@ -55,6 +58,10 @@ pub(crate) fn preview(config: &BootConfig) -> Preview {
     };
     let faults = checks::host_faults(config.cores.len()).into_iter();
     found.obstacles.extend(faults.map(HostError::into));
+    match threads::choose_backend(&config.broker) {
+        Ok(choice) => found.io = Some(choice),
+        Err(error) => found.obstacles.push(error.into()),
+    }
     let mut refusals: Vec<BootError> = Vec::new();
     refusals.extend(
         certificates::load(&config.broker)

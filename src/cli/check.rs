@@ -8,6 +8,8 @@ use serde_json::{Value, json};
 use super::{CheckArgs, serve};
 use crate::boot::preview::{Preview, preview};
 use crate::boot::{BootConfig, BootError};
+use crate::io::backend::Choice;
+use crate::io::executor::allowed_cores;
 use crate::io::{kernel_tls, terminal};
 use crate::kraft::oldest_kafka;
 use crate::tools::advice::{Cost, Finding, Host, advise};
@@ -19,8 +21,8 @@ const NOFILE_ENOUGH: u64 = 65_536;
 /// impossible.
 pub(super) fn check(args: CheckArgs) -> ExitCode {
     let host = Host { root: args.root };
-    let report = match serve::settle(args.serve) {
-        Ok(config) => Report::of(&config, &host),
+    let report = match serve::settle_placed(args.serve) {
+        Ok((config, is_pinned)) => Report::of(&config, is_pinned, &host),
         // Without valid settings, there is nothing else to check.
         Err(error) => Report::refused(&error),
     };
@@ -46,13 +48,44 @@ struct Report {
     data: Option<String>,
     /// True if the kernel has TLS.
     has_kernel_tls: Option<bool>,
+    shards: Option<Shards>,
     findings: Vec<Finding>,
 }
 
+/// The way in which the shards would run.
+struct Shards {
+    count: usize,
+    is_pinned: bool,
+    io: Choice,
+}
+
+impl Shards {
+    fn text(&self) -> String {
+        let (count, backend) = (self.count, self.io.backend);
+        let pinned = if self.is_pinned {
+            "pinned"
+        } else {
+            "not pinned"
+        };
+        let mut text = format!("The broker uses {backend} (shards: {count}, {pinned}).");
+        if let Some(why) = self.io.refusal {
+            text += &format!(
+                " It is as durable as io_uring, which needs less CPU time, but is not available: {why}."
+            );
+        }
+        if self.io.idles_as_iowait {
+            text += " Kernels before 6.15 may count its idle time as iowait. That costs nothing, and ringlog.io=epoll avoids it.";
+        }
+        text + "\n"
+    }
+}
+
 impl Report {
-    fn of(config: &BootConfig, host: &Host) -> Report {
+    fn of(config: &BootConfig, is_pinned: bool, host: &Host) -> Report {
         let seen = preview(config);
-        let findings = all_findings(&seen, host, &config.cores, &data_dirs(config));
+        let cores = allowed_cores().ok().filter(|_| !is_pinned);
+        let cores = cores.as_ref().unwrap_or(&config.cores);
+        let findings = all_findings(&seen, host, cores, &data_dirs(config));
         let tell = |errors: &[BootError]| errors.iter().map(BootError::to_string).collect();
         Report {
             obstacles: tell(&seen.obstacles),
@@ -72,6 +105,7 @@ impl Report {
                 describe(&directories, seen.topics, oldest_kafka(version)) + journal
             }),
             has_kernel_tls: Some(host.has_kernel_tls()),
+            shards: seen.io.map(|io| Shards { count: config.cores.len(), is_pinned, io }),
             findings,
         }
     }
@@ -83,6 +117,7 @@ impl Report {
             differences: Vec::new(),
             data: None,
             has_kernel_tls: None,
+            shards: None,
             findings: Vec::new(),
         }
     }
@@ -95,6 +130,9 @@ impl Report {
             "differs_from_kafka": self.differences,
             "findings": self.findings,
             "data": self.data.as_deref().map(str::trim_end),
+            "io": self.shards.as_ref().map(|it| it.io.backend.name()),
+            "shards": self.shards.as_ref().map(|it| it.count),
+            "pinned": self.shards.as_ref().map(|it| it.is_pinned),
         })
     }
 
@@ -122,6 +160,7 @@ impl Report {
             }
             text.push('\n');
         }
+        text.extend(self.shards.as_ref().map(Shards::text));
         text.push_str(match self.has_kernel_tls {
             Some(true) if kernel_tls::is_usable() => {
                 "This kernel has TLS, so listeners with TLS 1.3 can send records without a copy.\n"

@@ -15,7 +15,7 @@ use crate::boot::{self, BootConfig, BootError, config};
 use crate::io::loggers;
 use crate::io::memory;
 use crate::io::terminal::LogLines;
-use crate::io::topology::{self, CoreChoice};
+use crate::io::topology::{self, CoreChoice, Placement};
 use crate::limits::LOG_QUEUED_LINES_MAX;
 
 /// Runs the broker until it shuts down.
@@ -23,7 +23,8 @@ pub(super) fn serve(args: ServeArgs, console: ConsoleRoutes) -> Result<ExitCode,
     memory::spare_huge_pages();
     let _flushed_at_the_end = start_logging(&args.log_level, args.log_format)?;
     end_at_panic();
-    boot::run(settle(args)?, console)?;
+    let (config, is_pinned) = settle_placed(args)?;
+    boot::run_placed(config, is_pinned, console)?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -39,6 +40,11 @@ fn end_at_panic() {
 
 /// Combines the command line, the environment and the settings file.
 pub(super) fn settle(args: ServeArgs) -> Result<BootConfig, BootError> {
+    settle_placed(args).map(|(config, _)| config)
+}
+
+/// The same, and true if the shards are to be pinned to their cores.
+pub(super) fn settle_placed(args: ServeArgs) -> Result<(BootConfig, bool), BootError> {
     let choice = match &args.cores {
         Some(text) => CoreChoice::parse(text)?,
         None => CoreChoice::All,
@@ -59,12 +65,14 @@ pub(super) fn settle(args: ServeArgs) -> Result<BootConfig, BootError> {
         );
     }
     let (broker, warnings) = config::load(&flags)?;
-    Ok(BootConfig {
+    let Placement { cores, is_pinned } = topology::place(&choice)?;
+    let config = BootConfig {
         broker,
         warnings,
-        cores: topology::choose(&choice)?,
+        cores,
         admin: args.admin,
-    })
+    };
+    Ok((config, is_pinned))
 }
 
 /// Logs to stderr from a separate thread. If the pipe is full, it drops lines instead of blocking a shard.

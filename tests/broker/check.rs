@@ -104,7 +104,11 @@ fn check_refuses_what_serve_refuses() {
         (data.clone(), &["--cores", "4000"], ""),
         (data.clone(), &["--config", "/nowhere"], ""),
         (data.clone(), &[], "ulimit -n 100"),
-        (data.clone(), &[], "ulimit -l 64"),
+        (
+            data.clone(),
+            &[],
+            "ulimit -l 64 && export RINGLOG_IO=io_uring",
+        ),
     ] {
         let said = ["serve", "check"].map(|command| {
             let mut command = limited(ringlog(command, &directory), limit);

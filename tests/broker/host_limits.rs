@@ -9,29 +9,14 @@ use kafka_protocol::messages::ApiVersionsRequest;
 use crate::common::broker::ringlog_command;
 use crate::common::refusal::{assert_nothing_created, finish, one_line_and_exit_one};
 use crate::common::wire::{Connection, Heard, LATEST, batch, produce_to_all};
-use crate::common::{Broker, Options, PATIENCE, announce, deps, is_ringlog, proc, wait_until};
-
-/// A Python program that starts another program in which io_uring_setup(2) fails. Its arguments are the error and the
-/// command. It calls prctl(PR_SET_NO_NEW_PRIVS), and then prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER) with a filter of
-/// four steps: load the number of the system call, compare it with io_uring_setup's, fail with the error, allow.
-const WITHOUT_IO_URING: &str = "\
-import ctypes, os, struct, sys
-steps = [(0x20, 0, 0, 0), (0x15, 0, 1, 425), (6, 0, 0, 0x50000 | int(sys.argv[1])), (6, 0, 0, 0x7fff0000)]
-code = ctypes.create_string_buffer(b''.join(struct.pack('HBBI', *step) for step in steps))
-class Filter(ctypes.Structure): _fields_ = [('len', ctypes.c_ushort), ('code', ctypes.c_void_p)]
-prctl = ctypes.CDLL(None).prctl
-assert prctl(38, 1, 0, 0, 0) == 0
-assert prctl(22, 2, ctypes.byref(Filter(len(steps), ctypes.addressof(code)))) == 0
-os.execv(sys.argv[2], sys.argv[2:])
-";
+use crate::common::{Broker, Options, PATIENCE, announce, is_ringlog, proc, wait_until};
 
 #[test]
 fn what_the_host_refuses_is_said_with_what_to_do() {
     if !is_ringlog() {
         return;
     }
-    let (enosys, eperm) = (libc::ENOSYS.to_string(), libc::EPERM.to_string());
-    let table: [(&[&str], &[&str]); 6] = [
+    let table: [(&[&str], &[&str]); 3] = [
         (
             &["prlimit", "--nofile=16"],
             &["open files is 16", "ulimit -n"],
@@ -41,26 +26,11 @@ fn what_the_host_refuses_is_said_with_what_to_do() {
             &["open files is 150", "--cores"],
         ),
         (
-            &["prlimit", "--memlock=65536"],
-            &["locked memory is 65536", "ulimit -l"],
-        ),
-        (
             &["prlimit", "--fsize=1048576"],
             &["file's size is 1048576", "ulimit -f"],
         ),
-        (
-            &["python3", "-c", WITHOUT_IO_URING, &enosys],
-            &["io_uring", "newer"],
-        ),
-        (
-            &["python3", "-c", WITHOUT_IO_URING, &eperm],
-            &["io_uring", "seccomp", "docker"],
-        ),
     ];
     for (starter, expected) in table {
-        if starter[0] == "python3" && !deps::on_path("python3") {
-            return deps::skip("host_limits: a host without io_uring", "Python");
-        }
         let home = tempfile::tempdir().expect("a temporary directory");
         let options = Options::default().started_by(starter);
         let any = SocketAddr::from(([127, 0, 0, 1], 0));

@@ -15,6 +15,7 @@ mod deletion;
 mod disk;
 mod durability;
 mod fetch_sessions;
+mod host;
 mod host_limits;
 mod hostile;
 mod journal;

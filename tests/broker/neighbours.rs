@@ -79,7 +79,7 @@ fn recompressed_batches_keep_their_order_and_the_core_free() {
     let together = batches.map(|batch| connection.frame(7, &produce_request("own", 0, -1, batch)));
     let cpu_ms = || {
         [
-            proc::thread_cpu_ms(broker.pid(), "shard-0-1"),
+            proc::thread_cpu_ms(broker.pid(), "shard-0"),
             proc::cpu_ms(broker.pid()),
         ]
     };

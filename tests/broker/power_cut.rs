@@ -25,9 +25,23 @@ const ROUNDS: u64 = 6;
 
 #[test]
 fn a_power_cut_loses_nothing_acknowledged() {
-    let test = "a_power_cut_loses_nothing_acknowledged";
-    let disk = mount::Kind::Ext4(512);
-    let Some((mut broker, mount)) = start(test, disk) else {
+    acknowledged_survive_power_cuts("a_power_cut_loses_nothing_acknowledged", Options::default());
+}
+
+#[test]
+fn a_power_cut_loses_nothing_acknowledged_on_epoll() {
+    acknowledged_survive_power_cuts(
+        "a_power_cut_loses_nothing_acknowledged_on_epoll",
+        on_epoll(),
+    );
+}
+
+fn on_epoll() -> Options {
+    Options::default().set("ringlog.io", "epoll")
+}
+
+fn acknowledged_survive_power_cuts(test: &str, options: Options) {
+    let Some((mut broker, mount)) = start_with(test, mount::Kind::Ext4(512), options) else {
         return;
     };
     let mut connection = broker.connect();
@@ -99,20 +113,26 @@ fn a_power_cut_loses_nothing_of_a_directory_that_was_just_restored() {
 #[test]
 fn a_power_cut_takes_back_nothing_that_was_read_on_ext4() {
     let test = "a_power_cut_takes_back_nothing_that_was_read_on_ext4";
-    reads_survive_power_cuts(test, mount::Kind::Ext4(512));
+    reads_survive_power_cuts(test, mount::Kind::Ext4(512), Options::default());
 }
 
 #[test]
 fn a_power_cut_takes_back_nothing_that_was_read_on_xfs() {
     let test = "a_power_cut_takes_back_nothing_that_was_read_on_xfs";
-    reads_survive_power_cuts(test, mount::Kind::Xfs(512));
+    reads_survive_power_cuts(test, mount::Kind::Xfs(512), Options::default());
+}
+
+#[test]
+fn a_power_cut_takes_back_nothing_that_was_read_on_epoll() {
+    let test = "a_power_cut_takes_back_nothing_that_was_read_on_epoll";
+    reads_survive_power_cuts(test, mount::Kind::Xfs(512), on_epoll());
 }
 
 /// Cuts the power while producers with every kind of acks write and consumers read. Records that were read, or
 /// acknowledged with acks=all, must exist afterwards. An offset must not have two different records in one leader
 /// epoch.
-fn reads_survive_power_cuts(test: &str, disk: mount::Kind) {
-    let Some((mut broker, mount)) = start(test, disk) else {
+fn reads_survive_power_cuts(test: &str, disk: mount::Kind, options: Options) {
+    let Some((mut broker, mount)) = start_with(test, disk, options) else {
         return;
     };
     let cuts = std::env::var("RINGLOG_POWER_CUTS").map_or(3, |n| n.parse().expect("a number"));
@@ -307,6 +327,10 @@ fn a_retry_after_a_kill_is_durable_once_answered() {
 
 /// `None` if `test` must be skipped. A Python program cuts the power.
 fn start(test: &str, disk: mount::Kind) -> Option<(Broker, Mount)> {
+    start_with(test, disk, Options::default())
+}
+
+fn start_with(test: &str, disk: mount::Kind, options: Options) -> Option<(Broker, Mount)> {
     if !is_ringlog() {
         return None;
     }
@@ -314,5 +338,5 @@ fn start(test: &str, disk: mount::Kind) -> Option<(Broker, Mount)> {
         deps::skip(test, "Python");
         return None;
     }
-    broker_on(test, disk, Options::default())
+    broker_on(test, disk, options)
 }

@@ -30,6 +30,11 @@ fn kcat_with_cores_as_nodes() {
     kcat_on(Options::quick_groups().per_core());
 }
 
+#[test]
+fn kcat_without_io_uring() {
+    kcat_on(Options::quick_groups().like_docker());
+}
+
 fn kcat_on(options: Options) {
     if !deps::on_path("kcat") {
         return deps::skip("client_matrix::kcat", "kcat");
@@ -69,6 +74,11 @@ fn java_client() {
 #[test]
 fn java_client_with_cores_as_nodes() {
     java_client_on(Options::quick_groups().per_core());
+}
+
+#[test]
+fn java_client_without_io_uring() {
+    java_client_on(Options::quick_groups().like_docker());
 }
 
 fn java_client_on(options: Options) {

@@ -27,6 +27,7 @@ pub mod provider;
 pub mod quotas;
 pub mod refusal;
 pub mod sasl;
+pub mod seccomp;
 pub mod tls;
 pub mod topics;
 pub mod transactions;

@@ -41,15 +41,9 @@ impl Mount {
     /// Mounts a new file system. Without the permission for that, reports that `test` is skipped. As root in CI, it
     /// must succeed.
     pub fn new(test: &str, kind: Kind, at: &Path) -> Option<Mount> {
-        match Mount::attempt(kind, at) {
-            Ok(mount) => Some(mount),
-            Err(why) => {
-                let ci = std::env::var("CI").is_ok_and(|ci| ci == "true");
-                assert!(!(ci && is_root()), "{test}: {why}");
-                announce(&format!("SKIPPED {test}: {why}"));
-                None
-            }
-        }
+        Mount::attempt(kind, at)
+            .inspect_err(|why| skip(test, why))
+            .ok()
     }
 
     fn attempt(kind: Kind, at: &Path) -> Result<Mount, String> {
@@ -159,6 +153,19 @@ pub fn fill(data_dir: &Path) -> PathBuf {
 pub fn fill_inodes(data_dir: &Path) {
     let create = |n: u32| File::create(data_dir.join(format!("ballast.{n}")));
     assert!((0..100_000).any(|n| create(n).is_err()), "it is not full");
+}
+
+/// True if the test may have a mount namespace of its own. Otherwise it is reported as skipped.
+pub fn may_mount(test: &str) -> bool {
+    let tried = run("unshare", ["--mount", "--uts", "true"].map(OsStr::new));
+    tried.inspect_err(|why| skip(test, why)).is_ok()
+}
+
+/// As root in CI, nothing is skipped.
+fn skip(test: &str, why: &str) {
+    let ci = std::env::var("CI").is_ok_and(|ci| ci == "true");
+    assert!(!(ci && is_root()), "{test}: {why}");
+    announce(&format!("SKIPPED {test}: {why}"));
 }
 
 fn is_root() -> bool {

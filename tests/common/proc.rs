@@ -29,6 +29,23 @@ pub fn thread_cpu_ms(pid: u32, name: &str) -> u64 {
     times.expect("a thread with that name")
 }
 
+/// The ids of the threads with this name.
+pub fn thread_ids(pid: u32, name: &str) -> Vec<u32> {
+    let threads = fs::read_dir(format!("/proc/{pid}/task")).expect("the process is alive");
+    let is_named = |it: &fs::DirEntry| {
+        fs::read_to_string(it.path().join("comm")).is_ok_and(|it| it.trim() == name)
+    };
+    let named = threads.flatten().filter(is_named);
+    named
+        .filter_map(|it| it.file_name().to_str()?.parse().ok())
+        .collect()
+}
+
+/// The number of threads with this name.
+pub fn threads(pid: u32, name: &str) -> usize {
+    thread_ids(pid, name).len()
+}
+
 fn cpu_ms_in(stat: &str) -> u64 {
     // Fields are counted after the command's closing parenthesis: utime and stime are the 12th and 13th.
     let fields: Vec<&str> = stat[stat.rfind(')').expect("a stat line") + 2..]

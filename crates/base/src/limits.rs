@@ -6,6 +6,15 @@ pub const PAGE_BYTES: u64 = 4096;
 /// Shards of one process. The mesh needs memory for the queues between each pair of them.
 pub const SHARDS_MAX: usize = 256;
 
+/// The memory for which the broker starts one shard by default. With less, its buffers would hold only a few requests.
+#[doc(hidden)]
+pub const SHARD_MEMORY_BYTES_MIN: u64 = 128 << 20;
+
+/// Without io_uring: the writes that a shard makes side by side in one data directory, and as many syncs. A file system commits
+/// syncs together only if they overlap. Threads start with the need.
+#[doc(hidden)]
+pub const DISK_THREADS_MAX: usize = 16;
+
 /// The default of `socket.request.max.bytes`, as in Kafka.
 pub const REQUEST_BYTES_MAX_DEFAULT: usize = 100 << 20;
 

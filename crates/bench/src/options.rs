@@ -397,7 +397,10 @@ impl CommonArgs {
     pub fn cores(&self) -> Result<Vec<usize>, BenchError> {
         let wrong = |why: topology::TopologyError| BenchError::Options(why.to_string());
         match &self.cores {
-            Some(text) => topology::choose(&CoreChoice::parse(text).map_err(wrong)?).map_err(wrong),
+            Some(text) => {
+                let choice = CoreChoice::parse(text).map_err(wrong)?;
+                topology::choose_among(&choice, allowed_cores()?).map_err(wrong)
+            }
             None => {
                 let allowed = allowed_cores()?;
                 Ok(allowed[allowed.len() / 2..].to_vec())

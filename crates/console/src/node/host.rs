@@ -46,7 +46,7 @@ fn report(launch: &Launch, check: HostCheck) -> Value {
     json!({
         "hostname": kernel("hostname"),
         "kernel": kernel("osrelease"),
-        "cores": launch.cores,
+        "cores": launch.cores_in_use(),
         "data_dirs": Value::from_iter(data_dirs.iter().map(|it| it.to_string_lossy())),
         "verdict": verdict,
         "findings": Value::from_iter(findings.iter().map(finding)),

@@ -44,8 +44,8 @@ pub(super) async fn map(State(node): State<Arc<Node>>, visitor: Visitor) -> Answ
     visitor.may_describe_cluster()?;
     let metrics = node.pages.metrics.clone();
     let window = node.shards.get(|last| measure(metrics, last)).await?;
-    let shards = node.pages.metrics.iter().zip(&node.pages.launch.cores);
-    let row = |(shard, (metrics, core))| window.shard(shard, core, metrics);
+    let shards = node.pages.metrics.iter();
+    let row = |(shard, metrics)| window.shard(shard, node.pages.launch.cores.get(shard), metrics);
     Ok(Json(json!({
         "now_ms": clock::now().wall.0,
         "window_ms": window.length().as_millis() as u64,
@@ -87,7 +87,7 @@ impl Window {
         self.later.at - self.earlier.at
     }
 
-    fn shard(&self, shard: usize, core: &usize, metrics: &ShardMetrics) -> Value {
+    fn shard(&self, shard: usize, core: Option<&usize>, metrics: &ShardMetrics) -> Value {
         let [before, now] = [&self.earlier, &self.later].map(|it| it.answers[shard].as_ref());
         let load = before.zip(now).map(|(before, now)| {
             let used_us = now.cpu_us.saturating_sub(before.cpu_us);

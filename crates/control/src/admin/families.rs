@@ -13,6 +13,7 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 
 use super::surveyor::Findings;
+use crate::io::backend::Backend;
 use crate::io::cpu_clock;
 use crate::metrics::{Summary, TopicFigures};
 use crate::node::metrics::{ApiMetrics, BUCKETS_US, Histogram, ShardMetrics, Stage};
@@ -153,6 +154,12 @@ impl OfBroker {
         let node = &self.findings.node;
         let version = [("version", env!("CARGO_PKG_VERSION"))];
         page.gauges("ringlog_build_info", "The release", [(version, 1u64)])?;
+        let backends = Backend::in_use().map(|it| ([("backend", it.name())], 1u64));
+        page.gauges(
+            "ringlog_io_info",
+            "The back end of the shards: see ringlog.io",
+            backends,
+        )?;
         let ids = [
             ("node_id", node.id.to_string()),
             ("cluster_id", node.cluster_id.clone()),

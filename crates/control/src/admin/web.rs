@@ -63,7 +63,7 @@ pub struct Pages {
 /// The facts of the start that the cluster's state does not have.
 #[derive(Debug, Default)]
 pub struct Launch {
-    /// The core of each shard.
+    /// The core of each shard. Empty if the shards are not pinned.
     pub cores: Vec<usize>,
     /// The warnings about the settings.
     pub warnings: Vec<String>,
@@ -72,6 +72,17 @@ pub struct Launch {
     pub indirect: Vec<PathBuf>,
     /// The limit of open files.
     pub nofile: u64,
+}
+
+impl Launch {
+    /// The cores on which the shards may run.
+    #[doc(hidden)]
+    pub fn cores_in_use(&self) -> Vec<usize> {
+        match self.cores.as_slice() {
+            [] => crate::io::executor::allowed_cores().unwrap_or_default(),
+            pinned => pinned.to_vec(),
+        }
+    }
 }
 
 /// Makes the routes of the console, on the server's thread.

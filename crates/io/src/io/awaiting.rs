@@ -1,4 +1,4 @@
-//! The `async` forms of the `poll_` methods that every back end has.
+//! The `async` forms of the `poll_` methods that every system has.
 
 use std::future::poll_fn;
 use std::io;

@@ -9,6 +9,7 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
 
 pub use super::fs::sync_file_system;
 use super::fs::{self, WriteFile};
@@ -166,8 +167,51 @@ impl Draft {
         match fs::hard_link(&self.fresh, &self.path) {
             Ok(()) => Ok(true),
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
+            Err(error) if lacks_hard_links(&error) => self.rename_if_absent(),
             Err(error) => Err(error),
         }
+    }
+
+    /// Such file systems mostly lack RENAME_NOREPLACE, too. A lock is enough, because no other process uses the directory.
+    fn rename_if_absent(self) -> io::Result<bool> {
+        static ALONE: Mutex<()> = Mutex::new(());
+        let _alone = ALONE.lock().unwrap_or_else(PoisonError::into_inner);
+        if self.path.try_exists()? {
+            return Ok(false);
+        }
+        self.put_in_place().map(|()| true)
+    }
+}
+
+/// True for the answers of file systems without hard links, such as exFAT, SMB shares and the shared folders of virtual machines.
+fn lacks_hard_links(error: &io::Error) -> bool {
+    let codes = [
+        libc::EPERM,
+        libc::EACCES,
+        libc::EOPNOTSUPP,
+        libc::ENOSYS,
+        libc::EMLINK,
+        libc::EXDEV,
+        libc::EINVAL,
+    ];
+    error
+        .raw_os_error()
+        .is_some_and(|code| codes.contains(&code))
+}
+
+/// Gives a file a second name. Without hard links, that is a synced copy.
+#[doc(hidden)]
+pub fn link_or_copy(from: &Path, to: &Path) -> io::Result<()> {
+    match fs::hard_link(from, to) {
+        Err(error) if lacks_hard_links(&error) => {
+            let draft = Draft {
+                fresh: fresh_name(to),
+                path: to.to_owned(),
+            };
+            copy_part(from, 0..u64::MAX, &draft.fresh, 0)?.sync_data()?;
+            draft.put_in_place()
+        }
+        linked => linked,
     }
 }
 

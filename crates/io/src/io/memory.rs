@@ -2,10 +2,13 @@
 
 use std::fs;
 use std::path::Path;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 // Links mimalloc, even into programs that use another allocator.
 use mimalloc as _;
+
+use crate::io::cgroup;
 
 // SAFETY: this is the declaration in `mimalloc.h`.
 unsafe extern "C" {
@@ -56,25 +59,13 @@ pub fn resident_bytes() -> Option<u64> {
 /// The memory that the process may use: that of the host, or the lowest limit of its control groups.
 #[doc(hidden)]
 pub fn allowed_bytes() -> Option<u64> {
-    allowed_below(Path::new("/"))
-}
-
-fn allowed_below(root: &Path) -> Option<u64> {
-    let groups = fs::read_to_string(root.join("proc/self/cgroup")).unwrap_or_default();
-    let mut limits = Vec::from_iter(bytes_in(&root.join("proc/meminfo"), "MemTotal:"));
-    for line in groups.lines() {
-        let (mount, file, group) = match line.splitn(3, ':').collect::<Vec<_>>()[..] {
-            [_, "", group] => ("sys/fs/cgroup", "memory.max", group),
-            [_, "memory", group] => ("sys/fs/cgroup/memory", "memory.limit_in_bytes", group),
-            _ => continue,
-        };
-        // The limits of parents hold, too. A container may see only its own group, in the place of the root.
-        for group in Path::new(group.trim_start_matches('/')).ancestors() {
-            let text = fs::read_to_string(root.join(mount).join(group).join(file));
-            limits.extend(text.ok().and_then(|it| it.trim().parse::<u64>().ok()));
-        }
-    }
-    limits.into_iter().min()
+    // Read once, so that all shards divide the same figure.
+    static ALLOWED: OnceLock<Option<u64>> = OnceLock::new();
+    *ALLOWED.get_or_init(|| {
+        let host = bytes_in(Path::new("/proc/meminfo"), "MemTotal:");
+        let limits = host.into_iter().chain(cgroup::memory_bytes(Path::new("/")));
+        limits.min()
+    })
 }
 
 /// A figure of the kernel, such as `VmRSS: 12 kB`.
@@ -98,28 +89,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_lowest_limit_of_the_host_and_the_control_groups_counts() {
-        let (v1, v2) = ("4:memory:/docker/a\n0::/\n", "0::/a/b\n");
-        for (groups, file, text, expected) in [
-            (v2, "a/b/memory.max", "max\n", 8192),
-            (v2, "a/b/memory.max", "1000\n", 1000),
-            (v2, "a/memory.max", "2000\n", 2000),
-            (v2, "c/memory.max", "2000\n", 8192),
-            ("0::/\n", "memory.max", "3000\n", 3000),
-            (v1, "memory/memory.limit_in_bytes", "4000\n", 4000),
-            (v1, "memory/memory.limit_in_bytes", "9000\n", 8192),
-        ] {
-            let root = tempfile::tempdir().unwrap();
-            let write = |path: &str, text: &str| {
-                let path = root.path().join(path);
-                fs::create_dir_all(path.parent().unwrap()).unwrap();
-                fs::write(path, text).unwrap();
-            };
-            write("proc/meminfo", "MemTotal:   8 kB\nMemFree:   1 kB\n");
-            write("proc/self/cgroup", groups);
-            write(&format!("sys/fs/cgroup/{file}"), text);
-            assert_eq!(allowed_below(root.path()), Some(expected), "{file}");
-        }
+    fn the_process_uses_a_part_of_what_it_may() {
+        assert!(resident_bytes().unwrap() < allowed_bytes().unwrap());
     }
 
     #[test]

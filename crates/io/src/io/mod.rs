@@ -3,8 +3,8 @@
 //! | to do this | look here |
 //! | --- | --- |
 //! | start a shard's thread, run tasks on it | [`executor`] |
-//! | check the host, choose cores | [`checks`], [`topology`] |
-//! | hand work to the kernel, and sleep | [`ring`] |
+//! | check the host, choose cores | [`checks`], [`topology`], [`backend`] |
+//! | try io_uring | [`ring`] |
 //! | read the clock, wait for a time | [`clock`], [`timer`], [`backoff`], [`alarm`] |
 //! | draw random numbers | [`random`] |
 //! | read how much processor time a process has used | [`cpu_clock`] |
@@ -25,14 +25,17 @@
 //! | print names that others have chosen | [`terminal`] |
 //! | give freed memory back to the system | [`memory`] |
 //!
-//! A **back end** is a folder with the modules that are re-exported from `backend` below: `linux/` for Linux, and `sim/` for
-//! the feature `sim` (docs/internals/simulation.md). All other files are shared, and reach the back end by those names.
+//! A **system** is a folder with the modules that are re-exported from `system` below: `linux/`, and `sim/` for the feature `sim`
+//! (docs/internals/simulation.md). All other files are shared, and reach the system by those names.
 //!
 //! All `unsafe` code of the process is here, except for one place in the mesh. All zero-copy sends are in `linux/sendfile.rs`.
 
 mod awaiting;
 #[doc(hidden)]
+pub mod backend;
+#[doc(hidden)]
 pub mod backoff;
+mod cgroup;
 #[doc(hidden)]
 pub mod checks;
 pub mod chunk;
@@ -62,22 +65,22 @@ pub mod topology;
 mod traffic;
 pub mod volume;
 
-#[cfg(feature = "sim")]
-mod sim;
 #[cfg(not(feature = "sim"))]
 mod linux;
+#[cfg(feature = "sim")]
+mod sim;
+
+#[cfg(not(feature = "sim"))]
+use linux as system;
+#[cfg(feature = "sim")]
+use sim as system;
 
 #[cfg(feature = "sim")]
-use sim as backend;
-#[cfg(not(feature = "sim"))]
-use linux as backend;
-
-pub use backend::{
+pub use sim::wire;
+pub use system::{
     alarm, blocking, clock, connect, disk, event, executor, fs, listener, random, residency, ring,
     socket,
 };
-#[cfg(feature = "sim")]
-pub use sim::wire;
 
 #[cfg(test)]
 mod tests;

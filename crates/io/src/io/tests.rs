@@ -1,4 +1,4 @@
-//! What must hold on every back end. `--features sim` runs these tests on the simulation.
+//! What must hold on the simulation and on both back ends. `--features sim` runs these tests on the simulation.
 
 use std::future::poll_fn;
 use std::task::Poll;

@@ -1,16 +1,18 @@
 //! The cores that the process may use, and those that run a shard.
 
 use std::io;
+use std::path::Path;
 
 use thiserror::Error;
 
 use crate::io::executor::allowed_cores;
-use crate::limits::SHARDS_MAX;
+use crate::io::{cgroup, memory};
+use crate::limits::{SHARD_MEMORY_BYTES_MIN, SHARDS_MAX};
 
 /// The value of `--cores`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CoreChoice {
-    /// All cores that the process may use.
+    /// All cores that the process may use, as far as its CPU quota and its memory reach.
     All,
     /// A number of cores.
     Count(usize),
@@ -26,9 +28,7 @@ pub enum TopologyError {
     )]
     Syntax(String),
     /// `--cores` asks for more cores than the process may use.
-    #[error(
-        "--cores {wanted}: this process may use {allowed} at most (see taskset, cpuset and CPU limits)"
-    )]
+    #[error("--cores {wanted}: this process may use {allowed} at most (see taskset and cpuset)")]
     TooMany { wanted: usize, allowed: usize },
     /// The process may not use this core.
     #[error("--cores names core {core}, which this process may not use: it may use {allowed}")]
@@ -71,12 +71,52 @@ impl CoreChoice {
     }
 }
 
-/// The core of each shard, in the order of the shards.
-pub fn choose(choice: &CoreChoice) -> Result<Vec<usize>, TopologyError> {
-    choose_among(choice, allowed_cores()?)
+/// The cores of the shards.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Placement {
+    /// A core for each shard, in the order of the shards.
+    pub cores: Vec<usize>,
+    /// False if the kernel is to place the shards. Brokers that share a host would otherwise all sit on its first cores.
+    pub is_pinned: bool,
 }
 
-/// The same for another set of cores than that of this process.
+/// What the host gives this process.
+struct Allowance {
+    cores: Vec<usize>,
+    /// The CPU time, in cores.
+    quota: Option<f64>,
+    memory_bytes: Option<u64>,
+}
+
+pub fn place(choice: &CoreChoice) -> Result<Placement, TopologyError> {
+    let allowance = Allowance {
+        cores: allowed_cores()?,
+        quota: cgroup::cpu_quota(Path::new("/")),
+        memory_bytes: memory::allowed_bytes(),
+    };
+    allowance.place(choice)
+}
+
+impl Allowance {
+    fn place(self, choice: &CoreChoice) -> Result<Placement, TopologyError> {
+        let allowed = self.cores.len();
+        let mut cores = choose_among(choice, self.cores)?;
+        if *choice == CoreChoice::All {
+            let by_quota = self.quota.map(|it| it.ceil() as usize);
+            let by_memory = self
+                .memory_bytes
+                .map(|it| (it / SHARD_MEMORY_BYTES_MIN) as usize);
+            for shards in [by_quota, by_memory].into_iter().flatten() {
+                cores.truncate(shards.max(1));
+            }
+        }
+        let has_all = cores.len() == allowed && self.quota.is_none_or(|it| it >= allowed as f64);
+        let is_pinned = has_all || matches!(choice, CoreChoice::These(_));
+        Ok(Placement { cores, is_pinned })
+    }
+}
+
+/// The core of each shard, on a host that allows these cores and sets no other limit.
 pub fn choose_among(
     choice: &CoreChoice,
     mut allowed: Vec<usize>,
@@ -130,6 +170,36 @@ mod tests {
         }
         for text in ["", "0", "-1", "a", "1,", "3-1", "0-99999999", "1,,2"] {
             assert!(CoreChoice::parse(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn shards_follow_the_quota_and_the_memory_and_are_pinned_only_to_cores_of_their_own() {
+        use CoreChoice::{All, Count, These};
+        // The choice, the allowed cores, the quota and the MiB of memory; then the shards, and if they are pinned.
+        for (choice, cores, quota, mib, expected) in [
+            (All, 64, None, 8192, (64, true)),
+            (All, 64, Some(1.5), 8192, (2, false)),
+            (All, 64, Some(0.1), 8192, (1, false)),
+            (All, 2, Some(1.5), 8192, (2, false)),
+            (All, 4, Some(4.0), 8192, (4, true)),
+            (All, 4, Some(9.0), 8192, (4, true)),
+            (All, 64, None, 512, (4, false)),
+            (All, 64, None, 32, (1, false)),
+            (All, 512, None, 1 << 20, (SHARDS_MAX, false)),
+            (Count(2), 64, None, 8192, (2, false)),
+            (Count(2), 2, Some(2.0), 8192, (2, true)),
+            (Count(4), 64, Some(1.0), 64, (4, false)),
+            (These(vec![5, 6]), 64, Some(1.0), 64, (2, true)),
+        ] {
+            let allowance = Allowance {
+                cores: (0..cores).collect(),
+                quota,
+                memory_bytes: Some(mib << 20),
+            };
+            let placed = allowance.place(&choice).unwrap();
+            let found = (placed.cores.len(), placed.is_pinned);
+            assert_eq!(found, expected, "{choice:?} {cores} {quota:?} {mib}");
         }
     }
 

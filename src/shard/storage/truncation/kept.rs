@@ -8,8 +8,7 @@ use std::rc::Rc;
 
 use crate::base::{Offset, TimestampMs};
 use crate::io::blocking;
-use crate::io::files::remove_file;
-use crate::io::fs::hard_link;
+use crate::io::files::{link_or_copy, remove_file};
 use crate::io::segment_file::SegmentFile;
 use crate::log::files::{FileKind, REMOVED_SUFFIX};
 use crate::log::locate::{Extent, ReadAt, Scan};
@@ -112,7 +111,7 @@ pub(crate) fn keep(directory: &Path, op: &Truncation, now: TimestampMs) {
         let path = segment_path(directory, **base, FileKind::Log);
         let name = format!("{:020}-{}{REMOVED_SUFFIX}", base.0, now.0);
         let has_bytes = fs::metadata(&path).is_ok_and(|file| file.len() > 0);
-        has_bytes && hard_link(path.as_path(), directory.join(name).as_path()).is_ok()
+        has_bytes && link_or_copy(&path, &directory.join(name)).is_ok()
     });
     if let files @ 1.. = kept.count() {
         tracing::warn!(

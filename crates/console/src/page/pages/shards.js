@@ -49,7 +49,7 @@ function Shard(shard) {
   const aside = html`
     ${!shard.responsive && html`<${Badge} tone="bad">does not answer<//>`}
     ${shard.offline > 0 && html`<${Badge} tone="bad">${count(shard.offline)} offline<//>`}
-    <span class="number">CPU ${shard.core} at ${percent(shard.load)}</span>
+    <span class="number">${shard.core === null ? "any CPU" : `CPU ${shard.core}`} at ${percent(shard.load)}</span>
     <${Meter} share=${shard.load} tone=${shard.load > 0.85 ? "warn" : "accent"} />
   `;
   const traffic = [

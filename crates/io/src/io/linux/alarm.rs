@@ -1,4 +1,4 @@
-//! Timers of a shard. The shard's ring checks them at each turn.
+//! Timers of a shard. It checks them at each turn of its reactor.
 //!
 //! Setting a timer needs no system call: the shard sleeps only until the earliest one.
 

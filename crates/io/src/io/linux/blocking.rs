@@ -1,8 +1,8 @@
 //! Runs blocking work off the shard's core.
 //!
-//! Each shard has a few threads for this, which may run on any core. A finished job joins a list and rings the shard's
-//! doorbell. Client requests and the log's own work use separate threads. So the log always gets disk space in time,
-//! however many clients read.
+//! Each shard starts a few threads for this when it needs them, which may run on any core. A finished job joins a list and
+//! rings the shard's doorbell. Client requests and the log's own work use separate threads. So the log always gets disk
+//! space in time, however many clients read.
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -12,11 +12,11 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
 use std::rc::Rc;
-use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Poll, Waker};
 
 use super::event::{EventFd, EventWaiter};
+use super::threads::{Employer, Threads};
 use crate::limits::{BLOCKING_JOBS_MAX, STRANGERS_MAX};
 
 thread_local! {
@@ -35,8 +35,6 @@ struct Pools {
     names: Rc<Pool>,
 }
 
-type Job = Box<dyn FnOnce() + Send>;
-
 /// A caller's job without its types, so that the code which runs it is compiled once.
 type Erased = Box<dyn FnOnce() -> io::Result<Output> + Send>;
 type Output = Box<dyn Any + Send>;
@@ -44,12 +42,10 @@ type Output = Box<dyn Any + Send>;
 /// Runs a task on the shard.
 type Spawn = fn(Pin<Box<dyn Future<Output = ()>>>);
 
-/// The loop of a thread.
-type Work = fn(&Mutex<Receiver<(u64, Job)>>, &Ended);
-
 /// The shard's side of some threads.
 struct Pool {
-    jobs: Sender<(u64, Job)>,
+    threads: Threads,
+    ended: Arc<Ended>,
     next: Cell<u64>,
     /// Jobs that have not ended, including those whose caller was dropped.
     open: Cell<usize>,
@@ -63,44 +59,40 @@ struct Ended {
     doorbell: EventFd,
 }
 
-/// Starts the threads of the current shard. They run on the cores on which the shard may run now.
-pub(super) fn start(name: &str, spawn: Spawn) -> io::Result<()> {
+/// Prepares the pools of the current shard.
+pub(super) fn start(employer: &Employer, spawn: Spawn) -> io::Result<()> {
+    let pool = |kind, threads, nice| start_pool(employer.threads(kind, threads, nice), spawn);
     let pools = Pools {
-        upkeep: start_pool(&format!("{name}-io"), 2, work, spawn)?,
-        reads: start_pool(&format!("{name}-read"), 2, work, spawn)?,
-        searches: start_pool(&format!("{name}-find"), 1, work, spawn)?,
-        batches: start_pool(&format!("{name}-open"), 1, work, spawn)?,
-        handshakes: start_pool(&format!("{name}-tls"), 1, work_later, spawn)?,
-        background: start_pool(&format!("{name}-back"), 1, work_last, spawn)?,
-        logins: start_pool(&format!("{name}-auth"), 1, work, spawn)?,
-        visits: start_pool(&format!("{name}-peer"), 1, work, spawn)?,
-        names: start_pool(&format!("{name}-dns"), 2, work, spawn)?,
+        upkeep: pool("io", 2, 0)?,
+        reads: pool("read", 2, 0)?,
+        searches: pool("find", 1, 0)?,
+        batches: pool("open", 1, 0)?,
+        // About a tenth of a core that another thread needs. So busy cores still accept clients.
+        handshakes: pool("tls", 1, 10)?,
+        // Only while no other thread needs the core.
+        background: pool("back", 1, 19)?,
+        logins: pool("auth", 1, 0)?,
+        visits: pool("peer", 1, 0)?,
+        names: pool("dns", 2, 0)?,
     };
     POOLS.set(Some(Rc::new(pools)));
     Ok(())
 }
 
-fn start_pool(name: &str, threads: usize, work: Work, spawn: Spawn) -> io::Result<Rc<Pool>> {
-    let ended = Arc::new(Ended {
-        jobs: Mutex::default(),
-        doorbell: EventFd::new()?,
-    });
-    let (jobs, queue) = channel();
-    let queue = Arc::new(Mutex::new(queue));
-    for _ in 0..threads {
-        let (queue, ended) = (queue.clone(), ended.clone());
-        let thread = std::thread::Builder::new().name(name.to_owned());
-        thread.spawn(move || work(&queue, &ended))?;
-    }
+fn start_pool(threads: Threads, spawn: Spawn) -> io::Result<Rc<Pool>> {
     let pool = Rc::new(Pool {
-        jobs,
+        threads,
+        ended: Arc::new(Ended {
+            jobs: Mutex::default(),
+            doorbell: EventFd::new()?,
+        }),
         next: Cell::new(0),
         open: Cell::new(0),
         waiting: RefCell::default(),
         turns: RefCell::default(),
     });
-    let waiter = EventWaiter::new(&ended.doorbell)?;
-    spawn(Box::pin(collect(pool.clone(), ended, waiter)));
+    let waiter = EventWaiter::new(&pool.ended.doorbell)?;
+    spawn(Box::pin(collect(pool.clone(), waiter)));
     Ok(pool)
 }
 
@@ -120,35 +112,16 @@ pub fn side_by_side(threads: usize, work: impl Fn() + Sync) {
     });
 }
 
-/// Works while no other thread needs the core.
-fn work_last(queue: &Mutex<Receiver<(u64, Job)>>, ended: &Ended) {
-    // SAFETY: setpriority takes no pointers. 0 is this thread. A refusal only costs others some time.
-    unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, 19) };
-    work(queue, ended);
-}
-
-/// Works with about a tenth of a core that another thread needs. So busy cores still accept clients.
-fn work_later(queue: &Mutex<Receiver<(u64, Job)>>, ended: &Ended) {
-    // SAFETY: setpriority takes no pointers.
-    unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, 10) };
-    work(queue, ended);
-}
-
-fn work(queue: &Mutex<Receiver<(u64, Job)>>, ended: &Ended) {
-    loop {
-        let next = queue.lock().unwrap_or_else(PoisonError::into_inner).recv();
-        let Ok((id, job)) = next else { return };
-        job();
-        let mut jobs = ended.jobs.lock().unwrap_or_else(PoisonError::into_inner);
-        jobs.push(id);
-        ended.doorbell.ring();
-    }
-}
-
-async fn collect(pool: Rc<Pool>, ended: Arc<Ended>, waiter: EventWaiter) {
+async fn collect(pool: Rc<Pool>, waiter: EventWaiter) {
     loop {
         waiter.rung().await;
-        let jobs = std::mem::take(&mut *ended.jobs.lock().unwrap_or_else(PoisonError::into_inner));
+        let jobs = std::mem::take(
+            &mut *pool
+                .ended
+                .jobs
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner),
+        );
         pool.open.set(pool.open.get() - jobs.len());
         for id in jobs {
             let waiting = pool.waiting.borrow_mut().remove(&id);
@@ -299,15 +272,20 @@ async fn queue(choose: fn(&Pools) -> &Rc<Pool>, job: Erased) -> io::Result<Outpu
 async fn submit(pool: Rc<Pool>, job: Erased) -> io::Result<Output> {
     let slot = Arc::new(Mutex::new(None));
     let result = slot.clone();
-    let job: Job = Box::new(move || {
+    let (id, ended) = (pool.next.replace(pool.next.get() + 1), pool.ended.clone());
+    pool.threads.run(Box::new(move || {
         let returned = catch_unwind(AssertUnwindSafe(job))
             .unwrap_or_else(|_| Err(io::Error::other("a blocking job panicked")));
         *result.lock().unwrap_or_else(PoisonError::into_inner) = Some(returned);
-    });
-    let id = pool.next.replace(pool.next.get() + 1);
-    pool.jobs
-        .send((id, job))
-        .map_err(|_| io::Error::other("the shard's blocking threads have ended"))?;
+        // If the caller is gone, this frees the output here, and not on the core.
+        drop(result);
+        ended
+            .jobs
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .push(id);
+        ended.doorbell.ring();
+    }));
     let result = poll_fn(|cx| {
         let returned = slot.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(returned) = returned {

@@ -1,6 +1,6 @@
-//! Writes and syncs of segment files on the shard's ring.
+//! Writes and syncs of segment files, which the shard's reactor makes.
 //!
-//! Writes take slices of shared chunks, which readers may use at the same time. The next turn of the ring submits all
+//! Writes take slices of shared chunks, which readers may use at the same time. The reactor's next turn starts all
 //! operations together, and [`DiskRing::completions`] returns the results. Operations on one file have no order. If
 //! order matters, wait for the first completion before you submit the second operation.
 
@@ -11,10 +11,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
-use io_uring::types::{Fd, FsyncFlags};
-use io_uring::{opcode, squeue};
-
-use super::ring::{self, Ring, Sink, Wait};
+use super::operation::{FileCall, FileCallKind, Sink, Wait};
+use super::reactor::{self, Reactor};
 use crate::io::chunk::{PAGE, WritePiece};
 pub use crate::io::disk_op::{Completion, OpId};
 use crate::io::segment_file::SegmentFile;
@@ -24,7 +22,6 @@ const STALLS_MAX: u32 = 3;
 
 /// The file operations of one shard. It stays on the shard's thread.
 pub struct DiskRing {
-    ring: Rc<Ring>,
     ops: Rc<Ops>,
 }
 
@@ -32,13 +29,11 @@ impl DiskRing {
     /// Creates the disk ring of the current shard. At most `entries` operations are in the kernel, and others wait in a
     /// queue.
     pub fn new(entries: u32) -> DiskRing {
-        let ring = ring::current();
         DiskRing {
             ops: Rc::new(Ops {
-                ring: ring.clone(),
+                reactor: reactor::current(),
                 state: RefCell::new(State::new(entries as usize)),
             }),
-            ring,
         }
     }
 
@@ -125,7 +120,7 @@ impl Drop for DiskRing {
     /// The kernel may still read the chunks, so they are freed only after it has finished.
     fn drop(&mut self) {
         while self.ops.state.borrow().in_kernel() > 0 {
-            if self.ring.turn(Wait::ForOne).is_err() {
+            if self.ops.reactor.turn(Wait::ForOne).is_err() {
                 std::mem::forget(self.ops.clone());
                 return;
             }
@@ -154,16 +149,19 @@ struct Write {
     written: usize,
     /// The number of consecutive short writes that did not complete a page.
     stalled: u32,
-    /// The kernel reads this at submission, so it must stay in memory until then.
+    /// The kernel reads this when the call starts, which may be much later.
     vectors: Vec<libc::iovec>,
 }
 
 impl Op {
-    fn entry(&mut self) -> io::Result<squeue::Entry> {
-        let fd = Fd(self.file.writer()?.fd());
-        Ok(match &mut self.work {
-            Work::Write(write) => write.entry(fd),
-            Work::Sync => opcode::Fsync::new(fd).flags(FsyncFlags::DATASYNC).build(),
+    fn call(&mut self) -> io::Result<FileCall<'_>> {
+        Ok(FileCall {
+            fd: self.file.writer()?.fd(),
+            path: self.file.path(),
+            kind: match &mut self.work {
+                Work::Write(write) => write.rest(),
+                Work::Sync => FileCallKind::Sync,
+            },
         })
     }
 
@@ -182,7 +180,7 @@ impl Op {
 
 impl Write {
     /// Writes the remaining pieces.
-    fn entry(&mut self, fd: Fd) -> squeue::Entry {
+    fn rest(&mut self) -> FileCallKind<'_> {
         self.vectors.clear();
         let mut skip = self.written;
         for piece in &self.pieces {
@@ -197,18 +195,10 @@ impl Write {
             });
             skip = 0;
         }
-        let position = self.position + self.written as u64;
-        match self.vectors.as_slice() {
-            [one] if u32::try_from(one.iov_len).is_ok() => {
-                opcode::Write::new(fd, one.iov_base.cast(), one.iov_len as u32)
-                    .offset(position)
-                    .rw_flags(self.flags)
-                    .build()
-            }
-            many => opcode::Writev::new(fd, many.as_ptr(), many.len() as u32)
-                .offset(position)
-                .rw_flags(self.flags)
-                .build(),
+        FileCallKind::Write {
+            vectors: &self.vectors,
+            position: self.position + self.written as u64,
+            flags: self.flags,
         }
     }
 
@@ -231,9 +221,9 @@ impl Write {
     }
 }
 
-/// The state that the shard shares with the ring.
+/// The state that the shard shares with the reactor.
 struct Ops {
-    ring: Rc<Ring>,
+    reactor: Rc<Reactor>,
     state: RefCell<State>,
 }
 
@@ -310,10 +300,10 @@ impl Ops {
         let Some(op) = state.slots[slot].as_mut() else {
             return;
         };
-        match op.entry() {
-            // SAFETY: the entry points into memory that the slot's operation owns (chunks, and vectors on the
+        match op.call() {
+            // SAFETY: the call points into memory that the slot's operation owns (chunks, and vectors on the
             // heap), which is kept until its result has come.
-            Ok(entry) => drop(unsafe { self.ring.submit(entry, self.clone(), slot) }),
+            Ok(call) => unsafe { self.reactor.submit(call, self.clone(), slot) },
             Err(error) => state.end(slot, Err(error)),
         }
     }

@@ -1,48 +1,43 @@
-//! Shard threads: one glommio executor on each core, which sleeps in the shard's own ring.
+//! Shard threads: one executor on each core, which sleeps in the shard's [reactor].
 //!
-//! glommio runs the tasks, but its own rings are not used. They need several system calls for each wake-up, and can put
-//! an executor to sleep that has tasks to run. Instead, one task of each shard, the driver, is always ready. When all
-//! other tasks wait, the driver enters the shard's [ring]. This submits queued operations and waits for the next event.
+//! One task of each shard, the driver, is always ready, so the executor never sleeps by itself. When all other tasks wait, the
+//! driver gives the reactor a turn. This starts queued operations and waits for the next event.
 //!
 //! The driver detects an idle shard when it runs twice with no other task in between. This works because tasks run in
 //! the order in which they were woken. So every task must be [spawned](spawn) here, where its runs are counted.
 
+mod task;
+
 use std::cell::{Cell, RefCell};
 use std::future::{Future, poll_fn};
 use std::io;
-use std::os::fd::{FromRawFd, IntoRawFd};
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll};
+use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use core_affinity::CoreId;
-use glommio::io::BufferedFile;
-use glommio::{ExecutorJoinHandle, LocalExecutorBuilder, Placement};
 
-use super::ring::{Ring, Wait};
-use super::timer_fd::TimerFd;
-use super::{alarm, blocking, ring};
+use super::epoll::{self, poller::Poller};
+use super::operation::Wait;
+use super::reactor::{self, Reactor};
+use super::threads::Employer;
+use super::uring::{self, ring::Ring};
+use super::{alarm, blocking};
+use crate::io::backend::{self, Backend, Seat};
 
-/// Submission entries of each of glommio's rings. They stay unused, because the shard has its own ring.
-const GLOMMIO_RING_ENTRIES: usize = 4;
-/// Memory that glommio registers for its own reads.
-const GLOMMIO_REGISTERED_BYTES: usize = 4096;
-/// The interval at which glommio interrupts its tasks to check its own rings.
-const GLOMMIO_TURN: Duration = Duration::from_secs(3600);
-/// The longest sleep of an executor in glommio's own rings.
-const GUARD_PERIOD: Duration = Duration::from_millis(100);
-/// The number of rounds of busy tasks after which the driver enters the ring in any case.
+/// The number of rounds of busy tasks after which the reactor gets a turn in any case.
 const BUSY_ROUNDS_MAX: u32 = 8;
 
 thread_local! {
     /// The number of task runs.
     static RUNS: Cell<u64> = const { Cell::new(0) };
-    /// True if a task waits for the next turn of the ring.
+    /// True if a task waits for the next turn of the reactor.
     static TURN_WANTED: Cell<bool> = const { Cell::new(false) };
 }
 
-pub use glommio::Task;
+pub use task::{Detached, Task};
 
 /// The cores this process may run on, ascending.
 pub fn allowed_cores() -> io::Result<Vec<usize>> {
@@ -53,44 +48,83 @@ pub fn allowed_cores() -> io::Result<Vec<usize>> {
 
 /// A running shard thread.
 #[derive(Debug)]
-pub struct ShardThread<T: Send + 'static>(ExecutorJoinHandle<io::Result<T>>);
+pub struct ShardThread<T: Send + 'static>(JoinHandle<io::Result<T>>);
 
 impl<T: Send + 'static> ShardThread<T> {
     /// Waits for the shard's future to end. Fails if the executor could not start or has panicked.
     pub fn join(self) -> io::Result<T> {
-        self.0
-            .join()
-            .unwrap_or_else(|error| Err(io::Error::other(error.to_string())))
+        let panicked = |_| Err(io::Error::other("the shard has panicked"));
+        self.0.join().unwrap_or_else(panicked)
     }
 }
 
 /// Starts a thread that is pinned to `core`, and runs the future that `factory` creates there.
 ///
-/// Fails if the process may not run on this core. If the ring cannot be created (locked memory, seccomp),
-/// [`ShardThread::join`] returns the error.
+/// Fails if the process may not run on this core. If the executor cannot be created, [`ShardThread::join`] returns the error.
 pub fn spawn_shard<G, F, T>(core: usize, name: &str, factory: G) -> io::Result<ShardThread<T>>
 where
     G: FnOnce() -> F + Send + 'static,
     F: Future<Output = T> + 'static,
     T: Send + 'static,
 {
-    if !allowed_cores()?.contains(&core) {
+    let (core, backend) = (Some(core), None);
+    spawn_shard_at(Seat { core, backend }, name, factory)
+}
+
+/// The same for any seat.
+#[doc(hidden)]
+pub fn spawn_shard_at<G, F, T>(seat: Seat, name: &str, factory: G) -> io::Result<ShardThread<T>>
+where
+    G: FnOnce() -> F + Send + 'static,
+    F: Future<Output = T> + 'static,
+    T: Send + 'static,
+{
+    if let Some(core) = seat.core
+        && !allowed_cores()?.contains(&core)
+    {
         return Err(io::Error::other(format!("core {core} is not allowed")));
     }
-    let thread = name.to_owned();
-    LocalExecutorBuilder::new(Placement::Unbound)
-        .name(name)
-        .io_memory(GLOMMIO_REGISTERED_BYTES)
-        .ring_depth(GLOMMIO_RING_ENTRIES)
-        .preempt_timer(GLOMMIO_TURN)
-        .spawn(move || async move {
-            let running = Running::start(&thread, core)?;
-            let result = spawn(async move { factory().await }).await;
-            drop(running);
-            Ok(result)
-        })
-        .map(ShardThread)
-        .map_err(|error| io::Error::other(error.to_string()))
+    let employer = Employer::new(name)?;
+    let run = move || {
+        let glommio = install(seat.backend, &employer)?;
+        let main = async move {
+            let _running = Running::start(&employer, seat.core)?;
+            Ok(spawn(async move { factory().await }).await)
+        };
+        match glommio {
+            Some(tasks) => tasks.run(main),
+            None => epoll::tasks::run(main),
+        }
+    };
+    let thread = thread::Builder::new().name(name.to_owned());
+    thread.spawn(run).map(ShardThread)
+}
+
+/// Gives the current thread its reactor. Returns the executor if that is a ring.
+fn install(
+    wanted: Option<Backend>,
+    employer: &Employer,
+) -> io::Result<Option<uring::tasks::Tasks>> {
+    let mut refusal = None;
+    if backend::choose(wanted).map_err(io::Error::other)?.backend == Backend::IoUring {
+        match Ring::new().and_then(|ring| Ok((ring, uring::tasks::Tasks::new()?))) {
+            Ok((ring, tasks)) => {
+                Reactor::Ring(ring).install();
+                Backend::IoUring.note_use();
+                return Ok(Some(tasks));
+            }
+            // The rings of all processes of a user share one limit of locked memory, so a host may allow only some.
+            Err(error) => refusal = Some(backend::explain(&error)),
+        }
+    }
+    if let Some(why) = refusal.as_ref().filter(|_| wanted.is_some()) {
+        return Err(io::Error::other(format!("cannot use io_uring: {why}")));
+    }
+    Reactor::Epoll(Poller::new(employer.clone())?).install();
+    if let (true, Some(why)) = (Backend::Epoll.note_use(), refusal) {
+        tracing::warn!(target: "ringlog::io::executor", why, "cannot create a ring for each core, so some use epoll");
+    }
+    Ok(None)
 }
 
 /// A value that the current shard has of its own.
@@ -115,9 +149,9 @@ pub fn spawn<T: 'static>(future: impl Future<Output = T> + 'static) -> Task<T> {
     spawn_boxed(Box::pin(future))
 }
 
-/// With a box, glommio's code for a task is compiled once for each `T`, not for each future.
+/// With a box, the executors' code for a task is compiled once for each `T`, not for each future.
 fn spawn_boxed<T: 'static>(future: Pin<Box<dyn Future<Output = T>>>) -> Task<T> {
-    glommio::spawn_local(Counted(future))
+    Task::start(Counted(future))
 }
 
 /// A task whose runs are counted.
@@ -154,7 +188,7 @@ pub async fn yield_to_io() {
 }
 
 /// Like [`yield_to_io`], for a poll function, which then returns [`Poll::Pending`]. Its task is polled again after all
-/// other tasks and a turn of the ring.
+/// other tasks and a turn of the reactor.
 pub fn give_way(cx: &Context<'_>) {
     TURN_WANTED.set(true);
     cx.waker().wake_by_ref();
@@ -163,28 +197,25 @@ pub fn give_way(cx: &Context<'_>) {
 /// Keeps a shard going until it is dropped.
 struct Running {
     ended: Rc<Cell<bool>>,
-    _guard: Task<()>,
 }
 
 impl Running {
-    fn start(name: &str, core: usize) -> io::Result<Running> {
-        let ring = ring::install()?;
-        let ended = Rc::new(Cell::new(false));
-        let guard = glommio::spawn_local(guard(TimerFd::every(GUARD_PERIOD)?));
-        glommio::spawn_local(drive(ring, ended.clone())).detach();
-        // Threads inherit the allowed cores of the thread that starts them. Blocking threads may run on any core.
-        blocking::start(name, |task| {
+    fn start(employer: &Employer, core: Option<usize>) -> io::Result<Running> {
+        let running = Running {
+            ended: Rc::default(),
+        };
+        Task::start(drive(reactor::current(), running.ended.clone())).detach();
+        blocking::start(employer, |task| {
             spawn(task).detach();
         })?;
-        if !core_affinity::set_for_current(CoreId { id: core }) {
+        if let Some(id) = core
+            && !core_affinity::set_for_current(CoreId { id })
+        {
             return Err(io::Error::other(format!(
-                "cannot pin a thread to core {core}"
+                "cannot pin a thread to core {id}"
             )));
         }
-        Ok(Running {
-            ended,
-            _guard: guard,
-        })
+        Ok(running)
     }
 }
 
@@ -196,7 +227,7 @@ impl Drop for Running {
 }
 
 /// The driver of a shard: see the [module](self).
-async fn drive(ring: Rc<Ring>, ended: Rc<Cell<bool>>) {
+async fn drive(reactor: Rc<Reactor>, ended: Rc<Cell<bool>>) {
     let mut runs = None;
     let mut busy_rounds = 0;
     poll_fn(|cx| {
@@ -207,7 +238,7 @@ async fn drive(ring: Rc<Ring>, ended: Rc<Cell<bool>>) {
         busy_rounds += 1;
         if is_idle || TURN_WANTED.take() || busy_rounds > BUSY_ROUNDS_MAX {
             busy_rounds = 0;
-            enter(&ring, is_idle);
+            enter(&reactor, is_idle);
         }
         cx.waker().wake_by_ref();
         Poll::Pending
@@ -215,27 +246,18 @@ async fn drive(ring: Rc<Ring>, ended: Rc<Cell<bool>>) {
     .await;
 }
 
-fn enter(ring: &Ring, is_idle: bool) {
+fn enter(reactor: &Reactor, is_idle: bool) {
     let wait = match alarm::next_due() {
         _ if !is_idle => Wait::No,
         Some(due) => Wait::Until(due),
         None => Wait::ForOne,
     };
-    if let Err(error) = ring.turn(wait) {
-        tracing::error!(target: "ringlog::io::executor", %error, "io_uring_enter failed: the core retries every millisecond");
+    if let Err(error) = reactor.turn(wait) {
+        tracing::error!(target: "ringlog::io::executor", %error, "cannot wait for the kernel: the core retries every millisecond");
         // Retries at a low rate after an error.
-        std::thread::sleep(Duration::from_millis(1));
+        thread::sleep(Duration::from_millis(1));
     }
     alarm::ring_due();
-}
-
-/// Wakes an executor that sleeps in glommio's own rings although it has tasks to run. That can happen only after an
-/// event in those rings, and they should have none. Otherwise the timer costs nothing, because its first event stays in
-/// the ring unread.
-async fn guard(timer: TimerFd) {
-    // SAFETY: the descriptor is open and its ownership moves into glommio's file.
-    let file = unsafe { BufferedFile::from_raw_fd(timer.into_fd().into_raw_fd()) };
-    while file.read_at(0, 8).await.is_ok() {}
 }
 
 #[cfg(any(test, feature = "testing"))]

@@ -1,20 +1,33 @@
-//! The back end for Linux: glommio runs the tasks of a shard, and the shard sleeps in an io_uring.
+//! The real system. Sockets, files, timers and threads are the same on both [back ends](crate::io::backend), which
+//! differ in three things:
 //!
-//! `clock`, `fs`, `random`, `residency` and `sendfile` use neither, so another back end for Linux can share them.
+//! | | [`uring`] | [`epoll`] |
+//! | --- | --- | --- |
+//! | runs the tasks | glommio | async-executor |
+//! | reports readiness | multishot polls | edge-triggered epoll |
+//! | writes and syncs | the same ring | threads of each data directory |
+//!
+//! [`executor`] hides the first difference, and [`reactor`] the other two.
 
 pub mod alarm;
 pub mod blocking;
 pub mod clock;
 pub mod connect;
 pub mod disk;
+mod epoll;
 pub mod event;
+mod event_fd;
 pub mod executor;
 pub mod fs;
 pub mod listener;
+mod operation;
 pub mod random;
+mod reactor;
 mod readiness;
 pub mod residency;
-pub mod ring;
 mod sendfile;
 pub mod socket;
-mod timer_fd;
+mod threads;
+mod uring;
+
+pub use uring::ring;

@@ -1,4 +1,4 @@
-//! Readiness of a descriptor. The shard's ring reports each change of it.
+//! Readiness of a descriptor. The shard's reactor reports each change of it.
 //!
 //! A watch stays in the kernel until its owner is dropped, and costs nothing while idle. It is edge-triggered: after an
 //! event, the next one comes only with new data. So a task must read everything available before it waits.
@@ -9,9 +9,8 @@ use std::os::fd::RawFd;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
-use io_uring::{opcode, types::Fd};
-
-use super::ring::{self, OpKey, Ring, Sink};
+use super::operation::{Sink, WatchKey};
+use super::reactor::{self, Reactor};
 
 const READABLE: u32 = libc::POLLIN as u32;
 const WRITABLE: u32 = libc::POLLOUT as u32;
@@ -23,10 +22,10 @@ pub(super) struct Readiness {
 }
 
 struct Watch {
-    ring: Rc<Ring>,
+    reactor: Rc<Reactor>,
     fd: RawFd,
     events: u32,
-    key: Cell<Option<OpKey>>,
+    key: Cell<Option<WatchKey>>,
     /// Events that have arrived but were not handled yet.
     told: Cell<u32>,
     /// True if the peer has closed its side, or the connection is broken.
@@ -49,7 +48,7 @@ impl Readiness {
 
     fn new(fd: RawFd, events: u32) -> Readiness {
         let watch = Rc::new(Watch {
-            ring: ring::current(),
+            reactor: reactor::current(),
             fd,
             events,
             key: Cell::new(None),
@@ -102,20 +101,17 @@ impl Drop for Readiness {
         self.watch.dropped.set(true);
         self.watch.waiting.take();
         if let Some(key) = self.watch.key.get() {
-            let removal = opcode::PollRemove::new(key.user_data()).build();
-            self.watch.ring.submit_unwatched(removal);
+            self.watch.reactor.unwatch(self.watch.fd, key);
         }
     }
 }
 
 impl Watch {
     fn arm(self: &Rc<Self>) {
-        let entry = opcode::PollAdd::new(Fd(self.fd), self.events)
-            .multi(true)
-            .build();
-        // SAFETY: the entry points to no memory.
-        let key = unsafe { self.ring.submit(entry, self.clone(), 0) };
-        self.key.set(Some(key));
+        match self.reactor.watch(self.fd, self.events, self.clone()) {
+            Ok(key) => self.key.set(Some(key)),
+            Err(error) => self.failed.set(error.raw_os_error().or(Some(libc::EIO))),
+        }
     }
 
     fn tell(&self, events: u32) {

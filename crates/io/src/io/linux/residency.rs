@@ -9,7 +9,6 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::io::segment_file::SegmentFile;
-use crate::limits::PAGE_BYTES;
 
 /// cachestat(2) of Linux 6.5. Not every libc has it.
 const SYS_CACHESTAT: libc::c_long = 451;
@@ -50,7 +49,9 @@ pub fn is_resident(file: &SegmentFile, position: u64, len: u64) -> bool {
 }
 
 fn pages_of(position: u64, len: u64) -> u64 {
-    (position + len).div_ceil(PAGE_BYTES) - position / PAGE_BYTES
+    // SAFETY: sysconf takes no pointers. Pages have up to 64 KiB on arm64.
+    let page = unsafe { libc::sysconf(libc::_SC_PAGESIZE) }.unsigned_abs();
+    (position + len).div_ceil(page) - position / page
 }
 
 /// The number of cached pages in the range, or `None` if the kernel cannot say.

@@ -1,6 +1,6 @@
 //! A TCP connection on a shard. One task polls both directions on one descriptor.
 //!
-//! System calls for receiving and sending never block. If a socket has no data or no room, the shard's ring reports
+//! System calls for receiving and sending never block. If a socket has no data or no room, the shard's reactor reports
 //! when that changes.
 
 use std::cell::RefCell;
@@ -214,7 +214,7 @@ impl fmt::Debug for Socket {
 }
 
 impl Drop for Socket {
-    /// Shuts the connection down at once. The ring keeps the descriptor open for a moment longer.
+    /// Shuts the connection down at once. A ring keeps the descriptor open for a moment longer.
     fn drop(&mut self) {
         if !self.is_detached {
             // An error means that the peer has already closed the connection.

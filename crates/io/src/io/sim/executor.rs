@@ -15,6 +15,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 
 use super::{clock, random};
+use crate::io::backend::Seat;
 
 /// The longest time that one run of a task takes.
 const RUN_US_MAX: u64 = 20;
@@ -437,6 +438,17 @@ impl<T> ShardThread<T> {
 
 /// Fails: the simulation starts shards with [`start`].
 pub fn spawn_shard<G, F, T>(_core: usize, _name: &str, _factory: G) -> io::Result<ShardThread<T>>
+where
+    G: FnOnce() -> F + Send + 'static,
+    F: Future<Output = T> + 'static,
+    T: Send + 'static,
+{
+    Err(no_threads())
+}
+
+/// Fails, too.
+#[doc(hidden)]
+pub fn spawn_shard_at<G, F, T>(_seat: Seat, _name: &str, _factory: G) -> io::Result<ShardThread<T>>
 where
     G: FnOnce() -> F + Send + 'static,
     F: Future<Output = T> + 'static,

@@ -1,4 +1,4 @@
-//! The back end of the simulation: time, tasks, disks and the network on one thread, all decided by a seed.
+//! The system of the simulation: time, tasks, disks and the network on one thread, all decided by a seed.
 
 pub mod alarm;
 pub mod blocking;

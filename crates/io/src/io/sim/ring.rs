@@ -6,3 +6,7 @@ use std::io;
 pub fn check() -> io::Result<()> {
     Ok(())
 }
+
+pub(crate) fn probe() -> io::Result<bool> {
+    Ok(true)
+}

@@ -454,6 +454,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("Sends records from file to socket with sendfile. auto: only if they are not in memory.");
     string "ringlog.durability" = "fsync", one_of(&["fsync", "write"]),
         in_effect("acks=all waits for fsync (records survive a power cut) or write (records survive a crash of the process).");
+    string "ringlog.io" = "auto", one_of(&["auto", "io_uring", "epoll"]),
+        in_effect("How the broker waits for sockets and disks. auto: io_uring if the host allows it, otherwise epoll.");
     string "ringlog.admin.listener.name",
         in_effect("The listener whose certificate and users protect the admin port. Default: the port is open.");
     string "ringlog.advertise" = "broker", one_of(&["broker", "per-core"]),

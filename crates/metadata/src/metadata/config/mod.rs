@@ -21,6 +21,7 @@ mod dynamic;
 mod group_settings;
 mod group_table;
 pub(super) mod guards;
+mod host;
 mod kerberos;
 mod listener;
 mod not_yet_table;

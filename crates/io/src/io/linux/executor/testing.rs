@@ -1,6 +1,7 @@
-//! Shards for tests.
+//! Shards for tests. `RINGLOG_IO` chooses their back end, as it does for a broker.
 
-use super::{ShardThread, allowed_cores, spawn_shard};
+use super::{ShardThread, allowed_cores, spawn_shard_at};
+use crate::io::backend::{Backend, Seat};
 
 /// Runs a future on a new shard thread, and returns its result.
 pub fn run_on_shard<G, F, T>(factory: G) -> T
@@ -20,5 +21,9 @@ where
     T: Send + 'static,
 {
     let cores = allowed_cores().unwrap();
-    spawn_shard(cores[index % cores.len()], "test", factory).unwrap()
+    let seat = Seat {
+        core: Some(cores[index % cores.len()]),
+        backend: Backend::named(&std::env::var("RINGLOG_IO").unwrap_or_default()),
+    };
+    spawn_shard_at(seat, "test", factory).unwrap()
 }

@@ -64,3 +64,40 @@ fn clients_reads_and_searches_leave_threads_for_the_log() {
         }
     });
 }
+
+#[test]
+fn the_tests_of_this_crate_pass_on_epoll() {
+    if std::env::var("RINGLOG_IO").is_ok_and(|it| it == "epoll") {
+        return assert!(run_on_shard(|| async { epoll::tasks::current().is_some() }));
+    }
+    let mut tests = std::process::Command::new(std::env::current_exe().unwrap());
+    let output = tests.env("RINGLOG_IO", "epoll").output().unwrap();
+    let said = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{said}");
+}
+
+#[test]
+fn blocking_threads_leave_the_core_of_their_shard() {
+    let cores = run_on_shard(|| blocking::run(allowed_cores));
+    assert_eq!(cores.unwrap(), allowed_cores().unwrap());
+}
+
+#[test]
+fn a_detached_task_goes_on_and_can_be_awaited() {
+    run_on_shard(|| async {
+        let runs = Rc::new(Cell::new(0));
+        let start = || {
+            let runs = runs.clone();
+            spawn(async move {
+                yield_to_io().await;
+                runs.replace(runs.get() + 1)
+            })
+        };
+        start().detach();
+        drop(start());
+        let cancelled = start().detach();
+        cancelled.cancel();
+        assert_eq!(start().detach().await, Some(1));
+        assert_eq!((cancelled.await, runs.get()), (None, 2));
+    });
+}

@@ -1,0 +1,194 @@
+//! Threads for work that blocks. They start when all others are busy, so a shard at rest has almost none.
+
+use std::collections::VecDeque;
+use std::io;
+use std::mem::size_of;
+use std::os::unix::thread::JoinHandleExt;
+use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
+use std::thread::{self, Thread};
+use std::time::{Duration, Instant};
+
+/// A thread without work ends after this time, unless it is the last one.
+const IDLE_MAX: Duration = Duration::from_secs(if cfg!(test) { 1 } else { 60 });
+
+pub(super) type Job = Box<dyn FnOnce() + Send>;
+
+/// The shard for which threads work.
+#[derive(Clone)]
+pub(super) struct Employer {
+    name: Arc<str>,
+    /// The cores that the shard could use before it was pinned.
+    cores: libc::cpu_set_t,
+}
+
+impl Employer {
+    /// Call this before the current thread is pinned.
+    pub(super) fn new(name: &str) -> io::Result<Employer> {
+        // SAFETY: all zeros are an empty set, into which the kernel writes at most its size.
+        unsafe {
+            let mut cores: libc::cpu_set_t = std::mem::zeroed();
+            if libc::sched_getaffinity(0, size_of::<libc::cpu_set_t>(), &raw mut cores) != 0 {
+                return Err(io::Error::last_os_error());
+            }
+            let name = name.into();
+            Ok(Employer { name, cores })
+        }
+    }
+
+    /// At most `max` threads for one kind of work, with this value of nice(1).
+    pub(super) fn threads(&self, kind: &str, max: usize, nice: i32) -> Threads {
+        Threads(Arc::new(Shared {
+            name: format!("{}-{kind}", self.name),
+            cores: self.cores,
+            max,
+            nice,
+            queue: Mutex::default(),
+        }))
+    }
+}
+
+/// Runs jobs in the order of their arrival. Dropping it ends the threads after the last job.
+pub(super) struct Threads(Arc<Shared>);
+
+struct Shared {
+    name: String,
+    cores: libc::cpu_set_t,
+    max: usize,
+    nice: i32,
+    queue: Mutex<Queue>,
+}
+
+#[derive(Default)]
+struct Queue {
+    jobs: VecDeque<Job>,
+    threads: usize,
+    /// The last one gets the next job: its caches are warm, and the others can end.
+    idle: Vec<Thread>,
+    is_closed: bool,
+}
+
+impl Threads {
+    pub(super) fn run(&self, job: Job) {
+        let mut queue = self.0.queue();
+        if let Some(idle) = queue.idle.pop() {
+            queue.jobs.push_back(job);
+            drop(queue);
+            return idle.unpark();
+        }
+        if queue.threads < self.0.max {
+            match self.start() {
+                Ok(()) => queue.threads += 1,
+                Err(error) => self.warn(&error),
+            }
+        }
+        if queue.threads == 0 {
+            // An error would take a partition offline until the next start.
+            drop(queue);
+            return job();
+        }
+        queue.jobs.push_back(job);
+    }
+
+    fn start(&self) -> io::Result<()> {
+        let shared = self.0.clone();
+        let builder = thread::Builder::new().name(shared.name.clone());
+        let thread = builder.spawn(move || shared.work())?;
+        // It has inherited the shard's core. If it had to leave that by itself, it would first wait for the shard.
+        // SAFETY: the handle keeps the thread's id valid, and the kernel reads the set. A refusal only costs time.
+        unsafe {
+            let size = size_of::<libc::cpu_set_t>();
+            libc::pthread_setaffinity_np(thread.as_pthread_t() as _, size, &raw const self.0.cores)
+        };
+        Ok(())
+    }
+
+    fn warn(&self, error: &io::Error) {
+        static WARNED: Once = Once::new();
+        WARNED.call_once(|| {
+            tracing::warn!(
+                target: "ringlog::io::executor", %error, thread = self.0.name,
+                "cannot start a thread, so requests may wait longer: raise the limit of processes (ulimit -u, TasksMax= in \
+                 systemd, --pids-limit in docker)"
+            );
+        });
+    }
+}
+
+impl Drop for Threads {
+    fn drop(&mut self) {
+        let mut queue = self.0.queue();
+        queue.is_closed = true;
+        queue.idle.drain(..).for_each(|it| it.unpark());
+    }
+}
+
+impl Shared {
+    fn queue(&self) -> MutexGuard<'_, Queue> {
+        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn work(&self) {
+        if self.nice != 0 {
+            // SAFETY: setpriority takes no pointers. 0 is this thread. A refusal only costs others some time.
+            unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, self.nice) };
+        }
+        let me = thread::current();
+        while let Some(job) = self.next_job(&me) {
+            job();
+        }
+    }
+
+    /// Waits for a job. `None` if the thread is to end.
+    fn next_job(&self, me: &Thread) -> Option<Job> {
+        let (mut queue, mut idle_since) = (self.queue(), None);
+        loop {
+            if let Some(job) = queue.jobs.pop_front() {
+                return Some(job);
+            }
+            let is_last = queue.threads == 1;
+            let idle = idle_since.get_or_insert_with(Instant::now).elapsed();
+            if queue.is_closed || idle >= IDLE_MAX && !is_last {
+                queue.threads -= 1;
+                return None;
+            }
+            queue.idle.push(me.clone());
+            drop(queue);
+            if is_last {
+                thread::park();
+            } else {
+                thread::park_timeout(IDLE_MAX.saturating_sub(idle));
+            }
+            queue = self.queue();
+            queue.idle.retain(|it| it.id() != me.id());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Barrier;
+    use std::sync::mpsc::channel;
+
+    use super::*;
+
+    #[test]
+    fn threads_start_with_the_work_up_to_their_limit_and_end_without_it() {
+        let threads = Employer::new("test").unwrap().threads("x", 3, 0);
+        let count = || threads.0.queue().threads;
+        assert_eq!(count(), 0);
+        // Jobs pass only in threes.
+        let (barrier, (done, ended)) = (Arc::new(Barrier::new(3)), channel());
+        for _ in 0..2 {
+            for _ in 0..9 {
+                let (barrier, done) = (barrier.clone(), done.clone());
+                threads.run(Box::new(move || done.send(barrier.wait()).unwrap()));
+            }
+            assert!(count() <= 3);
+            assert_eq!(ended.iter().take(9).filter(|it| it.is_leader()).count(), 3);
+            while count() > 1 {
+                thread::sleep(Duration::from_millis(20));
+            }
+            assert_eq!(count(), 1);
+        }
+    }
+}
