@@ -1,9 +1,12 @@
 //! The defaults of the limits that clients can use up, and the rules by which principals share them. Each default is a setting.
 //! Those of budgets are for one core. No memory is reserved in advance.
 
-/// The budgets of all cores together may use this part of the host's memory. The rest is for requests, the tails of logs, the
-/// state of producers and the page cache.
+/// The budgets of all cores together may use this part of the host's memory.
 pub(crate) const STATE_MEMORY_DIVISOR: usize = 2;
+
+/// The eighths of that memory for requests, records and the keys of compactions. The last eighth is for the program, the state of
+/// partitions and producers, and the page cache, which also gets all that is not in use.
+pub(crate) const BUFFER_MEMORY_EIGHTHS: u64 = 3;
 
 /// The log warns from this use of a limit on. A single principal is refused at 90%.
 pub(crate) const LIMIT_WARNING_PERCENT: usize = 70;

@@ -5,6 +5,7 @@
 //!
 //! | part | what it owns |
 //! | --- | --- |
+//! | [`buffers`] | the sizes of its memory for requests and records |
 //! | [`hosted`] | one replica: its state machine, and its newest records in memory |
 //! | [`storage`] | open files, the ring and the syncs |
 //! | [`partitions`] | the cluster's state and the hosted replicas; appends and reads |
@@ -24,6 +25,7 @@ pub mod api;
 mod applying;
 mod audit;
 mod balance;
+mod buffers;
 pub mod calls;
 mod census;
 pub(crate) mod certificates;

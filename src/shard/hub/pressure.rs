@@ -5,13 +5,14 @@ use std::collections::VecDeque;
 use std::task::{Context, Poll, Waker};
 
 use crate::base::ShardId;
-use crate::limits::{ORDINARY_REQUEST_BYTES_MAX, SHARD_IN_FLIGHT_BYTES_MAX};
+use crate::limits::ORDINARY_REQUEST_BYTES_MAX;
 use crate::node::calls::Message;
 
 /// The memory of a shard's requests, and the messages that wait for room in the mesh.
 #[derive(Default)]
 pub struct Pressure {
     in_flight_bytes: Cell<usize>,
+    in_flight_bytes_max: usize,
     /// True if a large request has ended since the last check.
     has_freed_much: Cell<bool>,
     deferred: Cell<usize>,
@@ -59,8 +60,9 @@ impl Waiters {
 }
 
 impl Pressure {
-    pub fn new(shards: usize) -> Pressure {
+    pub fn new(shards: usize, in_flight_bytes_max: usize) -> Pressure {
         Pressure {
+            in_flight_bytes_max,
             outboxes: RefCell::new((0..shards).map(|_| Outbox::default()).collect()),
             ..Pressure::default()
         }
@@ -82,7 +84,7 @@ impl Pressure {
 
     /// True if the requests in flight use less than half of their memory limit.
     pub fn is_low(&self) -> bool {
-        self.in_flight_bytes.get() < SHARD_IN_FLIGHT_BYTES_MAX / 2
+        self.in_flight_bytes.get() < self.in_flight_bytes_max / 2
     }
 
     pub(crate) fn take(&self, bytes: usize) {
@@ -135,7 +137,7 @@ impl Pressure {
     }
 
     fn holds_much(&self) -> bool {
-        self.in_flight_bytes.get() > SHARD_IN_FLIGHT_BYTES_MAX
+        self.in_flight_bytes.get() > self.in_flight_bytes_max
     }
 
     fn relax(&self) {
@@ -165,7 +167,7 @@ mod tests {
 
     #[test]
     fn a_message_on_its_way_is_not_overtaken() {
-        let pressure = Pressure::new(2);
+        let pressure = Pressure::new(2, 1000);
         assert!(
             pressure.defer(TO, cancel(1)),
             "the first is for someone to send on"
@@ -184,10 +186,10 @@ mod tests {
 
     #[test]
     fn whoever_polls_often_waits_once() {
-        let pressure = Pressure::new(1);
+        let pressure = Pressure::new(1, 1000);
         let mut cx = Context::from_waker(Waker::noop());
         let mut wait = RoomWait::default();
-        pressure.take(SHARD_IN_FLIGHT_BYTES_MAX + 1);
+        pressure.take(1001);
         for _ in 0..10 {
             assert!(pressure.poll_room(&mut cx, &mut wait, false).is_pending());
         }

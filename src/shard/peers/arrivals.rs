@@ -10,12 +10,10 @@ use std::task::{Context, Poll};
 use crate::base::MonoMs;
 use crate::limits::{
     ARRIVAL_FREE_BYTES, ARRIVAL_STALL_MS, ARRIVAL_TURN_MS_MAX, ORDINARY_REQUEST_BYTES_MAX,
-    SHARD_ARRIVING_BYTES_MAX,
 };
 use crate::shard::peers::pressure::{RoomWait, Waiters};
 
 /// The unfinished requests of a shard.
-#[derive(Default)]
 pub struct Arrivals {
     ordinary: Crowd,
     large: Crowd,
@@ -27,6 +25,7 @@ pub struct Arrivals {
 #[derive(Default)]
 struct Crowd {
     held_bytes: Cell<usize>,
+    held_bytes_max: usize,
     /// The time at which the request got its turn that is read although the limit is reached.
     turn: Cell<Option<MonoMs>>,
     waiting: Waiters,
@@ -44,6 +43,19 @@ pub struct Arrival {
 }
 
 impl Arrivals {
+    /// Ordinary requests may hold this much, and large ones as much again.
+    pub fn new(held_bytes_max: usize) -> Arrivals {
+        let crowd = || Crowd {
+            held_bytes_max,
+            ..Crowd::default()
+        };
+        Arrivals {
+            ordinary: crowd(),
+            large: crowd(),
+            has_freed_much: Cell::default(),
+        }
+    }
+
     /// Ready when more of this request may be received.
     pub fn poll_room(
         &self,
@@ -141,13 +153,14 @@ impl Arrivals {
 
 impl Crowd {
     fn is_high(&self) -> bool {
-        self.held_bytes.get() > SHARD_ARRIVING_BYTES_MAX
+        self.held_bytes.get() > self.held_bytes_max
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::limits::SHARD_ARRIVING_BYTES_MAX;
     use std::task::Waker;
 
     const NOW: MonoMs = MonoMs(50_000);
@@ -171,7 +184,7 @@ mod tests {
 
     #[test]
     fn beyond_the_bound_one_large_request_goes_on_and_small_ones_do() {
-        let arrivals = Arrivals::default();
+        let arrivals = Arrivals::new(SHARD_ARRIVING_BYTES_MAX);
         let [mut first, mut second, mut third] = crowd(&arrivals);
         assert!(may_go_on(&arrivals, &mut first));
         assert!(!may_go_on(&arrivals, &mut second) && !may_go_on(&arrivals, &mut third));
@@ -183,7 +196,7 @@ mod tests {
 
     #[test]
     fn large_requests_do_not_keep_ordinary_ones_waiting() {
-        let arrivals = Arrivals::default();
+        let arrivals = Arrivals::new(SHARD_ARRIVING_BYTES_MAX);
         let [mut first, mut second, _] = crowd(&arrivals);
         assert!(may_go_on(&arrivals, &mut first) && !may_go_on(&arrivals, &mut second));
         let mut ordinary = Arrival::default();
@@ -199,7 +212,7 @@ mod tests {
 
     #[test]
     fn a_turn_ends_with_the_request() {
-        let arrivals = Arrivals::default();
+        let arrivals = Arrivals::new(SHARD_ARRIVING_BYTES_MAX);
         let [mut first, mut second, mut third] = crowd(&arrivals);
         assert!(may_go_on(&arrivals, &mut second));
         arrivals.hold(&mut second, 2 * LARGE);
@@ -213,7 +226,7 @@ mod tests {
 
     #[test]
     fn who_stands_still_is_given_up_only_while_memory_is_short() {
-        let arrivals = Arrivals::default();
+        let arrivals = Arrivals::new(SHARD_ARRIVING_BYTES_MAX);
         let [mut still, mut waiting, mut gone] = crowd(&arrivals);
         assert!(may_go_on(&arrivals, &mut still) && !may_go_on(&arrivals, &mut waiting));
         arrivals.ran_dry(&mut still);
@@ -230,7 +243,7 @@ mod tests {
 
     #[test]
     fn a_turn_is_not_for_ever() {
-        let arrivals = Arrivals::default();
+        let arrivals = Arrivals::new(SHARD_ARRIVING_BYTES_MAX);
         let [mut slow, ..] = crowd(&arrivals);
         assert!(may_go_on(&arrivals, &mut slow));
         arrivals.ran_dry(&mut slow);

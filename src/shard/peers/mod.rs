@@ -21,6 +21,7 @@ use crate::io::timer::TaskBell;
 use crate::limits::{REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS};
 use crate::node::audit::Audit;
 use crate::quota::ConnectionCounts;
+use crate::shard::buffers::Buffers;
 use crate::shard::certificates::Certificates;
 use crate::shard::start::ShardStart;
 use crate::telemetry::Telemetry;
@@ -52,7 +53,7 @@ pub struct Clients {
 
 impl Clients {
     pub fn new(start: &ShardStart) -> Clients {
-        let shards = start.shards;
+        let (shards, buffers) = (start.shards, Buffers::of_shard(start.shards));
         let slots = start
             .image
             .settings()
@@ -70,8 +71,8 @@ impl Clients {
             admission: admission::Admission::new(start.connection_counts.clone()),
             sessions: RefCell::new(sessions),
             fetch_rules: Cell::default(),
-            pressure: Rc::new(pressure::Pressure::new(shards)),
-            arrivals: Default::default(),
+            pressure: Rc::new(pressure::Pressure::new(shards, buffers.in_flight_bytes)),
+            arrivals: arrivals::Arrivals::new(buffers.arriving_bytes),
             refusals: RefCell::default(),
             quotas: quotas::Quotas::new(start.quota_buckets.clone()),
             telemetry: start.telemetry.clone(),

@@ -36,7 +36,8 @@ use crate::io::chunk::ChunkPool;
 use crate::io::disk::DiskRing;
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::TaskBell;
-use crate::limits::{DISK_RING_ENTRIES, TAIL_POOL_BYTES_MAX};
+use crate::limits::DISK_RING_ENTRIES;
+use crate::shard::buffers::Buffers;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::metrics::Metrics;
@@ -75,12 +76,13 @@ impl Storage {
             .map(|it| journal::Journal::new(start, it));
         let journals: Vec<_> = journals.collect();
         let journal_files = journal::Journal::files_max(start) * journals.len();
+        let buffers = Buffers::of_shard(start.shards);
         Rc::new(Storage {
             metrics,
             dirty: RefCell::default(),
             dirty_bell: TaskBell::default(),
             files: open_files::OpenFiles::new(start.descriptors.segment_files - journal_files),
-            pool: ChunkPool::new(TAIL_POOL_BYTES_MAX),
+            pool: ChunkPool::new(buffers.tail_pool_bytes),
             disk: DiskRing::new(DISK_RING_ENTRIES),
             disk_ops: Default::default(),
             syncs: Default::default(),
@@ -93,7 +95,7 @@ impl Storage {
             leaving: Default::default(),
             epoch_files: Default::default(),
             recovery_points: Default::default(),
-            unwritten: Default::default(),
+            unwritten: unwritten::Unwritten::new(buffers.unwritten_bytes),
             acks: Default::default(),
             watchers: Default::default(),
             unfit: RefCell::default(),
