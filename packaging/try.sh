@@ -94,7 +94,7 @@ try_tar() {
         round_trip other "qemu-$other" "$work/$other/ringlog"
         "qemu-$other" "$work/$other/ringlog" health > /dev/null
         # qemu has no io_uring.
-        says io_uring timeout 30 "qemu-$other" "$work/$other/ringlog" --data-dir "$work/none" --listen 127.0.0.1:0
+        says 'uses epoll' "qemu-$other" "$work/$other/ringlog" check --data-dir "$work/none" --listen 127.0.0.1:0 --admin 127.0.0.1:0
     done
     stop_broker
     says 'not ready' "$ringlog" health
@@ -184,9 +184,11 @@ try_image() {
     local run=("${podman[@]}" run --ulimit "nofile=$(ulimit -Hn)" --ulimit nproc=4096 --network slirp4netns)
     "$ringlog" generate seccomp > "$work/seccomp.json"
 
-    # Like Docker's own profile.
-    jq '.syscalls |= map(select(.names | index("io_uring_setup") | not))' "$work/seccomp.json" > "$work/refusing.json"
-    says 'ringlog generate seccomp' "${run[@]}" --rm --security-opt "seccomp=$work/refusing.json" "$image"
+    "${run[@]}" --detach --name plain --publish 9092:9092 --publish 9644:9644 "$image" > /dev/null
+    eventually "${podman[@]}" healthcheck run plain
+    round_trip plain "$ringlog"
+    says 'using epoll' "${podman[@]}" logs plain
+    "${podman[@]}" rm --force plain > /dev/null
 
     "${run[@]}" --detach --name broker --security-opt "seccomp=$work/seccomp.json" --read-only --cap-drop ALL \
         --publish 9092:9092 --publish 9644:9644 --env KAFKA_NUM_PARTITIONS=1 "$image" > /dev/null
@@ -222,6 +224,7 @@ try_chart() {
         helm template trial "${chart[0]}" --set "$values" > "$work/objects.yaml"
         kubernetes-validate --strict --quiet "$work/objects.yaml"
     done
+    says 'cpu: "500m"' helm template trial "${chart[0]}" --set cores=500m
     says 'need KRaft controllers' helm template trial "${chart[0]}" --set brokers=2
     says log.retention.ms=604800000 helm template trial "${chart[0]}" --values <(echo 'settings: {log.retention.ms: 604800000}')
 }

@@ -23,7 +23,7 @@ services:
     volumes:
       - ringlog:/var/lib/ringlog
     security_opt:
-      # Docker's own profile refuses io_uring.
+      # Optional. Docker's own profile refuses io_uring, so the broker would use epoll.
       - seccomp=./seccomp.json
       - no-new-privileges:true
     cap_drop: [ALL]

@@ -16,7 +16,8 @@ brokers: 1
 # The node.id of the first broker. The ids must differ from those of the controllers and of other brokers.
 firstNodeId: 1
 
-# The cores of each broker, and its CPU request. They are its own only with the kubelet's static CPU manager.
+# The CPU request and limit of each broker, as in 2, 1.5 or 500m. It gets a shard for each core that this begins. The cores are its
+# own only if the number is whole and the kubelet has the static CPU manager.
 cores: 2
 # The limit includes the page cache, which serves consumers that lag.
 memory: 2Gi
@@ -26,10 +27,10 @@ storage:
   # Prefer local disks with ext4 or XFS. On a network volume, each fdatasync takes a network round trip.
   className: ""
 
-# The default profiles of containerd and CRI-O refuse io_uring. Copy seccomp.json to /var/lib/kubelet/seccomp/ringlog.json on
-# each node, or set the type to Unconfined.
+# The default profiles of containerd and CRI-O refuse io_uring, so the broker uses epoll, with a little more CPU time. For io_uring,
+# copy seccomp.json to /var/lib/kubelet/seccomp/ringlog.json on each node, and set the type to Localhost.
 seccomp:
-  type: Localhost
+  type: RuntimeDefault
   localhostProfile: ringlog.json
 
 # The listener on port 9092. With SSL, SASL_PLAINTEXT or SASL_SSL, add the settings that it needs. Connections to

@@ -66,7 +66,8 @@ spec:
             - name: RINGLOG_NODE_ID
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } }
             - name: RINGLOG_CORES
-              value: {{ int .Values.cores | quote }}
+              # The kubelet rounds it up.
+              valueFrom: { resourceFieldRef: { resource: limits.cpu } }
             # With this prefix, a variable RINGLOG_ADVERTISED_LISTENERS overrides it.
             - name: KAFKA_ADVERTISED_LISTENERS
               value: {{ .Values.protocol }}://$(POD_NAME).{{ include "ringlog.domain" . }}:9092
@@ -88,8 +89,8 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           resources:
-            requests: { cpu: {{ int .Values.cores | quote }}, memory: {{ .Values.memory | quote }} }
-            limits: { cpu: {{ int .Values.cores | quote }}, memory: {{ .Values.memory | quote }} }
+            requests: { cpu: {{ .Values.cores | quote }}, memory: {{ .Values.memory | quote }} }
+            limits: { cpu: {{ .Values.cores | quote }}, memory: {{ .Values.memory | quote }} }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
