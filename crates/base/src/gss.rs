@@ -14,3 +14,6 @@ pub trait Initiator: Context {
     /// Takes the server's token, which is empty at first. Returns the next one, and true once the context is complete.
     fn advance(&mut self, token: &[u8]) -> Result<(Vec<u8>, bool), String>;
 }
+
+/// Stands before the name of a ticket cache where a keytab is expected. Without a name, it is the user's default cache.
+pub const TICKETS: &str = "TICKETS:";

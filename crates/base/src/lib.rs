@@ -9,6 +9,8 @@ mod ids;
 pub mod limits;
 mod log_limit;
 mod read_at;
+#[doc(hidden)]
+pub mod readings;
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]
 pub mod testing;

@@ -10,6 +10,7 @@ use super::client::Account;
 use super::oauth::exchange::{bearer, opening};
 use super::scram::Hash;
 use super::{Mechanism, Passwords, Secret, is_equal_secret, plain};
+use crate::base::readings;
 use crate::limits::SCRAM_ITERATIONS_MIN;
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 
@@ -70,7 +71,7 @@ impl Basic {
     /// True if this is a user of PLAIN with the right password.
     pub fn is_among(&self, users: &Passwords) -> bool {
         let message = format!("\0{}\0{}", self.user, self.password.0);
-        plain::check(message.as_bytes(), users).is_ok()
+        plain::check(message.as_bytes(), users).is_ok_and(|user| user == self.user)
     }
 
     /// True if the password is that of the user's SCRAM credential. This is slow on purpose. For an unknown user, it takes
@@ -86,10 +87,13 @@ impl Basic {
             None => (&b""[..], SCRAM_ITERATIONS_MIN),
         };
         let rounds = NonZeroU32::new(iterations.unsigned_abs()).unwrap_or(NonZeroU32::MIN);
-        let salted = hash.salted_password(&self.password.0, salt, rounds);
-        let derived = hash.credential(&self.user, salt, iterations, &salted);
         let stored = own.map_or(&[][..], |own| &own.stored_key);
-        is_equal_secret(&derived.stored_key, stored)
+        let fits = |password: &str| {
+            let salted = hash.salted_password(password, salt, rounds);
+            let derived = hash.credential(&self.user, salt, iterations, &salted);
+            is_equal_secret(&derived.stored_key, stored)
+        };
+        fits(&self.password.0) || readings::other(&self.password.0).is_some_and(|it| fits(&it))
     }
 }
 

@@ -1,6 +1,21 @@
 //! The setting `sasl.jaas.config`: `org...PlainLoginModule required username="admin" user_alice="secret";`.
 
+mod file;
+
 use std::collections::BTreeMap;
+
+#[doc(hidden)]
+pub use file::{File, fuzz_jaas};
+
+#[doc(hidden)]
+pub const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
+#[doc(hidden)]
+pub const SCRAM_MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule";
+#[doc(hidden)]
+pub const OAUTH_MODULE: &str =
+    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
+#[doc(hidden)]
+pub const KERBEROS_MODULE: &str = "com.sun.security.auth.module.Krb5LoginModule";
 
 /// The entry of a login module.
 #[derive(Clone, PartialEq, Eq)]
@@ -13,38 +28,54 @@ pub struct Entry {
 impl Entry {
     /// Parses the only entry of a setting. Errors name no value, because values are secrets.
     pub fn parse(text: &str) -> Result<Entry, &'static str> {
-        let mut words = Words::of(text)
-            .collect::<Option<Vec<_>>>()
-            .ok_or("a quote is missing")?
-            .into_iter();
-        let mut next = || words.next();
-        let module = next()
-            .filter(|word| *word != Word::End)
-            .ok_or("it is empty")?;
-        let Word::Text(module) = module else {
-            return Err("it must begin with the class of a login module");
+        let mut words = Words::of(text);
+        let entry = match words.next()? {
+            None | Some(Word::End) => return Err("it is empty"),
+            Some(Word::Text(module)) => Entry::read(module, &mut words)?,
+            Some(_) => return Err("it must begin with the class of a login module"),
         };
+        match words.next()? {
+            None => Ok(entry),
+            Some(_) => Err("it must have only one login module"),
+        }
+    }
+
+    /// Reads the words after the class, up to the semicolon.
+    fn read(module: String, words: &mut Words<'_>) -> Result<Entry, &'static str> {
         let flags = ["required", "requisite", "sufficient", "optional"];
-        match next() {
+        match words.next()? {
             Some(Word::Text(flag)) if flags.contains(&flag.to_ascii_lowercase().as_str()) => {}
             _ => return Err("the word 'required' must follow the login module"),
         }
         let mut options = BTreeMap::new();
         loop {
-            let name = match next() {
+            let name = match words.next()? {
                 Some(Word::Text(name)) => name,
-                Some(Word::End) => break,
-                _ => return Err("it must end with a semicolon"),
+                Some(Word::End) => return Ok(Entry { module, options }),
+                _ => return Err("the options of a login module must end with a semicolon"),
             };
-            match (next(), next()) {
+            match (words.next()?, words.next()?) {
                 (Some(Word::Equals), Some(Word::Text(value))) => options.insert(name, value),
                 _ => return Err("options are written name=\"value\""),
             };
         }
-        match next() {
-            None => Ok(Entry { module, options }),
-            Some(_) => Err("it must have only one login module"),
-        }
+    }
+
+    /// The entry as a value of `sasl.jaas.config`.
+    #[doc(hidden)]
+    pub fn to_setting(&self) -> String {
+        let quoted =
+            |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
+        let option =
+            |(name, value): (&String, &String)| format!(" {}={}", quoted(name), quoted(value));
+        let options: String = self.options.iter().map(option).collect();
+        format!("{} required{options};", quoted(&self.module))
+    }
+
+    /// True if the class has the same name as `module`, in any package.
+    #[doc(hidden)]
+    pub fn is(&self, module: &str) -> bool {
+        self.module.rsplit('.').next() == module.rsplit('.').next()
     }
 
     /// The passwords of users, in the options `user_NAME`.
@@ -62,16 +93,20 @@ enum Word {
     Text(String),
     Equals,
     End,
+    /// The braces of a section in a file.
+    Open,
+    Close,
 }
 
-/// The words of a text, without its comments. A word is `None` if its closing quote is missing.
+/// The words of a text, without its comments.
 ///
 /// Comments are those of Java's `StreamTokenizer`: `/* ... */`, and from any other slash to the end of the line. Unlike in
-/// Kafka, a path or a URL needs no quotes.
+/// Kafka, a path or a URL needs no quotes, and `#` begins a comment in a file.
 struct Words<'a> {
     rest: &'a str,
     /// True after an equals sign.
     is_at_value: bool,
+    is_file: bool,
 }
 
 impl Words<'_> {
@@ -79,6 +114,7 @@ impl Words<'_> {
         Words {
             rest: text,
             is_at_value: false,
+            is_file: false,
         }
     }
 
@@ -87,7 +123,9 @@ impl Words<'_> {
             let text = self.rest.trim_start();
             self.rest = if let Some(comment) = text.strip_prefix("/*") {
                 comment.split_once("*/").map_or("", |(_, rest)| rest)
-            } else if text.starts_with(if self.is_at_value { "//" } else { "/" }) {
+            } else if text.starts_with(if self.is_at_value { "//" } else { "/" })
+                || (self.is_file && !self.is_at_value && text.starts_with('#'))
+            {
                 text.split_once(['\n', '\r']).map_or("", |(_, rest)| rest)
             } else {
                 self.rest = text;
@@ -95,62 +133,79 @@ impl Words<'_> {
             };
         }
     }
-}
 
-impl Iterator for Words<'_> {
-    type Item = Option<Word>;
-
-    fn next(&mut self) -> Option<Option<Word>> {
+    fn next(&mut self) -> Result<Option<Word>, &'static str> {
         self.skip_comments();
-        let first = self.rest.chars().next()?;
+        let Some(first) = self.rest.chars().next() else {
+            return Ok(None);
+        };
         let after = &self.rest[first.len_utf8()..];
         let (word, rest) = match first {
-            '=' => (Some(Word::Equals), after),
-            ';' => (Some(Word::End), after),
-            '"' | '\'' => match quoted(after, first) {
-                Some((text, rest)) => (Some(Word::Text(text)), rest),
-                None => (None, ""),
-            },
+            '=' => (Word::Equals, after),
+            ';' => (Word::End, after),
+            '{' if self.is_file => (Word::Open, after),
+            '}' if self.is_file => (Word::Close, after),
+            '"' | '\'' => {
+                let found = quoted(after, first, self.is_file);
+                let (text, rest) = found.ok_or("a quote is missing")?;
+                (Word::Text(text), rest)
+            }
             _ => {
-                let (text, rest) = self.rest.split_at(bare_len(self.rest));
-                (Some(Word::Text(text.to_owned())), rest)
+                let marks = if self.is_file { "=;\"'{}" } else { "=;\"'" };
+                let (text, rest) = self.rest.split_at(bare_len(self.rest, marks));
+                (Word::Text(text.to_owned()), rest)
             }
         };
         (self.rest, self.is_at_value) = (rest, first == '=');
-        Some(word)
+        Ok(Some(word))
     }
 }
 
-/// The length of a word without quotes. A comment ends it only if it is a word for Java, too.
-fn bare_len(text: &str) -> usize {
-    let len_while = |is_part: fn(char) -> bool| text.find(|c| !is_part(c)).unwrap_or(text.len());
-    let for_java = len_while(|c| c.is_alphanumeric() || "-_$.".contains(c));
-    match ["//", "/*"]
-        .iter()
-        .any(|it| text[for_java..].starts_with(it))
-    {
-        true => for_java,
-        false => len_while(|c| !c.is_whitespace() && !"=;\"'".contains(c)),
-    }
+/// The length of a word without quotes, up to a blank or one of the marks. A comment ends it only if it is a word for Java, too.
+fn bare_len(text: &str, marks: &str) -> usize {
+    let for_java = text.find(|c: char| !c.is_alphanumeric() && !"-_$.".contains(c));
+    let has_comment = |len: &usize| ["//", "/*"].iter().any(|it| text[*len..].starts_with(it));
+    let whole = || text.find(|c: char| c.is_whitespace() || marks.contains(c));
+    let len = for_java.filter(has_comment).or_else(whole);
+    len.unwrap_or(text.len())
 }
 
-/// The text up to the closing quote, and the rest after it. A backslash takes the next letter as it is.
-fn quoted(text: &str, quote: char) -> Option<(String, &str)> {
+/// The text up to the closing quote, and the rest after it. In a file, the end of the line closes it, too, as in Java.
+fn quoted(mut rest: &str, quote: char, is_file: bool) -> Option<(String, &str)> {
     let mut value = String::new();
-    let mut letters = text.char_indices();
-    while let Some((at, letter)) = letters.next() {
-        match letter {
-            '\\' => match letters.next()?.1 {
-                'n' => value.push('\n'),
-                't' => value.push('\t'),
-                'r' => value.push('\r'),
-                other => value.push(other),
-            },
-            end if end == quote => return Some((value, &text[at + quote.len_utf8()..])),
-            letter => value.push(letter),
-        }
+    loop {
+        let mut letters = rest.chars();
+        let (letter, after) = match letters.next()? {
+            '\\' => escape(letters.as_str())?,
+            end if end == quote || (is_file && end == '\n') => {
+                return Some((value, letters.as_str()));
+            }
+            letter => (letter, letters.as_str()),
+        };
+        value.push(letter);
+        rest = after;
     }
-    None
+}
+
+/// The letter that the text after a backslash stands for, and the rest. The escapes are those of C, up to `\377`.
+fn escape(text: &str) -> Option<(char, &str)> {
+    let first = text.chars().next()?;
+    let octal = text.bytes().take_while(|it| (b'0'..=b'7').contains(it));
+    let digits = octal.take(if first <= '3' { 3 } else { 2 }).count();
+    if let Ok(code) = u8::from_str_radix(&text[..digits], 8) {
+        return Some((code.into(), &text[digits..]));
+    }
+    let letter = match first {
+        'a' => '\x07',
+        'b' => '\x08',
+        'f' => '\x0c',
+        'n' => '\n',
+        'r' => '\r',
+        't' => '\t',
+        'v' => '\x0b',
+        other => other,
+    };
+    Some((letter, &text[first.len_utf8()..]))
 }
 
 #[cfg(test)]

@@ -1,0 +1,131 @@
+//! The file that Java reads with `-Djava.security.auth.login.config`: `KafkaServer { entry; entry; };`.
+
+use std::collections::BTreeMap;
+
+use super::{Entry, Word, Words};
+
+/// The sections of a file, by name. Each has login modules in their written order.
+pub struct File(BTreeMap<String, Vec<Entry>>);
+
+impl File {
+    /// Parses a file. An error has the line, counted from 1, and names no value.
+    pub fn parse(text: &str) -> Result<File, (usize, &'static str)> {
+        let mut words = Words {
+            is_file: true,
+            ..Words::of(text)
+        };
+        File::read(&mut words).map_err(|why| {
+            let before = text[..text.len() - words.rest.len()].trim_end();
+            (before.matches('\n').count() + 1, why)
+        })
+    }
+
+    /// As in Java, an empty section counts as missing.
+    pub fn section(&self, name: &str) -> Option<&[Entry]> {
+        let entries = self.0.get(name)?;
+        (!entries.is_empty()).then_some(entries)
+    }
+
+    fn read(words: &mut Words<'_>) -> Result<File, &'static str> {
+        let mut sections = BTreeMap::new();
+        while let Some(first) = words.next()? {
+            if first == Word::End {
+                continue;
+            }
+            let (Word::Text(name), Some(Word::Open)) = (first, words.next()?) else {
+                return Err("a section must begin with its name and a brace, as in KafkaServer {");
+            };
+            if sections.contains_key(&name) {
+                return Err("an earlier section has the same name: remove one of them");
+            }
+            let mut entries = Vec::new();
+            loop {
+                match words.next()? {
+                    Some(Word::Text(module)) => entries.push(Entry::read(module, words)?),
+                    Some(Word::Close) => break,
+                    _ => return Err("expected a login module, or }; at the end of the section"),
+                }
+            }
+            sections.insert(name, entries);
+        }
+        Ok(File(sections))
+    }
+}
+
+/// Fuzz entry: no text causes a panic, and each entry reads the same after it is written as a setting.
+pub fn fuzz_jaas(bytes: &[u8]) {
+    let text = String::from_utf8_lossy(bytes);
+    let sections = File::parse(&text).map(|file| file.0).unwrap_or_default();
+    for entry in sections.into_values().flatten().chain(Entry::parse(&text)) {
+        assert!(Entry::parse(&entry.to_setting()) == Ok(entry));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::testing::Random;
+
+    const FILE: &str = r#"/* The users
+        of all listeners. */
+        KafkaServer {
+            a.Scram required username="one" password='\101\b\477'; // the broker
+            a.Plain Sufficient
+              // user_old="gone"
+              # user_older="gone"
+              "user_b@c"="{x};#" user_d=bare
+              user_e="no closing quote
+            ;
+        };
+        out-1.KafkaServer{a.Krb5 optional useKeyTab=true;};
+        Client { };
+    "#;
+
+    #[test]
+    fn sections_have_modules_in_their_order() {
+        let file = File::parse(FILE).ok().unwrap();
+        let [scram, plain] = file.section("KafkaServer").unwrap() else {
+            panic!("two modules");
+        };
+        assert_eq!(scram.options["password"], "A\x08'7");
+        let users = [("b@c", "{x};#"), ("d", "bare"), ("e", "no closing quote")];
+        let users = users.map(|(name, password)| (name.to_owned(), password.to_owned()));
+        assert_eq!(plain.users(), users.into());
+        assert_eq!(
+            file.section("out-1.KafkaServer").unwrap()[0].module,
+            "a.Krb5"
+        );
+        assert!(file.section("Client").is_none() && file.section("kafkaserver").is_none());
+    }
+
+    #[test]
+    fn errors_have_their_line() {
+        for (text, line, part) in [
+            ("a.B required;", 1, "a section must begin"),
+            ("A {\n a.B required\n x=\"y\"\n};", 4, "semicolon"),
+            ("A {\n a.B required;\n\n", 2, "end of the section"),
+            ("A {\n a.B x=y;\n};", 2, "'required'"),
+            ("A { a.B required; };\nA { a.C required; };", 2, "same name"),
+        ] {
+            let (found, why) = File::parse(text).err().unwrap();
+            assert!(
+                found == line && why.contains(part),
+                "{text}: {found}: {why}"
+            );
+        }
+    }
+
+    #[test]
+    fn damaged_files_do_no_harm() {
+        const MARKS: &[u8] = b"\"'\\{};=/*#\n 7\xc3";
+        let mut random = Random(1);
+        for _ in 0..3000 {
+            let mut bytes = FILE.as_bytes().to_vec();
+            for _ in 0..random.below(4) {
+                bytes[random.below(FILE.len())] = MARKS[random.below(MARKS.len())];
+            }
+            fuzz_jaas(&bytes);
+            fuzz_jaas(&bytes[random.below(FILE.len())..]);
+        }
+    }
+}
