@@ -307,12 +307,12 @@ fn mistakes_in_the_configuration_are_said_with_line_and_nearest_name() {
     }
     let table: [(&str, &[&str]); 6] = [
         (
-            "num.partitions=3\nnum.partition=3\n",
-            &["server.properties", "2", "num.partitions"],
+            "num.partitions=3\nringlog.durabilty=write\n",
+            &["server.properties", "2", "ringlog.durability"],
         ),
         (
-            "\n# a comment\nlog.retention.hour=1\n",
-            &["server.properties", "3", "log.retention.hours"],
+            "\n# a comment\nssl.client.aut=required\n",
+            &["server.properties", "3", "ssl.client.auth"],
         ),
         (
             "num.partitions=many\n",

@@ -201,3 +201,15 @@ pub const INPUT_WITHOUT_LINE_FEED_BYTES_MAX: usize = 4 << 20;
 /// The different remarks about its input. Each line could have fields with new names.
 #[doc(hidden)]
 pub const INPUT_NOTES_MAX: usize = 100;
+
+/// The references to `config.providers` in one file, and the bytes of all their values. Real files have one for each password or
+/// certificate. Each reference may read a file.
+#[doc(hidden)]
+pub const PROVIDED_REFERENCES_MAX: usize = 10_000;
+#[doc(hidden)]
+pub const PROVIDED_BYTES_MAX: usize = 64 << 20;
+
+/// The accounts for which a process remembers that their password needs its other reading. A broker has two, and the console one
+/// for each visitor with such a password.
+#[doc(hidden)]
+pub const REREAD_ACCOUNTS_MAX: usize = 256;

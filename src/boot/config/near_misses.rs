@@ -1,49 +1,13 @@
 //! Finds names that ask for a protection, but are not its setting.
 //!
-//! An unknown name in the file stops the start. Variables and names with the prefix of a listener do not, because other programs
-//! have their own. A mistake in one of those must not leave the broker open.
+//! These are variables, and names with the prefix of a listener. The parser of the settings finds other names in the file.
 
 use super::Given;
 use crate::boot::environment::Variable;
 use crate::metadata::config::security_protocol;
+use crate::metadata::config::unknown::{PROTECTIONS, near_miss, resembles};
 
 const OF_LISTENER: &str = "listener.name.";
-
-/// Says whether a value asks for the protection. It keeps similar variables of other programs apart.
-type Asks = fn(&str) -> bool;
-
-/// The settings without which the broker would start, and protect less.
-const PROTECTIONS: [(&str, Asks); 14] = [
-    ("allow.everyone.if.no.acl.found", |it| {
-        !it.eq_ignore_ascii_case("true")
-    }),
-    ("alter.config.policy.class.name", is_plug_in),
-    ("authorizer.class.name", |it| it.contains('.')),
-    ("client.quota.callback.class", is_plug_in),
-    // Without its voters, each node would be a cluster of its own.
-    ("controller.quorum.voters", |it| !it.is_empty()),
-    ("create.topic.policy.class.name", is_plug_in),
-    ("listener.security.protocol.map", names_protection),
-    ("listeners", names_protection),
-    ("principal.builder.class", is_plug_in),
-    ("ringlog.admin.listener.name", |it| !it.is_empty()),
-    ("ringlog.audit.file", |it| it.contains('/')),
-    ("ssl.client.auth", |it| {
-        ["required", "true"]
-            .iter()
-            .any(|on| it.eq_ignore_ascii_case(on))
-    }),
-    ("ssl.engine.factory.class", is_plug_in),
-    ("super.users", |it| !it.is_empty()),
-];
-
-fn is_plug_in(value: &str) -> bool {
-    value.contains('.') && !value.starts_with("org.apache.kafka.")
-}
-
-fn names_protection(value: &str) -> bool {
-    value.contains("SSL") || value.contains("SASL")
-}
 
 /// The errors for such names. None is needed if the right setting asks for the protection, too.
 pub(super) fn find(given: &[Given], ignored: &[Variable]) -> Vec<String> {
@@ -52,13 +16,13 @@ pub(super) fn find(given: &[Given], ignored: &[Variable]) -> Vec<String> {
             Some(name) => meant_for_listener(given, &name, &it.value),
             None => meant_for_all(given, &it.setting, &it.value),
         };
-        Some(error(&it.variable, &meant?))
+        Some(near_miss(&it.variable, &meant?))
     };
     let of_listener = |it: &Given| {
         // The right name may ask in vain, because a later line replaces it.
         let meant = meant_for_listener(given, &it.name, it.value.trim());
         let meant = meant.filter(|meant| *meant != it.name)?;
-        Some(format!("{}: {}", it.place, error(&it.name, &meant)))
+        Some(format!("{}: {}", it.place, near_miss(&it.name, &meant)))
     };
     let of_variables = ignored.iter().filter_map(of_variable);
     of_variables
@@ -115,21 +79,6 @@ fn meant_for_listener(given: &[Given], name: &str, text: &str) -> Option<String>
         own => own,
     };
     (!asks(in_effect)).then_some(meant)
-}
-
-/// True if a name differs from a setting in a few letters, continues it, or lacks only the last of three or more words.
-fn resembles(name: &str, setting: &str) -> bool {
-    let [name, setting] = [name, setting].map(|it| it.trim_start_matches("ringlog."));
-    let shortened = setting.rsplit_once('.').map(|(start, _)| start);
-    strsim::damerau_levenshtein(name, setting) <= setting.len() / 4
-        || name.starts_with(setting)
-        || name.contains('.') && shortened == Some(name)
-}
-
-fn error(name: &str, meant: &str) -> String {
-    format!(
-        "{name} asks for a protection, but has no effect under this name: set {meant}, or remove it"
-    )
 }
 
 #[cfg(test)]

@@ -5,17 +5,16 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::authorizer::{self, OF_AUTHORIZER};
-use super::broker_table::run_time_config_def;
 use super::connections;
-use super::def::{ConfigDef, ConfigProblem, Status, Value, stray_line};
+use super::def::{ConfigDef, ConfigProblem, Status, Value};
 use super::dynamic::DynamicConfigs;
 use super::guards;
 use super::listener::{self, Listener};
-use super::not_yet_table::{GONE, PREFIXES};
 use super::peers::{self, Peers};
 use super::security::OF_LISTENER;
 use super::security::{self, ListenerSecurity};
-use super::topic_table::{TOPIC_CONFIGS, Unit, synonyms};
+use super::topic_table::{TOPIC_CONFIGS, Unit};
+use super::unknown::{self, setting_def};
 use super::values::{Values, all_defs};
 use crate::access::Authorizer;
 use crate::base::{CollectMap, NodeId};
@@ -287,10 +286,12 @@ impl BrokerConfig {
     }
 
     fn typed(v: Values, given: BTreeMap<&'static str, String>) -> Result<BrokerConfig, String> {
+        // The file of a controller has no listener for clients, which is not its fault.
+        let is_controller = v.is_controller()?;
         let (listeners, advertised_listeners) = v.listeners()?;
         Ok(BrokerConfig {
             node_id: v.node_id()?,
-            is_controller: v.is_controller()?,
+            is_controller,
             broker_rack: v.text("broker.rack"),
             listeners,
             advertised_listeners,
@@ -483,13 +484,18 @@ struct Given {
 impl Given {
     fn read(pairs: &[(&str, &str)]) -> Given {
         let mut given = Given::default();
-        for (pair, (name, text)) in pairs.iter().enumerate() {
-            match broker_config_def(name) {
-                Some(def) => given.known(pair, def, text),
-                None => given.unknown(pair, name),
+        let last: BTreeMap<&str, usize> = pairs.iter().map(|it| it.0).zip(0..).collect();
+        let value = |name: &str| Some(pairs[*last.get(name)?].1);
+        // As in Java, a later line replaces an earlier one before anything checks it.
+        for (pair, (name, text)) in pairs.iter().enumerate().filter(|it| last[it.1.0] == it.0) {
+            match (broker_config_def(name), unknown::judge(name, text, value)) {
+                (Some(def), _) => given.known(pair, def, text),
+                (None, Some(Ok(warning))) => given.warn(pair, Some(warning)),
+                (None, Some(Err(why))) => given.problems.push(ConfigProblem::at(pair, why)),
+                (None, None) if has_effect(name) => {}
+                (None, None) => given.warn(pair, None),
             }
-            let is_last = |_: &String| pairs[pair + 1..].iter().all(|later| later.0 != *name);
-            if let Some(why) = guards::refusal(name, text).filter(is_last) {
+            if let Some(why) = guards::refusal(name, text) {
                 let message = format!("{why}. Remove the setting, or keep Kafka on this node");
                 given.problems.push(ConfigProblem::at(pair, message));
             }
@@ -540,50 +546,14 @@ impl Given {
         }
     }
 
-    fn unknown(&mut self, pair: usize, name: &str) {
-        let of_listener = security::without_prefixes(name).and_then(broker_config_def);
-        if of_listener.is_some_and(|def| def.status == Status::InEffect)
-            || OF_AUTHORIZER.contains(&name)
-        {
-            return;
-        }
-        if GONE.contains(&name)
-            || run_time_config_def(name).is_some()
-            || PREFIXES.iter().any(|p| name.starts_with(p))
-        {
-            self.warn(pair, None);
-        } else {
-            let message = match nearest(name) {
-                Some(near) => format!("Unknown setting {name}: did you mean {near}?"),
-                None => stray_line(name).unwrap_or_else(|| format!("Unknown setting {name}")),
-            };
-            self.problems.push(ConfigProblem::at(pair, message));
-        }
-    }
-
     fn warn(&mut self, pair: usize, instead: Option<String>) {
         self.warnings.push(ConfigWarning { pair, instead });
     }
 }
 
-/// The error for a name that is not a setting of brokers.
-pub fn unknown_setting(name: &str) -> Option<String> {
-    if broker_config_def(name).is_some() {
-        return None;
-    }
-    let problem = Given::read(&[(name, "")]).problems.pop()?;
-    Some(problem.message)
-}
-
-/// The known name that `name` probably stands for: one that differs in a few letters, or the broker's name of a topic
-/// setting.
-fn nearest(name: &str) -> Option<&'static str> {
-    if let Some((broker_name, _)) = synonyms(name).first() {
-        return Some(broker_name);
-    }
-    let distance = |def: &ConfigDef| strsim::damerau_levenshtein(def.name, name);
-    // A comparison takes time and memory for each pair of letters, and visitors of the console choose names.
-    let alike = all_defs().filter(|def| def.name.len().abs_diff(name.len()) <= name.len() / 3);
-    let near = alike.min_by_key(|def| distance(def))?;
-    (distance(near) <= name.len() / 3).then_some(near.name)
+/// True for the names outside of the table that have an effect.
+fn has_effect(name: &str) -> bool {
+    setting_def(name).is_some_and(|def| def.status == Status::InEffect)
+        || OF_AUTHORIZER.contains(&name)
+        || name.starts_with("config.providers.")
 }

@@ -28,6 +28,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The codec of stored batches; 'producer' keeps the producer's codec.");
     int "compression.zstd.level" = "3", between(-131_072, 22), dynamic,
         in_effect("The zstd level for batches that the broker recompresses.");
+    list "config.providers" = "", distinct, dynamic,
+        in_effect("The providers of values from variables and other files. They are read at the start.");
     int "connection.failed.authentication.delay.ms" = "100", at_least(0),
         in_effect("How long a client waits for the answer to a failed login.");
     long "connections.max.idle.ms" = "600000",

@@ -1,16 +1,13 @@
 //! The settings with which a tool logs in and encrypts: those of Kafka's Java client.
 
-use super::peers::{PeerSecurity, password_account};
+use super::peers::{PeerSecurity, password_account, token_account};
 use super::security::{JAAS, SecurityProtocol, Settings};
 use crate::sasl::Mechanism;
 use crate::sasl::client::Account;
-use crate::sasl::jaas::Entry;
+use crate::sasl::jaas::{Entry, KERBEROS_MODULE};
 
 const PROTOCOL: &str = "security.protocol";
 const MECHANISM: &str = "sasl.mechanism";
-
-/// The mechanisms with a name and a password.
-const MECHANISMS: [&str; 3] = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"];
 
 /// Reads the protection that a client's settings ask for. It ignores other settings, so the files of Kafka's tools work.
 pub fn client_security(pairs: &[(&str, &str)]) -> Result<PeerSecurity, String> {
@@ -32,18 +29,48 @@ pub fn client_security(pairs: &[(&str, &str)]) -> Result<PeerSecurity, String> {
         security.tls = Some(settings.peer_tls().map_err(|it| it.message)?);
     }
     if protocol.has_logins() {
-        security.account = Some(account(text(MECHANISM), text(JAAS))?);
+        let account = account(&settings)?;
+        if account.mechanism == Mechanism::OAuthBearer {
+            security.grant = Some(settings.grant().map_err(|it| it.message)?);
+        }
+        security.account = Some(account);
     }
     Ok(security)
 }
 
-fn account(mechanism: Option<&str>, jaas: Option<&str>) -> Result<Account, String> {
-    let mechanism = mechanism.filter(|name| MECHANISMS.contains(name));
-    let mechanism = mechanism.and_then(Mechanism::by_name);
-    let unknown = || format!("set {MECHANISM} to one of {}", MECHANISMS.join(", "));
-    let mechanism = mechanism.ok_or_else(unknown)?;
-    let entry = Entry::parse(jaas.unwrap_or_default()).map_err(|why| format!("{JAAS}: {why}"))?;
-    password_account(mechanism, &entry).map_err(|why| format!("{JAAS}: {why}"))
+fn account(settings: &Settings<'_>) -> Result<Account, String> {
+    let entry = settings.text(JAAS).map(|text| Entry::parse(&text));
+    let entry = entry.transpose().map_err(|why| format!("{JAAS}: {why}"))?;
+    // GSSAPI is the default. Without any sign of Kerberos, the mechanism is more likely forgotten.
+    let has_kerberos = entry.as_ref().is_some_and(|it| it.is(KERBEROS_MODULE))
+        || (entry.is_none() && settings.text("sasl.kerberos.service.name").is_some());
+    let mechanism = match settings.text(MECHANISM) {
+        Some(name) => Mechanism::by_name(&name),
+        None => has_kerberos.then_some(Mechanism::Gssapi),
+    };
+    let known = Mechanism::ALL.map(Mechanism::name).join(", ");
+    let mechanism = mechanism.ok_or_else(|| format!("set {MECHANISM} to one of {known}"))?;
+    match (mechanism, entry) {
+        (Mechanism::Gssapi, entry) => settings.kerberos_client(entry.as_ref()),
+        (Mechanism::OAuthBearer, _) => Ok(token_account()),
+        (_, None) => Err(format!(
+            "{JAAS}: it is empty: set it, or sasl.username and sasl.password, or name a JAAS file with a section \
+             KafkaClient in KAFKA_OPTS"
+        )),
+        (_, Some(entry))
+            if entry
+                .options
+                .get("tokenauth")
+                .is_some_and(|it| it.eq_ignore_ascii_case("true")) =>
+        {
+            Err(format!(
+                "{JAAS} has tokenauth, but commands cannot log in with a delegation token: use its owner's login"
+            ))
+        }
+        (_, Some(entry)) => {
+            password_account(mechanism, &entry).map_err(|why| format!("{JAAS}: {why}"))
+        }
+    }
 }
 
 #[test]

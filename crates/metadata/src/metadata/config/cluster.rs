@@ -75,7 +75,8 @@ impl BrokerConfig {
                 "node {other} is the cluster's controller in controller.quorum.voters, but this is node {}: {ADVICE}",
                 self.node_id
             )),
-            _ if self.bootstrap_controllers.len() > 1 => {
+            // The only voter needs no other addresses, and Kafka ignores them.
+            [] if self.bootstrap_controllers.len() > 1 => {
                 several("controller.quorum.bootstrap.servers")
             }
             _ => Ok(()),
@@ -139,7 +140,12 @@ mod tests {
 
     #[test]
     fn a_controller_that_is_no_broker_is_refused() {
-        let problems = BrokerConfig::parse(&[("process.roles", "controller")]).err();
+        let problems = BrokerConfig::parse(&[
+            ("process.roles", "controller"),
+            ("listeners", "CONTROLLER://:9093"),
+            ("controller.listener.names", "CONTROLLER"),
+        ])
+        .err();
         assert!(problems.unwrap()[0].message.contains("always a broker"));
     }
 
@@ -162,6 +168,13 @@ mod tests {
                 "{text}"
             );
         }
+    }
+
+    #[test]
+    fn the_only_voter_ignores_other_addresses() {
+        let voter = ("controller.quorum.voters", "1@a:9093");
+        let servers = ("controller.quorum.bootstrap.servers", "a:9093,b:9093");
+        assert!(BrokerConfig::parse(&[voter, servers]).is_ok());
     }
 
     #[test]

@@ -110,15 +110,6 @@ pub struct ConfigDef {
     pub doc: &'static str,
 }
 
-/// The error for the name of a setting that looks like a line of a private key. It does not repeat the name.
-pub(super) fn stray_line(name: &str) -> Option<String> {
-    // Settings without a dot, such as `listeners`, are shorter.
-    const WORD_CHARS_MAX: usize = 15;
-    let why =
-        "This line is no setting: if it continues a key, end the line before it with a backslash";
-    (name.len() > WORD_CHARS_MAX && !name.contains('.')).then(|| why.to_owned())
-}
-
 macro_rules! constructors {
     ($($name:ident => $kind:ident,)*) => {
         $(pub(super) const fn $name(name: &'static str) -> ConfigDef {
@@ -270,7 +261,8 @@ impl ConfigDef {
             ConfigType::Int => number(trimmed.parse::<i32>().ok().map(i64::from)),
             ConfigType::Short => number(trimmed.parse::<i16>().ok().map(i64::from)),
             ConfigType::Long => number(trimmed.parse::<i64>().ok()),
-            ConfigType::Double => match trimmed.parse() {
+            // Java takes the suffixes of its literals, as in `0.5d`.
+            ConfigType::Double => match without_type(trimmed).parse() {
                 Ok(n) => Ok(Value::Double(n)),
                 Err(_) => Err(self.not_a_number(text)),
             },
@@ -288,7 +280,8 @@ impl ConfigDef {
         // Kafka drops repeated entries only from the lists that it checks.
         let keeps_repeated = !matches!(self.check, Check::Distinct { .. });
         let mut known = HashSet::new();
-        let items = trimmed.split(',').map(str::trim);
+        // Other blanks than those of ASCII are letters for Java. Its reading of `à` ends with one.
+        let items = trimmed.split(',').map(str::trim_ascii);
         let kept = items.filter(|item| keeps_repeated || known.insert(*item));
         kept.map(str::to_owned).collect()
     }
@@ -406,6 +399,11 @@ impl ConfigDef {
             self.name
         ))
     }
+}
+
+fn without_type(number: &str) -> &str {
+    let digits = number.strip_suffix(['d', 'D', 'f', 'F']);
+    digits.unwrap_or(number)
 }
 
 /// A setting that stops the start.

@@ -83,6 +83,10 @@ fn guard_of(name: &str) -> Option<&'static Guard> {
         })
 }
 
+pub(super) fn is_guarded(name: &str) -> bool {
+    guard_of(name).is_some()
+}
+
 /// The reason why Ringlog cannot run with this setting, if it cannot.
 pub(in crate::metadata) fn refusal(name: &str, text: &str) -> Option<String> {
     let (guard, text) = (guard_of(name)?, text.trim());

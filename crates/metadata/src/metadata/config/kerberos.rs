@@ -2,6 +2,7 @@
 
 use super::def::ConfigProblem;
 use super::security::{JAAS, Settings};
+use crate::base::gss::TICKETS;
 use crate::sasl::client::Account;
 use crate::sasl::jaas::Entry;
 use crate::sasl::kerberos::{Caller, Identity, Rules, Service};
@@ -36,15 +37,7 @@ impl Settings<'_> {
                 return Err(self.problem(chosen_by, why));
             }
         };
-        Ok(Account {
-            mechanism: Mechanism::Gssapi,
-            user: identity.principal.clone(),
-            password: Secret::default(),
-            kerberos: Some(Caller {
-                identity,
-                service_name,
-            }),
-        })
+        Ok(account(identity, service_name))
     }
 
     /// The broker's identity, and the option `serviceName`. As in Kafka, only the setting with both prefixes counts.
@@ -73,10 +66,54 @@ impl Settings<'_> {
         };
         let identity = Identity {
             principal: option("principal")?,
-            keytab: option("keyTab")?,
+            keytab: keytab_path(&option("keyTab")?),
         };
         Ok((identity, option("serviceName").ok()))
     }
+
+    /// How a command logs in: with the keytab of the login module, or else with the tickets that `kinit` has stored.
+    pub(super) fn kerberos_client(&self, entry: Option<&Entry>) -> Result<Account, String> {
+        let option = |name: &str| {
+            entry?
+                .options
+                .get(name)
+                .filter(|it| !it.is_empty())
+                .cloned()
+        };
+        let is_off = option("useKeyTab").is_some_and(|it| !it.eq_ignore_ascii_case("true"));
+        let (principal, keytab) = match (option("principal"), option("keyTab").filter(|_| !is_off))
+        {
+            (Some(principal), Some(keytab)) => (principal, keytab_path(&keytab)),
+            (None, Some(_)) => {
+                let why = "a keytab needs its principal: set the option principal, or sasl.kerberos.principal";
+                return Err(why.to_owned());
+            }
+            (principal, None) => {
+                let cache = option("ticketCache").unwrap_or_default();
+                (principal.unwrap_or_default(), format!("{TICKETS}{cache}"))
+            }
+        };
+        let service_name = option("serviceName").or_else(|| self.text(SERVICE_NAME));
+        let service_name = service_name.unwrap_or_else(|| "kafka".to_owned());
+        Ok(account(Identity { principal, keytab }, service_name))
+    }
+}
+
+fn account(identity: Identity, service_name: String) -> Account {
+    Account {
+        mechanism: Mechanism::Gssapi,
+        user: identity.principal.clone(),
+        password: Secret::default(),
+        kerberos: Some(Caller {
+            identity,
+            service_name,
+        }),
+    }
+}
+
+/// Java takes the prefix in any case, and the library only in capitals.
+fn keytab_path(option: &str) -> String {
+    option.strip_prefix("file:").unwrap_or(option).to_owned()
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Parses the addresses in `listeners` and `advertised.listeners`: `NAME://host:port`.
 
+use core::net::Ipv6Addr;
 use std::fmt;
 
 use crate::base::NodeId;
@@ -16,17 +17,20 @@ pub struct Listener {
 }
 
 impl Listener {
-    /// Parses `NAME://host:port`. An IPv6 address must be in brackets.
+    /// Parses `NAME://host:port`. As in Kafka, an IPv6 address needs no brackets.
     pub(super) fn parse(text: &str) -> Result<Listener, String> {
         let wrong = || format!("Unable to parse '{text}': a listener is written NAME://host:port");
         let (name, address) = text.split_once("://").ok_or_else(wrong)?;
         let (host, port) = address.rsplit_once(':').ok_or_else(wrong)?;
+        let is_ipv6 = |host: &str| host.parse::<Ipv6Addr>().is_ok();
         let host = match host.strip_prefix('[') {
             Some(rest) => rest.strip_suffix(']').ok_or_else(wrong)?,
-            None if host.contains([':', '/']) => return Err(wrong()),
+            None if host.contains('/') || (host.contains(':') && !is_ipv6(host)) => {
+                return Err(wrong());
+            }
             None => host,
         };
-        let legal = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
+        let legal = |c: char| c.is_ascii_alphanumeric() || "_-.".contains(c);
         if name.is_empty() || !name.chars().all(legal) {
             return Err(wrong());
         }

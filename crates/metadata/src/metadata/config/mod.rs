@@ -18,11 +18,16 @@ mod cordon;
 mod def;
 mod describe;
 mod dynamic;
+mod fuzz;
 mod group_settings;
 mod group_table;
 pub(super) mod guards;
 mod host;
+#[doc(hidden)]
+pub mod java;
 mod kerberos;
+#[doc(hidden)]
+pub mod librdkafka;
 mod listener;
 mod not_yet_table;
 mod oauth;
@@ -30,6 +35,8 @@ mod peers;
 #[doc(hidden)]
 pub mod properties;
 pub mod provider;
+#[doc(hidden)]
+pub mod references;
 mod secrets;
 mod security;
 mod share_settings;
@@ -37,13 +44,15 @@ mod tls;
 mod tokens;
 mod topic;
 mod topic_table;
+#[doc(hidden)]
+pub mod unknown;
 mod values;
 
 #[cfg(test)]
 mod tests;
 
 pub use audit::{AuditKind, AuditSettings, is_public};
-pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy, broker_config_def, unknown_setting};
+pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy, broker_config_def};
 pub use broker_table::run_time_config_def;
 pub use changed::{READ_AT_START, is_of_store, store_def};
 pub use client::client_security;
@@ -56,6 +65,8 @@ pub use describe::{
     describe_client_metrics_config, describe_group_config, describe_topic_config,
 };
 pub use dynamic::DynamicConfigs;
+#[doc(hidden)]
+pub use fuzz::fuzz_settings;
 pub use group_settings::{ConsumerGroupSettings, StreamsGroupSettings};
 pub(super) use group_table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
 pub use listener::{Listener, security_protocol};
@@ -69,3 +80,4 @@ pub use tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
 pub use tokens::TokenSettings;
 pub use topic::{ThrottledReplicas, TopicConfig};
 pub use topic_table::{TOPIC_CONFIGS, topic_config_def};
+pub use unknown::unknown_setting;

@@ -13,7 +13,6 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     int "broker.session.timeout.ms" = "9000";
     class "client.quota.callback.class";
     int "compression.lz4.level" = "9", between(1, 17), dynamic;
-    list "config.providers" = "", distinct, dynamic;
     boolean "controlled.shutdown.enable" = "true";
     long "controller.performance.always.log.threshold.ms" = "2000", at_least(0), internal;
     long "controller.performance.sample.period.ms" = "60000", at_least(100), internal;

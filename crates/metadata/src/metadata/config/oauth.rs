@@ -159,10 +159,12 @@ impl Settings<'_> {
         options: &Options,
     ) -> Result<Endpoint, ConfigProblem> {
         let url = self.oauth_text(name).ok_or_else(|| {
-            let why = format!(
-                "OAUTHBEARER at the listener {} needs {name}, because Ringlog has no unsecured tokens",
-                self.listener
-            );
+            let place = match self.listener {
+                "" => String::new(),
+                listener => format!(" at the listener {listener}"),
+            };
+            let why =
+                format!("OAUTHBEARER{place} needs {name}, because Ringlog has no unsecured tokens");
             self.problem("sasl.enabled.mechanisms", why)
         })?;
         let location = Location::parse(&url).ok_or_else(|| {
@@ -204,7 +206,7 @@ impl Settings<'_> {
         let needed = |part: &str, option: &str| {
             let name = format!("sasl.oauthbearer.client.credentials.client.{part}");
             either(&name, option).ok_or_else(|| {
-                let why = format!("the broker needs {name} to get a token at {TOKEN_URL}");
+                let why = format!("set {name} to get a token at {TOKEN_URL}");
                 self.oauth_problem(TOKEN_URL, why)
             })
         };
@@ -228,7 +230,7 @@ impl Settings<'_> {
     }
 
     fn options(&self) -> Result<Options, ConfigProblem> {
-        let Some((_, text)) = self.given(&self.name_for(Mechanism::OAuthBearer, JAAS)) else {
+        let Some((_, text)) = self.given(&self.jaas_name(Mechanism::OAuthBearer)) else {
             return Ok(Options::new());
         };
         let entry = Entry::parse(text).map_err(|why| self.of_module(why))?;
@@ -283,7 +285,7 @@ impl Settings<'_> {
     }
 
     fn of_module(&self, why: &str) -> ConfigProblem {
-        let name = self.name_for(Mechanism::OAuthBearer, JAAS);
+        let name = self.jaas_name(Mechanism::OAuthBearer);
         self.oauth_problem(JAAS, format!("{name}: {why}"))
     }
 }

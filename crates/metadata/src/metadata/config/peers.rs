@@ -89,12 +89,7 @@ impl Settings<'_> {
             return self.kerberos_account(setting);
         }
         if mechanism == Mechanism::OAuthBearer {
-            return Ok(Account {
-                mechanism,
-                user: String::new(),
-                password: Secret::default(),
-                kerberos: None,
-            });
+            return Ok(token_account());
         }
         let jaas = self.own_name(&format!("{}.{JAAS}", name.to_ascii_lowercase()));
         let given = self
@@ -109,6 +104,16 @@ impl Settings<'_> {
             None => return Err(problem("the broker needs it to log in at other nodes")),
         };
         password_account(mechanism, entry).map_err(|why| problem(&why))
+    }
+}
+
+/// The account for OAUTHBEARER. It gets its token before each login.
+pub(super) fn token_account() -> Account {
+    Account {
+        mechanism: Mechanism::OAuthBearer,
+        user: String::new(),
+        password: Secret::default(),
+        kerberos: None,
     }
 }
 

@@ -1,4 +1,4 @@
-//! The syntax of Java's `.properties` files (`java.util.Properties.load`), in UTF-8.
+//! The syntax of Java's `.properties` files (`java.util.Properties.load`).
 
 use std::iter::Peekable;
 use std::str::Chars;

@@ -1,4 +1,4 @@
-//! Keeps the secrets in the settings out of core dumps and error messages.
+//! Keeps the secrets in the settings out of core dumps.
 
 use super::broker::BrokerConfig;
 use super::peers::Peers;
@@ -13,11 +13,4 @@ impl BrokerConfig {
             || *self.peers() != Peers::default();
         has_secrets && !self.values.flag("ringlog.core.dumps.enable")
     }
-}
-
-#[test]
-fn a_key_without_backslashes_is_not_logged() {
-    let line = "MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQg";
-    let problems = BrokerConfig::parse(&[(line, "")]).unwrap_err();
-    assert!(!problems[0].message.contains("MIGH"), "{problems:?}");
 }

@@ -140,6 +140,14 @@ impl Settings<'_> {
         self.own_name(&format!("{prefix}.{name}"))
     }
 
+    /// The setting with the login module for a mechanism. A client has no listener, and only one module.
+    pub(super) fn jaas_name(&self, mechanism: Mechanism) -> String {
+        match self.listener {
+            "" => JAAS.to_owned(),
+            _ => self.name_for(mechanism, JAAS),
+        }
+    }
+
     /// The last text that was given for this name, with its place.
     pub(super) fn given(&self, name: &str) -> Option<(usize, &str)> {
         let at = self.pairs.iter().rposition(|(given, _)| *given == name)?;
@@ -357,7 +365,8 @@ impl Settings<'_> {
         let Some((pair, text)) = self.given(&name) else {
             let why = format!(
                 "the listener {} offers PLAIN, but nobody could log in: set {name} to \
-                 org.apache.kafka.common.security.plain.PlainLoginModule required user_NAME=\"PASSWORD\";",
+                 org.apache.kafka.common.security.plain.PlainLoginModule required user_NAME=\"PASSWORD\"; or name a JAAS \
+                 file in KAFKA_OPTS with -Djava.security.auth.login.config=FILE",
                 self.listener
             );
             return Err(self.problem("sasl.enabled.mechanisms", why));
@@ -378,8 +387,8 @@ pub(super) fn of_missing_listeners<'a>(
 ) -> Vec<(usize, String)> {
     let known: Vec<String> = listeners.map(|it| it.name.to_ascii_lowercase()).collect();
     let warning = |(pair, (name, _)): (usize, &(&str, &str))| {
-        let (listener, _) = name.strip_prefix(OF_LISTENER)?.split_once('.')?;
-        let is_missing = known.iter().all(|known| known != listener);
+        let rest = name.strip_prefix(OF_LISTENER)?;
+        let is_missing = known.iter().all(|it| !rest.starts_with(&format!("{it}.")));
         let known = known.join(", ");
         is_missing.then(|| {
             let why = format!("{name} has no effect, because its listener does not exist: the listeners are {known}, in lower case");

@@ -247,19 +247,9 @@ fn broker_problems_name_the_pair_and_the_nearest_name() {
         );
     };
     check(
-        "num.partition",
+        "ringlog.durable",
         "1",
-        "Unknown setting num.partition: did you mean num.partitions?",
-    );
-    check(
-        "retention.ms",
-        "1",
-        "Unknown setting retention.ms: did you mean log.retention.ms?",
-    );
-    check(
-        "quite.something.else.entirely",
-        "1",
-        "Unknown setting quite.something.else.entirely",
+        "Unknown setting ringlog.durable: did you mean ringlog.durability?",
     );
     check(
         "num.partitions",
@@ -281,6 +271,17 @@ fn broker_problems_name_the_pair_and_the_nearest_name() {
         "/a,,/b",
         "Configuration 'log.dirs' values must not be empty.",
     );
+}
+
+#[test]
+fn values_are_read_as_java_reads_them() {
+    let config = broker(&[
+        ("num.partitions", "many"),
+        ("num.partitions", "+3 \t"),
+        ("log.cleaner.io.max.bytes.per.second", "1.5e3d"),
+    ]);
+    assert_eq!(config.num_partitions, 3);
+    assert_eq!(config.log_cleaner_io_max_bytes_per_second, 1500.0);
 }
 
 #[test]
@@ -389,6 +390,10 @@ fn listeners_are_read_and_printed() {
         assert_eq!((listener.host.as_str(), listener.port), (host, port));
         assert_eq!(listener.to_string(), text);
     }
+    assert_eq!(
+        Listener::parse("a.b://::1:1").unwrap().to_string(),
+        "A.B://[::1]:1"
+    );
     for text in [
         "",
         "x",
@@ -396,7 +401,7 @@ fn listeners_are_read_and_printed() {
         "A://b:x",
         "A://b:70000",
         "://b:1",
-        "A://::1:1",
+        "A://b/c:1",
         "A B://c:1",
     ] {
         assert!(Listener::parse(text).is_err(), "{text}");

@@ -50,7 +50,7 @@ const HARMLESS: &[(&str, &str)] = &[
     ),
     (
         "they are refused where they would be used",
-        "config.providers remote.storage.enable sasl.oauthbearer.assertion.*",
+        "remote.storage.enable sasl.oauthbearer.assertion.*",
     ),
 ];
 
