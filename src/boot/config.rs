@@ -1,15 +1,15 @@
 //! Turns the command line, the environment and `server.properties` into typed settings.
 
+mod directories;
 mod near_misses;
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
 use super::environment::Environment;
-use crate::metadata::config::properties::{self, Property};
-use crate::metadata::config::{BrokerConfig, ConfigProblem, security_protocol};
+use crate::metadata::config::{BrokerConfig, security_protocol};
+use crate::net::settings::{self, Given, Variables};
 
 /// The value of `--advertise` for one node per core. It can be given with or without an address.
 pub(crate) const PER_CORE: &str = "per-core";
@@ -25,6 +25,8 @@ pub(crate) struct Flags {
     pub advertise: Vec<String>,
     /// It overrides the file, and flags override it.
     pub environment: Environment,
+    /// The whole environment, for `KAFKA_OPTS` and `config.providers`.
+    pub variables: Variables,
 }
 
 /// Settings that prevent a start.
@@ -40,31 +42,18 @@ pub enum ConfigError {
 
 /// Reads the settings. Also returns warnings for the log, with their places in the file.
 pub(crate) fn load(flags: &Flags) -> Result<(BrokerConfig, Vec<String>), ConfigError> {
-    let text = match &flags.config {
-        Some(path) => fs::read(path)
-            .map(decode)
-            .map_err(|why| ConfigError::Unreadable {
-                path: path.clone(),
-                why,
+    let text =
+        match &flags.config {
+            Some(path) => settings::read_text(path).map(|it| it.text).map_err(|why| {
+                ConfigError::Unreadable {
+                    path: path.clone(),
+                    why,
+                }
             })?,
-        None => String::new(),
-    };
+            None => String::new(),
+        };
     let file = flags.config.as_deref().unwrap_or(Path::new(""));
     resolve(file, &text, flags)
-}
-
-/// Decodes a file: UTF-8, with or without a byte order mark, or else ISO 8859-1, as in Java.
-fn decode(bytes: Vec<u8>) -> String {
-    let latin1 = |bytes: Vec<u8>| bytes.into_iter().map(char::from).collect();
-    let text = String::from_utf8(bytes).unwrap_or_else(|error| latin1(error.into_bytes()));
-    text.trim_start_matches('\u{feff}').to_owned()
-}
-
-/// A setting, and the place where it was given.
-struct Given {
-    place: String,
-    name: String,
-    value: String,
 }
 
 fn resolve(
@@ -73,45 +62,30 @@ fn resolve(
     flags: &Flags,
 ) -> Result<(BrokerConfig, Vec<String>), ConfigError> {
     check_addresses(flags)?;
-    let written = properties::parse(text).map_err(|bad| {
-        ConfigError::Wrong(vec![format!("{}:{}: {bad}", file.display(), bad.line)])
-    })?;
-    let given = overlay(with_environment(file, written, flags), flags);
-    let mut wrong = provided(&given);
-    wrong.extend(near_misses::find(&given, &flags.environment.ignored));
-    if !wrong.is_empty() {
-        return Err(ConfigError::Wrong(wrong));
+    let wrong = |why| ConfigError::Wrong(vec![why]);
+    let written = settings::written(file, text).map_err(wrong)?;
+    let mut given = with_environment(written, flags);
+    let provided = settings::provide(&mut given, &flags.variables).map_err(ConfigError::Wrong)?;
+    let mut given = overlay(given, flags);
+    let missed = near_misses::find(&given, &flags.environment.ignored);
+    if !missed.is_empty() {
+        return Err(ConfigError::Wrong(missed));
     }
-    let pairs: Vec<(&str, &str)> = given
-        .iter()
-        .map(|g| (g.name.as_str(), g.value.as_str()))
-        .collect();
-    let (config, warnings) = BrokerConfig::parse(&pairs).map_err(|problems| {
-        // An ignored variable may be the cause.
-        let ignored = flags.environment.warnings.clone();
-        ConfigError::Wrong([tell(file, &given, problems), ignored].concat())
-    })?;
-    let (mut told, mut idle) = (flags.environment.warnings.clone(), Vec::new());
-    for warning in warnings {
+    let moved = directories::find(&mut given).map_err(wrong)?;
+    let of_variables = flags.environment.warnings.clone();
+    // An ignored variable may be the cause of an error.
+    let parsed = settings::parse(file, &mut given, &flags.variables)
+        .map_err(|errors| ConfigError::Wrong([errors, of_variables.clone()].concat()))?;
+    let mut told = [of_variables, provided, moved, parsed.notes].concat();
+    let mut idle = Vec::new();
+    for warning in parsed.warnings {
         let Given { place, name, .. } = &given[warning.pair];
         match warning.instead {
             Some(instead) => told.push(format!("{place}: {instead}")),
             None => idle.push(name.as_str()),
         }
     }
-    let find = |name: &str| {
-        given
-            .iter()
-            .find(|it| it.name == name && !it.value.is_empty())
-    };
-    if let Some(Given { place, .. }) = find("zookeeper.connect")
-        && find("process.roles").is_none()
-    {
-        told.push(format!(
-            "{place}: Ringlog does not use ZooKeeper, so this node is a cluster of its own, and shares no topic with other \
-             brokers. To join a cluster, set process.roles=broker and controller.quorum.bootstrap.servers"
-        ));
-    }
+    told.extend(other_meanings(&given, &parsed.config));
     if !idle.is_empty() {
         let (count, names) = (idle.len(), idle.join(", "));
         let place = match file.as_os_str().is_empty() {
@@ -122,24 +96,40 @@ fn resolve(
             "{place}: without effect in Ringlog ({count}): {names}"
         ));
     }
-    Ok((config, told))
+    Ok((parsed.config, told))
 }
 
-/// The errors for values such as `${file:/path:key}`, which Kafka gets from `config.providers`. Taken literally, they would be
-/// passwords that everyone can guess.
-fn provided(given: &[Given]) -> Vec<String> {
-    let providers = given.iter().rfind(|it| it.name == "config.providers");
-    let names = providers.map_or("", |it| it.value.as_str()).split(',');
-    let names = names.map(str::trim).filter(|name| !name.is_empty());
-    let marks: Vec<String> = names.map(|name| format!("${{{name}:")).collect();
-    let is_provided = |it: &&Given| marks.iter().any(|mark| it.value.contains(mark));
-    let told = |it: &Given| {
-        format!(
-            "{}: {} refers to config.providers, which Ringlog does not have: write the value itself",
-            it.place, it.name
-        )
+/// The warnings for settings that mean something else to Kafka, or whose absence does.
+fn other_meanings(given: &[Given], config: &BrokerConfig) -> Vec<String> {
+    let find = |name: &str| {
+        let last = given.iter().rfind(|it| it.name == name);
+        last.filter(|it| !it.value.is_empty())
     };
-    given.iter().filter(is_provided).map(told).collect()
+    let mut told = Vec::new();
+    let roles = find("process.roles");
+    if let (Some(Given { place, .. }), None) = (find("zookeeper.connect"), roles) {
+        told.push(format!(
+            "{place}: Ringlog does not use ZooKeeper, so this node is a cluster of its own, and shares no topic with other \
+             brokers. To join a cluster, set process.roles=broker and controller.quorum.bootstrap.servers"
+        ));
+    }
+    if roles.is_some() && find("log.dirs").or(find("log.dir")).is_none() {
+        let own = config.log_dirs.join(",");
+        told.push(format!("log.dirs is not set, so the data is in {own}, but Kafka's would be in /tmp/kafka-logs: set log.dirs"));
+    }
+    if roles.is_some() && find("listeners").is_none() {
+        let own = &config.listeners[0];
+        told.push(format!("listeners is not set, so the broker listens only at {own}, and not at all addresses as Kafka does: set listeners"));
+    }
+    if let Some(Given { place, name, .. }) =
+        find("delegation.token.secret.key").filter(|it| !it.value.is_ascii())
+    {
+        told.push(format!(
+            "{place}: {name} has letters outside ASCII. Kafka reads other letters from a file in UTF-8, so its tokens would not be \
+             valid here: use only ASCII, or escapes such as \\u00e9"
+        ));
+    }
+    told
 }
 
 /// Checks that addresses have a port. A missing port is the most common mistake, and needs a simple message.
@@ -164,13 +154,7 @@ fn check_addresses(flags: &Flags) -> Result<(), ConfigError> {
 }
 
 /// The settings of the file, and those of the environment in their place.
-fn with_environment(file: &Path, written: Vec<Property>, flags: &Flags) -> Vec<Given> {
-    let of_file = |property: Property| Given {
-        place: format!("{}:{}", file.display(), property.line),
-        name: property.name,
-        value: property.value,
-    };
-    let mut given: Vec<Given> = written.into_iter().map(of_file).collect();
+fn with_environment(mut given: Vec<Given>, flags: &Flags) -> Vec<Given> {
     for it in &flags.environment.variables {
         if !it.overrides() && given.iter().any(|earlier| earlier.name == it.setting) {
             continue;
@@ -251,15 +235,6 @@ fn listener_name(written: &[Given], flags: &Flags) -> String {
     found.unwrap_or("PLAINTEXT").to_owned()
 }
 
-fn tell(file: &Path, given: &[Given], problems: Vec<ConfigProblem>) -> Vec<String> {
-    let line = |problem: ConfigProblem| match problem.pair.and_then(|pair| given.get(pair)) {
-        Some(given) => format!("{}: {}", given.place, problem.message),
-        None if file.as_os_str().is_empty() => problem.message,
-        None => format!("{}: {}", file.display(), problem.message),
-    };
-    problems.into_iter().map(line).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -306,8 +281,8 @@ mod tests {
                 environment: Environment::of(vec![(variable.into(), String::new())]),
                 ..Flags::default()
             };
-            let written = properties::parse(text).unwrap();
-            let given = with_environment(Path::new("s"), written, &flags);
+            let written = settings::written(Path::new("s"), text).unwrap();
+            let given = with_environment(written, &flags);
             given.last().unwrap().value.clone()
         };
         let file = "authorizer.class.name=a.B";
@@ -393,16 +368,16 @@ mod tests {
     fn problems_say_where_they_are() {
         for (text, flags, expected) in [
             (
-                "num.partitons=3",
+                "ringlog.durabilty=write",
                 Flags::default(),
-                "s.properties:1: Unknown setting num.partitons: did you mean num.partitions?",
+                "s.properties:1: Unknown setting ringlog.durabilty: did you mean ringlog.durability?",
             ),
             ("\n# c\nnode.id=x", Flags::default(), "s.properties:3: "),
             ("a\nb=\\u1", Flags::default(), "s.properties:2: \\u needs"),
             (
                 "config.providers=env\nssl.key.password=${env:KEY}",
                 Flags::default(),
-                "s.properties:2: ssl.key.password refers to config.providers",
+                "s.properties:2: ssl.key.password needs env of config.providers",
             ),
             (
                 "broker.id=1\nnode.id=2",
@@ -480,10 +455,21 @@ mod tests {
 
     #[test]
     fn files_of_any_editor_are_read() {
-        for text in ["broker.rack=é", "\u{feff}broker.rack=é"] {
-            assert_eq!(decode(text.into()), "broker.rack=é");
+        let utf16 = "\u{feff}broker.rack=é\r\n".encode_utf16();
+        for bytes in [
+            "broker.rack=é".into(),
+            "\u{feff}broker.rack=é".into(),
+            b"broker.rack=\xe9".to_vec(),
+            utf16.flat_map(u16::to_le_bytes).collect(),
+        ] {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            std::fs::write(&file, bytes).unwrap();
+            let flags = Flags {
+                config: Some(file.path().to_owned()),
+                ..Flags::default()
+            };
+            assert_eq!(load(&flags).unwrap().0.broker_rack.unwrap(), "é");
         }
-        assert_eq!(decode(b"broker.rack=\xe9".into()), "broker.rack=é");
     }
 
     #[test]

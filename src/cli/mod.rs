@@ -182,6 +182,7 @@ impl CliError {
 
 /// Runs the command. The console builds on this module, so the broker gets it as an argument.
 pub fn run(cli: Cli, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
+    crate::net::settings::adopt_kerberos_file();
     match cli.command {
         None => serve::serve(cli.serve, console),
         Some(Command::Serve(args)) => serve::serve(args, console),

@@ -17,6 +17,7 @@ use crate::io::memory;
 use crate::io::terminal::LogLines;
 use crate::io::topology::{self, CoreChoice, Placement};
 use crate::limits::LOG_QUEUED_LINES_MAX;
+use crate::net::settings::Variables;
 
 /// Runs the broker until it shuts down.
 pub(super) fn serve(args: ServeArgs, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
@@ -55,6 +56,7 @@ pub(super) fn settle_placed(args: ServeArgs) -> Result<(BootConfig, bool), BootE
         listen: args.listen,
         advertise: args.advertise,
         environment: Environment::of_process(),
+        variables: Variables::of_process(),
     };
     let variables = flags.environment.variables.iter();
     let variables: Vec<&str> = variables.map(|it| it.variable.as_str()).collect();

@@ -123,6 +123,11 @@ fn add(server: &ServerArgs, args: &AddArgs) -> Result<ExitCode, CliError> {
             error => error.into(),
         })?,
     };
+    if has_set && !user.password.0.is_ascii() {
+        terminal::note(
+            "The password has letters outside ASCII. In the properties file of a Java client, write them as escapes such as \\u00e9.",
+        );
+    }
     print_added(&user, has_set, server.json).map_err(CommandError::from)?;
     Ok(ExitCode::SUCCESS)
 }

@@ -2,6 +2,7 @@
 //! errors for their users.
 
 pub mod blocking;
+mod readings;
 pub mod session;
 
 use std::io;
@@ -145,6 +146,27 @@ impl Answer {
 impl Client {
     /// Connects with this client id, requests the broker's API versions, and logs in if `security` has an account.
     pub fn connect_with(
+        address: &str,
+        id: &'static str,
+        timeout: Duration,
+        security: &PeerSecurity,
+    ) -> Result<Client, ClientError> {
+        let has_other_reading = || {
+            security
+                .account
+                .as_ref()
+                .and_then(readings::other)
+                .is_some()
+        };
+        match Client::connect_once(address, id, timeout, security) {
+            Err(ClientError::Refused { .. }) if has_other_reading() => {
+                Client::connect_once(address, id, timeout, security)
+            }
+            result => result,
+        }
+    }
+
+    fn connect_once(
         address: &str,
         id: &'static str,
         timeout: Duration,

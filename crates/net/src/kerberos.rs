@@ -2,6 +2,7 @@
 
 use std::io;
 
+use crate::base::gss::TICKETS;
 use crate::io::{gssapi, random};
 use crate::metadata::config::BrokerConfig;
 use crate::sasl::client::{Account, Visit};
@@ -43,7 +44,11 @@ pub fn begin_visit(account: &Account, host: &str) -> io::Result<Visit> {
     };
     let Identity { principal, keytab } = &caller.identity;
     let server = format!("{}@{}", caller.service_name, host.trim_matches(['[', ']']));
-    let context = gssapi::Initiator::new(principal, keytab, &server)
-        .map_err(|why| io::Error::other(format!("no ticket for {principal}: {why}")))?;
+    let context = gssapi::Initiator::new(principal, keytab, &server).map_err(|why| {
+        io::Error::other(match keytab.starts_with(TICKETS) {
+            true => format!("no ticket of Kerberos: {why}: run kinit, or name a keytab"),
+            false => format!("no ticket for {principal}: {why}"),
+        })
+    })?;
     Ok(Visit::with_kerberos(account, Box::new(context)))
 }

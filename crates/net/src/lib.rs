@@ -1,10 +1,12 @@
 //! Connections that Ringlog opens, and their protection: a client for any broker, TLS, Kerberos, and identity providers.
+//! [`settings`] reads the files that describe them.
 #![forbid(unsafe_code)]
 
 pub mod client;
 pub mod kerberos;
 pub mod leaders;
 pub mod provider;
+pub mod settings;
 pub mod tls;
 pub mod users;
 
@@ -12,5 +14,5 @@ use ringlog_auth::{access, certificates, sasl};
 use ringlog_base as base;
 use ringlog_io::io;
 use ringlog_metadata::limits;
-use ringlog_metadata::metadata;
+use ringlog_metadata::{metadata, pattern};
 use ringlog_protocol as protocol;

@@ -10,7 +10,7 @@ use clap::Args;
 use crate::metadata::config::{PeerSecurity, PeerTls};
 use crate::net::client::blocking::{Patience, Stream};
 use crate::net::client::{self, ClientError};
-use crate::sasl::client::Account;
+use crate::net::provider;
 
 /// A broker with a core that hangs answers within six seconds.
 const TIME_LIMIT: Duration = Duration::from_secs(15);
@@ -67,7 +67,8 @@ pub enum AdminError {
 impl Admin {
     /// The port may have less protection than the listener for clients. So the first request has none, and no password.
     pub fn metrics(&self) -> Result<String, AdminError> {
-        let (tls, account) = (self.security.tls.as_ref(), self.security.account.as_ref());
+        let login = self.authorization();
+        let (tls, account) = (self.security.tls.as_ref(), login.as_deref());
         let get = |tls, account| self.get(("/metrics", TIME_LIMIT), tls, account);
         let answer = match get(None, None)? {
             (401 | 403, _) if tls.is_some() => get(tls, account)?,
@@ -100,22 +101,33 @@ impl Admin {
         }
     }
 
+    /// The value of the header for the login. The port takes no tickets of Kerberos.
+    fn authorization(&self) -> Option<String> {
+        if let Some(token) = provider::token(&self.security) {
+            return Some(format!("Bearer {}", token.0));
+        }
+        let account = self
+            .security
+            .account
+            .as_ref()
+            .filter(|it| it.kerberos.is_none())?;
+        let both = format!("{}:{}", account.user, account.password.0);
+        Some(format!("Basic {}", BASE64_STANDARD.encode(both)))
+    }
+
     /// The status and the body of a page. The limit is for each read.
     fn get(
         &self,
         (path, limit): (&str, Duration),
         tls: Option<&PeerTls>,
-        account: Option<&Account>,
+        authorization: Option<&str>,
     ) -> Result<(u16, String), AdminError> {
         let to_connect = match self.is_named {
             true => limit,
             false => GUESS_TIME_LIMIT,
         };
         let socket = client::open(&self.address, to_connect).map_err(AdminError::Absent)?;
-        let login = account.map(|it| {
-            let both = BASE64_STANDARD.encode(format!("{}:{}", it.user, it.password.0));
-            format!("Authorization: Basic {both}\r\n")
-        });
+        let login = authorization.map(|it| format!("Authorization: {it}\r\n"));
         // With HTTP/1.0, the body comes in one piece, and ends with the connection.
         let request = format!(
             "GET {path} HTTP/1.0\r\nHost: {}\r\n{}\r\n",

@@ -4,6 +4,7 @@ mod admin_port;
 mod audit;
 mod changes;
 mod clients;
+mod files;
 mod rights;
 mod strangers;
 mod traces;

@@ -72,6 +72,61 @@ fn the_java_client_logs_in_with_kerberos() {
     );
 }
 
+/// Nothing but Java's options names the keytabs and the realm, as on a host of Kafka.
+#[test]
+fn the_broker_and_commands_take_kerberos_from_kafka_opts() {
+    let kdc = deps::on_path("kinit").then(|| Kdc::start(&[BROKER, "ann"]));
+    let Some(kdc) = kdc.flatten() else {
+        return deps::skip("logins::the_broker_and_commands", "kinit and krb5kdc");
+    };
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let path = |name: &str| home.path().join(name).display().to_string();
+    let jaas = format!(
+        "KafkaServer {{ {} }};\nKafkaClient {{ {} }};",
+        kdc.jaas(BROKER),
+        kdc.jaas("ann")
+    );
+    fs::write(path("jaas"), jaas).expect("a writable directory");
+    let [_, (name, replays), (_, realm)] = &kdc.environment()[..] else {
+        panic!("three variables");
+    };
+    let java = format!("{realm} -Djava.security.auth.login.config={}", path("jaas"));
+    let starter = [
+        "env",
+        &format!("KAFKA_OPTS={java}"),
+        &format!("{name}={replays}"),
+    ];
+    let options = Options::default().with_protocol("SASL_PLAINTEXT");
+    let broker = Broker::start_kind(Kind::Ringlog, options.started_by(&starter));
+    let run = |java: &str, settings: &str| {
+        let settings = format!("security.protocol=SASL_PLAINTEXT\n{settings}");
+        fs::write(path("client"), settings).expect("a writable directory");
+        let mut command = broker.command(["topic", "--command-config", &path("client")]);
+        let command = command
+            .env("KAFKA_OPTS", java)
+            .env("KRB5CCNAME", path("tickets"));
+        let done = command.output().expect("it starts");
+        (!done.status.success()).then(|| String::from_utf8_lossy(&done.stderr).into_owned())
+    };
+    let keytab = kdc.keytab("ann");
+    assert_eq!(run(&java, ""), None);
+    let kcat = format!("sasl.kerberos.keytab={keytab}\nsasl.kerberos.principal=ann");
+    assert_eq!(run(realm, &kcat), None);
+
+    let cached = "sasl.jaas.config=a.Krb5LoginModule required useTicketCache=true;";
+    assert!(
+        run(realm, cached)
+            .expect("no tickets yet")
+            .contains("run kinit")
+    );
+    let mut kinit = Command::new("kinit");
+    kinit
+        .envs(kdc.environment())
+        .args(["-c", &path("tickets"), "-kt", &keytab, "ann"]);
+    crate::common::client::tool(kinit, "");
+    assert_eq!(run(realm, cached), None);
+}
+
 /// kcat, which asks for the metadata as this principal. It gets its tickets with the keytab instead of kinit.
 fn kcat(kdc: &Kdc, address: SocketAddr, principal: &str, service: &str) -> Command {
     let mut command = Command::new("kcat");

@@ -111,6 +111,35 @@ fn kafkajs_shows_tokens() {
 }
 
 #[test]
+fn commands_get_tokens_with_the_names_of_java_and_of_librdkafka() {
+    let provider = Provider::start();
+    let broker = Broker::start(with_tokens(&provider));
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let (config, url) = (home.path().join("client"), provider.url("http", "token"));
+    let java = format!("sasl.jaas.config={MODULE} clientId=ann clientSecret=hush;");
+    let kcat = "sasl.oauthbearer.client.id=ann\nsasl.oauthbearer.client.secret=hush";
+    for (login, allowed, is_let_in) in [
+        (&*java, &*url, true),
+        (kcat, &url, true),
+        (kcat, "file:/other", false),
+    ] {
+        let settings = format!(
+            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url={url}\n{login}"
+        );
+        fs::write(&config, settings).expect("a writable directory");
+        let mut command = broker.command(["topic", "--command-config"]);
+        let allowed = format!("-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={allowed}");
+        let output = command
+            .arg(&config)
+            .env("KAFKA_OPTS", allowed)
+            .output()
+            .expect("it starts");
+        assert_eq!(output.status.success(), is_let_in, "{output:?}");
+    }
+    assert_eq!(provider.state().granted.len(), 2);
+}
+
+#[test]
 fn kafkas_tools_get_tokens() {
     if deps::skips_without_kafka("logins::kafkas_tools_get_tokens") {
         return;

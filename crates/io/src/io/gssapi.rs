@@ -6,6 +6,7 @@
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
 use std::ptr::{null, null_mut};
 use std::sync::LazyLock;
+use std::{env, fs};
 
 use crate::base::gss;
 
@@ -37,6 +38,18 @@ pub struct Client {
     pub name: String,
     /// The proof of the server's identity. Empty if the client has not asked for it.
     pub reply: Vec<u8>,
+}
+
+/// Names the library's configuration, unless `KRB5_CONFIG` does. The library reads only that variable, so this does nothing
+/// once the process has a second thread.
+#[doc(hidden)]
+pub fn set_default_configuration(path: &str) {
+    const VARIABLE: &str = "KRB5_CONFIG";
+    let is_alone = fs::read_dir("/proc/self/task").is_ok_and(|threads| threads.count() == 1);
+    if is_alone && env::var_os(VARIABLE).is_none() {
+        // SAFETY: no other thread exists that could read the environment, and only this one could start one.
+        unsafe { env::set_var(VARIABLE, path) };
+    }
 }
 
 /// Checks that the library can be loaded, and that the keytab has a key of this principal.
@@ -103,11 +116,15 @@ pub struct Initiator {
 
 impl Initiator {
     /// Prepares a login at `service@host`. The library gets tickets with the keytab, keeps them in the memory of the
-    /// process, and replaces them before they expire.
+    /// process, and replaces them before they expire. Instead of a keytab, a command may name a cache of tickets.
     pub fn new(principal: &str, keytab: &str, server: &str) -> Result<Initiator, String> {
         let gss = library()?;
         let tickets = format!("MEMORY:{principal}");
-        let store = [(c"client_keytab", keytab), (c"ccache", &tickets)];
+        let store = match keytab.strip_prefix(gss::TICKETS) {
+            None => vec![(c"client_keytab", keytab), (c"ccache", &tickets)],
+            Some("") => Vec::new(),
+            Some(cache) => vec![(c"ccache", cache)],
+        };
         Ok(Initiator {
             context: Context::new(gss),
             own: credential(gss, principal, INITIATE, &store)?,
@@ -189,14 +206,17 @@ impl Drop for Context {
     }
 }
 
-/// The keys or tickets of a principal. `store` says where they are.
+/// The keys or tickets of a principal. `store` says where they are. Without a principal, it is that of the tickets.
 fn credential(
     gss: &'static Library,
     principal: &str,
     usage: c_int,
     store: &[(&CStr, &str)],
 ) -> Result<Object, String> {
-    let name = import(gss, principal, &PRINCIPAL)?;
+    let name = match principal {
+        "" if usage == INITIATE => Object::new(gss.release_name),
+        _ => import(gss, principal, &PRINCIPAL)?,
+    };
     let values = store.iter().map(|(_, value)| CString::new(*value));
     let values: Vec<CString> = values
         .collect::<Result<_, _>>()

@@ -7,7 +7,7 @@ use std::{fmt, io, mem};
 use bytes::{Buf, Bytes};
 use thiserror::Error;
 
-use super::explained;
+use super::{explained, readings};
 use crate::base::MonoMs;
 use crate::kerberos::begin_visit;
 use crate::metadata::config::PeerSecurity;
@@ -15,7 +15,9 @@ use crate::protocol::messages::{
     ApiVersionsRequest, ApiVersionsResponse, SaslAuthenticateRequest, SaslAuthenticateResponse,
     SaslHandshakeRequest, SaslHandshakeResponse,
 };
-use crate::protocol::{DecodeError, Encoded, Message, Reader, decode_header_for, encode_request};
+use crate::protocol::{
+    DecodeError, Encoded, ErrorCode, Message, Reader, decode_header_for, encode_request,
+};
 use crate::provider;
 use crate::sasl::client::{Account, Visit, renewal_ms};
 
@@ -187,6 +189,11 @@ impl Session {
             }
             (Stage::AwaitChallenge(account, visit), Some(answer)) => {
                 let told: SaslAuthenticateResponse<'_> = answer.decode()?;
+                if told.error_code == ErrorCode::SaslAuthenticationFailed.code()
+                    && let Some(written) = &self.security.account
+                {
+                    readings::refused(written, &account);
+                }
                 check(told.error_code, told.error_message, || login_as(&account))?;
                 let renewal = renewal_ms(told.session_lifetime_ms).map(|ms| now.plus_ms(ms));
                 self.continue_login(account, visit, told.auth_bytes, renewal)?
@@ -198,7 +205,7 @@ impl Session {
     }
 
     fn begin_login(&mut self) -> Result<(Stage, Option<Vec<u8>>), Fault> {
-        let Some(account) = provider::account(&self.security)? else {
+        let Some(account) = provider::account(&self.security)?.map(readings::chosen) else {
             return Ok((Stage::Ready { renewal: None }, None));
         };
         let mechanism = account.mechanism.name();
@@ -299,11 +306,10 @@ fn api_of<'m, Q: Message<'m>>() -> &'static str {
 }
 
 fn login_as(account: &Account) -> String {
-    format!(
-        "the login as {} with {}",
-        account.user,
-        account.mechanism.name()
-    )
+    match account.user.as_str() {
+        "" => format!("the login with {}", account.mechanism),
+        user => format!("the login as {user} with {}", account.mechanism),
+    }
 }
 
 fn check(code: i16, said: Option<&str>, what: impl FnOnce() -> String) -> Result<(), Fault> {

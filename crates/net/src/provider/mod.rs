@@ -22,6 +22,7 @@ use crate::limits::{
 };
 use crate::metadata::config::provider::{Endpoint, Grant, KeySource, Location, Tokens};
 use crate::metadata::config::{BrokerConfig, PeerSecurity};
+use crate::sasl::Secret;
 use crate::sasl::client::Account;
 use crate::sasl::oauth::exchange::opening;
 use crate::sasl::oauth::grant::Issued;
@@ -56,9 +57,21 @@ pub fn start(config: &BrokerConfig) -> Result<(), String> {
             );
         }
     }
-    let peers = config.peers();
-    let mut grants = peers.brokers.grant.iter().chain(&peers.controllers.grant);
-    grants.try_for_each(|grant| TOKENS.load(grant).map(drop))
+    await_token(&config.peers().brokers)?;
+    await_token(&config.peers().controllers)
+}
+
+/// Fetches the first token for these logins, if they need one.
+#[doc(hidden)]
+pub fn await_token(security: &PeerSecurity) -> Result<(), String> {
+    let mut grant = security.grant.iter();
+    grant.try_for_each(|grant| TOKENS.load(grant).map(drop))
+}
+
+/// The newest token for these logins, if they have one.
+#[doc(hidden)]
+pub fn token(security: &PeerSecurity) -> Option<Secret> {
+    Some(TOKENS.get(security.grant.as_ref()?).value()?.token.clone())
 }
 
 /// Checks a token with the keys that the broker has now.

@@ -1,8 +1,7 @@
 //! `ringlog config`, and the settings of topics.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -13,9 +12,10 @@ use super::nodes::Cluster;
 use super::table::{Cell, Table};
 use super::values::{self, setting};
 use super::{CommandError, ServerArgs};
-use crate::metadata::config::properties;
-use crate::metadata::config::{BrokerConfig, unknown_setting};
+use crate::io::terminal;
+use crate::metadata::config::unknown_setting;
 use crate::net::client::{ClientError, check_with};
+use crate::net::settings::{self, Given, Variables};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::describe_configs::{
     DescribeConfigsResource, DescribeConfigsResourceResult,
@@ -337,30 +337,34 @@ fn applied(
     }
 }
 
-fn explain(file: &PathBuf) -> Result<Table, CommandError> {
-    let text = fs::read_to_string(file)
+fn explain(file: &Path) -> Result<Table, CommandError> {
+    let text = settings::read_text(file)
         .map_err(|error| CommandError::Usage(format!("cannot read {}: {error}", file.display())))?;
-    let refused = |error: String| CommandError::Settings(format!("{}: {error}", file.display()));
-    let properties = properties::parse(&text).map_err(|error| refused(error.to_string()))?;
-    let pairs = properties.iter().map(|it| (&*it.name, it.value.trim_end()));
-    let pairs: Vec<(&str, &str)> = pairs.collect();
-    let (_, warnings) = BrokerConfig::parse(&pairs).map_err(|problems| {
-        let problems: Vec<_> = problems
-            .into_iter()
-            .map(|problem| problem.message)
-            .collect();
-        refused(problems.join("\n"))
-    })?;
-    let row = |(index, (name, _)): (usize, &(&str, &str))| {
-        let warning = warnings.iter().find(|warning| warning.pair == index);
+    let mut given = settings::written(file, &text.text).map_err(CommandError::Settings)?;
+    let (written, variables) = (given.len(), Variables::of_process());
+    let refused = |errors: Vec<String>| CommandError::Settings(errors.join("\n"));
+    let provided = settings::provide(&mut given, &variables).map_err(refused)?;
+    let parsed = settings::parse(file, &mut given, &variables).map_err(refused)?;
+    provided
+        .iter()
+        .chain(&parsed.notes)
+        .for_each(terminal::note);
+    let given = &given[..written];
+    let last: BTreeMap<&str, usize> = given.iter().map(|it| &*it.name).zip(0..).collect();
+    let row = |(index, Given { name, .. }): (usize, &Given)| {
+        let warning = parsed.warnings.iter().find(|warning| warning.pair == index);
         let effect = match warning {
+            None if last[&**name] != index => "none: a later line replaces it",
             None => "as in Kafka",
             Some(warning) => warning.instead.as_deref().unwrap_or("none"),
         };
+        // A line that is no setting may be a part of a secret.
+        let is_hidden = unknown_setting(name).is_some_and(|why| !why.contains(&**name));
+        let name = if is_hidden { &given[index].place } else { name };
         vec![Cell::text(name), Cell::text(effect)]
     };
     Ok(Table {
         columns: &["setting", "effect"],
-        rows: pairs.iter().enumerate().map(row).collect(),
+        rows: given.iter().enumerate().map(row).collect(),
     })
 }

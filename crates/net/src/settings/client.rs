@@ -1,0 +1,134 @@
+//! Reads the file of `--command-config`: that of a Java client, or of kcat and other programs with librdkafka.
+
+use std::fs;
+use std::path::Path;
+
+use super::jaas::JaasFile;
+use super::logins::JAAS;
+use super::providers::{self, Need};
+use super::{Variables, find_stores, read_text, written};
+use crate::metadata::config::java::SystemProperties;
+use crate::metadata::config::librdkafka::{self, Named};
+use crate::metadata::config::{PeerSecurity, SecurityProtocol, client_security};
+use crate::sasl::Mechanism;
+
+/// The authorities that the system trusts, on Debian and Alpine, on Red Hat, and on SUSE.
+const SYSTEM_AUTHORITIES: [&str; 3] = [
+    "/etc/ssl/certs/ca-certificates.crt",
+    "/etc/pki/tls/certs/ca-bundle.crt",
+    "/etc/ssl/ca-bundle.pem",
+];
+
+/// How the names of the settings for TLS and logins begin. Commands ignore all others.
+const PREFIXES: [&str; 5] = ["enable.ssl.", "https.", "sasl.", "security.", "ssl."];
+
+const TRUSTSTORES: [&str; 2] = ["ssl.truststore.location", "ssl.truststore.certificates"];
+const MECHANISM: &str = "sasl.mechanism";
+
+/// How to log in and encrypt, and the warnings. Each error begins with the file's name.
+pub fn read(file: &Path, variables: &Variables) -> Result<(PeerSecurity, Vec<String>), String> {
+    let failed = |why: String| format!("{}: {why}", file.display());
+    let text = read_text(file).map_err(|why| failed(why.to_string()))?;
+    let mut given = written(file, &librdkafka::as_properties(&text.text))?;
+    let need = |name: &str| match PREFIXES.iter().any(|it| name.starts_with(it)) {
+        true => Need::Value,
+        false => Need::Nothing,
+    };
+    let warnings = providers::resolve(&mut given, variables, need).map_err(|all| all.join("\n"))?;
+    find_stores(&mut given);
+    let named = given.into_iter().map(|it| (it.name, it.value)).collect();
+    Ok((
+        security(named, &variables.java()).map_err(failed)?,
+        warnings,
+    ))
+}
+
+fn security(mut named: Named, java: &SystemProperties) -> Result<PeerSecurity, String> {
+    librdkafka::translate(&mut named)?;
+    let protocol = text(&named, "security.protocol").and_then(SecurityProtocol::by_name);
+    if protocol.is_some_and(SecurityProtocol::has_tls) {
+        add_stores(&mut named)?;
+    }
+    if protocol.is_some_and(SecurityProtocol::has_logins) {
+        add_module(&mut named, java)?;
+    }
+    let security = client_security(&Vec::from_iter(named.iter().map(|it| (&**it.0, &**it.1))))?;
+    java.check_grant(&security)?;
+    Ok(security)
+}
+
+fn text<'a>(named: &'a Named, name: &str) -> Option<&'a str> {
+    Some(named.get(name)?.trim()).filter(|it| !it.is_empty())
+}
+
+/// Reads the files that only librdkafka has. Without a truststore, the system's authorities count.
+fn add_stores(named: &mut Named) -> Result<(), String> {
+    let paths = librdkafka::FILES.map(|(name, _)| text(named, name).map(str::to_owned));
+    if let [Some(chain), Some(key)] = &paths
+        && chain == key
+    {
+        named.insert("ssl.keystore.location".to_owned(), key.clone());
+    } else {
+        for ((name, javas), path) in librdkafka::FILES.into_iter().zip(paths) {
+            let Some(path) = path else { continue };
+            let pem =
+                read_text(&path).map_err(|why| format!("{name}: cannot read {path}: {why}"))?;
+            named.insert(javas.to_owned(), pem.text);
+        }
+    }
+    let [location, certificates] = TRUSTSTORES;
+    match text(named, location) {
+        // librdkafka's word for the system's authorities.
+        Some("probe") => drop(named.remove(location)),
+        Some(path) if Path::new(path).is_dir() => {
+            let all = authorities_in(path)?;
+            named.insert(certificates.to_owned(), all);
+        }
+        _ => {}
+    }
+    if TRUSTSTORES.iter().all(|name| text(named, name).is_none()) {
+        let system = SYSTEM_AUTHORITIES.iter().find(|it| Path::new(it).exists());
+        named.extend(system.map(|path| (location.to_owned(), (*path).to_owned())));
+    }
+    Ok(())
+}
+
+/// The certificates that OpenSSL trusts in a directory: those under a name such as `5ed36f99.0`.
+fn authorities_in(directory: &str) -> Result<String, String> {
+    let failed = |why| format!("cannot read the certificates in {directory}: {why}");
+    let mut all = String::new();
+    for entry in fs::read_dir(directory).map_err(failed)? {
+        let path = entry.map_err(failed)?.path();
+        let is_hashed = path
+            .extension()
+            .and_then(|it| it.to_str()?.parse::<u8>().ok())
+            .is_some();
+        if is_hashed && path.is_file() {
+            all += &read_text(&path).map_err(failed)?.text;
+            all.push('\n');
+        }
+    }
+    match all.is_empty() {
+        true => Err(format!(
+            "{directory} has no certificates under their hashes: run openssl rehash {directory}, or name a file"
+        )),
+        false => Ok(all),
+    }
+}
+
+/// Takes the login module from the JAAS file, unless the settings have one.
+fn add_module(named: &mut Named, java: &SystemProperties) -> Result<(), String> {
+    let mechanism = text(named, MECHANISM).map_or(Some(Mechanism::Gssapi), Mechanism::by_name);
+    if text(named, JAAS).is_none()
+        && let Some(mechanism) = mechanism
+        && let Some(file) = JaasFile::open(java)?
+    {
+        let section = file.section(&["KafkaClient"])?;
+        if let Some(entry) = section.and_then(|it| it.entry(mechanism)) {
+            named.insert(JAAS.to_owned(), entry.to_setting());
+        } else if matches!(mechanism, Mechanism::Plain | Mechanism::Scram(_)) {
+            return Err(file.lacks(&["KafkaClient with a password"], JAAS));
+        }
+    }
+    Ok(())
+}

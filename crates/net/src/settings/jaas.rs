@@ -1,0 +1,160 @@
+//! Finds a section in Java's JAAS file, and the login module in it for a mechanism (Kafka's `JaasContext`).
+
+use std::path::{Path, PathBuf};
+
+use super::read_text;
+use crate::metadata::config::java::SystemProperties;
+use crate::sasl::Mechanism;
+use crate::sasl::jaas::{Entry, File, KERBEROS_MODULE, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE};
+
+const PROPERTY: &str = "java.security.auth.login.config";
+
+/// Files from the time of ZooKeeper have this module. No mechanism of Kafka asks it.
+const ZOOKEEPER_MODULE: &str = "org.apache.zookeeper.server.auth.DigestLoginModule";
+
+const MODULES: [&str; 5] = [
+    PLAIN_MODULE,
+    SCRAM_MODULE,
+    OAUTH_MODULE,
+    KERBEROS_MODULE,
+    ZOOKEEPER_MODULE,
+];
+
+pub(super) struct JaasFile<'a> {
+    path: PathBuf,
+    file: File,
+    java: &'a SystemProperties,
+}
+
+/// The login modules of a section, with the values of system properties in their options.
+pub(super) struct Section {
+    /// The file and the name, for messages.
+    pub(super) place: String,
+    entries: Vec<Entry>,
+}
+
+impl JaasFile<'_> {
+    /// `None` if Java would read no file.
+    pub(super) fn open(java: &SystemProperties) -> Result<Option<JaasFile<'_>>, String> {
+        let place = java.place(PROPERTY);
+        let path = match java.get(PROPERTY) {
+            Some(named) => {
+                // A second equals sign rules out Java's other files.
+                let named = java.expand(named.strip_prefix('=').unwrap_or(named));
+                path_of(&named.ok_or_else(|| {
+                    format!("{place} refers to a system property that is not set")
+                })?)
+            }
+            None => {
+                let default = java
+                    .get("user.home")
+                    .map(|it| Path::new(it).join(".java.login.config"));
+                let Some(default) = default.filter(|it| it.exists()) else {
+                    return Ok(None);
+                };
+                default
+            }
+        };
+        let shown = path.display();
+        let text = read_text(&path)
+            .map_err(|why| format!("cannot read the JAAS file {shown}: {why}: see {place}"))?;
+        let file =
+            File::parse(&text.text).map_err(|(line, why)| format!("{shown}:{line}: {why}"))?;
+        Ok(Some(JaasFile { path, file, java }))
+    }
+
+    /// The first of these sections that the file has.
+    pub(super) fn section(&self, names: &[&str]) -> Result<Option<Section>, String> {
+        let found = names
+            .iter()
+            .find_map(|name| Some((name, self.file.section(name)?)));
+        let Some((name, entries)) = found else {
+            return Ok(None);
+        };
+        let place = format!("{name} in {}", self.path.display());
+        let entries: Result<_, _> = entries.iter().map(|entry| self.checked(entry)).collect();
+        let entries = entries.map_err(|why| format!("{place}: {why}"))?;
+        Ok(Some(Section { place, entries }))
+    }
+
+    /// The error if none of these sections exists.
+    pub(super) fn lacks(&self, names: &[&str], setting: &str) -> String {
+        let (path, names) = (self.path.display(), names.join(" or "));
+        format!("the JAAS file {path} has no section {names}: add one, or set {setting}")
+    }
+
+    fn checked(&self, entry: &Entry) -> Result<Entry, String> {
+        let module = &entry.module;
+        self.java.check_module(module)?;
+        // It may refuse logins that Ringlog would accept.
+        if !MODULES.iter().any(|known| entry.is(known)) {
+            return Err(format!(
+                "Ringlog cannot load the Java class {module}: use Kafka's own login modules"
+            ));
+        }
+        let mut entry = entry.clone();
+        for (name, value) in &mut entry.options {
+            let expanded = self
+                .java
+                .expand(value)
+                .filter(|it| value.is_empty() || !it.is_empty());
+            *value = expanded.ok_or_else(|| {
+                format!("the option {name} refers to a system property without a value: set it with -D in KAFKA_OPTS")
+            })?;
+        }
+        Ok(entry)
+    }
+}
+
+impl Section {
+    /// The one entry that does the work of all modules for a mechanism. `None` if no module is for it.
+    pub(super) fn entry(&self, mechanism: Mechanism) -> Option<Entry> {
+        let of = |module| self.entries.iter().filter(move |it| it.is(module));
+        match mechanism {
+            Mechanism::OAuthBearer => of(OAUTH_MODULE).next().cloned(),
+            Mechanism::Gssapi => {
+                let mut entry = of(KERBEROS_MODULE).next()?.clone();
+                entry.module = KERBEROS_MODULE.to_owned();
+                entry
+                    .options
+                    .extend(first(self.entries.iter(), "serviceName"));
+                Some(entry)
+            }
+            Mechanism::Plain | Mechanism::Scram(_) => {
+                // Java logs in with the first name and the first password, whichever of the two modules has them.
+                let with_passwords = self
+                    .entries
+                    .iter()
+                    .filter(|it| it.is(PLAIN_MODULE) || it.is(SCRAM_MODULE));
+                with_passwords.clone().next()?;
+                let own = ["username", "password", "tokenauth"]
+                    .map(|name| first(with_passwords.clone(), name));
+                // The first module with a user has its password, so it comes last here.
+                let users = of(PLAIN_MODULE).rev().flat_map(|it| it.options.clone());
+                Some(Entry {
+                    module: PLAIN_MODULE.to_owned(),
+                    options: users.chain(own.into_iter().flatten()).collect(),
+                })
+            }
+        }
+    }
+}
+
+fn first<'a>(
+    mut entries: impl Iterator<Item = &'a Entry>,
+    option: &str,
+) -> Option<(String, String)> {
+    entries.find_map(|it| Some((option.to_owned(), it.options.get(option)?.clone())))
+}
+
+/// Java takes a path, or a URL.
+fn path_of(named: &str) -> PathBuf {
+    match named.strip_prefix("file:") {
+        Some(rest) => rest
+            .strip_prefix("//")
+            .unwrap_or(rest)
+            .replace("%20", " ")
+            .into(),
+        None => named.into(),
+    }
+}

@@ -1,0 +1,170 @@
+//! Turns the login modules of the JAAS file into the settings `sasl.jaas.config` of the listeners.
+//!
+//! A setting overrides the file. The file is read only if a mechanism needs it.
+
+use std::collections::BTreeMap;
+
+use super::jaas::JaasFile;
+use super::{Given, value};
+use crate::metadata::config::java::SystemProperties;
+use crate::metadata::config::{SecurityProtocol, security_protocol};
+use crate::sasl::Mechanism;
+use crate::sasl::jaas::Entry;
+
+pub(super) const JAAS: &str = "sasl.jaas.config";
+
+const ENABLED: &str = "sasl.enabled.mechanisms";
+
+/// A listener of this broker, or of the nodes to which it connects.
+#[derive(Default)]
+struct Used {
+    /// The mechanisms with which clients log in.
+    offered: Vec<String>,
+    /// Those with which the broker logs in.
+    own: Vec<String>,
+}
+
+/// Adds the settings, and returns warnings.
+pub(super) fn add(given: &mut Vec<Given>, java: &SystemProperties) -> Result<Vec<String>, String> {
+    let mut warnings = Vec::new();
+    for (listener, used) in listeners(given) {
+        warnings.extend(add_modules(given, &listener, &used, java)?);
+    }
+    Ok(warnings)
+}
+
+/// Adds the login modules that the settings of a listener lack. A mechanism without one is not offered, and has a warning.
+fn add_modules(
+    given: &mut Vec<Given>,
+    listener: &str,
+    used: &Used,
+    java: &SystemProperties,
+) -> Result<Option<String>, String> {
+    let mut missing = Vec::new();
+    for mechanism in used.mechanisms() {
+        let name = of_listener(
+            listener,
+            &format!("{}.{JAAS}", mechanism.to_ascii_lowercase()),
+        );
+        // The users of SCRAM are in the metadata.
+        let is_needed = !matches!(Mechanism::by_name(mechanism), Some(Mechanism::Scram(_)))
+            || used.own.contains(mechanism);
+        match value(given, &name).map(Entry::parse) {
+            Some(Ok(entry)) => java
+                .check_module(&entry.module)
+                .map_err(|why| format!("{name}: {why}"))?,
+            None if is_needed => missing.push((mechanism, name)),
+            // The parser of the settings has the message for a wrong entry.
+            _ => {}
+        }
+    }
+    if missing.is_empty() {
+        return Ok(None);
+    }
+    let Some(file) = JaasFile::open(java)? else {
+        return Ok(None);
+    };
+    // OAUTHBEARER works without a module.
+    let is_required = |mechanism: &str| mechanism != Mechanism::OAuthBearer.name();
+    let names = [&*format!("{listener}.KafkaServer"), "KafkaServer"];
+    let Some(section) = file.section(&names)? else {
+        let required = missing.iter().find(|(mechanism, _)| is_required(mechanism));
+        return required.map_or(Ok(None), |(_, name)| Err(file.lacks(&names, name)));
+    };
+    let (mut offered, mut idle) = (used.offered.clone(), Vec::new());
+    let mut push = |name, value| {
+        let place = section.place.clone();
+        given.push(Given { place, name, value });
+    };
+    for (mechanism, name) in missing {
+        match Mechanism::by_name(mechanism).and_then(|it| section.entry(it)) {
+            Some(entry) => push(name, entry.to_setting()),
+            None if !is_required(mechanism) => {}
+            None if offered.len() > 1 && !used.own.contains(mechanism) => {
+                offered.retain(|it| it != mechanism);
+                idle.push(mechanism.as_str());
+            }
+            None => {
+                return Err(format!(
+                    "{} has no login module for {mechanism}: add one, or choose another mechanism",
+                    section.place
+                ));
+            }
+        }
+    }
+    if idle.is_empty() {
+        return Ok(None);
+    }
+    push(of_listener(listener, ENABLED), offered.join(","));
+    let (place, idle) = (&section.place, idle.join(" and "));
+    Ok(Some(format!(
+        "{place} has no login module for {idle}, so the listener {listener} offers only the other mechanisms"
+    )))
+}
+
+impl Used {
+    fn mechanisms(&self) -> impl Iterator<Item = &String> {
+        self.offered.iter().chain(&self.own)
+    }
+}
+
+/// The listeners with logins, by their names in lower case. The parser of the settings finds what is wrong with them.
+fn listeners(given: &[Given]) -> BTreeMap<String, Used> {
+    let list = |name| items(&value(given, name).unwrap_or_default().to_ascii_lowercase());
+    let controllers = list("controller.listener.names");
+    let own = list("listeners")
+        .into_iter()
+        .filter_map(|it| Some(it.split_once("://")?.0.to_owned()));
+    let mut uses = Vec::from_iter(
+        own.filter(|it| !controllers.contains(it))
+            .map(|it| (it, ENABLED)),
+    );
+    if list("process.roles").iter().any(|it| it == "broker")
+        && !list("process.roles").iter().any(|it| it == "controller")
+    {
+        let brokers = [
+            list("inter.broker.listener.name"),
+            list("security.inter.broker.protocol"),
+        ]
+        .concat();
+        let first = |names: &[String], default: &str| {
+            names.first().map_or(default, String::as_str).to_owned()
+        };
+        uses.push((
+            first(&brokers, "plaintext"),
+            "sasl.mechanism.inter.broker.protocol",
+        ));
+        uses.push((
+            first(&controllers, "controller"),
+            "sasl.mechanism.controller.protocol",
+        ));
+    }
+    let map = value(given, "listener.security.protocol.map").unwrap_or_default();
+    let mut all = BTreeMap::<String, Used>::new();
+    for (listener, setting) in uses {
+        let protocol = SecurityProtocol::by_name(security_protocol(map, &listener));
+        if !protocol.is_some_and(SecurityProtocol::has_logins) {
+            continue;
+        }
+        let mechanisms = strongest(given, &listener, setting).unwrap_or(Mechanism::Gssapi.name());
+        let used = all.entry(listener).or_default();
+        match setting {
+            ENABLED => used.offered = items(mechanisms),
+            _ => used.own.extend(items(mechanisms)),
+        }
+    }
+    all
+}
+
+fn items(list: &str) -> Vec<String> {
+    let items = list.split(',').map(str::trim).filter(|it| !it.is_empty());
+    items.map(str::to_owned).collect()
+}
+
+fn strongest<'a>(given: &'a [Given], listener: &str, name: &str) -> Option<&'a str> {
+    value(given, &of_listener(listener, name)).or_else(|| value(given, name))
+}
+
+fn of_listener(listener: &str, name: &str) -> String {
+    format!("listener.name.{listener}.{name}")
+}

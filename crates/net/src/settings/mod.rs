@@ -1,0 +1,186 @@
+//! Reads the files of settings, for the broker and for commands, together with all that they refer to.
+//!
+//! | to see | look at |
+//! | --- | --- |
+//! | the file of `--command-config` | [`client`] |
+//! | login modules from `KAFKA_OPTS` | [`logins`], [`jaas`] |
+//! | values from `config.providers` | [`providers`] |
+
+pub mod client;
+mod jaas;
+mod logins;
+mod providers;
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::{env, fmt, io};
+
+use crate::base::readings;
+use crate::base::text::{self, Decoded};
+use crate::io::gssapi;
+use crate::metadata::config::java::SystemProperties;
+use crate::metadata::config::properties::{self, Property};
+use crate::metadata::config::unknown::{is_ignored, setting_def};
+use crate::metadata::config::{BrokerConfig, ConfigProblem, ConfigWarning};
+use providers::Need;
+
+/// The settings that name data directories.
+pub const DIRECTORIES: [&str; 3] = ["log.dirs", "log.dir", "metadata.log.dir"];
+
+const KERBEROS_FILE: &str = "java.security.krb5.conf";
+
+/// A setting, and the place where it was given. It has no `Debug`, because it may be a password.
+pub struct Given {
+    pub place: String,
+    pub name: String,
+    pub value: String,
+}
+
+/// The environment of a process. Its debug output hides the values.
+#[derive(Clone, PartialEq, Eq, Default)]
+pub struct Variables(BTreeMap<String, String>);
+
+impl Variables {
+    pub fn of_process() -> Variables {
+        let texts = env::vars_os()
+            .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+        let mut all: BTreeMap<String, String> = texts.collect();
+        // Only shells keep this variable right.
+        if let Ok(directory) = env::current_dir() {
+            all.insert("PWD".to_owned(), directory.display().to_string());
+        }
+        Variables(all)
+    }
+
+    fn get(&self, name: &str) -> Option<&str> {
+        self.0.get(name).map(String::as_str)
+    }
+
+    fn java(&self) -> SystemProperties {
+        SystemProperties::of(|name| self.get(name))
+    }
+}
+
+impl fmt::Debug for Variables {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} variables", self.0.len())
+    }
+}
+
+/// Gives the Kerberos library the configuration that `KAFKA_OPTS` names for Java. Call this before the first thread starts.
+pub fn adopt_kerberos_file() {
+    if let Some(path) = Variables::of_process().java().get(KERBEROS_FILE)
+        && Path::new(path).is_file()
+    {
+        gssapi::set_default_configuration(path);
+    }
+}
+
+/// Reads a file in any encoding.
+pub fn read_text(path: impl AsRef<Path>) -> io::Result<Decoded> {
+    text::read(File::open(path)?)
+}
+
+/// The settings in the text of a file.
+pub fn written(file: &Path, text: &str) -> Result<Vec<Given>, String> {
+    let place = |line| format!("{}:{line}", file.display());
+    let written = properties::parse(text).map_err(|bad| format!("{}: {bad}", place(bad.line)))?;
+    let given = |Property { line, name, value }| Given {
+        place: place(line),
+        name,
+        value,
+    };
+    Ok(written.into_iter().map(given).collect())
+}
+
+/// The text of a setting without its blanks, unless it is empty.
+pub fn value<'a>(given: &'a [Given], name: &str) -> Option<&'a str> {
+    let last = given.iter().rfind(|it| it.name == name)?;
+    Some(last.value.trim()).filter(|it| !it.is_empty())
+}
+
+/// Replaces the references to `config.providers` in a broker's settings. Returns the warnings, or else the errors.
+pub fn provide(given: &mut [Given], variables: &Variables) -> Result<Vec<String>, Vec<String>> {
+    providers::resolve(given, variables, |name| {
+        // Taken literally, a reference is a password that everyone can guess, or a new and empty directory.
+        if setting_def(name).is_some_and(|def| def.is_sensitive()) || DIRECTORIES.contains(&name) {
+            return Need::Value;
+        }
+        match is_ignored(name) {
+            true => Need::Nothing,
+            false => Need::Provider,
+        }
+    })
+}
+
+/// A broker's settings with their types.
+pub struct Parsed {
+    pub config: BrokerConfig,
+    /// The warnings about single settings, which have the indices of the given ones.
+    pub warnings: Vec<ConfigWarning>,
+    /// The warnings about Java's options.
+    pub notes: Vec<String>,
+}
+
+/// Adds to a broker's settings what Kafka takes from Java's options, and parses them. Each error begins with its place.
+pub fn parse(
+    file: &Path,
+    given: &mut Vec<Given>,
+    variables: &Variables,
+) -> Result<Parsed, Vec<String>> {
+    let java = variables.java();
+    let mut notes = logins::add(given, &java).map_err(|why| vec![why])?;
+    find_stores(given);
+    let told = |problem: ConfigProblem| match problem.pair.and_then(|pair| given.get(pair)) {
+        Some(given) => format!("{}: {}", given.place, problem.message),
+        None if file.as_os_str().is_empty() => problem.message,
+        None => format!("{}: {}", file.display(), problem.message),
+    };
+    let pairs = Vec::from_iter(given.iter().map(|it| (&*it.name, &*it.value)));
+    let parsed = BrokerConfig::parse(&pairs);
+    let (config, warnings) = parsed.map_err(|all| Vec::from_iter(all.into_iter().map(told)))?;
+    java.check_urls(&config).map_err(|why| vec![why])?;
+    notes.extend(kerberos_notes(&java));
+    Ok(Parsed {
+        config,
+        warnings,
+        notes,
+    })
+}
+
+fn kerberos_notes(java: &SystemProperties) -> Vec<String> {
+    let missing = java
+        .get(KERBEROS_FILE)
+        .filter(|it| !Path::new(it).is_file());
+    let missing = missing.map(|path| {
+        let place = java.place(KERBEROS_FILE);
+        format!("{place} is ignored, because {path} is no file: correct the path")
+    });
+    let idle = ["java.security.krb5.realm", "java.security.krb5.kdc"].into_iter();
+    let idle = idle.filter(|name| java.get(name).is_some());
+    let idle = idle.map(|name| {
+        format!(
+            "{} has no effect: write it into krb5.conf",
+            java.place(name)
+        )
+    });
+    missing.into_iter().chain(idle).collect()
+}
+
+/// Corrects the paths of keystores and truststores that exist only in their other reading.
+fn find_stores(given: &mut [Given]) {
+    for it in given.iter_mut().filter(|it| it.name.ends_with(".location")) {
+        it.value = existing(it.value.trim()).display().to_string();
+    }
+}
+
+/// The path, or its other [reading](readings) if only that one exists.
+fn existing(path: &str) -> PathBuf {
+    let other =
+        readings::other(path).filter(|it| !Path::new(path).exists() && Path::new(it).exists());
+    other.map_or_else(|| path.into(), PathBuf::from)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,292 @@
+use std::fs;
+use std::os::unix::fs::symlink;
+
+use tempfile::TempDir;
+
+use super::*;
+use crate::metadata::config::{Logins, PeerSecurity, Place};
+use crate::sasl::Mechanism;
+
+const NAMED: &str = "-Djava.security.auth.login.config=@/jaas";
+const PLAIN: &str = "listeners=SASL_PLAINTEXT://:1\nsasl.enabled.mechanisms=PLAIN\n";
+const PROVIDERS: &str = "config.providers=e,f, d,vault\n\
+    config.providers.e.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n\
+    config.providers.e.param.allowlist.pattern=^OUR_.*\n\
+    config.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
+    config.providers.f.param.allowed.paths=@/open\n\
+    config.providers.d.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n\
+    config.providers.d.param.allowed.paths=@/open\n\
+    config.providers.vault.class=com.example.Vault\n";
+
+/// A directory with files, and an environment. In all texts, `@/` stands for the directory.
+struct Host(TempDir, Variables);
+
+impl Host {
+    fn with(files: &[(&str, &str)], variables: &[(&str, &str)]) -> Host {
+        let mut host = Host(tempfile::tempdir().unwrap(), Variables::default());
+        for (name, text) in files {
+            let path = host.0.path().join(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, host.filled(text)).unwrap();
+        }
+        let variables = variables
+            .iter()
+            .map(|it| (it.0.to_owned(), host.filled(it.1)));
+        host.1 = Variables(variables.collect());
+        host
+    }
+
+    fn with_jaas(text: &str) -> Host {
+        Host::with(&[("jaas", text)], &[("KAFKA_OPTS", NAMED)])
+    }
+
+    fn filled(&self, text: &str) -> String {
+        text.replace("@/", &format!("{}/", self.0.path().display()))
+    }
+
+    /// The settings and the warnings, or the errors.
+    fn broker(&self, text: &str) -> Result<(BrokerConfig, String), String> {
+        let mut given = written(Path::new("s"), &self.filled(text))?;
+        let provided = provide(&mut given, &self.1).map_err(|all| all.join("\n"))?;
+        let parsed = parse(Path::new("s"), &mut given, &self.1).map_err(|all| all.join("\n"))?;
+        Ok((parsed.config, [provided, parsed.notes].concat().join("\n")))
+    }
+
+    fn client(&self, text: &str) -> Result<PeerSecurity, String> {
+        let file = self.0.path().join("client");
+        fs::write(&file, self.filled(text)).unwrap();
+        Ok(client::read(&file, &self.1)?.0)
+    }
+}
+
+fn logins<'a>(config: &'a BrokerConfig, listener: &str) -> &'a Logins {
+    config.security(listener).unwrap().logins.as_ref().unwrap()
+}
+
+#[test]
+fn a_setting_goes_before_the_listeners_section_and_that_before_the_general_one() {
+    let jaas = "KafkaServer { a.ScramLoginModule required user_x=no; a.PlainLoginModule required user_u=all;\n\
+                a.PlainLoginModule optional user_u=late user_v=\"${own}${/}\"; };\n\
+                two.KafkaServer { a.PlainLoginModule required user_u=two; };\n\
+                Client { com.example.Other required password=\"${unset}\"; };";
+    let options = "-Xmx1g -Down=v -Djava.security.auth.login.config==file://@/jaas";
+    let host = Host::with(&[("jaas", jaas)], &[("KAFKA_OPTS", options)]);
+    let text = "listeners=ONE://:1,TWO://:2,THREE://:3\nsasl.enabled.mechanisms=PLAIN\n\
+                listener.security.protocol.map=ONE:SASL_PLAINTEXT,TWO:SASL_PLAINTEXT,THREE:SASL_PLAINTEXT\n\
+                listener.name.three.plain.sasl.jaas.config=a.PlainLoginModule required user_u=three;";
+    let (config, warnings) = host.broker(text).unwrap();
+    assert_eq!(warnings, "");
+    // A change at run time parses the settings again.
+    let config = config.with_dynamic(Default::default()).unwrap();
+    let passwords =
+        ["ONE", "TWO", "THREE"].map(|it| Vec::from_iter(logins(&config, it).passwords.0.values()));
+    assert_eq!(passwords, [vec!["all", "v/"], vec!["two"], vec!["three"]]);
+}
+
+#[test]
+fn the_file_has_the_brokers_own_logins() {
+    let host = Host::with_jaas(
+        "KafkaServer { a.Krb5LoginModule required keyTab=\"file:/k\" principal=\"kafka/h\";\n\
+         a.OAuthBearerLoginModule required clientId=me clientSecret=s serviceName=kafka; };\n\
+         quorum.KafkaServer { a.ScramLoginModule required username=one password=p; a.PlainLoginModule required username=two; };",
+    );
+    let text = "process.roles=broker\ncontroller.quorum.bootstrap.servers=c:1\ncontroller.listener.names=QUORUM\n\
+                listeners=IN://:1\ninter.broker.listener.name=IN\nsasl.mechanism.controller.protocol=SCRAM-SHA-512\n\
+                listener.security.protocol.map=IN:SASL_PLAINTEXT,QUORUM:SASL_PLAINTEXT\n";
+    let (config, _) = host.broker(text).unwrap();
+    assert_eq!(
+        config.peers().controllers.account.as_ref().unwrap().user,
+        "one"
+    );
+    let caller = config
+        .peers()
+        .brokers
+        .account
+        .clone()
+        .unwrap()
+        .kerberos
+        .unwrap();
+    assert_eq!(
+        (&*caller.identity.keytab, &*caller.service_name),
+        ("/k", "kafka")
+    );
+    assert_eq!(
+        logins(&config, "IN").kerberos.as_ref().unwrap().identity,
+        caller.identity
+    );
+
+    let with_tokens = "sasl.mechanism.inter.broker.protocol=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url=http://id/t";
+    let (config, _) = host.broker(&format!("{text}{with_tokens}")).unwrap();
+    assert_eq!(
+        config
+            .peers()
+            .brokers
+            .grant
+            .clone()
+            .unwrap()
+            .credentials
+            .unwrap()
+            .id,
+        "me"
+    );
+}
+
+#[test]
+fn a_mechanism_without_a_module_is_not_offered() {
+    let host = Host::with_jaas("KafkaServer { a.PlainLoginModule required user_u=p; };");
+    let (config, warning) = host
+        .broker(&format!("{PLAIN}sasl.enabled.mechanisms=GSSAPI,PLAIN,NTLM"))
+        .unwrap();
+    assert_eq!(
+        logins(&config, "SASL_PLAINTEXT").mechanisms,
+        [(Mechanism::Plain, 0)]
+    );
+    assert!(
+        warning.contains("no login module for GSSAPI and NTLM"),
+        "{warning}"
+    );
+}
+
+#[test]
+fn a_wrong_jaas_file_stops_only_a_broker_that_needs_it() {
+    let missing = Host::with(&[], &[("KAFKA_OPTS", NAMED)]);
+    for (host, part) in [
+        (missing, "cannot read the JAAS file"),
+        (
+            Host::with_jaas("KafkaServer {\n a.B required u=\"hush\" };"),
+            "jaas:2: ",
+        ),
+        (
+            Host::with_jaas("Server { a.B required; };"),
+            "no section sasl_plaintext.KafkaServer or KafkaServer",
+        ),
+        (
+            Host::with_jaas("KafkaServer { a.Ldap required; };"),
+            "cannot load the Java class a.Ldap",
+        ),
+        (
+            Host::with_jaas("KafkaServer { a.Krb5LoginModule required; };"),
+            "no login module for PLAIN",
+        ),
+        (
+            Host::with_jaas("KafkaServer { a.PlainLoginModule required user_u=\"${hush}\"; };"),
+            "option user_u",
+        ),
+    ] {
+        let error = host.broker(PLAIN).unwrap_err();
+        assert!(error.contains(part) && !error.contains("hush"), "{error}");
+        host.broker(&format!("{PLAIN}sasl.enabled.mechanisms=SCRAM-SHA-256"))
+            .unwrap();
+    }
+}
+
+fn with_secrets() -> Host {
+    let files = [
+        ("open/all", "\u{feff}a=old\r\na=fr\\u00f6m file\r\n"),
+        ("open/one", "${e:OUR_A}\n"),
+        ("closed/all", "a=hush"),
+    ];
+    let host = Host::with(&files, &[("OUR_A", "7"), ("OTHER", "hush")]);
+    symlink(host.filled("@/closed"), host.filled("@/open/link")).unwrap();
+    host
+}
+
+#[test]
+fn providers_give_values() {
+    let text = "node.id=${e:OUR_A}\nbroker.rack=${f:@/open/all:a}/${d:@/open:one}/${x:y}\nacme.key=${vault:a:b}\n\
+                ssl.key.password=${e:OUR_UNSET}\nssl.key.password=replaced";
+    let (config, warnings) = with_secrets()
+        .broker(&format!("{PROVIDERS}{text}"))
+        .unwrap();
+    assert_eq!((config.node_id.get(), &*warnings), (7, ""));
+    assert_eq!(config.broker_rack.unwrap(), "fröm file/${e:OUR_A}/${x:y}");
+}
+
+#[test]
+fn a_reference_without_a_value_is_never_a_password_or_a_directory() {
+    let host = with_secrets();
+    for (reference, part) in [
+        ("${e:OUR_UNSET}", "OUR_UNSET is not set"),
+        ("${e:OTHER}", "allowlist.pattern"),
+        ("${f:@/open/all:b}", "has no key b"),
+        ("${f:@/open/../closed/all:a}", "allowed.paths"),
+        ("${f:@/open/link/all:a}", "allowed.paths"),
+        ("${d:@/closed:all}", "allowed.paths"),
+        ("${d:@/open:../closed/all}", "has no file"),
+        ("${d:one}", "no path"),
+    ] {
+        let with = |name| host.broker(&format!("{PROVIDERS}{name}={reference}"));
+        for name in ["listener.name.a.ssl.key.password", "log.dirs"] {
+            let error = with(name).unwrap_err();
+            assert!(
+                error.starts_with("s:9: ") && error.contains(part) && !error.contains("hush"),
+                "{error}"
+            );
+        }
+        let (config, warning) = with("broker.rack").unwrap();
+        assert!(warning.contains(part) && config.broker_rack == Some(host.filled(reference)));
+    }
+    for (line, part) in [
+        ("broker.rack=${vault:a:b}", "cannot load com.example.Vault"),
+        (
+            "broker.rack=${e:OUR_A:default}",
+            "neither a path nor a default",
+        ),
+        (
+            &format!("broker.rack={}", "${e:OUR_A}".repeat(10_001)),
+            "fewer references",
+        ),
+    ] {
+        let error = host.broker(&format!("{PROVIDERS}{line}")).unwrap_err();
+        assert!(error.contains(part), "{error}");
+    }
+    let (_, warning) = host.broker("ssl.key.password=${env:OUR_A}").unwrap();
+    assert!(warning.contains("add env to config.providers"), "{warning}");
+}
+
+#[test]
+fn a_client_takes_its_login_from_the_file_only_if_its_settings_have_none() {
+    let host = Host::with_jaas(
+        "KafkaServer { a.PlainLoginModule required username=server password=p; };\n\
+         KafkaClient { a.ScramLoginModule required username=file password=p; a.Krb5LoginModule required useTicketCache=true; };",
+    );
+    let account = |more: &str| {
+        host.client(&format!("security.protocol=SASL_PLAINTEXT\n{more}"))
+            .unwrap()
+            .account
+            .unwrap()
+    };
+    assert_eq!(account("sasl.mechanism=SCRAM-SHA-256").user, "file");
+    assert_eq!(
+        account("sasl.mechanism=PLAIN\nsasl.jaas.config=a.B required username=own password=p;")
+            .user,
+        "own"
+    );
+    assert_eq!(
+        account("sasl.mechanisms=PLAIN\nsasl.username=kcat\nsasl.password=p").user,
+        "kcat"
+    );
+    assert_eq!(account("").mechanism, Mechanism::Gssapi);
+}
+
+#[test]
+fn a_directory_of_authorities_is_read_as_by_openssl() {
+    let host = Host::with(
+        &[
+            ("ca/0a1b2c3d.0", "trusted"),
+            ("ca/other.pem", "not trusted"),
+            ("none/a.pem", ""),
+        ],
+        &[],
+    );
+    let tls = host
+        .client("security.protocol=ssl\nssl.ca.location=@/ca")
+        .unwrap()
+        .tls
+        .unwrap();
+    assert!(matches!(tls.authorities.place, Place::Text(text) if text.0 == "trusted"));
+    let error = host
+        .client("security.protocol=ssl\nssl.ca.location=@/none")
+        .unwrap_err();
+    assert!(error.contains("openssl rehash"), "{error}");
+}
