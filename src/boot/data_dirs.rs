@@ -26,6 +26,8 @@ pub struct DataPaths {
     metadata: usize,
     /// True if other nodes keep the metadata log.
     is_member: bool,
+    /// The id for a new cluster, unless it is random.
+    cluster_id: Option<String>,
 }
 
 impl DataPaths {
@@ -46,6 +48,7 @@ impl DataPaths {
             log_dirs,
             metadata,
             is_member: !config.is_controller(),
+            cluster_id: config.new_cluster_id().map(str::to_owned),
         }
     }
 
@@ -103,6 +106,13 @@ impl DataPaths {
     /// log exists, the directory of the log first. They get partitions only after these are in the log.
     fn check_metadata_log(&self, owners: &[Option<MetaProperties>]) -> Result<(), DataDirError> {
         let expected = &self.all[self.metadata];
+        // The log is closed to other users, to whom it must not look lost.
+        if let Err(why) = expected.join(METADATA_DIRECTORY).read_dir()
+            && why.kind() == std::io::ErrorKind::PermissionDenied
+        {
+            let path = expected.clone();
+            return Err(DataDirError::Unusable { path, why });
+        }
         let mut others = self.all.iter().filter(|path| *path != expected);
         if let Some(path) = others.find(|path| has_metadata_log(path)) {
             let (path, expected) = (path.clone(), expected.clone());
@@ -190,8 +200,21 @@ impl DataDirs {
         node: NodeId,
         mut fresh: impl FnMut() -> TopicId,
     ) -> Result<DataDirs, DataDirError> {
-        let new_cluster = fresh().to_string();
-        DataDirs::open_in(paths, node, || new_cluster, fresh)
+        let random = fresh().to_string();
+        let new_cluster = || paths.cluster_id.clone().unwrap_or(random);
+        let opened = DataDirs::open_in(paths, node, new_cluster, fresh)?;
+        if let Some(given) = paths
+            .cluster_id
+            .as_ref()
+            .filter(|it| **it != opened.cluster_id)
+        {
+            tracing::warn!(
+                given,
+                kept = opened.cluster_id,
+                "the data directory keeps the id of its cluster: correct CLUSTER_ID or ringlog.cluster.id, or check the directory"
+            );
+        }
+        Ok(opened)
     }
 
     /// The same for a broker whose cluster exists. `cluster` returns its id, if the directories are new.

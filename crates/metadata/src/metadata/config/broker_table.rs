@@ -476,6 +476,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("At this size, the audit file gets the suffix .1, and a new one begins.");
     string "ringlog.audit.topic",
         in_effect("The topic for the audit log. The broker creates it if it is missing.");
+    string "ringlog.cluster.id",
+        in_effect("The id of a new single node's cluster, as for kafka-storage.sh. Data directories that exist keep theirs.");
     boolean "ringlog.core.dumps.enable" = "false",
         in_effect("Allows core dumps and debuggers although the broker has keys or passwords.");
     boolean "ringlog.ssl.kernel.enable" = "true",

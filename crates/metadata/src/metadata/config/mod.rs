@@ -23,6 +23,7 @@ mod group_settings;
 mod group_table;
 pub(super) mod guards;
 mod host;
+mod identity;
 #[doc(hidden)]
 pub mod java;
 mod kerberos;
@@ -69,6 +70,8 @@ pub use dynamic::DynamicConfigs;
 pub use fuzz::fuzz_settings;
 pub use group_settings::{ConsumerGroupSettings, StreamsGroupSettings};
 pub(super) use group_table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
+#[doc(hidden)]
+pub use identity::{CLUSTER_ID, is_cluster_id};
 pub use listener::{Listener, security_protocol};
 pub use peers::{PeerSecurity, Peers};
 pub use security::{ListenerSecurity, Logins, SecurityProtocol};
