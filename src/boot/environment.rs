@@ -1,5 +1,9 @@
 //! Settings from environment variables, with the names that the container images of Apache Kafka and Bitnami use.
 
+use std::ffi::OsString;
+use std::os::unix::ffi::OsStringExt;
+
+use crate::base::text;
 use crate::metadata::config::{broker_config_def, is_of_store, unknown_setting};
 
 /// A later prefix overrides an earlier one.
@@ -35,14 +39,19 @@ pub(crate) struct Environment {
     pub warnings: Vec<String>,
 }
 
-impl Environment {
-    pub(crate) fn of_process() -> Environment {
-        let all = std::env::vars_os();
-        let texts =
-            all.filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-        Environment::of(texts.collect())
-    }
+/// The variables of this process. A file of variables may have been Latin-1, and a protection in it must not get lost.
+pub(crate) fn of_process() -> Vec<(String, String)> {
+    let all = std::env::vars_os().map(|(name, value)| {
+        let [name, value] = [name, value].map(|it| {
+            let latin1 = |it: OsString| it.into_vec().into_iter().map(char::from).collect();
+            it.into_string().unwrap_or_else(latin1)
+        });
+        (name.trim_start_matches(text::MARK).to_owned(), value)
+    });
+    all.collect()
+}
 
+impl Environment {
     pub(crate) fn of(mut all: Vec<(String, String)>) -> Environment {
         all.sort();
         let mut environment = Environment::default();
@@ -58,6 +67,13 @@ impl Environment {
             }
         }
         environment
+    }
+
+    /// For a variable that is no setting, but has an effect by the convention of an image.
+    pub(super) fn forget_ignored(&mut self, variable: &str) {
+        let start = format!("{variable} is ignored.");
+        self.ignored.retain(|it| it.variable != variable);
+        self.warnings.retain(|it| !it.starts_with(&start));
     }
 
     fn add(&mut self, variable: &str, setting: String, value: &str) {
@@ -81,8 +97,12 @@ impl Environment {
     }
 }
 
-/// The variables that stand for flags.
-const OF_FLAGS: [&str; 6] = [
+/// Ringlog's image sets this to `/`. The fixed paths of the other images are below it.
+pub(super) const IMAGE_ROOT: &str = "RINGLOG_IMAGE_ROOT";
+
+/// The variables that stand for flags, and that of the image.
+const OF_FLAGS: [&str; 7] = [
+    IMAGE_ROOT,
     "RINGLOG_ADMIN",
     "RINGLOG_CONFIG",
     "RINGLOG_CORES",

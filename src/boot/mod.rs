@@ -9,6 +9,7 @@ pub(crate) mod config;
 pub(crate) mod data_dir;
 pub(crate) mod data_dirs;
 pub(crate) mod environment;
+pub(crate) mod images;
 pub(crate) mod join;
 mod parallel;
 pub(crate) mod preview;
@@ -149,13 +150,14 @@ fn listen_options(broker: &BrokerConfig) -> ListenOptions {
 
 /// Runs the broker until it shuts down. The current thread becomes the control thread.
 pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> {
-    run_placed(config, true, console)
+    run_placed(config, true, None, console)
 }
 
-/// The same. Unless the shards are pinned, only the number of their cores counts.
+/// The same. Unless the shards are pinned, only the number of their cores counts. The remark follows the ready line.
 pub(crate) fn run_placed(
     config: BootConfig,
     is_pinned: bool,
+    remark: Option<String>,
     console: ConsoleRoutes,
 ) -> Result<(), BootError> {
     for warning in &config.warnings {
@@ -191,6 +193,9 @@ pub(crate) fn run_placed(
     let admin = addresses.bind_admin()?;
     let exposed = admin.local_addr().map_err(AddressError::Bind)?;
     let ready_line = ready_line(&listeners, &admin, shards).map_err(AddressError::Bind)?;
+    let ready_line = remark
+        .into_iter()
+        .fold(ready_line, |line, it| line + "\n" + &it);
     let broker = address::advertised(&config.broker, &listeners)?;
 
     let audit = audit::start(&config.broker).map_err(BootError::Audit)?;

@@ -22,7 +22,7 @@ const NOFILE_ENOUGH: u64 = 65_536;
 pub(super) fn check(args: CheckArgs) -> ExitCode {
     let host = Host { root: args.root };
     let report = match serve::settle_placed(args.serve) {
-        Ok((config, is_pinned)) => Report::of(&config, is_pinned, &host),
+        Ok((config, is_pinned, _)) => Report::of(&config, is_pinned, &host),
         // Without valid settings, there is nothing else to check.
         Err(error) => Report::refused(&error),
     };

@@ -10,8 +10,8 @@ use tracing_subscriber::{fmt, registry};
 use super::{CliError, LogFormat, ServeArgs};
 use crate::admin::web::ConsoleRoutes;
 use crate::base::text::{escaped, escaped_json};
-use crate::boot::environment::Environment;
-use crate::boot::{self, BootConfig, BootError, config};
+use crate::boot::images::{self, Duties};
+use crate::boot::{self, BootConfig, BootError, config, environment};
 use crate::io::loggers;
 use crate::io::memory;
 use crate::io::terminal::LogLines;
@@ -24,8 +24,14 @@ pub(super) fn serve(args: ServeArgs, console: ConsoleRoutes) -> Result<ExitCode,
     memory::spare_huge_pages();
     let _flushed_at_the_end = start_logging(&args.log_level, args.log_format)?;
     end_at_panic();
-    let (config, is_pinned) = settle_placed(args)?;
-    boot::run_placed(config, is_pinned, console)?;
+    let (config, is_pinned, duties) = settle_placed(args)?;
+    let remark = duties.ready_remark(&config.broker);
+    let served = duties.add_users(&config.broker);
+    let served = served.and_then(|()| boot::run_placed(config, is_pinned, remark, console));
+    if let Some(advice) = served.as_ref().err().and_then(images::advice) {
+        tracing::error!("{advice}");
+    }
+    served?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -41,25 +47,27 @@ fn end_at_panic() {
 
 /// Combines the command line, the environment and the settings file.
 pub(super) fn settle(args: ServeArgs) -> Result<BootConfig, BootError> {
-    settle_placed(args).map(|(config, _)| config)
+    settle_placed(args).map(|(config, ..)| config)
 }
 
-/// The same, and true if the shards are to be pinned to their cores.
-pub(super) fn settle_placed(args: ServeArgs) -> Result<(BootConfig, bool), BootError> {
+/// The same, with true if the shards are to be pinned to their cores, and with the duties of an image.
+pub(super) fn settle_placed(args: ServeArgs) -> Result<(BootConfig, bool, Duties), BootError> {
     let choice = match &args.cores {
         Some(text) => CoreChoice::parse(text)?,
         None => CoreChoice::All,
     };
-    let flags = config::Flags {
+    let mut flags = config::Flags {
         config: args.config,
         data_dir: args.data_dir,
         listen: args.listen,
         advertise: args.advertise,
-        environment: Environment::of_process(),
         variables: Variables::of_process(),
+        ..config::Flags::default()
     };
+    let duties = images::adapt(environment::of_process(), &mut flags)?;
     let variables = flags.environment.variables.iter();
-    let variables: Vec<&str> = variables.map(|it| it.variable.as_str()).collect();
+    let mut variables: Vec<&str> = variables.map(|it| it.variable.as_str()).collect();
+    variables.dedup();
     if !variables.is_empty() {
         tracing::info!(
             variables = variables.join(" "),
@@ -74,7 +82,7 @@ pub(super) fn settle_placed(args: ServeArgs) -> Result<(BootConfig, bool), BootE
         cores,
         admin: args.admin,
     };
-    Ok((config, is_pinned))
+    Ok((config, is_pinned, duties))
 }
 
 /// Logs to stderr from a separate thread. If the pipe is full, it drops lines instead of blocking a shard.

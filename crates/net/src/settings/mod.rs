@@ -53,6 +53,11 @@ impl Variables {
         Variables(all)
     }
 
+    /// Replaces a variable, as the start script of an image does.
+    pub fn set(&mut self, name: &str, value: String) {
+        self.0.insert(name.to_owned(), value);
+    }
+
     fn get(&self, name: &str) -> Option<&str> {
         self.0.get(name).map(String::as_str)
     }

@@ -1,0 +1,177 @@
+//! The variables of the process, and the settings as far as the conventions have made them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+use crate::base::text;
+use crate::boot::environment::{Environment, IMAGE_ROOT, Variable};
+use crate::metadata::config::{SecurityProtocol, properties, security_protocol};
+
+/// The origin of a setting that no variable has caused.
+pub(super) const DEFAULT: &str = "(default)";
+
+pub(super) const JAVA_OPTIONS: &str = "KAFKA_OPTS";
+
+pub(super) struct Draft {
+    variables: BTreeMap<String, String>,
+    /// The values in effect, from the file, the variables and the conventions.
+    settings: BTreeMap<String, String>,
+    derived: Vec<Variable>,
+    /// The variables that are no settings, but have had their effect.
+    understood: BTreeSet<String>,
+    warnings: Vec<String>,
+}
+
+impl Draft {
+    pub(super) fn of(all: Vec<(String, String)>) -> Draft {
+        Draft {
+            variables: all.into_iter().collect(),
+            settings: BTreeMap::new(),
+            derived: Vec::new(),
+            understood: BTreeSet::new(),
+            warnings: Vec::new(),
+        }
+    }
+
+    pub(super) fn is_in_image(&self) -> bool {
+        self.variable(IMAGE_ROOT).is_some()
+    }
+
+    /// One of the fixed paths of the images.
+    pub(super) fn path(&self, fixed: &str) -> PathBuf {
+        let root = self.variable(IMAGE_ROOT).unwrap_or_else(|| "/".into());
+        Path::new(&root).join(fixed.trim_start_matches('/'))
+    }
+
+    /// Compose makes an empty variable of an undefined `${NAME}`, so that counts as none.
+    pub(super) fn variable(&self, name: &str) -> Option<String> {
+        let value = self.variables.get(name)?.trim();
+        (!value.is_empty()).then(|| value.to_owned())
+    }
+
+    pub(super) fn has_variable_with(&self, prefix: &str) -> bool {
+        self.variables.keys().any(|it| it.starts_with(prefix))
+    }
+
+    /// Gives a variable the value that another one stands for.
+    pub(super) fn set_variable(&mut self, origin: &str, name: &str, value: String) {
+        self.understand(origin);
+        self.variables.insert(name.to_owned(), value);
+    }
+
+    pub(super) fn values_of_kafkas_settings(&mut self) -> impl Iterator<Item = &mut String> {
+        let settings = self.environment().variables.into_iter();
+        let names: BTreeSet<String> = settings.map(|it| it.variable).collect();
+        let all = self.variables.iter_mut();
+        all.filter(move |(name, _)| name.starts_with("KAFKA_") && names.contains(*name))
+            .map(|(_, value)| value)
+    }
+
+    /// Notes the settings that a person has given. The start reads the file again and reports its errors, so a pipe stays unread.
+    pub(super) fn read_settings(&mut self, file: Option<&Path>) {
+        let file = file.filter(|it| it.is_file());
+        let read = file.and_then(|it| File::open(it).and_then(text::read).ok());
+        let written = read.and_then(|it| properties::parse(&it.text).ok());
+        let written = written.into_iter().flatten().map(|it| (it.name, it.value));
+        let variables = self.environment().variables.into_iter();
+        let variables = variables.filter(Variable::overrides);
+        let variables = variables.map(|it| (it.setting, it.value));
+        self.settings = written.chain(variables).collect();
+    }
+
+    pub(super) fn setting(&self, name: &str) -> Option<&str> {
+        let value = self.settings.get(name)?.trim();
+        (!value.is_empty()).then_some(value)
+    }
+
+    pub(super) fn settings(&self) -> impl Iterator<Item = (&str, &str)> {
+        let all = self.settings.iter();
+        all.map(|(name, value)| (name.as_str(), value.trim()))
+    }
+
+    /// The setting of a listener, or else that of the broker.
+    pub(super) fn setting_for(&self, listener: &str, name: &str) -> Option<&str> {
+        let own = self.setting(&of_listener(listener, name));
+        own.or_else(|| self.setting(name))
+    }
+
+    /// The names of the listeners with such a protocol.
+    pub(super) fn listeners(&self, is_wanted: fn(SecurityProtocol) -> bool) -> Vec<String> {
+        let value = |name| self.setting(name).unwrap_or_default();
+        let own = value("listeners").split(',');
+        let own = own.filter_map(|it| Some(it.split_once("://")?.0));
+        // A broker without the role of a controller still connects to that listener.
+        let all = own.chain(value("controller.listener.names").split(','));
+        let names: BTreeSet<String> = all.map(|it| it.trim().to_ascii_uppercase()).collect();
+        let protocols = value("listener.security.protocol.map");
+        let protocol = |name: &str| SecurityProtocol::by_name(security_protocol(protocols, name));
+        let names = names.into_iter();
+        names
+            .filter(|it| protocol(it).is_some_and(is_wanted))
+            .collect()
+    }
+
+    /// Makes a setting, unless it has a value.
+    pub(super) fn fill(&mut self, origin: &str, name: &str, value: impl Into<String>) {
+        if self.setting(name).is_none() {
+            self.set(origin, name, value);
+        }
+    }
+
+    pub(super) fn set(&mut self, origin: &str, name: &str, value: impl Into<String>) {
+        let value = value.into();
+        self.understand(origin);
+        self.settings.insert(name.to_owned(), value.clone());
+        self.derived.push(Variable {
+            variable: origin.to_owned(),
+            setting: name.to_owned(),
+            value,
+        });
+    }
+
+    pub(super) fn understand(&mut self, variable: &str) {
+        self.understood.insert(variable.to_owned());
+    }
+
+    pub(super) fn warn(&mut self, warning: String) {
+        self.warnings.push(warning);
+    }
+
+    pub(super) fn into_environment(self) -> Environment {
+        let mut environment = self.environment();
+        for variable in &self.understood {
+            environment.forget_ignored(variable);
+        }
+        environment.variables.extend(self.derived);
+        environment.warnings.extend(self.warnings);
+        environment
+    }
+
+    fn environment(&self) -> Environment {
+        Environment::of(self.variables.clone().into_iter().collect())
+    }
+}
+
+pub(super) fn of_listener(listener: &str, name: &str) -> String {
+    format!("listener.name.{}.{name}", listener.to_ascii_lowercase())
+}
+
+/// The text of a file that a variable names, without the line ends after it, as in a shell.
+pub(super) fn read_named(variable: &str, path: &Path) -> Result<String, String> {
+    match File::open(path).and_then(text::read) {
+        Ok(read) => Ok(read.text.trim_end_matches('\n').to_owned()),
+        Err(why) => Err(unreadable(variable, path, &why)),
+    }
+}
+
+pub(super) fn unreadable(variable: &str, path: &Path, why: &std::io::Error) -> String {
+    let cure = match why.kind() {
+        std::io::ErrorKind::NotFound => ": mount the file there, or correct the variable",
+        std::io::ErrorKind::PermissionDenied => {
+            ": let the broker's user read it, or start the container as its owner"
+        }
+        _ => "",
+    };
+    format!("{variable}: cannot read {}: {why}{cure}", path.display())
+}

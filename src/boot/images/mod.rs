@@ -1,0 +1,161 @@
+//! The conventions of the images apache/kafka, confluentinc/cp-kafka and bitnami/kafka. Their start scripts make settings of
+//! variables and mounted files, and this module does the same.
+//!
+//! | convention | where it counts | file |
+//! | --- | --- | --- |
+//! | `CLUSTER_ID`, listeners from the advertised ones, escapes in values | everywhere | this one |
+//! | `*_FILENAME` and `*_CREDENTIALS` | everywhere | [`secrets`] |
+//! | Bitnami's users, certificates and `*_FILE` | everywhere | [`bitnami`] |
+//! | mounted settings, and the place of the data | in Ringlog's image | [`volumes`] |
+
+mod bitnami;
+mod draft;
+mod secrets;
+#[cfg(test)]
+mod tests;
+mod volumes;
+
+use super::config::{ConfigError, Flags};
+use super::data_dirs::DataPaths;
+use super::{BootError, users};
+use crate::log::files::META_PROPERTIES;
+use crate::metadata::config::{BrokerConfig, CLUSTER_ID, is_cluster_id, properties};
+use crate::net::users::NewUser;
+use draft::Draft;
+pub(crate) use volumes::advice;
+
+/// None of the three images starts with own settings unless it has one of these, and Ringlog needs none of them.
+const SIGNS: [&str; 7] = [
+    "ALLOW_PLAINTEXT_LISTENER",
+    "CLUSTER_ID",
+    "KAFKA_CFG_PROCESS_ROLES",
+    "KAFKA_CFG_ZOOKEEPER_CONNECT",
+    "KAFKA_KRAFT_CLUSTER_ID",
+    "KAFKA_PROCESS_ROLES",
+    "KAFKA_ZOOKEEPER_CONNECT",
+];
+
+/// The things that an image does besides its settings.
+#[derive(Default)]
+pub(crate) struct Duties {
+    /// The users for SCRAM that a new cluster gets.
+    users: Vec<NewUser>,
+    /// True if Ringlog's image stands in for another one.
+    is_stand_in: bool,
+}
+
+/// Gives the flags their environment, and perhaps another file of settings.
+pub(crate) fn adapt(all: Vec<(String, String)>, flags: &mut Flags) -> Result<Duties, ConfigError> {
+    let mut draft = Draft::of(all);
+    let duties = apply(&mut draft, flags).map_err(|why| ConfigError::Wrong(vec![why]))?;
+    if let Some(options) = draft.variable(draft::JAVA_OPTIONS) {
+        flags.variables.set(draft::JAVA_OPTIONS, options);
+    }
+    flags.environment = draft.into_environment();
+    Ok(duties)
+}
+
+fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
+    bitnami::complete_variables(draft)?;
+    let has_sign = SIGNS.iter().any(|it| draft.variable(it).is_some());
+    // Whoever names a file of settings has written it for Ringlog.
+    let has_defaults = volumes::has_default_file(draft, flags);
+    let mounted = volumes::mounted_settings(draft).filter(|_| has_defaults);
+    let is_stand_in = has_defaults && (has_sign || mounted.is_some());
+    if is_stand_in {
+        flags.config = mounted;
+        bitnami::check_scripts(draft)?;
+    }
+    read_escapes(draft, is_stand_in);
+    draft.read_settings(
+        flags
+            .config
+            .as_deref()
+            .filter(|_| is_stand_in || !has_defaults),
+    );
+    derive_listeners(draft, has_sign, is_stand_in);
+    name_cluster(draft);
+    if has_defaults && flags.data_dir.is_none() {
+        volumes::place_data(draft, is_stand_in)?;
+    }
+    volumes::follow_copies(draft);
+    secrets::apply(draft)?;
+    bitnami::apply_certificates(draft)?;
+    let users = bitnami::apply_users(draft)?;
+    Ok(Duties { users, is_stand_in })
+}
+
+/// The images paste each value into a properties file, so people write `\n` into keys, and `\` at the end of a line. Elsewhere,
+/// a backslash may be part of a password.
+fn read_escapes(draft: &mut Draft, is_stand_in: bool) {
+    for value in draft.values_of_kafkas_settings() {
+        let has_escapes = is_stand_in || value.contains("\\\n") || value.contains("-----\\n");
+        if has_escapes
+            && value.contains('\\')
+            && let Ok([read]) = properties::parse(&format!("name={value}")).as_deref()
+        {
+            value.clone_from(&read.value);
+        }
+    }
+}
+
+/// Without `KAFKA_LISTENERS`, the images of Apache and Confluent listen on the advertised ports of all interfaces.
+fn derive_listeners(draft: &mut Draft, has_sign: bool, is_stand_in: bool) {
+    const ADVERTISED: &str = "KAFKA_ADVERTISED_LISTENERS";
+    let advertised = draft.variable(ADVERTISED).unwrap_or_default();
+    let on_all_interfaces = |listener: &str| {
+        let (name, address) = listener.trim().split_once("://")?;
+        Some(format!("{name}://0.0.0.0:{}", address.rsplit_once(':')?.1))
+    };
+    let derived: Option<Vec<String>> = advertised.split(',').map(on_all_interfaces).collect();
+    // For Ringlog's own default listener, another advertised port is that of a mapping.
+    let is_for_others = |all: &Vec<String>| all.iter().any(|it| !it.starts_with("PLAINTEXT://"));
+    let derived = derived.filter(|_| !bitnami::is_meant(draft));
+    if let Some(derived) = derived.filter(|it| has_sign || is_for_others(it)) {
+        draft.fill(ADVERTISED, "listeners", derived.join(","));
+    }
+    if is_stand_in {
+        draft.fill(draft::DEFAULT, "listeners", "PLAINTEXT://:9092");
+    }
+}
+
+fn name_cluster(draft: &mut Draft) {
+    for variable in ["KAFKA_KRAFT_CLUSTER_ID", "CLUSTER_ID", "KAFKA_CLUSTER_ID"] {
+        match draft.variable(variable) {
+            None => {}
+            Some(id) if is_cluster_id(&id) => draft.fill(variable, CLUSTER_ID, id),
+            Some(_) => draft.warn(format!(
+                "{variable} is ignored. It is no id of a cluster, which has only letters, digits, dots, - and _"
+            )),
+        }
+    }
+}
+
+impl Duties {
+    /// Adds the users if the cluster is new. Later, an operator may have changed or removed them.
+    pub(crate) fn add_users(&self, config: &BrokerConfig) -> Result<(), BootError> {
+        let meta = DataPaths::of(config).metadata().join(META_PROPERTIES);
+        if !config.is_controller() || meta.exists() {
+            return Ok(());
+        }
+        for user in &self.users {
+            users::add(config.clone(), user)?;
+            tracing::info!(
+                user = user.name,
+                "added a user for SCRAM to the new cluster"
+            );
+        }
+        Ok(())
+    }
+
+    /// A line to print after the ready line. The modules of Testcontainers wait for one of its parts.
+    pub(crate) fn ready_remark(&self, config: &BrokerConfig) -> Option<String> {
+        let node = config.node_id;
+        self.is_stand_in.then(|| {
+            format!(
+                "for programs that wait for Kafka: Transitioning from RECOVERY to RUNNING, Kafka Server started, \
+                 [KafkaServer id={node}] started (kafka.server.KafkaServer)"
+            )
+        })
+    }
+}

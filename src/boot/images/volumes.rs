@@ -1,0 +1,173 @@
+//! The folders that people mount into the other images: settings, and above all the data.
+
+use std::fs;
+use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use super::bitnami;
+use super::draft::{DEFAULT, Draft, JAVA_OPTIONS};
+use crate::boot::BootError;
+use crate::boot::config::Flags;
+use crate::boot::data_dir::DataDirError;
+use crate::boot::environment::IMAGE_ROOT;
+use crate::log::files::META_PROPERTIES;
+
+const DEFAULT_FILE: &str = include_str!("../../../packaging/container/server.properties");
+
+/// Apache's image copies the files of the first folder into the second one.
+const APACHES_FOLDERS: [&str; 2] = ["/mnt/shared/config", "/opt/kafka/config"];
+
+const OWN_DATA: &str = "/var/lib/ringlog/data";
+
+/// The data of Confluent's image, of Bitnami's, and of Apache's with and without own settings.
+const OTHERS_DATA: [&str; 4] = [
+    "/var/lib/kafka/data",
+    "/bitnami/kafka/data",
+    "/tmp/kafka-logs",
+    "/tmp/kraft-combined-logs",
+];
+
+/// True in Ringlog's image, unless a person has replaced its file of settings.
+pub(super) fn has_default_file(draft: &Draft, flags: &Flags) -> bool {
+    let is_default = |path: &Path| fs::read(path).is_ok_and(|it| it == DEFAULT_FILE.as_bytes());
+    let file = flags.config.as_deref().filter(|it| it.is_file());
+    draft.is_in_image() && file.is_some_and(is_default)
+}
+
+pub(super) fn mounted_settings(draft: &Draft) -> Option<PathBuf> {
+    let apaches = draft.path(APACHES_FOLDERS[0]).join("server.properties");
+    let apaches = apaches.is_file().then_some(apaches);
+    apaches.or_else(|| bitnami::find(draft, "server.properties"))
+}
+
+/// The other images copy mounted files, and settings name the copies. Here, they lead to the mounted files.
+pub(super) fn follow_copies(draft: &mut Draft) {
+    let folders = [
+        (APACHES_FOLDERS[1], draft.path(APACHES_FOLDERS[0])),
+        (bitnami::OWN_FOLDER, bitnami::mounted_folder(draft)),
+    ];
+    let mounted = |copy: &str| {
+        let mut originals = folders.iter().filter_map(|(copies, mounted)| {
+            Some(mounted.join(Path::new(copy).strip_prefix(copies).ok()?))
+        });
+        let original = originals.find(|it| it.is_file() && !Path::new(copy).exists());
+        original.map(|it| it.display().to_string())
+    };
+    let settings = draft.settings();
+    let moved = settings.filter_map(|(name, value)| Some((name.to_owned(), mounted(value)?)));
+    for (name, path) in moved.collect::<Vec<_>>() {
+        draft.set(DEFAULT, &name, path);
+    }
+    if let Some(options) = draft.variable(JAVA_OPTIONS) {
+        let follow = |option: &str| match option.split_once('=') {
+            Some((name, copy)) if let Some(path) = mounted(copy) => format!("{name}={path}"),
+            _ => option.to_owned(),
+        };
+        let options: Vec<String> = options.split(' ').map(follow).collect();
+        draft.set_variable(JAVA_OPTIONS, JAVA_OPTIONS, options.join(" "));
+    }
+}
+
+/// Without a setting, the data stays where it is. A new cluster goes into the volume that a person has mounted for it.
+pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), String> {
+    // The first is Bitnami's older name. The second is `log.dir` for Apache's image, but the folder of log messages for others.
+    let named = ["KAFKA_LOGS_DIRS", "KAFKA_LOG_DIR"].map(|it| draft.variable(it));
+    if let Some(old) = named[0].as_ref().filter(|_| is_stand_in) {
+        draft.fill("KAFKA_LOGS_DIRS", "log.dirs", old);
+    }
+    let others = OTHERS_DATA.map(|it| draft.path(it));
+    let mounts = mounts(draft);
+    let is_mounted = |path: &&PathBuf| mounts.iter().any(|it| path.starts_with(it));
+    let given = draft.setting("log.dirs").or(draft.setting("log.dir"));
+    if let Some(given) = given {
+        let first = PathBuf::from(given.split(',').next().unwrap_or_default().trim());
+        let unused = others.iter().find(|it| has_data(it) || is_mounted(it));
+        if let Some(unused) = unused.filter(|_| !is_mounted(&&first)) {
+            draft.warn(format!(
+                "log.dirs has {}, which is in no volume, so its data ends with the container: to keep it, set KAFKA_LOG_DIRS={}",
+                first.display(),
+                unused.display()
+            ));
+        }
+        return Ok(());
+    }
+    let own = draft.path(OWN_DATA);
+    let named = named[1].as_ref().filter(|_| is_stand_in).map(PathBuf::from);
+    let candidates: Vec<&PathBuf> = others.iter().chain(&named).collect();
+    let mut filled: Vec<&PathBuf> = candidates
+        .iter()
+        .copied()
+        .filter(|it| has_data(it))
+        .collect();
+    filled.dedup();
+    let volume = candidates.into_iter().find(is_mounted);
+    let chosen = match filled[..] {
+        _ if has_data(&own) => {
+            if let Some(unused) = filled.first().copied().or(volume) {
+                draft.warn(format!(
+                    "{} is not in use, because {} has data: to change that, set KAFKA_LOG_DIRS",
+                    unused.display(),
+                    own.display()
+                ));
+            }
+            &own
+        }
+        [first, second, ..] => {
+            return Err(format!(
+                "both {} and {} have the data of a broker: name one in KAFKA_LOG_DIRS",
+                first.display(),
+                second.display()
+            ));
+        }
+        [only] => only,
+        // With `user:` in a Compose file, only the folders of the other images are open to the broker.
+        [] if is_stand_in && !is_ours(&own) => volume.unwrap_or(&others[0]),
+        [] => volume.unwrap_or(&own),
+    };
+    if is_stand_in || *chosen != own {
+        draft.set(DEFAULT, "log.dirs", chosen.display().to_string());
+    }
+    Ok(())
+}
+
+/// A directory that the broker may not look into counts, so that no new cluster begins beside it.
+fn has_data(directory: &Path) -> bool {
+    let found = fs::metadata(directory.join(META_PROPERTIES));
+    found.map_or_else(|why| why.kind() == ErrorKind::PermissionDenied, |_| true)
+}
+
+fn is_ours(directory: &Path) -> bool {
+    let owner = |path: &Path| fs::metadata(path).map(|it| it.uid()).ok();
+    let user = owner(Path::new("/proc/self"));
+    user == Some(0) || owner(directory).is_none_or(|it| Some(it) == user)
+}
+
+/// The mount points, except for the root, and for /tmp in memory, as read-only containers have it.
+fn mounts(draft: &Draft) -> Vec<PathBuf> {
+    let table = fs::read_to_string(draft.path("/proc/self/mountinfo")).unwrap_or_default();
+    let point = |line: &str| {
+        let point = line.split(' ').nth(4)?;
+        let is_scratch = point == "/tmp" && line.contains(" - tmpfs ");
+        (point != "/" && !is_scratch).then(|| draft.path(&point.replace("\\040", " ")))
+    };
+    table.lines().filter_map(point).collect()
+}
+
+/// The cure for a volume that belongs to the user of another image.
+pub(crate) fn advice(error: &BootError) -> Option<String> {
+    std::env::var_os(IMAGE_ROOT)?;
+    let BootError::DataDir(DataDirError::Unusable { path, why }) = error else {
+        return None;
+    };
+    let paths = [path.join(META_PROPERTIES)].into_iter();
+    let mut paths = paths.chain(path.ancestors().map(Path::to_owned));
+    let found = paths.find_map(|it| fs::metadata(it).ok())?;
+    let (user, group) = (found.uid(), found.gid());
+    (why.kind() == ErrorKind::PermissionDenied).then(|| {
+        format!(
+            "the volume belongs to the user {user}: start the container as that user, with `user: \"{user}:{group}\"` in Compose \
+             or with --user {user}:{group}"
+        )
+    })
+}
