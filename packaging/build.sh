@@ -68,6 +68,7 @@ fail() {
 check_tools() {
     local -A tool_of=([tar]=tar [deb]=dpkg-deb [rpm]=rpmbuild [image]=buildah [chart]=helm)
     local tools=(cargo jq llvm-objcopy readelf syft) missing=() kind tool
+    [[ " ${kinds[*]} " != *" image "* ]] || tools+=(apt-get dpkg-deb)
     ((${#arches[@]} == 0)) || tools+=(cargo-zigbuild patch)
     for kind in "${kinds[@]}"; do
         tools+=("${tool_of[$kind]}")
@@ -235,8 +236,7 @@ pack_image() {
     install -D -m 644 -t "$context/root/etc/ringlog" packaging/container/server.properties
     echo 'ringlog:x:10001:10001::/var/lib/ringlog:/sbin/nologin' > "$context/root/etc/passwd"
     echo 'ringlog:x:10001:' > "$context/root/etc/group"
-    # Many setups for Kafka's image have their data in /tmp.
-    install -d -m 1777 "$context/root/tmp"
+    packaging/container/compatibility.sh "$context" "$debian_arch"
     install -d "$context/root/var/lib" "$context/volume/data"
     # Only Docker's format has HEALTHCHECK.
     "${buildah[@]}" build --quiet --format docker --platform "linux/$debian_arch" --timestamp "$SOURCE_DATE_EPOCH" \

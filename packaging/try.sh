@@ -203,6 +203,50 @@ try_image() {
     "${podman[@]}" start broker > /dev/null
     eventually has_records kept "$ringlog"
     "${podman[@]}" rm --force broker > /dev/null
+
+    as_for_testcontainers 'Transitioning from RECOVERY to RUNNING' /etc/kafka/docker/run
+    # shellcheck disable=SC2016 # The container's shell expands it.
+    as_for_testcontainers '[KafkaServer id=1] started' 'echo clientPort=2181 > zookeeper.properties
+        zookeeper-server-start zookeeper.properties &
+        cd /etc/confluent/docker && source bash-config && sed -i /ZOOKEEPER/d configure && echo > ensure
+        echo kafka-storage format -t "$(kafka-storage random-uuid)" -c /etc/kafka/kafka.properties >> configure
+        ./run'
+    as_for_compose /var/lib/kafka/data KAFKA_PROCESS_ROLES=broker,controller
+    as_for_compose /bitnami KAFKA_CFG_PROCESS_ROLES=broker,controller
+}
+
+# as_for_testcontainers TEXT SCRIPT: the container waits for its start script, which knows the mapped port.
+as_for_testcontainers() {
+    "${run[@]}" --detach --name broker --publish 127.0.0.1:9092:9093 --env KAFKA_BROKER_ID=1 --env CLUSTER_ID=trial \
+        --env KAFKA_LISTENERS=HOST://0.0.0.0:9093,BROKER://0.0.0.0:9092 --env KAFKA_INTER_BROKER_LISTENER_NAME=BROKER \
+        --env KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=HOST:PLAINTEXT,BROKER:PLAINTEXT \
+        "$image" sh -c 'until [ -f /tmp/start.sh ]; do sleep 0.1; done; /tmp/start.sh' > /dev/null
+    # shellcheck disable=SC2016 # The container's shell expands it.
+    printf '#!/bin/bash\nexport KAFKA_ADVERTISED_LISTENERS=HOST://127.0.0.1:9092,BROKER://$(hostname -i | cut -d" " -f1):9092\n%s\n' \
+        "$2" > "$work/start.sh"
+    chmod 755 "$work/start.sh"
+    "${podman[@]}" cp "$work/start.sh" broker:/tmp/start.sh
+    eventually says "$1" "${podman[@]}" logs broker
+    round_trip kept "$ringlog"
+    says kept "${podman[@]}" exec broker /opt/kafka/bin/kafka-topics.sh --bootstrap-server localhost:9092 --list
+    "${podman[@]}" rm --force --time 0 broker > /dev/null
+}
+
+# as_for_compose VOLUME VARIABLE: a new container finds the data in the volume, also if that belongs to another user.
+as_for_compose() {
+    local options=(--name broker --volume "data:$1" --env "$2" --publish 127.0.0.1:9092:9092 --env KAFKA_CFG_NODE_ID=1
+        --env KAFKA_CFG_CONTROLLER_LISTENER_NAMES=CONTROLLER --env KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=1@localhost:9093
+        --env 'KAFKA_CFG_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093' --env KAFKA_CFG_ADVERTISED_LISTENERS=PLAINTEXT://127.0.0.1:9092)
+    "${run[@]}" --detach --user 1000:1000 "${options[@]}" "$image" > /dev/null
+    eventually "${podman[@]}" exec broker kafka-broker-api-versions --bootstrap-server localhost:9092
+    "${podman[@]}" exec broker sh -c 'nc -z localhost 9092 && ! nc -z localhost 1 2> /dev/null'
+    round_trip kept "$ringlog"
+    "${podman[@]}" rm --force broker > /dev/null
+    says 'user: "1000:1000"' "${run[@]}" --rm "${options[@]}" "$image"
+    "${run[@]}" --detach --user 1000:1000 "${options[@]}" "$image" > /dev/null
+    eventually has_records kept "$ringlog"
+    "${podman[@]}" rm --force broker > /dev/null
+    "${podman[@]}" volume rm data > /dev/null
 }
 
 # Checks the files, and starts nothing.

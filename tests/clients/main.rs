@@ -8,6 +8,7 @@ mod common;
 mod admin_clients;
 mod client_matrix;
 mod groups;
+mod images;
 mod logins;
 mod quickstart;
 mod real_input;
