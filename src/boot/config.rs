@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use thiserror::Error;
 
 use super::environment::Environment;
-use crate::metadata::config::{BrokerConfig, security_protocol};
+use crate::metadata::config::{BrokerConfig, security_protocol, unknown_setting};
 use crate::net::settings::{self, Given, Variables};
 
 /// The value of `--advertise` for one node per core. It can be given with or without an address.
@@ -64,6 +64,7 @@ fn resolve(
     check_addresses(flags)?;
     let wrong = |why| ConfigError::Wrong(vec![why]);
     let written = settings::written(file, text).map_err(wrong)?;
+    check_kind(file, &written).map_err(wrong)?;
     let mut given = with_environment(written, flags);
     let provided = settings::provide(&mut given, &flags.variables).map_err(ConfigError::Wrong)?;
     let mut given = overlay(given, flags);
@@ -97,6 +98,21 @@ fn resolve(
         ));
     }
     Ok((parsed.config, told))
+}
+
+/// Unknown names cause only warnings, so the wrong file would start a broker without any protection.
+fn check_kind(file: &Path, written: &[Given]) -> Result<(), String> {
+    // A short file may have only slips.
+    const SLIPS_MAX: usize = 2;
+    let lines = written.iter().filter(|it| !it.name.starts_with([';', '/']));
+    match lines.count() > SLIPS_MAX && written.iter().all(|it| unknown_setting(&it.name).is_some())
+    {
+        true => Err(format!(
+            "{} has no setting of a broker: give --config the path of a server.properties file",
+            file.display()
+        )),
+        false => Ok(()),
+    }
 }
 
 /// The warnings for settings that mean something else to Kafka, or whose absence does.
@@ -372,6 +388,11 @@ mod tests {
                 Flags::default(),
                 "s.properties:1: Unknown setting ringlog.durabilty: did you mean ringlog.durability?",
             ),
+            (
+                "KafkaServer {\n a.B required;\n};",
+                Flags::default(),
+                "s.properties has no setting of a broker",
+            ),
             ("\n# c\nnode.id=x", Flags::default(), "s.properties:3: "),
             ("a\nb=\\u1", Flags::default(), "s.properties:2: \\u needs"),
             (
@@ -415,6 +436,22 @@ mod tests {
         let expected =
             "s.properties: without effect in Ringlog (2): num.network.threads, zookeeper.connect";
         assert_eq!(idle, expected);
+    }
+
+    #[test]
+    fn defaults_that_differ_from_kafkas_are_warned_of() {
+        let text =
+            "process.roles=broker\ncontroller.quorum.voters=2@a:1\ndelegation.token.secret.key=é\n";
+        let (_, warnings) = with_file(text, &Flags::default()).unwrap();
+        let parts = ["/tmp/kafka-logs", "set listeners", "outside ASCII"];
+        assert!(
+            warnings
+                .iter()
+                .zip(parts)
+                .all(|(it, part)| it.contains(part))
+                && warnings.len() == 3,
+            "{warnings:?}"
+        );
     }
 
     /// Files of clusters with ZooKeeper, or of distributions with plug-ins, have such names.

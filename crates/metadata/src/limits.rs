@@ -202,6 +202,10 @@ pub const INPUT_WITHOUT_LINE_FEED_BYTES_MAX: usize = 4 << 20;
 #[doc(hidden)]
 pub const INPUT_NOTES_MAX: usize = 100;
 
+/// The words between the dots in the name of a listener. Nearly all names have one. Each costs a search for the setting in a name
+/// with the listener's prefix, and clients choose such names.
+pub(crate) const LISTENER_NAME_WORDS_MAX: usize = 8;
+
 /// The references to `config.providers` in one file, and the bytes of all their values. Real files have one for each password or
 /// certificate. Each reference may read a file.
 #[doc(hidden)]

@@ -18,6 +18,7 @@ use crate::io::tls::Channel;
 use crate::metadata::config::PeerSecurity;
 use crate::protocol::{ApiKey, ErrorCode, Message};
 use blocking::{Connection, Patience, Stream, host_of};
+pub use readings::in_both_readings;
 use session::{Fault, Session};
 
 /// The largest accepted response. A fetch response may exceed its limit by one batch.
@@ -151,19 +152,10 @@ impl Client {
         timeout: Duration,
         security: &PeerSecurity,
     ) -> Result<Client, ClientError> {
-        let has_other_reading = || {
-            security
-                .account
-                .as_ref()
-                .and_then(readings::other)
-                .is_some()
-        };
-        match Client::connect_once(address, id, timeout, security) {
-            Err(ClientError::Refused { .. }) if has_other_reading() => {
-                Client::connect_once(address, id, timeout, security)
-            }
-            result => result,
-        }
+        let is_refused = |error: &ClientError| matches!(error, ClientError::Refused { .. });
+        in_both_readings(security, is_refused, || {
+            Client::connect_once(address, id, timeout, security)
+        })
     }
 
     fn connect_once(

@@ -8,14 +8,29 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::base::readings;
 use crate::limits::REREAD_ACCOUNTS_MAX;
+use crate::metadata::config::PeerSecurity;
 use crate::sasl::client::Account;
 use crate::sasl::{Mechanism, Secret};
 
 /// The hashes of the accounts that use their other reading, oldest first.
 static REREAD: Mutex<Vec<u64>> = Mutex::new(Vec::new());
 
+/// Connects, and does so again after a refusal if the login has another reading. This is for callers that never retry.
+pub fn in_both_readings<T, E>(
+    security: &PeerSecurity,
+    is_refused: impl Fn(&E) -> bool,
+    connect: impl Fn() -> Result<T, E>,
+) -> Result<T, E> {
+    match connect() {
+        Err(why) if is_refused(&why) && security.account.as_ref().and_then(other).is_some() => {
+            connect()
+        }
+        result => result,
+    }
+}
+
 /// The account in its other reading, if it has one.
-pub(super) fn other(account: &Account) -> Option<Account> {
+fn other(account: &Account) -> Option<Account> {
     let has_password = matches!(account.mechanism, Mechanism::Plain | Mechanism::Scram(_));
     let (user, password) = (
         readings::other(&account.user),

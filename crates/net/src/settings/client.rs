@@ -47,7 +47,8 @@ fn security(mut named: Named, java: &SystemProperties) -> Result<PeerSecurity, S
     librdkafka::translate(&mut named)?;
     let protocol = text(&named, "security.protocol").and_then(SecurityProtocol::by_name);
     if protocol.is_some_and(SecurityProtocol::has_tls) {
-        add_stores(&mut named)?;
+        add_identity(&mut named)?;
+        add_authorities(&mut named)?;
     }
     if protocol.is_some_and(SecurityProtocol::has_logins) {
         add_module(&mut named, java)?;
@@ -61,21 +62,31 @@ fn text<'a>(named: &'a Named, name: &str) -> Option<&'a str> {
     Some(named.get(name)?.trim()).filter(|it| !it.is_empty())
 }
 
-/// Reads the files that only librdkafka has. Without a truststore, the system's authorities count.
-fn add_stores(named: &mut Named) -> Result<(), String> {
+/// Reads librdkafka's files with the certificate and its key, unless Java's settings name a keystore.
+fn add_identity(named: &mut Named) -> Result<(), String> {
+    const KEYSTORE: &str = "ssl.keystore.location";
+    if text(named, KEYSTORE).is_some() {
+        return Ok(());
+    }
     let paths = librdkafka::FILES.map(|(name, _)| text(named, name).map(str::to_owned));
     if let [Some(chain), Some(key)] = &paths
         && chain == key
     {
-        named.insert("ssl.keystore.location".to_owned(), key.clone());
-    } else {
-        for ((name, javas), path) in librdkafka::FILES.into_iter().zip(paths) {
-            let Some(path) = path else { continue };
+        named.insert(KEYSTORE.to_owned(), key.clone());
+        return Ok(());
+    }
+    for ((name, javas), path) in librdkafka::FILES.into_iter().zip(paths) {
+        if let Some(path) = path.filter(|_| text(named, javas).is_none()) {
             let pem =
                 read_text(&path).map_err(|why| format!("{name}: cannot read {path}: {why}"))?;
             named.insert(javas.to_owned(), pem.text);
         }
     }
+    Ok(())
+}
+
+/// Resolves librdkafka's ways to name authorities. Without any, those of the system count.
+fn add_authorities(named: &mut Named) -> Result<(), String> {
     let [location, certificates] = TRUSTSTORES;
     match text(named, location) {
         // librdkafka's word for the system's authorities.

@@ -216,7 +216,11 @@ fn a_reference_without_a_value_is_never_a_password_or_a_directory() {
         ("${d:one}", "no path"),
     ] {
         let with = |name| host.broker(&format!("{PROVIDERS}{name}={reference}"));
-        for name in ["listener.name.a.ssl.key.password", "log.dirs"] {
+        for name in [
+            "listener.name.a.ssl.key.password",
+            "listener.name.a.b.plain.sasl.jaas.config",
+            "log.dirs",
+        ] {
             let error = with(name).unwrap_err();
             assert!(
                 error.starts_with("s:9: ") && error.contains(part) && !error.contains("hush"),

@@ -15,6 +15,8 @@ use crate::limits::{CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, PEER_RESPON
 use crate::metadata::ApiRanges;
 use crate::metadata::config::{BrokerConfig, PeerSecurity};
 use crate::net::client::blocking::Patience;
+use crate::net::client::in_both_readings;
+use crate::net::client::session::Fault;
 use crate::protocol::Message;
 use crate::protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 
@@ -206,7 +208,9 @@ pub fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberError> {
 
 fn cluster_id(address: &str, config: &BrokerConfig) -> io::Result<String> {
     let security = &config.peers().controllers;
-    let mut connection = Connection::open(address, &client_name(config.node_id), security)?;
+    let open = || Connection::open(address, &client_name(config.node_id), security);
+    let is_refused = |why: &io::Error| why.get_ref().is_some_and(|it| it.is::<Fault>());
+    let mut connection = in_both_readings(security, is_refused, open)?;
     let answer = connection.call(&DescribeClusterRequest {
         endpoint_type: CONTROLLERS,
         ..DescribeClusterRequest::default()

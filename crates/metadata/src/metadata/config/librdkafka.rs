@@ -6,10 +6,9 @@ use super::security::JAAS;
 use crate::sasl::jaas::{Entry, KERBEROS_MODULE, OAUTH_MODULE, PLAIN_MODULE};
 
 /// The names that Java's client lacks, or how they begin.
-const OWN_NAMES: [&str; 15] = [
+const OWN_NAMES: [&str; 14] = [
     "enable.ssl.",
     "sasl.kerberos.keytab",
-    "sasl.kerberos.principal",
     "sasl.mechanisms",
     "sasl.oauthbearer.client.id",
     "sasl.oauthbearer.client.secret",

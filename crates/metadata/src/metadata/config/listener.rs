@@ -4,6 +4,7 @@ use core::net::Ipv6Addr;
 use std::fmt;
 
 use crate::base::NodeId;
+use crate::limits::LISTENER_NAME_WORDS_MAX;
 
 /// An address to listen on, or to advertise.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -31,7 +32,10 @@ impl Listener {
             None => host,
         };
         let legal = |c: char| c.is_ascii_alphanumeric() || "_-.".contains(c);
-        if name.is_empty() || !name.chars().all(legal) {
+        if name.is_empty()
+            || !name.chars().all(legal)
+            || name.split('.').count() > LISTENER_NAME_WORDS_MAX
+        {
             return Err(wrong());
         }
         Ok(Listener {

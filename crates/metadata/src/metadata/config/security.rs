@@ -8,6 +8,7 @@ use super::listener::{Listener, security_protocol};
 use super::provider::Tokens;
 use super::tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
 use super::values::all_defs;
+use crate::limits::LISTENER_NAME_WORDS_MAX;
 use crate::sasl::jaas::Entry;
 use crate::sasl::kerberos::Service;
 use crate::sasl::{Mechanism, Passwords, Secret};
@@ -430,12 +431,10 @@ pub(super) fn misleading(
 
 /// The setting that a name with the prefix of a listener stands for, without the prefixes of listener and mechanism.
 pub(super) fn without_prefixes(name: &str) -> Option<&str> {
-    let (_, setting) = name.strip_prefix(OF_LISTENER)?.split_once('.')?;
-    let of_mechanism = Mechanism::ALL.into_iter().find_map(|mechanism| {
-        let prefix = mechanism.name().to_ascii_lowercase();
-        setting.strip_prefix(&prefix)?.strip_prefix('.')
-    });
-    Some(of_mechanism.unwrap_or(setting))
+    let rest = name.strip_prefix(OF_LISTENER)?;
+    let dots = rest.match_indices('.').take(LISTENER_NAME_WORDS_MAX + 1);
+    let mut ends = dots.map(|(at, _)| &rest[at + 1..]);
+    ends.find(|end| all_defs().any(|def| def.name == *end))
 }
 
 #[cfg(test)]

@@ -173,7 +173,9 @@ fn is_name(name: &str) -> bool {
     let is_word = name.len() <= WORD_CHARS_MAX && name.bytes().all(|it| it.is_ascii_lowercase());
     let is_legal = |it: char| it.is_alphanumeric() || "._-".contains(it);
     let is_dotted = name.contains('.') && name.chars().all(is_legal);
-    (1..=NAME_BYTES_MAX).contains(&name.len()) && (is_word || is_dotted)
+    let is_variable =
+        name.contains('_') && name.chars().all(|it| it.is_ascii_uppercase() || it == '_');
+    (1..=NAME_BYTES_MAX).contains(&name.len()) && (is_word || is_dotted || is_variable)
 }
 
 /// The known name that `name` probably stands for: one that differs in a few letters, or the broker's name of a topic
