@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../fuzz"
 seconds=${1:?give the seconds for each target}; shift
 targets=("$@")
 ((${#targets[@]})) || targets=(frame request_frame login visit token_login kerberos_login oauth_login oauth_token
-    oauth_provider certificate admin_authorization)
+    oauth_provider certificate keystore admin_authorization)
 
 coverage=(-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-{level=4,inline-8bit-counters,pc-table,trace-compares})
 # With a named target, build scripts do not get these flags.
@@ -24,7 +24,7 @@ mkdir -p artifacts
 for target in "${targets[@]}"; do
     mkdir -p "corpus/$target"
     seeds=()
-    [[ $target == certificate ]] && seeds=(../tests/certificates)
+    [[ $target == certificate || $target == keystore ]] && seeds=(../tests/certificates)
     log=artifacts/$target.log
     if "${CARGO_TARGET_DIR:-target}/$host/release/$target" -max_total_time="$seconds" -dict=logins.dict -use_value_profile=1 \
         -artifact_prefix="artifacts/$target-" "corpus/$target" "${seeds[@]}" 2> "$log"; then

@@ -9,7 +9,9 @@ use rustls::ServerConfig;
 
 use crate::certificates::{Rules, alternative_names, subject};
 use crate::metadata::config::{BrokerConfig, Keystore, PeerTls, Place, Tls};
-use crate::net::tls::{client_config, own_certificate, server_config, shake_hands};
+use crate::net::tls::{
+    client_config, listener_warnings, own_certificate, peer_warnings, server_config, shake_hands,
+};
 
 /// The listeners with TLS, by name.
 pub type Certificates = BTreeMap<String, Loaded>;
@@ -39,6 +41,10 @@ pub fn load(config: &BrokerConfig) -> Result<Certificates, String> {
         let checked = security.tls.as_ref().map(client_config).transpose();
         checked.map_err(|why| format!("cannot connect to {others} with TLS: {why}"))?;
     }
+    // Connections to brokers have the settings of a listener here, which has its own warnings.
+    for why in peers.controllers.tls.iter().flat_map(peer_warnings) {
+        tracing::warn!(target: "ringlog::shard::clients::certificates", "connections to controllers: {why}");
+    }
     let listeners = config.listeners.iter();
     let with_tls = listeners.filter_map(|listener| {
         let tls = tls_of(config, &listener.name)?;
@@ -48,9 +54,17 @@ pub fn load(config: &BrokerConfig) -> Result<Certificates, String> {
         let loaded = Loaded::new(tls.clone());
         let loaded =
             loaded.map_err(|why| format!("cannot open the listener {name} with TLS: {why}"));
-        Ok((name, loaded?))
+        let loaded = loaded?;
+        warn_of(&name, tls);
+        Ok((name, loaded))
     });
     loaded.collect()
+}
+
+fn warn_of(listener: &str, settings: &Tls) {
+    for why in listener_warnings(settings) {
+        tracing::warn!(target: "ringlog::shard::clients::certificates", listener, "{why}");
+    }
 }
 
 impl Loaded {
@@ -94,6 +108,7 @@ pub fn reload(mut all: Certificates, config: &BrokerConfig, logs: bool) -> Certi
         match Loaded::new(settings.clone()).map(|new| *old = new) {
             _ if !logs => {}
             Ok(()) => {
+                warn_of(listener, settings);
                 tracing::info!(
                     target: "ringlog::shard::clients::certificates", listener,
                     "new connections get the changed certificate"

@@ -29,3 +29,4 @@ keytool -importkeystore -srckeystore broker.p12 -srcstoretype PKCS12 -srcstorepa
     -destkeystore broker.jks -deststoretype JKS -deststorepass secret -destkeypass secret 2> /dev/null
 keytool -importcert -noprompt -alias authority -file authority.pem \
     -keystore authority.p12 -storetype PKCS12 -storepass secret 2> /dev/null
+old/generate.sh

@@ -11,6 +11,8 @@ pub mod access;
 pub mod certificates;
 pub mod limits;
 pub mod sasl;
+#[doc(hidden)]
+pub mod secp521r1;
 
 use ringlog_base as base;
 use ringlog_protocol as protocol;

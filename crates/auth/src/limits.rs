@@ -23,6 +23,23 @@ pub const LARGE_LOGINS_BYTES_MAX: usize = 16 << 20;
 /// keytool uses 30,000 in all. Without a bound, a small file could keep a start or a renewal busy for hours.
 pub(crate) const KEYSTORE_ITERATIONS_MAX: u32 = 10_000_000;
 
+/// The bytes of a keystore or a truststore. That of an operating system has 250 KB, and this is enough for 10,000 clients.
+#[doc(hidden)]
+pub const KEYSTORE_BYTES_MAX: usize = 16 << 20;
+
+/// The private keys of a keystore. Each costs a search among all its certificates, and a handshake may try each.
+pub(crate) const KEYSTORE_KEYS_MAX: usize = 256;
+
+/// The levels of nested values in a keystore, which are read by recursion. Real ones have a dozen.
+pub(crate) const KEYSTORE_DEPTH_MAX: usize = 32;
+
+/// The certificates up to which the chain of a key is completed from its keystore. Java takes no longer chain from a peer.
+pub(crate) const CHAIN_CERTIFICATES_MAX: usize = 10;
+
+/// The subjects of a truststore that a listener names to its clients. Java takes no message of a handshake above 32 KiB.
+#[doc(hidden)]
+pub const TRUSTED_SUBJECTS_BYTES_MAX: usize = 30 << 10;
+
 /// The shortest time between two logins of one connection, as in Kafka.
 pub const LOGIN_INTERVAL_MS_MIN: i64 = 1000;
 
@@ -42,6 +59,10 @@ pub const TOKEN_KEYS_TRIED_MAX: usize = 2;
 /// The bytes of an identity provider's answer, and the keys in it. Providers have about ten keys of 2 KiB.
 pub const PROVIDER_ANSWER_BYTES_MAX: usize = 1 << 20;
 pub const PROVIDER_KEYS_MAX: usize = 1000;
+
+/// The redirects on the way to a provider's keys. Each has the time limits of a request.
+#[doc(hidden)]
+pub const PROVIDER_REDIRECTS_MAX: usize = 10;
 
 /// The characters of a resource's name that a refusal keeps. Names of groups can be long.
 pub const DENIED_NAME_CHARS_MAX: usize = 256;

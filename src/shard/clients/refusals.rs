@@ -4,6 +4,7 @@ use std::io;
 
 use rustls::InvalidMessage::InvalidContentType;
 
+use crate::io::tls::faults::Fault;
 use crate::metrics::{Cause, Identity, Refusal, is_refusal};
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::shard::Shard;
@@ -57,7 +58,7 @@ impl Peer {
 /// The reason for an error of TLS.
 pub(super) fn tls_fault(error: &io::Error) -> String {
     match error.get_ref().and_then(|it| it.downcast_ref()) {
-        Some(rustls::Error::InvalidMessage(InvalidContentType)) => format!(
+        Some(Fault(rustls::Error::InvalidMessage(InvalidContentType))) => format!(
             "TLS: {error}; if the client does not use TLS, set its security.protocol to SSL or SASL_SSL"
         ),
         _ => format!("TLS: {error}"),

@@ -15,6 +15,7 @@ use crate::common::{Broker, Options};
 use crate::tls::{LIMIT, with_tls};
 
 const PASSWORD: &str = "secret";
+const REFUSED: &str = "is refused: ";
 
 /// The truststore, the peer's keystore, and whether the peer is accepted.
 const CASES: [(&str, &str, bool); 4] = [
@@ -89,7 +90,7 @@ fn commands_verify_the_broker() {
             .expect("it starts");
         let said = String::from_utf8_lossy(&done.stderr);
         assert_eq!(
-            (done.status.success(), said.contains("UnknownIssuer")),
+            (done.status.success(), said.contains(REFUSED)),
             (is_accepted, !is_accepted),
             "{trusted} {peer}: {said}"
         );
@@ -117,7 +118,7 @@ fn the_broker_verifies_its_identity_provider() {
         let said = refused(home.path(), &["--config", "settings"]);
         let expected = match is_accepted {
             true => "it answers 404",
-            false => "UnknownIssuer",
+            false => REFUSED,
         };
         assert!(said.contains(expected), "{trusted} {peer}: {said}");
     }

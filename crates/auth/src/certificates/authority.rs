@@ -1,40 +1,33 @@
 //! Which certificates may sign others.
 
-use super::der::{BITS, CONTEXT, Der, SEQUENCE};
-use super::subject::{extension, issuer_bytes, subject_bytes};
+use der::asn1::UintRef;
+use der::oid::db::rfc5280::ID_CE_BASIC_CONSTRAINTS;
+use der::{Decode, Sequence};
+use x509_cert::ext::pkix::KeyUsage;
 
-const BOOLEAN: u8 = 0x01;
+use super::x509::Certificate;
 
-/// 2.5.29.19
-const BASIC_CONSTRAINTS: &[u8] = &[0x55, 0x1d, 19];
-/// 2.5.29.15
-const KEY_USAGE: &[u8] = &[0x55, 0x1d, 15];
-/// Bit 5 of the key usage.
-const KEY_CERT_SIGN: u8 = 0x80 >> 5;
+/// The type of `x509_cert` takes no depth above 255, and keytool writes 2147483647.
+#[derive(Sequence)]
+struct BasicConstraints<'a> {
+    is_authority: Option<bool>,
+    depth_max: Option<UintRef<'a>>,
+}
 
 /// True if a certificate says `CA:TRUE`, and its key usage, if it has one, includes `keyCertSign` (RFC 5280, 4.2.1).
 ///
-/// Version 1 has no extensions. Java then takes every certificate for an authority, but here it must be its own issuer: many
-/// recipes give clients certificates of that version.
+/// Version 1 has no extensions. Java then takes every certificate in a truststore for an authority, but here it must be its own
+/// issuer: many recipes give clients certificates of that version.
 pub fn is_authority(certificate: &[u8]) -> bool {
-    if is_version_1(certificate) {
-        let subject = subject_bytes(certificate);
-        return subject.is_some() && subject == issuer_bytes(certificate);
-    }
-    let constraints = extension(certificate, BASIC_CONSTRAINTS);
-    let flag = constraints.and_then(|mut it| it.inside(SEQUENCE)?.field(BOOLEAN));
-    let allows_signing = |mut usage: Der<'_>| {
-        // The first byte counts the unused bits.
-        matches!(usage.field(BITS), Some([_, bits, ..]) if bits & KEY_CERT_SIGN != 0)
+    let Some(certificate) = Certificate::parse(certificate) else {
+        return false;
     };
-    matches!(flag, Some([1..=u8::MAX]))
-        && extension(certificate, KEY_USAGE).is_none_or(allows_signing)
-}
-
-/// Only later versions have a field with their number.
-fn is_version_1(certificate: &[u8]) -> bool {
-    let fields = Der(certificate)
-        .inside(SEQUENCE)
-        .and_then(|mut it| it.inside(SEQUENCE));
-    fields.is_some_and(|mut fields| fields.field(CONTEXT).is_none())
+    if certificate.is_version_1() {
+        return certificate.subject() == certificate.issuer();
+    }
+    let constraints = certificate.encoded_extension(ID_CE_BASIC_CONSTRAINTS);
+    let constraints = constraints.and_then(|it| BasicConstraints::from_der(it).ok());
+    let usage = certificate.extension::<KeyUsage>();
+    constraints.is_some_and(|it| it.is_authority == Some(true))
+        && usage.is_none_or(|usage| usage.is_ok_and(|it| it.key_cert_sign()))
 }

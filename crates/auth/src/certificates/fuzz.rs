@@ -2,7 +2,9 @@
 
 use std::sync::LazyLock;
 
-use super::{Rules, alternative_names, is_authority, subject};
+use super::passwords::{Budget, Passwords};
+use super::x509::Certificate;
+use super::{Rules, alternative_names, ber, contents, is_authority, leaf, subject};
 
 static RULES: LazyLock<Rules> = LazyLock::new(|| {
     let rules = "RULE:^CN=(.*?),OU=(.*?),.*$/$1@$2/L,RULE:^O=(.*)$/$1/U,DEFAULT";
@@ -15,5 +17,38 @@ pub fn fuzz_certificate(bytes: &[u8]) {
     is_authority(bytes);
     if let Some(subject) = subject(bytes) {
         assert!(RULES.user(&subject).is_some(), "the last rule fits all");
+    }
+    leaf::names_host(bytes, "broker.example.org");
+    let Some(original) = Certificate::parse(bytes) else {
+        return;
+    };
+    let _ = (original.names(), original.dates(), original.key_kind());
+    if let Some(restated) = leaf::restate(bytes, Some("broker.example.org")) {
+        let new = Certificate::parse(&restated.certificate).expect("a certificate");
+        assert_eq!(
+            (new.subject(), new.issuer()),
+            (original.subject(), original.issuer())
+        );
+        assert_eq!(
+            (new.key_info(), new.dates()),
+            (original.key_info(), original.dates())
+        );
+    }
+}
+
+/// A keystore or a truststore in any format. Without a password, no checksum keeps a changed file from its readers.
+pub fn fuzz_keystore(bytes: &[u8]) {
+    /// Enough for a small file, and little enough for many runs.
+    const ITERATIONS: u32 = 100;
+    for of_store in ["", "secret"] {
+        let mut passwords = Passwords::of_keystore(of_store, Some("secret"));
+        passwords.budget = Budget(ITERATIONS);
+        if let Ok(contents) = contents(bytes, &mut passwords) {
+            assert!(contents.trusted.len() <= contents.certificates.len());
+            let _ = contents.identities();
+        }
+    }
+    if let Some(der) = ber::to_der(bytes) {
+        assert_eq!(ber::to_der(&der), Some(der));
     }
 }

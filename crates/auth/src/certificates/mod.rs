@@ -1,93 +1,96 @@
 //! Certificates and their keys, in the formats of Kafka's keystores, and the names in client certificates.
+//!
+//! | to see | look at |
+//! | --- | --- |
+//! | the formats of stores | [`pem`], [`pkcs12`], [`jks`] |
+//! | how passwords protect them | [`passwords`], [`pbe`] |
+//! | the fields of a certificate | [`x509`] |
+//! | who may sign, and what Java accepts of a peer | [`authority`], [`leaf`] |
+//! | the user of a certificate | [`subject`](mod@subject), [`rules`] |
 
 mod authority;
-mod der;
+mod ber;
 mod ec;
 pub mod fuzz;
+mod java_objects;
 mod jks;
+mod key;
+#[doc(hidden)]
+pub mod leaf;
+mod passwords;
 mod pbe;
 mod pem;
 mod pkcs12;
 mod rules;
+mod store;
 mod subject;
+#[doc(hidden)]
+pub mod x509;
 
 #[doc(hidden)]
 pub use authority::is_authority;
+#[doc(hidden)]
+pub use ec::p521_key;
+pub use key::{KeyFormat, PrivateKey};
 pub use rules::Rules;
 pub(crate) use rules::expand;
+pub use store::Store;
 pub use subject::{alternative_names, subject};
 
-use std::fmt;
-
-use pbe::Budget;
-
-/// The format of a private key.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum KeyFormat {
-    Pkcs8,
-    /// `BEGIN RSA PRIVATE KEY`.
-    Pkcs1,
-    /// `BEGIN EC PRIVATE KEY`.
-    Sec1,
-}
-
-/// A private key, in DER. Its debug output hides it.
-#[derive(Clone, PartialEq, Eq)]
-pub struct PrivateKey {
-    pub format: KeyFormat,
-    pub der: Vec<u8>,
-}
-
-impl fmt::Debug for PrivateKey {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a private key")
-    }
-}
-
-/// The contents of a keystore.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Store {
-    /// The first private key. The certificates of its chain come first, beginning with its own.
-    pub key: Option<PrivateKey>,
-    /// The certificates, in DER.
-    pub certificates: Vec<Vec<u8>>,
-}
+use crate::limits::KEYSTORE_BYTES_MAX;
+use passwords::Passwords;
+use store::Contents;
 
 /// Reads a keystore. Its format shows in its first bytes, so a setting with another one does no harm. The password of the
 /// key is that of the store, unless it is given.
 pub fn read(bytes: &[u8], password: &str, key_password: Option<&str>) -> Result<Store, String> {
-    let key_password = key_password.unwrap_or(password);
-    let mut store = contents(bytes, password, Some(key_password))?.store;
-    let own = store.key.as_ref().zip(store.certificates.first());
-    let completed = own.and_then(|(key, certificate)| ec::completed(key, certificate));
-    store.key = completed.or(store.key);
+    let contents = contents(bytes, &mut Passwords::of_keystore(password, key_password))?;
+    let mut store = contents
+        .identities()?
+        .into_iter()
+        .next()
+        .unwrap_or_default();
+    let others = contents.certificates.into_iter();
+    let others: Vec<_> = others
+        .filter(|it| !store.certificates.contains(it))
+        .collect();
+    store.certificates.extend(others);
     Ok(store)
+}
+
+/// Reads each key that the passwords open, with its chain.
+#[doc(hidden)]
+pub fn read_identities(
+    bytes: &[u8],
+    password: &str,
+    key_password: Option<&str>,
+) -> Result<Vec<Store>, String> {
+    contents(bytes, &mut Passwords::of_keystore(password, key_password))?.identities()
 }
 
 /// Reads the certificates that a truststore vouches for, as Java does. A private key gives only its own certificate: its chain
 /// says who has signed the key, not whom its owner trusts. PEM has no entries, so all its certificates count, as in Kafka.
 #[doc(hidden)]
 pub fn read_trusted(bytes: &[u8], password: &str) -> Result<Vec<Vec<u8>>, String> {
-    Ok(contents(bytes, password, None)?.trusted)
+    Ok(contents(bytes, &mut Passwords::of_truststore(password))?.trusted)
 }
 
-/// A file in both its roles.
-#[derive(Default)]
-struct Contents {
-    store: Store,
-    trusted: Vec<Vec<u8>>,
-}
-
-/// Without `key_password`, no key is decrypted.
-fn contents(bytes: &[u8], password: &str, key_password: Option<&str>) -> Result<Contents, String> {
-    let budget = &mut Budget::default();
+fn contents(bytes: &[u8], passwords: &mut Passwords<'_>) -> Result<Contents, String> {
     match bytes {
-        [0xfe, 0xed, 0xfe, 0xed, ..] => jks::read(bytes, password, key_password),
-        [0x30, ..] => pkcs12::read(bytes, password, key_password, budget),
-        _ => match std::str::from_utf8(bytes) {
-            Ok(text) => pem::read(text, key_password, budget),
-            Err(_) => Err("the format is unknown: use PEM, PKCS12 or JKS".to_owned()),
-        },
+        [] => Err("it is empty: check the step that writes or mounts it".to_owned()),
+        _ if bytes.len() > KEYSTORE_BYTES_MAX => Err(format!(
+            "it has more than {} MiB: name a file with only keys and certificates",
+            KEYSTORE_BYTES_MAX >> 20
+        )),
+        [0xfe, 0xed, 0xfe, 0xed, ..] | [0xce, 0xce, 0xce, 0xce, ..] => jks::read(bytes, passwords),
+        [0x30, ..] if x509::Certificate::parse(bytes).is_some() => Err(
+            "it is a single certificate in DER: convert it to PEM with openssl x509 -inform DER"
+                .to_owned(),
+        ),
+        // Text may begin with a 0, too, but not with a length after it.
+        [0x30, 0x80..=0x84, ..] | [0x30, _, 0x02, ..] => pkcs12::read(bytes, passwords),
+        // Only the comments of PEM can have letters outside ASCII.
+        _ => pem::read(&String::from_utf8_lossy(bytes), passwords),
     }
 }
 

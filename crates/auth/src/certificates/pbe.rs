@@ -1,44 +1,67 @@
-//! Encryption with a password, as in PKCS #5 version 2 (RFC 8018).
+//! Encryption with a password, in the schemes of PKCS #5 (RFC 8018), of PKCS #12 (RFC 7292), of Java and of OpenSSL's old PEM.
+//!
+//! Most of them are weak. They protect only files that the operator has chosen, and never a connection.
 
 use std::num::NonZeroU32;
 
 use aes::cipher::block_padding::Pkcs7;
-use aes::cipher::{BlockModeDecrypt, KeyIvInit};
+use aes::cipher::{BlockCipherDecrypt, BlockModeDecrypt, InnerIvInit, KeyInit};
 use aes::{Aes128, Aes192, Aes256};
+use der::asn1::{AnyRef, ObjectIdentifier, OctetString};
+use der::{Decode, DecodeValue, FixedTag, Sequence, Tag, Tagged};
+use des::{Des, TdesEde2, TdesEde3};
+use md5::{Digest, Md5};
+use pkcs12::kdf::{Pkcs12KeyType, derive_key};
+use pkcs12::pbe_params::{EncryptedPrivateKeyInfo, Pbes2Params, Pkcs12PbeParams};
+use rc2::Rc2;
+use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN, digest};
 use ring::pbkdf2;
+use x509_cert::spki::AlgorithmIdentifierOwned as Algorithm;
 
-use super::der::{Der, INTEGER, OCTETS, OID, SEQUENCE};
-use crate::limits::KEYSTORE_ITERATIONS_MAX;
+use super::ber;
+use super::key::{KeyFormat, PrivateKey};
+use super::passwords::{Budget, Reading, readings, wrong_for_key};
 
-/// 1.2.840.113549.1.5.13
-const PBES2: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x05, 0x0d];
-/// 1.2.840.113549.1.5.12
-const PBKDF2: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x05, 0x0c];
-/// 1.2.840.113549.2, the hash functions. The last byte is missing.
-const HMAC: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x02];
-/// 2.16.840.1.101.3.4.1, the modes of AES. The last byte is missing.
-const AES: &[u8] = &[0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, 0x01];
+const MALFORMED: &str = "its encryption is malformed: write it again";
 
-const OLD: &str = "it is encrypted in a way that Ringlog does not support: write it again with a current keytool or openssl, \
-                   which use AES";
-
-/// The iterations that the key derivations of one file may still use.
-pub(super) struct Budget(pub u32);
-
-impl Default for Budget {
-    fn default() -> Budget {
-        Budget(KEYSTORE_ITERATIONS_MAX)
-    }
+/// A cipher, always in the mode CBC.
+#[derive(Clone, Copy)]
+enum Cipher {
+    Aes(usize),
+    Des,
+    TripleDes(usize),
+    Rc2(usize),
 }
 
-impl Budget {
-    /// Takes the iterations of one derivation, before it runs.
-    pub(super) fn spend(&mut self, iterations: u32) -> Result<(), String> {
-        self.0 = self.0.checked_sub(iterations).ok_or_else(|| {
-            format!("its passwords need more than {KEYSTORE_ITERATIONS_MAX} iterations in all: write it again with fewer")
-        })?;
-        Ok(())
-    }
+/// How a password becomes the key and the initial vector of a cipher.
+enum Derivation {
+    Pbkdf2(pbkdf2::Algorithm, Vec<u8>),
+    Pkcs12,
+    /// PBKDF1, with this hash.
+    Pbkdf1(fn(&[u8]) -> Vec<u8>),
+    Jceks,
+    /// OpenSSL's `EVP_BytesToKey`. The salt is the initial vector.
+    OldPem,
+}
+
+enum Scheme {
+    Block {
+        derivation: Derivation,
+        salt: Vec<u8>,
+        iterations: i32,
+        cipher: Cipher,
+    },
+    /// A stream of digests hides the key.
+    Jks,
+}
+
+/// The type of `pkcs12` demands the hash, which is optional, and that of `pkcs5` takes no salt above 32 bytes.
+#[derive(Sequence)]
+struct Pbkdf2Params {
+    salt: OctetString,
+    iterations: i32,
+    key_bytes: Option<u16>,
+    hash: Option<Algorithm>,
 }
 
 /// Decrypts a private key in PKCS #8.
@@ -46,98 +69,255 @@ pub(super) fn decrypt_key(
     bytes: &[u8],
     password: &str,
     budget: &mut Budget,
-) -> Result<Vec<u8>, String> {
-    let mut key = Der(bytes)
-        .inside(SEQUENCE)
-        .ok_or("the private key is malformed")?;
-    let algorithm = key.field(SEQUENCE).ok_or("the private key is malformed")?;
-    let encrypted = key.field(OCTETS).ok_or("the private key is malformed")?;
-    let key = decrypt(algorithm, encrypted, password, budget)?;
-    // With a wrong password, the end can look right by chance.
-    match Der(&key).inside(SEQUENCE) {
-        Some(_) => Ok(key),
-        None => Err("the password of the private key is wrong".to_owned()),
-    }
+) -> Result<PrivateKey, String> {
+    let key = EncryptedPrivateKeyInfo::from_der(bytes).map_err(|_| MALFORMED)?;
+    let encrypted = key.encrypted_data.as_bytes();
+    let der = decrypt(&key.encryption_algorithm, encrypted, password, budget)?;
+    Ok(PrivateKey {
+        format: KeyFormat::Pkcs8,
+        der: der.ok_or_else(|| wrong_for_key(password))?,
+    })
 }
 
-/// Decrypts bytes. `algorithm` names the functions, with their parameters.
+/// Decrypts a sequence of ASN.1. `None` if the password is wrong.
 pub(super) fn decrypt(
-    algorithm: &[u8],
+    algorithm: &Algorithm,
+    encrypted: &[u8],
+    password: &str,
+    budget: &mut Budget,
+) -> Result<Option<Vec<u8>>, String> {
+    Scheme::of(algorithm)?.decrypt(encrypted, password, budget)
+}
+
+/// Decrypts a section of PEM with the header `DEK-Info`, which names the cipher and the initial vector.
+pub(super) fn decrypt_old_pem(
+    cipher: &str,
+    vector: Vec<u8>,
     encrypted: &[u8],
     password: &str,
     budget: &mut Budget,
 ) -> Result<Vec<u8>, String> {
-    let parameters = Parameters::read(algorithm).ok_or(OLD)?;
-    let iterations = NonZeroU32::new(parameters.iterations);
-    let iterations = iterations.ok_or("its number of iterations is 0")?;
-    budget.spend(iterations.get())?;
-    let mut key = vec![0; parameters.key_bytes];
-    pbkdf2::derive(
-        parameters.hash,
-        iterations,
-        parameters.salt,
-        password.as_bytes(),
-        &mut key,
-    );
-    let iv = parameters.iv;
-    let decrypted = match key.len() {
-        16 => run::<cbc::Decryptor<Aes128>>(&key, iv, encrypted),
-        24 => run::<cbc::Decryptor<Aes192>>(&key, iv, encrypted),
-        _ => run::<cbc::Decryptor<Aes256>>(&key, iv, encrypted),
+    let cipher = match cipher {
+        "AES-128-CBC" => Cipher::Aes(16),
+        "AES-192-CBC" => Cipher::Aes(24),
+        "AES-256-CBC" => Cipher::Aes(32),
+        "DES-CBC" => Cipher::Des,
+        "DES-EDE3-CBC" => Cipher::TripleDes(24),
+        _ => return Err(unknown("a cipher")),
     };
-    decrypted.ok_or_else(|| "the password is wrong".to_owned())
+    let scheme = Scheme::Block {
+        derivation: Derivation::OldPem,
+        salt: vector,
+        iterations: 1,
+        cipher,
+    };
+    let key = scheme.decrypt(encrypted, password, budget)?;
+    key.ok_or_else(|| wrong_for_key(password))
 }
 
-/// Decrypts with one cipher. `None` if the end shows that the key is wrong.
-fn run<C: KeyIvInit + BlockModeDecrypt>(key: &[u8], iv: &[u8], bytes: &[u8]) -> Option<Vec<u8>> {
-    let cipher = C::new_from_slices(key, iv).ok()?;
-    cipher.decrypt_padded_vec::<Pkcs7>(bytes).ok()
-}
-
-struct Parameters<'a> {
-    salt: &'a [u8],
-    iterations: u32,
-    hash: pbkdf2::Algorithm,
-    key_bytes: usize,
-    iv: &'a [u8],
-}
-
-impl Parameters<'_> {
-    fn read(algorithm: &[u8]) -> Option<Parameters<'_>> {
-        let mut algorithm = Der(algorithm);
-        if algorithm.field(OID)? != PBES2 {
-            return None;
-        }
-        let mut both = algorithm.inside(SEQUENCE)?;
-        let (mut derivation, mut cipher) = (both.inside(SEQUENCE)?, both.inside(SEQUENCE)?);
-        if derivation.field(OID)? != PBKDF2 {
-            return None;
-        }
-        let mut derivation = derivation.inside(SEQUENCE)?;
-        let (salt, iterations) = (derivation.field(OCTETS)?, derivation.number()?);
-        derivation.field(INTEGER); // The length of the key, which the cipher says, too.
-        let hash = match derivation.inside(SEQUENCE) {
-            None => 7,
-            Some(mut hash) => *hash.field(OID)?.strip_prefix(HMAC)?.first()?,
+impl Scheme {
+    fn of(algorithm: &Algorithm) -> Result<Scheme, String> {
+        let (derivation, cipher) = match &*algorithm.oid.to_string() {
+            "1.2.840.113549.1.5.3" => (Derivation::Pbkdf1(md5), Cipher::Des),
+            "1.2.840.113549.1.5.10" => (Derivation::Pbkdf1(sha1), Cipher::Des),
+            "1.2.840.113549.1.5.13" => return Scheme::pbes2(&parameters(algorithm)?),
+            "1.2.840.113549.1.12.1.3" => (Derivation::Pkcs12, Cipher::TripleDes(24)),
+            "1.2.840.113549.1.12.1.4" => (Derivation::Pkcs12, Cipher::TripleDes(16)),
+            "1.2.840.113549.1.12.1.5" => (Derivation::Pkcs12, Cipher::Rc2(16)),
+            "1.2.840.113549.1.12.1.6" => (Derivation::Pkcs12, Cipher::Rc2(5)),
+            "1.3.6.1.4.1.42.2.17.1.1" => return Ok(Scheme::Jks),
+            "1.3.6.1.4.1.42.2.19.1" => (Derivation::Jceks, Cipher::TripleDes(24)),
+            _ => return Err(unknown_id(algorithm.oid)),
         };
-        let key_bytes = match cipher.field(OID)?.strip_prefix(AES)? {
-            [2] => 16,
-            [22] => 24,
-            [42] => 32,
-            _ => return None,
-        };
-        Some(Parameters {
-            salt,
+        let Pkcs12PbeParams { salt, iterations } = parameters(algorithm)?;
+        Ok(Scheme::Block {
+            derivation,
+            salt: salt.into(),
             iterations,
-            hash: match hash {
-                7 => pbkdf2::PBKDF2_HMAC_SHA1,
-                9 => pbkdf2::PBKDF2_HMAC_SHA256,
-                10 => pbkdf2::PBKDF2_HMAC_SHA384,
-                11 => pbkdf2::PBKDF2_HMAC_SHA512,
-                _ => return None,
-            },
-            key_bytes,
-            iv: cipher.field(OCTETS)?,
+            cipher,
         })
     }
+
+    fn pbes2(Pbes2Params { kdf, encryption }: &Pbes2Params) -> Result<Scheme, String> {
+        if kdf.oid.to_string() != "1.2.840.113549.1.5.12" {
+            return Err(unknown_id(kdf.oid));
+        }
+        let derivation: Pbkdf2Params = parameters(kdf)?;
+        let hash = match derivation.hash.map(|it| it.oid.to_string()).as_deref() {
+            None | Some("1.2.840.113549.2.7") => pbkdf2::PBKDF2_HMAC_SHA1,
+            Some("1.2.840.113549.2.9") => pbkdf2::PBKDF2_HMAC_SHA256,
+            Some("1.2.840.113549.2.10") => pbkdf2::PBKDF2_HMAC_SHA384,
+            Some("1.2.840.113549.2.11") => pbkdf2::PBKDF2_HMAC_SHA512,
+            Some(other) => return Err(unknown(&format!("the hash {other}"))),
+        };
+        let cipher = match &*encryption.oid.to_string() {
+            "2.16.840.1.101.3.4.1.2" => Cipher::Aes(16),
+            "2.16.840.1.101.3.4.1.22" => Cipher::Aes(24),
+            "2.16.840.1.101.3.4.1.42" => Cipher::Aes(32),
+            "1.2.840.113549.3.7" => Cipher::TripleDes(24),
+            "1.3.14.3.2.7" => Cipher::Des,
+            _ => return Err(unknown_id(encryption.oid)),
+        };
+        let vector: OctetString = parameters(encryption)?;
+        Ok(Scheme::Block {
+            derivation: Derivation::Pbkdf2(hash, vector.into()),
+            salt: derivation.salt.into(),
+            iterations: derivation.iterations,
+            cipher,
+        })
+    }
+
+    fn decrypt(
+        &self,
+        encrypted: &[u8],
+        password: &str,
+        budget: &mut Budget,
+    ) -> Result<Option<Vec<u8>>, String> {
+        for password in readings(password) {
+            let plain = match self {
+                Scheme::Jks => unmask(encrypted, &password.utf16()),
+                Scheme::Block {
+                    derivation,
+                    salt,
+                    iterations,
+                    cipher,
+                } => {
+                    let iterations = budget.spend(*iterations)?;
+                    let derived = derivation.run(&password, salt, iterations, cipher.key_bytes());
+                    derived.and_then(|(key, vector)| cipher.decrypt(&key, &vector, encrypted))
+                }
+            };
+            // With a wrong password, the padding can look right by chance.
+            let plain = plain.and_then(|it| ber::to_der(&it));
+            let is_sequence =
+                |it: &Vec<u8>| AnyRef::from_der(it).is_ok_and(|it| it.tag() == Tag::Sequence);
+            if let Some(plain) = plain.filter(is_sequence) {
+                return Ok(Some(plain));
+            }
+        }
+        Ok(None)
+    }
+}
+
+impl Derivation {
+    /// The key and the initial vector. `None` if the salt does not suit the scheme.
+    fn run(
+        &self,
+        password: &Reading,
+        salt: &[u8],
+        iterations: u32,
+        key_bytes: usize,
+    ) -> Option<(Vec<u8>, Vec<u8>)> {
+        /// The block of DES and RC2, and the salt of the schemes with MD5.
+        const BLOCK_BYTES: usize = 8;
+        let split = |both: Vec<u8>| {
+            let (key, rest) = both.split_at_checked(key_bytes)?;
+            Some((key.to_vec(), rest.get(..BLOCK_BYTES)?.to_vec()))
+        };
+        match self {
+            Derivation::Pbkdf2(hash, vector) => {
+                let (mut key, rounds) = (vec![0; key_bytes], NonZeroU32::new(iterations)?);
+                pbkdf2::derive(*hash, rounds, salt, password.utf8(), &mut key);
+                Some((key, vector.clone()))
+            }
+            Derivation::Pkcs12 => {
+                let (password, rounds) = (password.terminated_utf16(), iterations.try_into().ok()?);
+                let derive =
+                    |kind, len| derive_key::<sha1::Sha1>(&password, salt, kind, rounds, len).ok();
+                derive(Pkcs12KeyType::EncryptionKey, key_bytes)
+                    .zip(derive(Pkcs12KeyType::Iv, BLOCK_BYTES))
+            }
+            Derivation::Pbkdf1(hash) => {
+                let first = [password.utf8(), salt].concat();
+                split((0..iterations).fold(first, |bytes, _| hash(&bytes)))
+            }
+            Derivation::Jceks => {
+                let half = |half: &[u8]| {
+                    (0..iterations).fold(half.to_vec(), |bytes, _| {
+                        md5(&[&bytes, password.utf8()].concat())
+                    })
+                };
+                let halves = salt.get(..BLOCK_BYTES)?.chunks(BLOCK_BYTES / 2);
+                split(halves.flat_map(half).collect())
+            }
+            Derivation::OldPem => {
+                let seed = [password.utf8(), salt.get(..BLOCK_BYTES)?].concat();
+                let mut key = md5(&seed);
+                key.extend(md5(&[&key[..], &seed].concat()));
+                key.truncate(key_bytes);
+                Some((key, salt.to_vec()))
+            }
+        }
+    }
+}
+
+impl Cipher {
+    fn key_bytes(self) -> usize {
+        match self {
+            Cipher::Aes(len) | Cipher::TripleDes(len) | Cipher::Rc2(len) => len,
+            Cipher::Des => 8,
+        }
+    }
+
+    /// `None` if the padding shows that the key is wrong.
+    fn decrypt(self, key: &[u8], vector: &[u8], bytes: &[u8]) -> Option<Vec<u8>> {
+        match self {
+            Cipher::Aes(16) => cbc::<Aes128>(key, vector, bytes),
+            Cipher::Aes(24) => cbc::<Aes192>(key, vector, bytes),
+            Cipher::Aes(_) => cbc::<Aes256>(key, vector, bytes),
+            Cipher::Des => cbc::<Des>(key, vector, bytes),
+            Cipher::TripleDes(16) => cbc::<TdesEde2>(key, vector, bytes),
+            Cipher::TripleDes(_) => cbc::<TdesEde3>(key, vector, bytes),
+            Cipher::Rc2(_) => cbc::<Rc2>(key, vector, bytes),
+        }
+    }
+}
+
+fn cbc<C: KeyInit + BlockCipherDecrypt>(
+    key: &[u8],
+    vector: &[u8],
+    bytes: &[u8],
+) -> Option<Vec<u8>> {
+    let mode = cbc::Decryptor::inner_iv_slice_init(C::new_from_slice(key).ok()?, vector).ok()?;
+    mode.decrypt_padded_vec::<Pkcs7>(bytes).ok()
+}
+
+/// Decrypts a key of JKS: a salt, the masked key, and a digest of the plain one.
+fn unmask(encrypted: &[u8], password: &[u8]) -> Option<Vec<u8>> {
+    let (salt, rest) = encrypted.split_at_checked(SHA1_OUTPUT_LEN)?;
+    let (masked, check) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>()?;
+    let (mut mask, mut plain) = (salt.to_vec(), Vec::with_capacity(masked.len()));
+    for part in masked.chunks(SHA1_OUTPUT_LEN) {
+        mask = sha1(&[password, &mask].concat());
+        plain.extend(part.iter().zip(&mask).map(|(a, b)| a ^ b));
+    }
+    (sha1(&[password, &plain].concat()) == check).then_some(plain)
+}
+
+pub(super) fn sha1(bytes: &[u8]) -> Vec<u8> {
+    digest(&SHA1_FOR_LEGACY_USE_ONLY, bytes).as_ref().to_vec()
+}
+
+fn md5(bytes: &[u8]) -> Vec<u8> {
+    Md5::digest(bytes).to_vec()
+}
+
+fn parameters<'a, T: DecodeValue<'a> + FixedTag + 'a>(
+    algorithm: &'a Algorithm,
+) -> Result<T, String> {
+    let parameters = algorithm
+        .parameters
+        .as_ref()
+        .and_then(|it| it.decode_as().ok());
+    parameters.ok_or_else(|| MALFORMED.to_owned())
+}
+
+fn unknown_id(id: ObjectIdentifier) -> String {
+    unknown(&format!("the algorithm {id}"))
+}
+
+fn unknown(what: &str) -> String {
+    format!(
+        "it is encrypted with {what} that Ringlog lacks: write it again with the defaults of keytool or openssl"
+    )
 }

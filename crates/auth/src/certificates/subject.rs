@@ -1,115 +1,97 @@
 //! The name in a certificate, written as Java does (RFC 2253), because access control lists contain it.
 
-use super::der::{BITS, CONTEXT, Der, INTEGER, OCTETS, OID, SEQUENCE};
+use der::asn1::{Any, ObjectIdentifier};
+use der::oid::db::rfc4519::{C, CN, DC, L, O, OU, ST, STREET, UID};
+use der::oid::db::rfc5280::ID_CE_SUBJECT_ALT_NAME;
+use der::{Decode, Encode, Tag, Tagged};
+use x509_cert::attr::AttributeTypeAndValue;
 
-/// The keywords of RFC 2253, by the last bytes of their object identifiers.
-const KEYWORDS: [(&[u8], &str); 9] = [
-    (&[0x55, 4, 3], "CN"),
-    (&[0x55, 4, 6], "C"),
-    (&[0x55, 4, 7], "L"),
-    (&[0x55, 4, 8], "ST"),
-    (&[0x55, 4, 10], "O"),
-    (&[0x55, 4, 11], "OU"),
-    (&[0x55, 4, 9], "STREET"),
-    (
-        &[0x09, 0x92, 0x26, 0x89, 0x93, 0xf2, 0x2c, 0x64, 1, 25],
-        "DC",
-    ),
-    (
-        &[0x09, 0x92, 0x26, 0x89, 0x93, 0xf2, 0x2c, 0x64, 1, 1],
-        "UID",
-    ),
+use super::x509::{Certificate, all_values, inside, values};
+
+/// The keywords of RFC 2253.
+const KEYWORDS: [(ObjectIdentifier, &str); 9] = [
+    (CN, "CN"),
+    (C, "C"),
+    (L, "L"),
+    (ST, "ST"),
+    (O, "O"),
+    (OU, "OU"),
+    (STREET, "STREET"),
+    (DC, "DC"),
+    (UID, "UID"),
 ];
-
-const UTF8: u8 = 0x0c;
-const PRINTABLE: u8 = 0x13;
-const TELETEX: u8 = 0x14;
-const IA5: u8 = 0x16;
-const UTF16: u8 = 0x1e;
 
 /// The subject of a certificate, such as `CN=alice,O=Example`.
 pub fn subject(certificate: &[u8]) -> Option<String> {
-    let names = Der(subject_bytes(certificate)?);
-    let parts = names.map(|(_, part)| {
-        let attributes = Der(part).map(|(_, attribute)| shown(attribute));
-        Some(attributes.collect::<Option<Vec<_>>>()?.join("+"))
-    });
-    let mut parts = parts.collect::<Option<Vec<_>>>()?;
-    parts.reverse();
-    Some(parts.join(","))
+    shown_name(Certificate::parse(certificate)?.subject())
 }
 
 /// The hosts and other alternative names of a certificate, each with its tag.
 pub fn alternative_names(certificate: &[u8]) -> Vec<(u8, &[u8])> {
-    const ALTERNATIVE_NAMES: &[u8] = &[0x55, 0x1d, 17];
-    let names = extension(certificate, ALTERNATIVE_NAMES).and_then(|mut it| it.inside(SEQUENCE));
-    names.into_iter().flatten().collect()
+    let certificate = Certificate::parse(certificate);
+    let names = certificate.and_then(|it| inside(it.encoded_extension(ID_CE_SUBJECT_ALT_NAME)?));
+    let names = values(names.unwrap_or_default());
+    names
+        .filter_map(|name| Some((*name.first()?, inside(name)?)))
+        .collect()
 }
 
-/// The value of the extension with this identifier.
-pub(super) fn extension<'a>(certificate: &'a [u8], id: &[u8]) -> Option<Der<'a>> {
-    const EXTENSIONS: u8 = CONTEXT + 3;
-    let (_, extensions) = after_issuer(certificate)?.1.find(|it| it.0 == EXTENSIONS)?;
-    Der(extensions)
-        .inside(SEQUENCE)?
-        .find_map(|(_, extension)| {
-            let mut fields = Der(extension);
-            fields.field(OID).filter(|found| *found == id)?;
-            Some(Der(fields.find(|it| it.0 == OCTETS)?.1))
-        })
+impl Certificate<'_> {
+    /// The names of the owner and of the issuer, for people.
+    pub fn names(&self) -> [String; 2] {
+        [self.subject(), self.issuer()].map(|name| shown_name(name).unwrap_or_default())
+    }
 }
 
-/// The encoded subject.
-pub(super) fn subject_bytes(certificate: &[u8]) -> Option<&[u8]> {
-    let mut fields = after_issuer(certificate)?.1;
-    fields.field(SEQUENCE)?; // The dates between which it is valid.
-    fields.field(SEQUENCE)
+/// The most specific common name of the subject.
+pub(super) fn common_name(certificate: &[u8]) -> Option<String> {
+    let parts = parts(Certificate::parse(certificate)?.subject())?;
+    text(&parts.iter().flatten().rfind(|it| it.oid == CN)?.value)
 }
 
-/// The bits of the public key, after the count of unused ones.
-pub(super) fn public_key(certificate: &[u8]) -> Option<&[u8]> {
-    // The dates and the subject come first, and the algorithm comes before the key.
-    let (_, info) = after_issuer(certificate)?.1.nth(2)?;
-    let mut info = Der(info);
-    info.field(SEQUENCE)?;
-    info.field(BITS)
+fn shown_name(name: &[u8]) -> Option<String> {
+    let part = |attributes: &Vec<AttributeTypeAndValue>| {
+        let shown: Option<Vec<_>> = attributes.iter().map(shown).collect();
+        Some(shown?.join("+"))
+    };
+    let shown: Option<Vec<_>> = parts(name)?.iter().rev().map(part).collect();
+    Some(shown?.join(","))
 }
 
-/// The encoded name of the issuer.
-pub(super) fn issuer_bytes(certificate: &[u8]) -> Option<&[u8]> {
-    Some(after_issuer(certificate)?.0)
+/// The attributes of each part of a name, in the order of their bytes. `x509_cert::name::Name` would sort them.
+fn parts(name: &[u8]) -> Option<Vec<Vec<AttributeTypeAndValue>>> {
+    let part = |part: &[u8]| -> Option<Vec<AttributeTypeAndValue>> {
+        let attributes = all_values(inside(part)?)?.into_iter();
+        attributes
+            .map(|it| AttributeTypeAndValue::from_der(it).ok())
+            .collect()
+    };
+    all_values(name)?.into_iter().map(part).collect()
 }
 
-/// The issuer, and the fields after it.
-fn after_issuer(certificate: &[u8]) -> Option<(&[u8], Der<'_>)> {
-    let mut fields = Der(certificate).inside(SEQUENCE)?.inside(SEQUENCE)?;
-    fields.field(CONTEXT); // The version, which is optional.
-    fields.field(INTEGER)?;
-    fields.field(SEQUENCE)?;
-    Some((fields.field(SEQUENCE)?, fields))
+fn shown(AttributeTypeAndValue { oid, value }: &AttributeTypeAndValue) -> Option<String> {
+    let known = KEYWORDS.iter().find(|(known, _)| known == oid);
+    Some(match (known, text(value)) {
+        (Some((_, keyword)), Some(text)) => format!("{keyword}={}", escaped(&text)),
+        (Some((_, keyword)), None) => format!("{keyword}=#{}", hex(&value.to_der().ok()?)),
+        (None, _) => format!("{oid}=#{}", hex(&value.to_der().ok()?)),
+    })
 }
 
-fn shown(attribute: &[u8]) -> Option<String> {
-    let mut attribute = Der(attribute);
-    let id = attribute.field(OID)?;
-    let mut rest = attribute;
-    let (tag, value) = rest.next()?;
-    let known = KEYWORDS.iter().find(|(known, _)| *known == id);
-    let text = match tag {
-        UTF8 | PRINTABLE | IA5 => std::str::from_utf8(value).ok().map(str::to_owned),
-        TELETEX => Some(value.iter().copied().map(char::from).collect()),
-        UTF16 => {
-            let units = value.chunks_exact(2);
+fn text(value: &Any) -> Option<String> {
+    let bytes = value.value();
+    match value.tag() {
+        Tag::Utf8String | Tag::PrintableString | Tag::Ia5String => {
+            std::str::from_utf8(bytes).ok().map(str::to_owned)
+        }
+        Tag::TeletexString => Some(bytes.iter().copied().map(char::from).collect()),
+        Tag::BmpString => {
+            let units = bytes.chunks_exact(2);
             let units: Vec<u16> = units.map(|it| u16::from_be_bytes([it[0], it[1]])).collect();
             String::from_utf16(&units).ok()
         }
         _ => None,
-    };
-    Some(match (known, text) {
-        (Some((_, keyword)), Some(text)) => format!("{keyword}={}", escaped(&text)),
-        (Some((_, keyword)), None) => format!("{keyword}=#{}", hex(attribute.whole()?)),
-        (None, _) => format!("{}=#{}", dotted(id)?, hex(attribute.whole()?)),
-    })
+    }
 }
 
 pub(super) fn escaped(text: &str) -> String {
@@ -131,23 +113,4 @@ pub(super) fn escaped(text: &str) -> String {
 
 fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-/// An object identifier as numbers with dots between them.
-fn dotted(id: &[u8]) -> Option<String> {
-    let mut numbers = Vec::new();
-    let mut number: u64 = 0;
-    for byte in id {
-        number = number.checked_mul(128)? + u64::from(byte & 0x7f);
-        if byte & 0x80 == 0 {
-            numbers.push(std::mem::take(&mut number));
-        }
-    }
-    let (first, rest) = numbers.split_first()?;
-    let top = (first / 40).min(2);
-    let all = [top, first - top * 40]
-        .into_iter()
-        .chain(rest.iter().copied());
-    let all: Vec<String> = all.map(|number| number.to_string()).collect();
-    Some(all.join("."))
 }

@@ -1,3 +1,7 @@
+use proptest::prelude::*;
+use proptest::sample::{Index, select};
+use proptest::test_runner::RngSeed;
+
 use super::*;
 
 const AUTHORITY: &[u8] = include_bytes!("../../../../tests/certificates/authority.pem");
@@ -7,6 +11,14 @@ const PKCS12: &[u8] = include_bytes!("../../../../tests/certificates/broker.p12"
 const JKS: &[u8] = include_bytes!("../../../../tests/certificates/broker.jks");
 const TRUST: &[u8] = include_bytes!("../../../../tests/certificates/authority.p12");
 const CLIENT: &[u8] = include_bytes!("../../../../tests/certificates/client.pem");
+
+/// The same key and chain in old formats, with a single iteration where the maker allows that.
+const OLD: [&[u8]; 4] = [
+    include_bytes!("../../../../tests/certificates/old/broker-rc2.p12"),
+    include_bytes!("../../../../tests/certificates/old/broker-open.p12"),
+    include_bytes!("../../../../tests/certificates/old/broker.jceks"),
+    include_bytes!("../../../../tests/certificates/old/broker-des.pem"),
+];
 
 #[test]
 fn every_format_has_the_same_key_and_chain() {
@@ -73,19 +85,24 @@ fn all_outer_blanks_of_a_name_are_escaped() {
 /// OpenSSL uses 2,048 iterations for the digest, for the certificates and for the key.
 #[test]
 fn the_iterations_of_a_file_have_one_bound() {
-    let read = |budget| pkcs12::read(PKCS12, "secret", Some("secret"), &mut Budget(budget));
+    let read = |budget| {
+        let mut passwords = Passwords::of_keystore("secret", None);
+        passwords.budget = passwords::Budget(budget);
+        contents(PKCS12, &mut passwords)?.identities()
+    };
     assert!(read(3 * 2048).is_ok());
     assert!(read(3 * 2048 - 1).is_err());
 }
 
 #[test]
 fn a_digest_with_endless_iterations_is_not_computed() {
-    let value = |tag: u8, parts: &[&[u8]]| der::encoded(tag, &parts.concat());
+    let value = |tag: u8, parts: &[&[u8]]| ber::encoded(tag, &parts.concat());
     let sha1 = value(0x30, &[&value(6, &[&[0x2b, 0x0e, 3, 2, 0x1a]])]);
     let digest = value(0x30, &[&sha1, &value(4, &[&[0; 20]])]);
     let iterations = value(2, &[&i32::MAX.to_be_bytes()]);
     let mac = value(0x30, &[&digest, &value(4, &[b"salt"]), &iterations]);
-    let contents = value(0x30, &[&value(6, &[]), &value(0xa0, &[&value(4, &[])])]);
+    let data = value(6, &[der::oid::db::rfc5911::ID_DATA.as_bytes()]);
+    let contents = value(0x30, &[&data, &value(0xa0, &[&value(4, &[])])]);
     let file = value(0x30, &[&value(2, &[&[3]]), &contents, &mac]);
     let error = read(&file, "secret", None).unwrap_err();
     assert!(error.contains("iterations"), "{error}");
@@ -121,5 +138,95 @@ fn fuzz_seeds() {
                 fuzz::fuzz_certificate(&bytes);
             }
         }
+    }
+}
+
+#[test]
+fn old_formats_have_the_same_chain() {
+    let expected = read(PKCS12, "secret", None).unwrap().certificates;
+    for (at, bytes) in OLD.iter().enumerate() {
+        let store = read(bytes, "secret", None).unwrap();
+        assert!(
+            store.key.is_some() && store.certificates == expected,
+            "{at}"
+        );
+        let error = read(bytes, "guess", None).unwrap_err();
+        assert!(
+            error.contains("password") && error.contains("check ssl."),
+            "{at}: {error}"
+        );
+    }
+}
+
+/// Writes a value as Bouncy Castle does: with open lengths, and with long strings of bytes in pieces.
+fn loosened(value: &[u8]) -> Vec<u8> {
+    let (tag, contents) = (value[0], x509::inside(value).unwrap());
+    let open =
+        |tag: u8, parts: Vec<Vec<u8>>| [vec![tag, 0x80], parts.concat(), vec![0, 0]].concat();
+    let in_pieces = |bytes: &[u8]| bytes.chunks(100).map(|it| ber::encoded(4, it)).collect();
+    // The checksum covers the bytes inside, so only a file without one may change there.
+    let is_nested =
+        contents.starts_with(&[0x30, 0x82]) && x509::Certificate::parse(contents).is_none();
+    match tag {
+        0x30 | 0x31 | 0xa0 => open(tag, x509::values(contents).map(loosened).collect()),
+        0x04 if is_nested => open(0x24, in_pieces(&loosened(contents))),
+        0x04 | 0x80 => open(tag | 0x20, in_pieces(contents)),
+        _ => value.to_vec(),
+    }
+}
+
+#[test]
+fn a_keystore_may_have_open_lengths() {
+    let strict = read(OLD[1], "secret", None).unwrap();
+    assert_eq!(read(&loosened(OLD[1]), "secret", None).unwrap(), strict);
+    assert_eq!(ber::to_der(&[0x30, 0x80].repeat(100_000)), None);
+}
+
+#[test]
+fn a_password_has_the_readings_of_java_and_of_utf8() {
+    let texts = |password| -> Vec<Vec<u8>> {
+        let readings = passwords::readings(password);
+        readings.iter().map(|it| it.terminated_utf16()).collect()
+    };
+    assert_eq!(texts("a"), [[0, b'a', 0, 0]]);
+    assert_eq!(texts(""), [&[0, 0][..], &[]]);
+    assert_eq!(
+        texts("é"),
+        [&[0, 0xe9, 0, 0][..], &[0, 0xc3, 0, 0xa9, 0, 0]]
+    );
+    assert!(texts("Ã©").contains(&texts("é")[0]));
+}
+
+#[test]
+fn a_star_stands_for_a_part_of_the_first_label() {
+    for (pattern, host, expected) in [
+        ("Broker", "broker.", true),
+        ("*.example.org", "a.EXAMPLE.org", true),
+        ("kafka-*.local", "kafka-1.local", true),
+        ("kafka-*.local", "other-1.local", false),
+        ("ab*ba.local", "aba.local", false),
+        ("*.example.org", "a.b.example.org", false),
+        ("*.example.org", "example.org", false),
+        ("a.*.org", "a.example.org", false),
+        ("*", "broker", false),
+        ("*.", "broker.", false),
+    ] {
+        assert_eq!(leaf::fits(pattern, host), expected, "{pattern} {host}");
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), cases: 1000, ..ProptestConfig::default() })]
+
+    #[test]
+    fn changed_keystores_do_no_harm(
+        seed in select([&OLD[..], &[JKS, BROKER]].concat()),
+        changes in prop::collection::vec(any::<(Index, u8)>(), 1..4),
+    ) {
+        let mut bytes = seed.to_vec();
+        for (at, byte) in changes {
+            *at.get_mut(&mut bytes) = byte;
+        }
+        fuzz::fuzz_keystore(&bytes);
     }
 }

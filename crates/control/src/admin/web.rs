@@ -33,6 +33,7 @@ use tokio_rustls::TlsAcceptor;
 use super::exposition::{self, Format};
 use super::gate::{self, Gate, Origin};
 use super::surveyor::Surveyor;
+use crate::io::tls::faults::explained;
 use crate::limits::{ADMIN_CONNECTION_MS_MAX, ADMIN_CONNECTIONS_MAX, ADMIN_HEAD_BYTES_MAX};
 use crate::metadata::ClusterImage;
 use crate::node::audit::Audit;
@@ -158,7 +159,10 @@ async fn serve_connection(stream: TcpStream, mut origin: Origin, router: Router)
     if first == [TLS_HANDSHAKE]
         && let Some(tls) = origin.gate.tls().await
     {
-        let stream = TlsAcceptor::from(tls).accept(stream).await;
+        let stream = TlsAcceptor::from(tls)
+            .accept(stream)
+            .await
+            .map_err(explained);
         let stream = stream.inspect_err(|why| origin.audit_login("TLS", Err(&why.to_string())))?;
         let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
         origin.certificate = chain.first().map(|own| Arc::from(&own[..]));

@@ -5,6 +5,8 @@
 //! stranger can ask for one.
 
 #[doc(hidden)]
+pub mod faults;
+#[doc(hidden)]
 pub mod records;
 
 use std::future::{Future, poll_fn};

@@ -9,6 +9,7 @@ use rustls::{ClientConnection, StreamOwned};
 use super::ANSWER_BYTES_MAX;
 use super::session::{Answer, Fault, Session};
 use crate::io::clock;
+use crate::io::tls::faults::explained;
 use crate::limits::CONTROLLER_CHECK_MS;
 use crate::metadata::config::PeerTls;
 use crate::protocol::Message;
@@ -35,7 +36,7 @@ impl Patience<'_> {
     /// Passes over the end of a read's time limit, unless the last byte has arrived too long ago.
     fn bear(&self, error: io::Error, heard: Instant) -> io::Result<()> {
         if !matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) {
-            return Err(error);
+            return Err(explained(error));
         }
         if heard.elapsed() >= self.silence {
             let why = format!("no answer for {:?}", self.silence);
@@ -79,7 +80,10 @@ impl Stream {
     pub fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
         match self {
             Stream::Plain(socket) => socket.write_all(bytes),
-            Stream::Tls(tls) => tls.write_all(bytes).and_then(|()| tls.flush()),
+            Stream::Tls(tls) => tls
+                .write_all(bytes)
+                .and_then(|()| tls.flush())
+                .map_err(explained),
         }
     }
 

@@ -1,6 +1,7 @@
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 
 use super::*;
+use crate::metadata::config::Place;
 use crate::sasl::Secret;
 
 const VERSIONS: [&str; 2] = ["TLSv1.2", "TLSv1.3"];
@@ -53,6 +54,7 @@ const CASES: &[(&str, &str, bool)] = &[
     ("root.pem", "by-leaf.pem", false),
     ("root.pem", "keytool.pem", false),
     ("root-v1.pem", "by-root-v1.pem", true),
+    ("root.pem", "by-leaf-v1.pem", false),
     ("no-signer.pem", "by-no-signer.pem", false),
     ("keytool.pem", "keytool.pem", true),
     ("keytool.pem", "by-keytool.pem", false),
@@ -129,8 +131,8 @@ fn a_client_needs_a_certificate_only_where_it_is_required() {
 #[test]
 fn a_keystore_that_cannot_work_is_refused_with_advice() {
     let refusal = |listener: &Tls| server_config(listener).map(drop).unwrap_err();
-    let mut listener = listener("leaf-v1.pem", None);
-    assert!(refusal(&listener).contains("version 3"));
+    let mut listener = listener("unmarked.p12", None);
+    assert!(refusal(&listener).contains("unmarked.p12: it has no private key"));
 
     // The first key counts. It lacks its public key, and must not get that of a stranger.
     let key = include_str!("../../../../tests/certificates/trust/keytool-p256.pem");
@@ -140,13 +142,36 @@ fn a_keystore_that_cannot_work_is_refused_with_advice() {
     assert!(refusal(&listener).contains("must belong to the first certificate"));
 }
 
+/// The signature covers the original, not the certificate that webpki gets.
+#[test]
+fn each_byte_of_a_version_1_certificate_counts() {
+    use rustls::pki_types::UnixTime;
+    use rustls::server::danger::ClientCertVerifier;
+    let trust = Trust::new(stores::trusted(&store("root.pem")).unwrap()).unwrap();
+    let verifier = Clients {
+        trust,
+        is_required: true,
+    };
+    let accepts = |der: &[u8]| {
+        verifier
+            .verify_client_cert(&der.into(), &[], UnixTime::now())
+            .is_ok()
+    };
+    let original = own_certificate(&store("leaf-v1.pem")).unwrap();
+    assert!(accepts(&original));
+    for at in 0..original.len() {
+        let mut changed = original.clone();
+        changed[at] ^= 1;
+        assert!(!accepts(&changed), "{at}");
+    }
+}
+
 /// Certificates are public, so anyone can show one.
 #[test]
 fn an_entry_counts_only_with_its_key() {
     let shown_with = |owner: &str| {
-        let (chain, _) = identity(&store("keytool.pem")).unwrap();
-        let (_, key) = identity(&store(owner)).unwrap();
-        let key = provider(&[]).key_provider.load_private_key(key).unwrap();
+        let first = |name| Identities::read(&store(name)).unwrap().0.remove(0);
+        let (chain, key) = (first("keytool.pem").cert.clone(), first(owner).key.clone());
         Arc::new(SingleCertAndKey::from(CertifiedKey::new(chain, key)))
     };
     for (owner, is_accepted) in [("keytool.pem", true), ("leaf.pem", false)] {

@@ -1,88 +1,195 @@
 //! Decides whom a truststore lets in, by Java's rules: the owner of each certificate in it, and everyone whom one of its
 //! authorities has signed. rustls alone would take every certificate for an authority.
+//!
+//! webpki verifies the chains. It gets the peer's own certificate [as Java understands it](restate).
 
 use std::collections::HashSet;
-use std::sync::Arc;
+use std::net::IpAddr;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use rustls::crypto::{
-    CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
+use rustls::crypto::{verify_tls12_signature, verify_tls13_signature};
+use rustls::pki_types::{
+    AlgorithmIdentifier, CertificateDer, InvalidSignature, ServerName,
+    SignatureVerificationAlgorithm, TrustAnchor, UnixTime,
 };
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
-use rustls::{
-    CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore,
-    SignatureScheme,
-};
+use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
+use webpki::{EndEntityCert, KeyUsage, anchor_from_trusted_cert};
 
+use super::refusal::{Cause, refusal};
+use super::secp521r1::verifiers;
+use super::stores::Trusted;
 use crate::certificates::is_authority;
+use crate::certificates::leaf::{Restated, addresses, names_host, restate};
+use crate::certificates::x509::Certificate;
+use crate::limits::TRUSTED_SUBJECTS_BYTES_MAX;
 
 /// The certificates of a truststore.
 #[derive(Debug)]
 pub(super) struct Trust {
+    name: String,
     /// All of them. Each stands for itself, and the handshake proves that the peer has its key.
     entries: HashSet<Vec<u8>>,
-    /// Their subjects, by which a client chooses its certificate.
+    /// Their subjects, by which a client chooses its certificate. Without any, it shows what it has.
     subjects: Vec<DistinguishedName>,
     /// Those that may sign.
-    authorities: Arc<RootCertStore>,
-    algorithms: WebPkiSupportedAlgorithms,
+    authorities: Vec<TrustAnchor<'static>>,
 }
 
 impl Trust {
-    pub(super) fn new(entries: Vec<Vec<u8>>, provider: &CryptoProvider) -> Result<Trust, String> {
-        if entries.is_empty() {
-            return Err("ssl.truststore has no certificate".to_owned());
-        }
-        let (mut all, mut authorities) = (RootCertStore::empty(), RootCertStore::empty());
-        for entry in &entries {
-            let added = all.add(CertificateDer::from(&entry[..]));
-            added.map_err(|why| format!("ssl.truststore: {why}"))?;
+    pub(super) fn new(Trusted { name, entries }: Trusted) -> Result<Trust, String> {
+        let (mut subjects, mut authorities) = (Vec::new(), Vec::new());
+        for (number, entry) in (1..).zip(&entries) {
+            let der = CertificateDer::from(&entry[..]);
+            let anchor = anchor_from_trusted_cert(&der)
+                .map_err(|_| format!("{name}: its certificate number {number} is malformed: remove it, or copy it again"))?;
+            subjects.push(DistinguishedName::in_sequence(&anchor.subject));
             if is_authority(entry) {
-                authorities.roots.extend(all.roots.last().cloned());
+                authorities.push(anchor.to_owned());
             }
         }
+        if subjects
+            .iter()
+            .map(|it| it.as_ref().len() + 2)
+            .sum::<usize>()
+            > TRUSTED_SUBJECTS_BYTES_MAX
+        {
+            subjects.clear();
+        }
         Ok(Trust {
+            name,
             entries: entries.into_iter().collect(),
-            subjects: all.subjects(),
-            authorities: Arc::new(authorities),
-            algorithms: provider.signature_verification_algorithms,
+            subjects,
+            authorities,
         })
     }
 
-    /// Checks the certificate of a peer. Unless it is an entry, `check_chain` must find a path to an authority through the given
-    /// signers.
+    /// Checks the certificate of a peer. Unless it is an entry, a path must lead to an authority through the given signers.
     fn check(
         &self,
-        certificate: &CertificateDer<'_>,
+        certificate: &[u8],
         signers: &[CertificateDer<'_>],
+        (usage, host): (KeyUsage, Option<&str>),
         now: UnixTime,
-        check_chain: impl FnOnce(&[CertificateDer<'_>]) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        if self.entries.contains(&certificate[..]) {
-            return check_dates(certificate, now);
+        use webpki::Error::*;
+        let refuse = |cause| refusal(certificate, cause);
+        let restated = restate(certificate, host).ok_or_else(|| refuse(Cause::Chain(BadDer)))?;
+        let der = CertificateDer::from(&restated.certificate[..]);
+        let parsed = EndEntityCert::try_from(&der).map_err(|why| refuse(Cause::Chain(why)))?;
+        if self.entries.contains(certificate) {
+            // The dates come first in the search for a chain.
+            return match parsed.verify_for_usage(&[], &[], &[], now, usage, None, None) {
+                Err(why @ (CertExpired { .. } | CertNotValidYet { .. })) => {
+                    Err(refuse(Cause::Chain(why)))
+                }
+                _ => Ok(()),
+            };
         }
-        // rustls does not look at the key usage of signers.
-        let signers = signers.iter().filter(|signer| is_authority(signer));
-        check_chain(&signers.cloned().collect::<Vec<_>>())
+        // webpki does not look at the key usage of signers.
+        let able: Vec<_> = signers
+            .iter()
+            .filter(|it| is_authority(it))
+            .cloned()
+            .collect();
+        let originals: Vec<_> = verifiers()
+            .all
+            .iter()
+            .map(|it| OfOriginal(*it, &restated))
+            .collect();
+        let algorithms: Vec<_> = originals
+            .iter()
+            .map(|it| it as &dyn SignatureVerificationAlgorithm)
+            .collect();
+        match parsed.verify_for_usage(
+            &algorithms,
+            &self.authorities,
+            &able,
+            now,
+            usage,
+            None,
+            None,
+        ) {
+            Ok(_) => Ok(()),
+            // A root of version 1 in the peer's chain is of no use unless the truststore has it.
+            Err(UnknownIssuer | UnsupportedCertVersion) => {
+                Err(refuse(self.missing_link(certificate, signers)))
+            }
+            Err(why) => Err(refuse(Cause::Chain(why))),
+        }
+    }
+
+    /// The reason why no path leads to an authority.
+    fn missing_link(&self, own: &[u8], signers: &[CertificateDer<'_>]) -> Cause<'_> {
+        let sent = signers.iter().map(|it| &it[..]);
+        let issuers = sent.clone().chain([own]).filter_map(Certificate::parse);
+        let issuers: HashSet<&[u8]> = issuers
+            .filter(|it| it.issuer() != it.subject())
+            .map(|it| it.issuer())
+            .collect();
+        let unable = sent
+            .chain(self.entries.iter().map(Vec::as_slice))
+            .find_map(|der| {
+                Certificate::parse(der)
+                    .filter(|it| issuers.contains(it.subject()) && !is_authority(der))
+            });
+        match unable.map(|it| it.names()) {
+            Some([signer, _]) => Cause::NoAuthority { signer },
+            None => Cause::Unknown {
+                truststore: &self.name,
+            },
+        }
     }
 }
 
-/// Fails outside of the time in which a certificate is valid. rustls checks that first when it looks for a chain.
-fn check_dates(certificate: &CertificateDer<'_>, now: UnixTime) -> Result<(), Error> {
-    use CertificateError::{Expired, ExpiredContext, NotValidYet, NotValidYetContext};
-    let (parsed, nobody) = (
-        ParsedCertificate::try_from(certificate)?,
-        RootCertStore::empty(),
-    );
-    match verify_server_cert_signed_by_trust_anchor(&parsed, &nobody, &[], now, &[]) {
-        Err(Error::InvalidCertificate(
-            why @ (Expired | ExpiredContext { .. } | NotValidYet | NotValidYetContext { .. }),
-        )) => Err(why.into()),
-        _ => Ok(()),
+/// Verifies the signature of a restated certificate over the bytes that its issuer has signed, and all others as they are.
+struct OfOriginal<'a>(
+    &'static dyn SignatureVerificationAlgorithm,
+    &'a Restated<'a>,
+);
+
+impl std::fmt::Debug for OfOriginal<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.0.fmt(f)
     }
+}
+
+impl SignatureVerificationAlgorithm for OfOriginal<'_> {
+    fn verify_signature(
+        &self,
+        key: &[u8],
+        message: &[u8],
+        signature: &[u8],
+    ) -> Result<(), InvalidSignature> {
+        let OfOriginal(algorithm, restated) = self;
+        let signed = if message == restated.stated {
+            restated.signed
+        } else {
+            message
+        };
+        algorithm.verify_signature(key, signed, signature)
+    }
+
+    fn public_key_alg_id(&self) -> AlgorithmIdentifier {
+        self.0.public_key_alg_id()
+    }
+
+    fn signature_alg_id(&self) -> AlgorithmIdentifier {
+        self.0.signature_alg_id()
+    }
+}
+
+/// Checks the signature of a handshake with the key of a certificate of any version.
+fn prove(
+    certificate: &[u8],
+    verify: impl FnOnce(&CertificateDer<'_>) -> Result<HandshakeSignatureValid, Error>,
+) -> Result<HandshakeSignatureValid, Error> {
+    let unproven = || refusal(certificate, Cause::Proof);
+    let restated = restate(certificate, None).ok_or_else(unproven)?;
+    verify(&restated.certificate.into()).map_err(|why| match why {
+        Error::InvalidCertificate(_) => unproven(),
+        other => other,
+    })
 }
 
 /// The proof that a peer has the key of its certificate. It is the same in both directions, but rustls has a trait for each.
@@ -94,7 +201,9 @@ macro_rules! proof_of_key {
             certificate: &CertificateDer<'_>,
             signed: &DigitallySignedStruct,
         ) -> Result<HandshakeSignatureValid, Error> {
-            verify_tls12_signature(message, certificate, signed, &self.trust.algorithms)
+            prove(certificate, |it| {
+                verify_tls12_signature(message, it, signed, &verifiers())
+            })
         }
 
         fn verify_tls13_signature(
@@ -103,11 +212,13 @@ macro_rules! proof_of_key {
             certificate: &CertificateDer<'_>,
             signed: &DigitallySignedStruct,
         ) -> Result<HandshakeSignatureValid, Error> {
-            verify_tls13_signature(message, certificate, signed, &self.trust.algorithms)
+            prove(certificate, |it| {
+                verify_tls13_signature(message, it, signed, &verifiers())
+            })
         }
 
         fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-            self.trust.algorithms.supported_schemes()
+            verifiers().supported_schemes()
         }
     };
 }
@@ -115,29 +226,8 @@ macro_rules! proof_of_key {
 /// Verifies the clients of a listener.
 #[derive(Debug)]
 pub(super) struct Clients {
-    trust: Trust,
-    /// `None` if the truststore has no authority.
-    chains: Option<Arc<dyn ClientCertVerifier>>,
-    is_required: bool,
-}
-
-impl Clients {
-    pub(super) fn new(
-        trust: Trust,
-        is_required: bool,
-        provider: Arc<CryptoProvider>,
-    ) -> Result<Clients, String> {
-        let chains =
-            WebPkiClientVerifier::builder_with_provider(trust.authorities.clone(), provider);
-        let chains = (!trust.authorities.is_empty()).then(|| chains.build());
-        Ok(Clients {
-            chains: chains
-                .transpose()
-                .map_err(|why| format!("ssl.truststore: {why}"))?,
-            trust,
-            is_required,
-        })
-    }
+    pub trust: Trust,
+    pub is_required: bool,
 }
 
 impl ClientCertVerifier for Clients {
@@ -155,15 +245,8 @@ impl ClientCertVerifier for Clients {
         signers: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        self.trust.check(certificate, signers, now, |signers| {
-            let chains = self
-                .chains
-                .as_ref()
-                .ok_or(CertificateError::UnknownIssuer)?;
-            chains
-                .verify_client_cert(certificate, signers, now)
-                .map(drop)
-        })?;
+        self.trust
+            .check(certificate, signers, (KeyUsage::client_auth(), None), now)?;
         Ok(ClientCertVerified::assertion())
     }
 
@@ -191,13 +274,26 @@ impl ServerCertVerifier for Servers {
         if !self.checks_host && self.own.as_deref() == Some(&certificate[..]) {
             return Ok(ServerCertVerified::assertion());
         }
-        let (trust, parsed) = (&self.trust, ParsedCertificate::try_from(certificate)?);
-        trust.check(certificate, signers, now, |signers| {
-            let (roots, all) = (&trust.authorities, trust.algorithms.all);
-            verify_server_cert_signed_by_trust_anchor(&parsed, roots, signers, now, all)
-        })?;
-        if self.checks_host {
-            verify_server_name(&parsed, host)?;
+        let host = host.to_str();
+        let (is_named, name) = match host.parse::<IpAddr>() {
+            Ok(IpAddr::V4(address)) => (
+                addresses(certificate).contains(&&address.octets()[..]),
+                None,
+            ),
+            Ok(IpAddr::V6(address)) => (
+                addresses(certificate).contains(&&address.octets()[..]),
+                None,
+            ),
+            Err(_) => (
+                names_host(certificate, &host),
+                Some(host.trim_end_matches('.')),
+            ),
+        };
+        let name = name.filter(|_| self.checks_host && is_named);
+        self.trust
+            .check(certificate, signers, (KeyUsage::server_auth(), name), now)?;
+        if self.checks_host && !is_named {
+            return Err(refusal(certificate, Cause::Host(&host)));
         }
         Ok(ServerCertVerified::assertion())
     }

@@ -5,6 +5,7 @@ use std::io::{self, BufRead, IoSlice, Write};
 
 use rustls::Connection;
 
+use super::faults::Fault;
 use crate::base::ReadAt;
 use crate::io::send_queue::{Head, SendQueue};
 
@@ -63,8 +64,7 @@ pub(super) fn decrypt(
         if session.read_tls(&mut bytes)? == 0 {
             return Ok((decrypted, true));
         }
-        let state = session.process_new_packets();
-        let state = state.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
+        let state = session.process_new_packets().map_err(Fault)?;
         let mut left = state.plaintext_bytes_to_read();
         while left > 0 {
             let mut reader = session.reader();

@@ -403,7 +403,7 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     string "ssl.client.auth" = "none", one_of(&["required", "requested", "none"]), dynamic,
         in_effect("The use of client certificates: none, requested or required.");
     list "ssl.enabled.protocols" = "TLSv1.2,TLSv1.3", distinct, dynamic,
-        in_effect("The versions of TLS that clients may use.");
+        in_effect("The versions of TLS that clients may use. Those before 1.2 are never spoken.");
     string "ssl.endpoint.identification.algorithm" = "https", dynamic,
         in_effect("Empty: the certificates of other nodes need not name their hosts.");
     password "ssl.key.password", dynamic,
@@ -417,17 +417,17 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     password "ssl.keystore.password", dynamic,
         in_effect("The password of that file.");
     string "ssl.keystore.type" = "JKS", dynamic,
-        in_effect("The format of that file. Ringlog recognizes PEM, PKCS12 and JKS by itself.");
+        in_effect("The format of that file. Ringlog recognizes PEM, PKCS12, JKS and JCEKS by itself.");
     string "ssl.principal.mapping.rules" = "DEFAULT",
         in_effect("Which user the subject of a client's certificate stands for.");
     password "ssl.truststore.certificates", dynamic,
         in_effect("The CA certificates that verify clients, as PEM.");
     string "ssl.truststore.location", dynamic,
-        in_effect("The file with the CA certificates that verify clients.");
+        in_effect("The file with the CA certificates that verify clients. Default: those of the host.");
     password "ssl.truststore.password", dynamic,
         in_effect("The password of that file.");
     string "ssl.truststore.type" = "JKS", dynamic,
-        in_effect("The format of that file. Ringlog recognizes PEM, PKCS12 and JKS by itself.");
+        in_effect("The format of that file. Ringlog recognizes PEM, PKCS12, JKS and JCEKS by itself.");
     int "telemetry.max.bytes" = "1048576", at_least(1),
         in_effect("The most bytes of metrics that a client may push at once.");
     int "transaction.abort.timed.out.transaction.cleanup.interval.ms" = "10000", at_least(1),

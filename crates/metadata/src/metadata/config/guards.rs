@@ -66,10 +66,17 @@ const GUARDS: &[Guard] = &[
         OTHER_LOGIN,
     ),
     guard("security.providers", &[], "TLS and logins would not use these providers"),
-    guard("ssl.engine.factory.class", &["org.apache.kafka.common.security.ssl.DefaultSslEngineFactory"], OTHER_TLS),
-    guard("ssl.keymanager.algorithm", &["SunX509", "NewSunX509", "PKIX"], OTHER_TLS),
-    guard("ssl.provider", &["SunJSSE"], OTHER_TLS),
-    guard("ssl.trustmanager.algorithm", &["PKIX", "SunPKIX", "SunX509", "X509", "X.509"], OTHER_TLS),
+    guard(
+        "ssl.engine.factory.class",
+        &[
+            "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory",
+            "org.apache.kafka.common.security.ssl.CommonNameLoggingSslEngineFactory",
+        ],
+        OTHER_TLS,
+    ),
+    guard("ssl.keymanager.algorithm", &["SunX509", "NewSunX509", "PKIX", "IbmX509", "NewIbmX509"], OTHER_TLS),
+    guard("ssl.provider", &["SunJSSE", "IBMJSSE2"], OTHER_TLS),
+    guard("ssl.trustmanager.algorithm", &["PKIX", "SunPKIX", "SunX509", "X509", "X.509", "IbmPKIX", "IbmX509"], OTHER_TLS),
 ];
 
 /// The guard of a setting, with or without the prefixes of a listener and a mechanism.

@@ -18,6 +18,7 @@ mod cordon;
 mod def;
 mod describe;
 mod dynamic;
+mod encryption;
 mod fuzz;
 mod group_settings;
 mod group_table;

@@ -161,10 +161,6 @@ mod tests {
                 &[secured, scram, (jaas, "a.B required username=\"one\";")],
                 "the option password is missing",
             ),
-            (
-                &[map("PLAINTEXT:PLAINTEXT,CONTROLLER:SSL")],
-                "set ssl.truststore.location",
-            ),
             (&[map("PLAINTEXT:PLAINTEXT")], "no entry for CONTROLLER"),
             (
                 &[("controller.listener.names", "CONTROLLER,ssl")],

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use super::def::{ConfigProblem, Value};
 use super::listener::{Listener, security_protocol};
 use super::provider::Tokens;
-use super::tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
+use super::tls::{ClientCertificates, Tls};
 use super::values::all_defs;
 use crate::limits::LISTENER_NAME_WORDS_MAX;
 use crate::sasl::jaas::Entry;
 use crate::sasl::kerberos::Service;
-use crate::sasl::{Mechanism, Passwords, Secret};
+use crate::sasl::{Mechanism, Passwords};
 
 /// The prefix of settings for one listener, before its name.
 pub(super) const OF_LISTENER: &str = "listener.name.";
@@ -267,99 +267,6 @@ impl Settings<'_> {
         }
     }
 
-    fn tls(&self, protocol: SecurityProtocol) -> Result<Tls, ConfigProblem> {
-        let listener = self.listener;
-        let identity = self.identity().ok_or_else(|| {
-            let why = format!(
-                "the listener {listener} needs a certificate and its private key: set ssl.keystore.location, or \
-                 ssl.keystore.key and ssl.keystore.certificate.chain"
-            );
-            self.problem("listeners", why)
-        })?;
-        let authorities = self.authorities();
-        let client_certificates = self.client_certificates(protocol)?;
-        if client_certificates != ClientCertificates::Ignored && authorities.is_none() {
-            let why = format!(
-                "ssl.client.auth of the listener {listener} needs the CA certificates that verify clients: set \
-                 ssl.truststore.location or ssl.truststore.certificates"
-            );
-            return Err(self.problem("ssl.client.auth", why));
-        }
-        Ok(Tls {
-            identity,
-            authorities,
-            client_certificates,
-            rules: self
-                .text("ssl.principal.mapping.rules")
-                .unwrap_or_else(|| "DEFAULT".to_owned()),
-            versions: self.items("ssl.enabled.protocols")?,
-            suites: self.items("ssl.cipher.suites")?,
-            allows_kernel: self.value(None, "ringlog.ssl.kernel.enable")? == Value::Boolean(true),
-        })
-    }
-
-    /// The settings for connections to this listener on other nodes.
-    pub(super) fn peer_tls(&self) -> Result<PeerTls, ConfigProblem> {
-        let authorities = self.authorities().ok_or_else(|| {
-            let why = format!(
-                "connections to the listener {} of other nodes need the CA certificates that verify these nodes: set \
-                 ssl.truststore.location or ssl.truststore.certificates",
-                self.listener
-            );
-            self.problem("listener.security.protocol.map", why)
-        })?;
-        let algorithm = self.value(None, "ssl.endpoint.identification.algorithm")?;
-        Ok(PeerTls {
-            identity: self.identity(),
-            authorities,
-            own: None,
-            checks_host: algorithm != Value::Text(String::new()),
-            versions: self.items("ssl.enabled.protocols")?,
-            suites: self.items("ssl.cipher.suites")?,
-        })
-    }
-
-    fn identity(&self) -> Option<Keystore> {
-        let chain = self.text("ssl.keystore.certificate.chain");
-        let place = match self.text("ssl.keystore.key").zip(chain) {
-            Some((key, chain)) => Place::Text(Secret(format!("{key}\n{chain}"))),
-            None => Place::File(self.text("ssl.keystore.location")?),
-        };
-        Some(Keystore {
-            place,
-            password: Secret(self.text("ssl.keystore.password").unwrap_or_default()),
-            key_password: self.text("ssl.key.password").map(Secret),
-        })
-    }
-
-    fn authorities(&self) -> Option<Keystore> {
-        let place = match self.text("ssl.truststore.certificates") {
-            Some(text) => Place::Text(Secret(text)),
-            None => Place::File(self.text("ssl.truststore.location")?),
-        };
-        Some(Keystore {
-            place,
-            password: Secret(self.text("ssl.truststore.password").unwrap_or_default()),
-            key_password: None,
-        })
-    }
-
-    /// With logins, only the listener's own setting counts, as in Kafka.
-    fn client_certificates(
-        &self,
-        protocol: SecurityProtocol,
-    ) -> Result<ClientCertificates, ConfigProblem> {
-        const NAME: &str = "ssl.client.auth";
-        if protocol.has_logins() && self.given(&self.own_name(NAME)).is_none() {
-            return Ok(ClientCertificates::Ignored);
-        }
-        Ok(match self.value(None, NAME)? {
-            Value::Text(text) if text == "required" => ClientCertificates::Required,
-            Value::Text(text) if text == "requested" => ClientCertificates::Requested,
-            _ => ClientCertificates::Ignored,
-        })
-    }
-
     /// The users of the mechanism PLAIN. As in Kafka, only the setting with both prefixes counts.
     fn passwords(&self) -> Result<Passwords, ConfigProblem> {
         let name = self.name_for(Mechanism::Plain, JAAS);
@@ -514,42 +421,6 @@ mod tests {
         let (_, warnings) = BrokerConfig::parse(&[("listeners", "PLAINTEXT://:1"), auth]).unwrap();
         let warning = warnings[0].instead.as_deref().unwrap();
         assert!(warning.contains("has no effect"), "{warning}");
-    }
-
-    #[test]
-    fn tls_needs_certificates() {
-        let security = |more: &[(&str, &str)]| {
-            let listeners = ("listeners", "SSL://:1,SASL_SSL://:2");
-            let mechanism = ("sasl.enabled.mechanisms", "SCRAM-SHA-256");
-            let parsed = BrokerConfig::parse(&[&[listeners, mechanism], more].concat());
-            parsed.map_err(|problems| problems[0].message.clone())
-        };
-        let (keys, trust) = (
-            ("ssl.keystore.location", "k"),
-            ("ssl.truststore.location", "t"),
-        );
-        let auth = ("ssl.client.auth", "required");
-        for (settings, part) in [
-            (&[trust][..], "the listener SSL needs a certificate"),
-            (
-                &[("ssl.keystore.key", "k")],
-                "the listener SSL needs a certificate",
-            ),
-            (&[keys, auth], "ssl.client.auth of the listener SSL needs"),
-        ] {
-            let error = security(settings).unwrap_err();
-            assert!(error.contains(part), "{settings:?}: {error}");
-        }
-        let (config, _) =
-            security(&[keys, auth, trust, ("ssl.keystore.password", "secret")]).unwrap();
-        let tls = |name| config.security(name).unwrap().tls.as_ref().unwrap();
-        assert_eq!(tls("SSL").client_certificates, ClientCertificates::Required);
-        assert_eq!(
-            tls("SASL_SSL").client_certificates,
-            ClientCertificates::Ignored
-        );
-        assert_eq!(tls("SSL").identity.place, Place::File("k".to_owned()));
-        assert!(!format!("{:?}", tls("SSL")).contains("secret"));
     }
 
     #[test]

@@ -1,0 +1,115 @@
+//! Says why the certificate of a peer is refused, and what to do.
+
+use std::io;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use rustls::{CertificateError, Error, OtherError};
+
+use super::identities::KINDS_OF_KEYS;
+use crate::certificates::leaf::{addresses, hosts};
+use crate::certificates::x509::Certificate;
+use crate::io::tls::faults::words;
+use crate::limits::DENIED_NAME_CHARS_MAX;
+
+pub(super) enum Cause<'a> {
+    /// No path leads to an authority in the truststore with this name.
+    Unknown {
+        truststore: &'a str,
+    },
+    /// The certificate with this subject has signed, but is no authority.
+    NoAuthority {
+        signer: String,
+    },
+    Chain(webpki::Error),
+    Host(&'a str),
+    /// The signature of the handshake is wrong.
+    Proof,
+}
+
+/// The error for rustls. As from Java, the peer gets the alert `certificate_unknown`.
+pub(super) fn refusal(der: &[u8], cause: Cause<'_>) -> Error {
+    let text = match Certificate::parse(der) {
+        Some(certificate) => {
+            let subject = short(&certificate.names()[0]);
+            format!(
+                "the certificate of {subject} is refused: {}",
+                reason(der, &certificate, cause)
+            )
+        }
+        None => "the peer's certificate is malformed: issue it again".to_owned(),
+    };
+    CertificateError::Other(OtherError(Arc::new(io::Error::other(text)))).into()
+}
+
+fn reason(der: &[u8], certificate: &Certificate<'_>, cause: Cause<'_>) -> String {
+    match cause {
+        Cause::Unknown { truststore } if certificate.subject() == certificate.issuer() => {
+            format!("it is self-signed, and not in the truststore: add it to {truststore}")
+        }
+        Cause::Unknown { truststore } => format!(
+            "its issuer is unknown: add the authority {} to {truststore}, or the missing part of its chain to the peer's keystore",
+            short(&certificate.names()[1])
+        ),
+        Cause::NoAuthority { signer } => format!(
+            "{} has signed it, but is no authority: issue that one again with basicConstraints=CA:TRUE and keyUsage=keyCertSign",
+            short(&signer)
+        ),
+        Cause::Host(host) => {
+            let addresses = addresses(der).into_iter().filter_map(address);
+            let names: Vec<String> = hosts(der).into_iter().chain(addresses).collect();
+            let names = if names.is_empty() {
+                "no host".to_owned()
+            } else {
+                short(&names.join(", "))
+            };
+            format!(
+                "it names {names}, but has no subjectAltName {host}: add one, or leave ssl.endpoint.identification.algorithm empty"
+            )
+        }
+        Cause::Proof => format!(
+            "the peer has not proven that it has the key, which is {}: it needs {KINDS_OF_KEYS}",
+            certificate.key_kind()
+        ),
+        Cause::Chain(why) => of_chain(certificate, why),
+    }
+}
+
+fn of_chain(certificate: &Certificate<'_>, why: webpki::Error) -> String {
+    use webpki::Error::*;
+    match why {
+        CertExpired { .. } | CertNotValidYet { .. } | InvalidCertValidity => {
+            let [first, last] = certificate.dates().unwrap_or_default();
+            format!(
+                "it or one of its signers has expired, or is not valid yet; its own dates are {first} to {last}: renew it, or set \
+                 the clock"
+            )
+        }
+        RequiredEkuNotFoundContext(_) | EmptyEkuExtension => {
+            "it or one of its signers is for another purpose: issue it with extendedKeyUsage=serverAuth,clientAuth".to_owned()
+        }
+        CaUsedAsEndEntity => "its key may only sign certificates: issue another one for the peer".to_owned(),
+        InvalidSignatureForPublicKey => {
+            "a signature in its chain is wrong: check that the truststore has the authority's current certificate, and that \
+             keys of RSA have at least 2048 bits"
+                .to_owned()
+        }
+        UnsupportedSignatureAlgorithmContext(_) | UnsupportedSignatureAlgorithmForPublicKeyContext(_) => format!(
+            "a signature in its chain has an algorithm that Ringlog lacks, such as SHA-1: sign with SHA-256 or SHA-384, and \
+             a key of {KINDS_OF_KEYS}"
+        ),
+        NameConstraintViolation => "its authority may not sign its names: issue it with other names".to_owned(),
+        other => format!("its chain has the flaw \"{}\": issue it again", words(&other)),
+    }
+}
+
+fn address(bytes: &[u8]) -> Option<String> {
+    let short = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
+    let address = short.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from));
+    Some(address.ok()?.to_string())
+}
+
+/// The peer chooses these names.
+fn short(name: &str) -> String {
+    name.chars().take(DENIED_NAME_CHARS_MAX).collect()
+}
