@@ -119,6 +119,14 @@ impl Provider {
         let mut form = String::new();
         let len = header("content-length").and_then(|len| len.parse().ok());
         reader.take(len.unwrap_or(0)).read_to_string(&mut form)?;
+        // `/moved/TARGET` redirects there, and `/moved/` to itself.
+        let path = head.first().and_then(|line| line.split(' ').nth(1));
+        if let Some(target) = path.and_then(|path| path.strip_prefix("/moved/")) {
+            let head = format!("HTTP/1.1 307 -\r\nLocation: {target}\r\nContent-Length: 0\r\n\r\n");
+            return stream
+                .write_all(head.as_bytes())
+                .and_then(|()| stream.flush());
+        }
         let (status, body) = match head.first().map(String::as_str) {
             Some("GET /keys HTTP/1.1") => self.keys(),
             Some("POST /token HTTP/1.1") if form.contains("grant_type=client_credentials") => {

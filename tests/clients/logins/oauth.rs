@@ -11,6 +11,7 @@ use kafka_protocol::messages::{
 };
 use serde_json::json;
 
+use crate::common::broker::Kind;
 use crate::common::codes::{
     CLUSTER_AUTHORIZATION_FAILED, DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, TOPIC_AUTHORIZATION_FAILED,
     TOPIC_RESOURCE,
@@ -296,13 +297,62 @@ fn dead_letters_show_no_topic_that_a_client_may_not_read() {
 }
 
 #[test]
+fn keys_may_have_moved_but_not_from_https_to_http() {
+    let provider = Provider::start();
+    let moved = |from, to| provider.url(from, &format!("moved/{}", provider.url(to, "keys")));
+    for url in [
+        moved("http", "https"),
+        provider.url("https", "moved//moved//keys"),
+    ] {
+        let broker = Broker::start_kind(Kind::Ringlog, with_tokens(&provider).set(KEYS_URL, url));
+        assert!(logged_in(&broker, &provider.token("ann", json!({}))).is_some());
+    }
+
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let authority = deps::root().join("tests/certificates/authority.pem");
+    let settings = format!(
+        "listeners=SASL_PLAINTEXT://127.0.0.1:0\nsasl.enabled.mechanisms=OAUTHBEARER\n{KEYS_URL}={}\n\
+         sasl.oauthbearer.expected.audience=kafka\nsasl.oauthbearer.expected.issuer=id\n\
+         listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config={MODULE} ssl.truststore.location={authority:?};\n",
+        moved("https", "http")
+    );
+    fs::write(home.path().join("settings"), settings).expect("a writable directory");
+    let fetches = provider.state().fetches;
+    let said = refused(home.path(), &["--config", "settings"]);
+    assert!(said.contains("redirects from https to http://"), "{said}");
+    assert_eq!(provider.state().fetches, fetches);
+}
+
+/// Microsoft Entra lists 200 groups by their ids, and up to 1,500 roles.
+#[test]
+fn a_token_may_be_as_large_as_those_of_entra() {
+    let provider = Provider::start();
+    let broker = Broker::start_kind(Kind::Ringlog, with_groups(&provider));
+    let ids = |count| (0..count).map(|n| format!("{n:036}")).collect::<Vec<_>>();
+    let token = provider.token(
+        "ann",
+        json!({"groups": ids(200), "realm": {"roles": ids(1500)}}),
+    );
+    assert!(token.len() > 64 << 10 && logged_in(&broker, &token).is_some());
+}
+
+#[test]
 fn the_broker_does_not_start_without_keys() {
     let provider = Provider::start();
     let home = tempfile::tempdir().expect("a temporary directory");
     fs::write(home.path().join("empty"), r#"{"keys": []}"#).expect("a writable directory");
     for (url, expected) in [
         (provider.url("http", "other"), "it answers 404"),
-        (provider.url("https", "keys"), "UnknownIssuer"),
+        (provider.url("https", "keys"), "its issuer is unknown"),
+        (provider.url("http", "moved/"), "more than 10 times"),
+        (
+            provider.url("http", "moved//other"),
+            "/other, and there it answers 404",
+        ),
+        (
+            provider.url("http", "moved/file:empty"),
+            "no URL with https or http",
+        ),
         ("file:missing".to_owned(), "No such file"),
         ("file:empty".to_owned(), "has no key"),
     ] {

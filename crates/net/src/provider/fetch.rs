@@ -1,36 +1,28 @@
-//! One request to an identity provider. It blocks its thread, and has limits of time and size.
+//! One request to an identity provider, with its redirects. It blocks its thread, and has limits of time and size.
 
 use std::error::Error;
 use std::fs::File;
 use std::io::{self, Read};
 use std::net::IpAddr;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::{Method, Request, StatusCode, Uri, header};
+use hyper::{Method, Request, Response, StatusCode, Uri, header};
 use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
+use super::redirect;
 use crate::io::dial::dial;
-use crate::limits::PROVIDER_ANSWER_BYTES_MAX;
-use crate::metadata::config::provider::{Endpoint, Location, SYSTEM_AUTHORITIES};
-use crate::metadata::config::{PeerTls, Place};
+use crate::io::tls::faults::explained;
+use crate::limits::{PROVIDER_ANSWER_BYTES_MAX, PROVIDER_REDIRECTS_MAX};
+use crate::metadata::config::provider::{Endpoint, Location};
 use crate::sasl::oauth::grant::{Credentials, error_code};
 use crate::tls::client_config;
-
-/// The files in which Debian, Red Hat, SUSE and Alpine keep their CA certificates.
-const SYSTEM_FILES: [&str; 4] = [
-    "/etc/ssl/certs/ca-certificates.crt",
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    "/etc/ssl/ca-bundle.pem",
-    "/etc/ssl/cert.pem",
-];
 
 type AnyError = Box<dyn Error + Send + Sync>;
 
@@ -62,14 +54,53 @@ pub(crate) fn fetch(
     endpoint: &Endpoint,
     credentials: Option<&Credentials>,
 ) -> Result<Bytes, Failure> {
-    let uri: Uri = match &endpoint.location {
+    let mut uri: Uri = match &endpoint.location {
         Location::File(path) => return read(path).map_err(Failure::lasting),
         Location::Web(url) => url.parse().map_err(Failure::lasting)?,
     };
-    let request = request(&uri, credentials).map_err(Failure::lasting)?;
-    let tls = endpoint.tls.as_ref().map(connector).transpose();
-    let tls = tls.map_err(Failure::lasting)?;
-    let (status, body) = call(endpoint, &uri, tls, request).map_err(Failure::passing)?;
+    for redirects in 0..=PROVIDER_REDIRECTS_MAX {
+        let located = |Failure { why, is_passing }| Failure {
+            why: match redirects {
+                0 => why,
+                _ => format!("it redirects to {}, and there {why}", redirect::shown(&uri)),
+            },
+            is_passing,
+        };
+        let response = ask(endpoint, &uri, credentials).map_err(located)?;
+        let Some(target) = redirect::target(&uri, &response).map_err(Failure::lasting)? else {
+            return content(response).map_err(located);
+        };
+        if credentials.is_some() {
+            let target = redirect::shown(&target);
+            return Err(Failure::lasting(format!(
+                "it redirects to {target}, but the broker sends its secret only to the URL in its settings: set that one"
+            )));
+        }
+        uri = target;
+    }
+    Err(Failure::lasting(format!(
+        "it redirects more than {PROVIDER_REDIRECTS_MAX} times: set the URL that has the keys"
+    )))
+}
+
+fn ask(
+    endpoint: &Endpoint,
+    uri: &Uri,
+    credentials: Option<&Credentials>,
+) -> Result<Response<Bytes>, Failure> {
+    let request = request(uri, credentials).map_err(Failure::lasting)?;
+    let tls = match (redirect::is_encrypted(uri), &endpoint.tls) {
+        (false, _) => None,
+        (true, Some(settings)) => {
+            Some(Arc::new(client_config(settings).map_err(Failure::lasting)?).into())
+        }
+        (true, None) => return Err(Failure::lasting("it has no settings for TLS")),
+    };
+    call(endpoint, uri, tls, request).map_err(Failure::passing)
+}
+
+fn content(response: Response<Bytes>) -> Result<Bytes, Failure> {
+    let (status, body) = (response.status(), response.into_body());
     if status.is_success() {
         return Ok(body);
     }
@@ -87,7 +118,7 @@ pub(crate) fn is_exposed(endpoint: &Endpoint) -> bool {
         host(&uri) == "localhost" || address.is_ok_and(|address| address.is_loopback())
     };
     match &endpoint.location {
-        Location::Web(url) => endpoint.tls.is_none() && !url.parse().is_ok_and(is_local),
+        Location::Web(url) => !endpoint.location.is_encrypted() && !url.parse().is_ok_and(is_local),
         Location::File(_) => false,
     }
 }
@@ -120,27 +151,12 @@ fn request(uri: &Uri, credentials: Option<&Credentials>) -> Result<Request<Full<
     })
 }
 
-fn connector(settings: &PeerTls) -> Result<TlsConnector, String> {
-    let mut settings = settings.clone();
-    if let Place::File(path) = &mut settings.authorities.place
-        && path == SYSTEM_AUTHORITIES
-    {
-        let mut files = SYSTEM_FILES.into_iter();
-        let usual = files.find(|file| Path::new(file).exists());
-        let file = std::env::var("SSL_CERT_FILE").ok();
-        *path = file.or(usual.map(str::to_owned)).ok_or(
-            "this host has no CA certificates: install them, or set the option ssl.truststore.location in sasl.jaas.config",
-        )?;
-    }
-    Ok(Arc::new(client_config(&settings)?).into())
-}
-
 fn call(
     endpoint: &Endpoint,
     uri: &Uri,
     tls: Option<TlsConnector>,
     request: Request<Full<Bytes>>,
-) -> Result<(StatusCode, Bytes), AnyError> {
+) -> Result<Response<Bytes>, AnyError> {
     let usual_port = if tls.is_some() { 443 } else { 80 };
     let address = (host(uri), uri.port_u16().unwrap_or(usual_port));
     let socket = dial(address, Duration::from_millis(endpoint.connect_ms))?;
@@ -151,7 +167,7 @@ fn call(
             return exchange(socket, request).await;
         };
         let name = ServerName::try_from(host(uri).to_owned())?;
-        exchange(tls.connect(name, socket).await?, request).await
+        exchange(tls.connect(name, socket).await.map_err(explained)?, request).await
     };
     let limit = Duration::from_millis(endpoint.answer_ms);
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -164,12 +180,12 @@ fn call(
 async fn exchange(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     request: Request<Full<Bytes>>,
-) -> Result<(StatusCode, Bytes), AnyError> {
+) -> Result<Response<Bytes>, AnyError> {
     let (mut sender, connection) =
         hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
     // It ends with the runtime, and its errors are also those of the response.
     tokio::spawn(connection);
     let (head, body) = sender.send_request(request).await?.into_parts();
     let body = Limited::new(body, PROVIDER_ANSWER_BYTES_MAX);
-    Ok((head.status, body.collect().await?.to_bytes()))
+    Ok(Response::from_parts(head, body.collect().await?.to_bytes()))
 }

@@ -6,10 +6,11 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | when something is fetched | [`kept`] |
-//! | how it is fetched | [`fetch`](mod@fetch) |
+//! | how it is fetched | [`fetch`](mod@fetch), [`redirect`] |
 
 mod fetch;
 mod kept;
+mod redirect;
 
 use std::future::Future;
 use std::io;
@@ -45,7 +46,7 @@ pub fn start(config: &BrokerConfig) -> Result<(), String> {
         let (endpoint, rules) = (&tokens.keys.endpoint, &tokens.rules);
         if KEYS.load(&tokens.keys)?.is_empty() {
             return Err(format!(
-                "{} has no key that verifies tokens: Ringlog needs one of RSA, P-256, P-384 or Ed25519",
+                "{} has no key that verifies tokens: Ringlog needs one of RSA, P-256, P-384, P-521 or Ed25519",
                 endpoint.location
             ));
         }

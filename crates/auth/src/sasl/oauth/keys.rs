@@ -1,10 +1,12 @@
 //! The public keys of an identity provider (a JSON Web Key Set, RFC 7517), and the signatures that they verify.
 
+use ring::digest::SHA512;
 use ring::signature::{self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey};
 use serde_json::Value;
 
 use super::{Object, decoded, quoted};
 use crate::limits::{PROVIDER_KEYS_MAX, TOKEN_KEYS_TRIED_MAX};
+use crate::secp521r1::{self, Encoding};
 
 /// The keys of a provider that verify signatures.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -23,6 +25,7 @@ enum Public {
     Rsa { n: Vec<u8>, e: Vec<u8> },
     P256(Vec<u8>),
     P384(Vec<u8>),
+    P521(Vec<u8>),
     Ed25519(Vec<u8>),
 }
 
@@ -33,6 +36,7 @@ enum Algorithm {
     Rsa(&'static RsaParameters),
     P256,
     P384,
+    P521,
     Ed25519,
 }
 
@@ -116,6 +120,7 @@ impl Key {
             },
             ("EC", Some("P-256")) => Public::P256(point(32)?),
             ("EC", Some("P-384")) => Public::P384(point(48)?),
+            ("EC", Some("P-521")) => Public::P521(point(secp521r1::NUMBER_BYTES)?),
             ("OKP", Some("Ed25519")) => Public::Ed25519(bytes("x")?),
             _ => return None,
         };
@@ -137,6 +142,15 @@ impl Public {
             }
             (Public::P256(key), Algorithm::P256) => (&signature::ECDSA_P256_SHA256_FIXED, key),
             (Public::P384(key), Algorithm::P384) => (&signature::ECDSA_P384_SHA384_FIXED, key),
+            (Public::P521(key), Algorithm::P521) => {
+                return Some(secp521r1::verifies(
+                    key,
+                    &SHA512,
+                    signed,
+                    signature,
+                    Encoding::Fixed,
+                ));
+            }
             (Public::Ed25519(key), Algorithm::Ed25519) => (&signature::ED25519, key),
             _ => return None,
         };
@@ -156,6 +170,7 @@ impl Algorithm {
             "PS512" => Algorithm::Rsa(&signature::RSA_PSS_2048_8192_SHA512),
             "ES256" => Algorithm::P256,
             "ES384" => Algorithm::P384,
+            "ES512" => Algorithm::P521,
             "EdDSA" | "Ed25519" => Algorithm::Ed25519,
             _ => return None,
         })

@@ -25,11 +25,18 @@ use super::quoted;
 /// A JSON object.
 type Object = serde_json::Map<String, serde_json::Value>;
 
-/// Decodes base64url. The standards forbid padding, but some providers write it.
+/// Decodes base64url. The standards forbid padding, line ends and the other alphabet. Some providers write them, and Kafka
+/// takes them.
 fn decoded(text: &str) -> Option<Vec<u8>> {
     const ENGINE: GeneralPurpose = GeneralPurpose::new(
         &URL_SAFE,
         GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
     );
-    ENGINE.decode(text).ok()
+    let letters = text.bytes().filter(|it| !it.is_ascii_whitespace());
+    let letters = letters.map(|letter| match letter {
+        b'+' => b'-',
+        b'/' => b'_',
+        other => other,
+    });
+    ENGINE.decode(letters.collect::<Vec<u8>>()).ok()
 }

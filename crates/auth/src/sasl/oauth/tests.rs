@@ -75,7 +75,7 @@ fn each_algorithm_verifies_only_its_own_signature() {
     let examples: Value = serde_json::from_str(EXAMPLES).unwrap();
     let tokens = examples["tokens"].as_object().unwrap().values();
     let tokens: Vec<&str> = tokens.filter_map(Value::as_str).collect();
-    assert_eq!(tokens.len(), 9);
+    assert_eq!(tokens.len(), 10);
     for token in &tokens {
         assert!(!lacks_key(token, &keys) && lacks_key(token, &Keys::default()));
         let signed = token.rsplit_once('.').unwrap().0;
@@ -85,6 +85,25 @@ fn each_algorithm_verifies_only_its_own_signature() {
             assert_eq!(found.is_ok(), other == token, "{mixed}: {found:?}");
         }
         assert!(verify(&format!("{signed}."), &rules(), &keys, NOW).is_err());
+    }
+}
+
+#[test]
+fn keys_and_signatures_may_have_either_alphabet() {
+    let standard = |text: &str| text.replace('-', "+").replace('_', "/");
+    let mut examples: Value = serde_json::from_str(EXAMPLES).unwrap();
+    for key in examples["keys"].as_array_mut().unwrap() {
+        for name in ["n", "x", "y"] {
+            if let Some(text) = key[name].as_str() {
+                key[name] = format!("{}\r\n", standard(text)).into();
+            }
+        }
+    }
+    let keys = Keys::parse(examples.to_string().as_bytes()).unwrap();
+    for token in examples["tokens"].as_object().unwrap().values() {
+        let (signed, signature) = token.as_str().unwrap().rsplit_once('.').unwrap();
+        let token = format!("{signed}.{}", standard(signature));
+        assert!(verify(&token, &rules(), &keys, NOW).is_ok(), "{token}");
     }
 }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::def::{ConfigProblem, Value};
-use super::provider::{Endpoint, Grant, KeySource, Location, SYSTEM_AUTHORITIES, Tokens};
+use super::provider::{Endpoint, Grant, KeySource, Location, Tokens};
 use super::security::{JAAS, Settings};
 use crate::limits::PROVIDER_ANSWER_MS_DEFAULT;
 use crate::sasl::jaas::Entry;
@@ -175,12 +175,11 @@ impl Settings<'_> {
         })?;
         // As in Kafka, the options of the login module have the settings `ssl.*` for the provider.
         let given = options.iter().map(|(name, text)| (&**name, &**text));
-        let default = [("ssl.truststore.location", SYSTEM_AUTHORITIES)];
         let of_module = Settings {
             listener: self.listener,
-            pairs: &default.into_iter().chain(given).collect::<Vec<_>>(),
+            pairs: &given.collect::<Vec<_>>(),
         };
-        let tls = location.is_encrypted().then(|| of_module.peer_tls());
+        let tls = matches!(location, Location::Web(_)).then(|| of_module.peer_tls());
         let timeout_ms = |name| match self.oauth_text(name) {
             Some(_) => self.millis(name),
             None => Ok(PROVIDER_ANSWER_MS_DEFAULT),

@@ -7,7 +7,7 @@ use super::tls::PeerTls;
 use crate::sasl::oauth::grant::Credentials;
 use crate::sasl::oauth::token::Rules;
 
-/// The truststore of a provider whose settings name none. It stands for the file of the operating system.
+/// The truststore where the settings name none. It stands for the file of the operating system.
 pub const SYSTEM_AUTHORITIES: &str = "(the system's CA certificates)";
 
 /// The tokens that a listener accepts.
@@ -40,7 +40,7 @@ pub struct Grant {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Endpoint {
     pub location: Location,
-    /// `None` unless the URL has https.
+    /// `None` for a file. A URL with http may redirect to https.
     pub tls: Option<PeerTls>,
     pub connect_ms: u64,
     pub answer_ms: u64,
