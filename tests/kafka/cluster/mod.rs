@@ -6,6 +6,7 @@ mod disks;
 mod followers;
 mod kerberos;
 mod oauth;
+mod old_certificates;
 mod repairs;
 mod streams;
 
