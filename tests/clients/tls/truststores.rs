@@ -73,6 +73,24 @@ fn the_admin_port_verifies_its_clients() {
 }
 
 #[test]
+fn the_environment_names_the_default_truststore() {
+    let (pem, jks) = (store("root.pem"), store("entry.jks"));
+    for variable in [
+        format!("SSL_CERT_FILE={pem}"),
+        format!("KAFKA_OPTS=-Djavax.net.ssl.trustStore={jks}"),
+    ] {
+        let options = showing("chain.p12").set("ssl.client.auth", "required");
+        let broker = Broker::start_kind(Kind::Ringlog, options.started_by(&["env", &variable]));
+        broker.await_log(&["WARN", "ssl.client.auth has no truststore"]);
+        assert_eq!(metrics(&broker, "by-root.pem"), "HTTP/1.0 200");
+        assert!(
+            metrics(&broker, "keytool.pem").contains("alert"),
+            "{variable}"
+        );
+    }
+}
+
+#[test]
 fn commands_verify_the_broker() {
     for (trusted, peer, is_accepted) in CASES {
         let broker = Broker::start_kind(Kind::Ringlog, showing(peer));

@@ -9,15 +9,9 @@ use super::providers::{self, Need};
 use super::{Variables, find_stores, read_text, written};
 use crate::metadata::config::java::SystemProperties;
 use crate::metadata::config::librdkafka::{self, Named};
+use crate::metadata::config::provider::SYSTEM_AUTHORITIES;
 use crate::metadata::config::{PeerSecurity, SecurityProtocol, client_security};
 use crate::sasl::Mechanism;
-
-/// The authorities that the system trusts, on Debian and Alpine, on Red Hat, and on SUSE.
-const SYSTEM_AUTHORITIES: [&str; 3] = [
-    "/etc/ssl/certs/ca-certificates.crt",
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    "/etc/ssl/ca-bundle.pem",
-];
 
 /// How the names of the settings for TLS and logins begin. Commands ignore all others.
 const PREFIXES: [&str; 5] = ["enable.ssl.", "https.", "sasl.", "security.", "ssl."];
@@ -98,8 +92,7 @@ fn add_authorities(named: &mut Named) -> Result<(), String> {
         _ => {}
     }
     if TRUSTSTORES.iter().all(|name| text(named, name).is_none()) {
-        let system = SYSTEM_AUTHORITIES.iter().find(|it| Path::new(it).exists());
-        named.extend(system.map(|path| (location.to_owned(), (*path).to_owned())));
+        named.insert(location.to_owned(), SYSTEM_AUTHORITIES.to_owned());
     }
     Ok(())
 }

@@ -62,7 +62,7 @@ impl Variables {
         self.0.get(name).map(String::as_str)
     }
 
-    fn java(&self) -> SystemProperties {
+    pub(crate) fn java(&self) -> SystemProperties {
         SystemProperties::of(|name| self.get(name))
     }
 }

@@ -43,7 +43,7 @@ static VERIFIERS: [Verifier; 3] = [
 ];
 
 /// The verifiers of ring, and those of this curve.
-#[allow(deprecated, reason = "see the offer")]
+#[allow(deprecated, reason = "ring has no post-quantum algorithms")]
 pub(super) fn verifiers() -> WebPkiSupportedAlgorithms {
     static BOTH: LazyLock<WebPkiSupportedAlgorithms> = LazyLock::new(|| {
         let ring = rustls::crypto::ring::default_provider().signature_verification_algorithms;

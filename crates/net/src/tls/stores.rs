@@ -10,6 +10,7 @@ use crate::limits::KEYSTORE_BYTES_MAX;
 use crate::metadata::config::provider::SYSTEM_AUTHORITIES;
 use crate::metadata::config::{Keystore, Place};
 use crate::sasl::Secret;
+use crate::settings::Variables;
 
 /// The files in which Debian, Red Hat, SUSE and Alpine keep their CA certificates.
 const SYSTEM_FILES: [&str; 4] = [
@@ -17,14 +18,6 @@ const SYSTEM_FILES: [&str; 4] = [
     "/etc/pki/tls/certs/ca-bundle.crt",
     "/etc/ssl/ca-bundle.pem",
     "/etc/ssl/cert.pem",
-];
-
-/// The variables with options for Kafka's JVM. Later ones are stronger.
-const JAVA_OPTIONS: [&str; 4] = [
-    "JAVA_TOOL_OPTIONS",
-    "JDK_JAVA_OPTIONS",
-    "KAFKA_OPTS",
-    "EXTRA_ARGS",
 ];
 
 /// The certificates of a truststore.
@@ -98,26 +91,17 @@ fn is_default(store: &Keystore) -> bool {
 
 /// The truststore where the settings name none: the one that Kafka's JVM would get, or else that of the operating system.
 fn default() -> Option<Keystore> {
-    let options = JAVA_OPTIONS
-        .map(|name| env::var(name).unwrap_or_default())
-        .join(" ");
-    let property = |name: &str| {
-        let mut options = options.split_whitespace().rev();
-        options.find_map(|it| {
-            it.strip_prefix("-Djavax.net.ssl.")?
-                .strip_prefix(name)?
-                .strip_prefix('=')
-        })
-    };
+    let java = Variables::of_process().java();
     let store = |path: &str, password: &str| Keystore {
         place: Place::File(path.to_owned()),
         password: Secret(password.to_owned()),
         key_password: None,
     };
-    if let Some(path) = property("trustStore") {
+    if let Some(path) = java.get("javax.net.ssl.trustStore") {
         return Some(store(
             path,
-            property("trustStorePassword").unwrap_or_default(),
+            java.get("javax.net.ssl.trustStorePassword")
+                .unwrap_or_default(),
         ));
     }
     let usual = SYSTEM_FILES
