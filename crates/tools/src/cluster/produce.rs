@@ -57,12 +57,15 @@ pub struct ProduceArgs {
     ignore: Vec<String>,
 }
 
+/// Each name with its value.
+pub type Headers = Vec<(Vec<u8>, Option<Vec<u8>>)>;
+
 /// A line as a record. With `--json`, lines look like those of `ringlog consume --json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Line {
     pub key: Option<Vec<u8>>,
     pub value: Option<Vec<u8>>,
-    pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+    pub headers: Headers,
     pub partition: Option<i32>,
     /// By default, the record gets the time of its writing.
     pub time_ms: Option<i64>,

@@ -8,7 +8,7 @@ use base64::prelude::BASE64_STANDARD;
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
-use super::Line;
+use super::{Headers, Line};
 use crate::cluster::values::date_ms;
 
 /// The fields that `ringlog consume --json` prints.
@@ -97,7 +97,7 @@ fn bytes_of(raw: &RawValue) -> Result<Option<Vec<u8>>, String> {
 }
 
 /// Pairs, as `ringlog consume` prints them, or an object, as most people write them.
-fn headers(raw: &RawValue) -> Result<Vec<(Vec<u8>, Option<Vec<u8>>)>, String> {
+fn headers(raw: &RawValue) -> Result<Headers, String> {
     const WRONG: &str = r#"give pairs such as [["name","value"]], or an object"#;
     if let Ok(Fields(fields)) = serde_json::from_str(raw.get()) {
         let header = |(name, value): (String, _)| Ok((name.into(), bytes_of(value)?));
