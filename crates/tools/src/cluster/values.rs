@@ -131,7 +131,8 @@ pub(super) fn date_ms(text: &str) -> Option<i64> {
     let second = second.first().copied().unwrap_or(0);
     let is_valid = (1970..10_000).contains(&year)
         && (1..=12).contains(&month)
-        && (1..=31).contains(&day)
+        && (1..=days_of_month(year, month)).contains(&day)
+        && time.len() <= 3
         && (0..24).contains(&hour)
         && (0..60).contains(&minute)
         && (0..60).contains(&second);
@@ -150,13 +151,19 @@ fn days_of_date(year: i64, month: i64, day: i64) -> i64 {
     let year = if month > 2 { year } else { year - 1 };
     let months_since_march = (month + 9) % 12;
     let day_of_year = (153 * months_since_march + 2) / 5 + day - 1;
-    year * 365 + year / 4 - year / 100 + year / 400 + day_of_year - 719_468
+    let leap_days = year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400);
+    year * 365 + leap_days + day_of_year - 719_468
+}
+
+fn days_of_month(year: i64, month: i64) -> i64 {
+    days_of_date(year + month / 12, month % 12 + 1, 1) - days_of_date(year, month, 1)
 }
 
 /// A time in UTC, as in `2026-12-24T18:00:00.123Z`.
 pub fn date(ms: i64) -> String {
     let days = ms.div_euclid(86_400_000);
-    let (mut year, mut month) = (1970 + days / 366, 1);
+    // 400 years have 146,097 days. The estimate is never too late.
+    let (mut year, mut month) = (1969 + (days * 400).div_euclid(146_097), 1);
     while days_of_date(year + 1, 1, 1) <= days {
         year += 1;
     }
@@ -236,6 +243,16 @@ mod tests {
         for ms in (0..4_000_000_000_000).step_by(12_345_678_901) {
             let text = date(ms);
             assert_eq!(date_ms(&text[..19]), Some(ms - ms % 1000), "{text}");
+        }
+    }
+
+    #[test]
+    fn only_dates_that_exist_are_read_or_written() {
+        assert_eq!(date(-1), "1969-12-31T23:59:59.999Z");
+        assert_eq!(date(i64::MAX), "292278994-08-17T07:12:55.807Z");
+        assert_eq!(date_ms("2024-02-29"), Some(1_709_164_800_000));
+        for wrong in ["2026-02-29", "2026-04-31", "2026-12-24T18:00:00:00"] {
+            assert_eq!(date_ms(wrong), None, "{wrong}");
         }
     }
 
