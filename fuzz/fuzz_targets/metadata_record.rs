@@ -1,2 +1,5 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| ringlog::kraft::fuzz_metadata_batch(bytes));
+ringlog_fuzz::target!(
+    ringlog::metadata::fuzz::RECORDS,
+    ringlog::kraft::fuzz::SNAPSHOTS
+);

@@ -1,2 +1,2 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| ringlog::protocol::fuzz::fuzz_other_message(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| ringlog_fuzz::messages::other_message(bytes));

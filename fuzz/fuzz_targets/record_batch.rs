@@ -1,2 +1,5 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| ringlog::protocol::records::fuzz_record_batch(bytes));
+ringlog_fuzz::target!(
+    ringlog::protocol::records::fuzz::BATCHES,
+    ringlog_coordinator::fuzz::HEADERS
+);

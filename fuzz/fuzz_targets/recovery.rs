@@ -1,2 +1,5 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| ringlog::log::recovery::fuzz_recovery(bytes));
+ringlog_fuzz::target!(
+    ringlog::log::fuzz::SEGMENTS,
+    ringlog::boot::recover::fuzz::MESSAGES
+);

@@ -1,2 +1,2 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| ringlog::protocol::fuzz::fuzz_response(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| ringlog_fuzz::messages::response(bytes));

@@ -52,6 +52,10 @@ mod survey;
 mod transit;
 mod upkeep;
 
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub use replicas::stream::wire::fuzz;
+
 use std::cell::{Cell, RefCell};
 use std::future::ready;
 use std::ops::Deref;

@@ -9,6 +9,9 @@
 
 pub mod access;
 pub mod certificates;
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 pub mod limits;
 pub mod sasl;
 #[doc(hidden)]

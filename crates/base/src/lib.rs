@@ -3,6 +3,9 @@
 
 mod collect;
 pub mod defects;
+#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
+pub mod fuzz;
 #[doc(hidden)]
 pub mod gss;
 mod ids;

@@ -51,6 +51,9 @@ use crate::metadata::ClusterImage;
 use history::History;
 use http::Failure;
 pub use node::HostCheck;
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub use schemas::fuzz;
 use workers::Workers;
 
 /// The headers of every answer. The page loads nothing from other sites, and no other site can embed it.

@@ -12,6 +12,9 @@
 
 pub mod coordinator;
 pub mod fetch_session;
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 pub mod group;
 pub mod limits;
 pub mod share_partition;

@@ -5,6 +5,9 @@
 //!
 //! Classes know ASCII only, like the names of topics. A few bytes with Unicode's classes can take milliseconds to compile.
 
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 mod states;
 
 use regex::bytes::{Regex, RegexBuilder};

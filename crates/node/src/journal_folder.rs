@@ -6,6 +6,10 @@
 //!
 //! Comments after the mark name the files that may have entries. So a start notices if somebody has removed one.
 
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
+
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};

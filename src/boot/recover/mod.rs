@@ -39,6 +39,10 @@ mod stray;
 mod tests;
 mod unreplayed;
 
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub use old_format::fuzz;
+
 use std::collections::{HashMap, HashSet};
 use std::fs;
 use std::io;

@@ -1,5 +1,9 @@
 //! Finds messages in the formats 0 and 1, from before Kafka 0.11. Kafka still reads them, so they must not count as damage.
 
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
+
 use std::fs;
 use std::io;
 use std::path::Path;
@@ -52,19 +56,21 @@ pub(super) fn is_in(directory: &Path) -> io::Result<bool> {
 }
 
 /// True if an intact message begins at this position. Damage and torn writes can also leave a 0 in the place of the format.
-pub(super) fn is_at(file: &SegmentFile, position: u64) -> io::Result<bool> {
+pub(super) fn is_at(file: &impl ReadAt, position: u64) -> io::Result<bool> {
     let Some(head) = Head::at(file, position)?.filter(|head| head.is_old) else {
         return Ok(false);
     };
     let mut message = vec![0; head.size];
-    let read = file.read_at(&mut message, position)?;
+    if file.read_at(&mut message, position)? < head.size {
+        return Ok(false);
+    }
     let mut checksum = flate2::Crc::new();
     checksum.update(&message[MAGIC..]);
-    Ok(read == head.size && checksum.sum().to_be_bytes() == message[CHECKSUM..MAGIC])
+    Ok(checksum.sum().to_be_bytes() == message[CHECKSUM..MAGIC])
 }
 
 /// True if the batches from this position on soon lead to a message.
-fn follows(file: &SegmentFile, mut position: u64) -> io::Result<bool> {
+fn follows(file: &impl ReadAt, mut position: u64) -> io::Result<bool> {
     for _ in 0..OLD_FORMAT_BATCHES_MAX {
         match Head::at(file, position)? {
             Some(head) if head.is_old => return is_at(file, position),
@@ -89,7 +95,7 @@ struct Head {
 
 impl Head {
     /// `None` at the end of the file, in reserved space, and for an impossible length.
-    fn at(file: &SegmentFile, position: u64) -> io::Result<Option<Head>> {
+    fn at(file: &impl ReadAt, position: u64) -> io::Result<Option<Head>> {
         let mut bytes = [0; MAGIC + 1];
         let read = file.read_at(&mut bytes, position)?;
         let length = u32::from_be_bytes(std::array::from_fn(|at| bytes[LENGTH + at]));

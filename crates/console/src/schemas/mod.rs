@@ -5,6 +5,9 @@
 
 mod avro;
 mod decoder;
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 mod proto_file;
 mod protobuf;
 

@@ -1,5 +1,8 @@
 //! The names of a log's files and directories, and its small text files, in Kafka's formats.
 
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 mod names;
 mod texts;
 

@@ -20,6 +20,9 @@ mod dating;
 #[doc(hidden)]
 pub mod fetched;
 pub mod files;
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 pub mod index;
 mod inherited;
 mod joining;

@@ -27,7 +27,7 @@ use crate::base::{Offset, TimestampMs};
 use crate::protocol::records::NO_TIMESTAMP;
 
 /// The checksums begin with these bytes, so a file of another version has no intact waypoint.
-const VERSION: &[u8] = b"waypoints 1";
+pub(super) const VERSION: &[u8] = b"waypoints 1";
 const FRAME_BYTES: usize = 8;
 
 /// The end of a chain, from which the next waypoint continues.

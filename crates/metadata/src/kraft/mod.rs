@@ -7,6 +7,9 @@
 mod batch;
 mod control;
 mod features;
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 mod observer;
 mod quorum;
 mod record;

@@ -9,6 +9,9 @@ mod carried;
 pub mod config;
 pub mod controller;
 mod directories;
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 mod image;
 mod membership;
 mod nodes;

@@ -3,6 +3,9 @@
 //! Administrators say with [`Subscriptions`] which clients push which metrics. [`Instances`] decide which requests are
 //! accepted, with the rules of Kafka's `ClientMetricsManager`. [`ClientMetrics`] keep what clients have pushed.
 
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 mod instances;
 mod otlp;
 #[doc(hidden)]

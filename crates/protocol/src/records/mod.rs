@@ -9,6 +9,9 @@ mod build;
 mod compression;
 mod control;
 mod fault;
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 mod header;
 mod record;
 #[doc(hidden)]
@@ -38,6 +41,20 @@ pub use validate::{
     validate,
 };
 pub use view::{BatchView, Batches};
+
+/// For fuzz entries: the same batches with correct checksums, which a fuzzer would not guess.
+#[doc(hidden)]
+#[inline]
+pub fn with_checksums(bytes: &[u8]) -> Vec<u8> {
+    let mut repaired = Vec::with_capacity(bytes.len());
+    for batch in Batches::new(bytes).map_while(Result::ok) {
+        let (head, covered) = batch.bytes().split_at(21);
+        let checksum = crate::crc::crc32c(covered).to_be_bytes();
+        repaired.extend([&head[..17], &checksum, covered].concat());
+    }
+    repaired.extend(&bytes[repaired.len()..]);
+    repaired
+}
 
 /// Fuzz entry: no input may cause a panic, and all readers must agree on a valid batch.
 pub fn fuzz_record_batch(bytes: &[u8]) {

@@ -13,6 +13,9 @@ pub mod consume;
 mod context;
 mod dlq;
 mod expiry;
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 pub mod group;
 mod group_kinds;
 pub mod groups;

@@ -20,7 +20,7 @@ pub(crate) struct Scope {
 
 impl Scope {
     /// The name of the consumer group with the progress. Only its last part may have spaces.
-    fn name(&self, topic: &str) -> String {
+    pub(super) fn name(&self, topic: &str) -> String {
         let mut name = format!("ringlog-redrive {topic} max={}", self.redrives_max);
         let Selection { group, origin } = &self.selection;
         for (option, value) in [("origin", origin), ("group", group)] {
@@ -31,7 +31,7 @@ impl Scope {
         name
     }
 
-    fn parse(name: &str, topic: &str) -> Option<Scope> {
+    pub(super) fn parse(name: &str, topic: &str) -> Option<Scope> {
         fn cut<'a>(text: &'a str, option: &str) -> (&'a str, Option<String>) {
             let parts = text.split_once(option);
             parts.map_or((text, None), |(rest, value)| (rest, Some(value.to_owned())))

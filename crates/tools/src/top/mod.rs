@@ -2,6 +2,9 @@
 
 mod broker;
 mod cluster;
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 mod reading;
 mod screen;
 

@@ -1,5 +1,9 @@
 //! The frames of a stream. Each has a length, like a request, and then any number of items. An item begins with a byte for its kind.
 
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
+
 use std::{io, mem};
 
 use crate::base::{LeaderEpoch, NodeId, Offset, PartitionIndex, ShardId, TopicPartition};

@@ -1,0 +1,65 @@
+//! Fuzz entries of the rules that find a user's name, and of the hosts in ACLs. An input has a rule, and a line to apply it to.
+
+use crate::access::Range;
+use crate::base::fuzz::{Parser, lines, texts};
+use crate::certificates;
+use crate::sasl::kerberos;
+
+pub const RULES: &[Parser] = &[
+    Parser {
+        entry: |bytes| fuzz_subject_rules(bytes).is_some(),
+        seeds: || {
+            texts(&[
+                "RULE:^CN=(.*?),OU=a\\/b.*$/$1/L, DEFAULT\nCN=Ann,OU=a/b,O=c",
+                "RULE:CN=([a-z]+)(,O=(.))?/$1@$30\\$/U\nCN=ann,O=x",
+            ])
+        },
+    },
+    Parser {
+        entry: |bytes| fuzz_kerberos_rules(bytes).is_some(),
+        seeds: || {
+            texts(&[
+                "RULE:[2:$1@$0](app@.*)s/(.)@HOME/$1/g/U\napp/host@HOME",
+                "RULE:[1:$1](a.*)L,DEFAULT\nBob@HOME",
+            ])
+        },
+    },
+    Parser {
+        entry: |bytes| fuzz_range(bytes).is_some(),
+        seeds: || texts(&["10.1.0.7/16", "2001:db8::7/128", "::ffff:10.0.0.1/0"]),
+    },
+];
+
+/// A later rule does not change the user that an earlier one finds.
+fn fuzz_subject_rules(bytes: &[u8]) -> Option<()> {
+    let [text, subject] = lines(bytes)?;
+    let user = certificates::Rules::parse(text).ok()?.user(subject);
+    if let Ok(longer) = certificates::Rules::parse(&format!("{text},DEFAULT")) {
+        let expected = user.unwrap_or_else(|| subject.to_owned());
+        assert_eq!(longer.user(subject), Some(expected));
+    }
+    Some(())
+}
+
+/// No user looks like a principal.
+fn fuzz_kerberos_rules(bytes: &[u8]) -> Option<()> {
+    let [text, principal] = lines(bytes)?;
+    let rules = kerberos::Rules::parse(text.split(',').map(str::to_owned).collect());
+    let user = rules.ok()?.user(principal, "HOME").ok()?;
+    assert!(!user.contains(['/', '@']), "{user}");
+    Some(())
+}
+
+/// A range has the address that it is written with.
+fn fuzz_range(bytes: &[u8]) -> Option<()> {
+    let [text] = lines(bytes)?;
+    let range = Range::parse(text).ok()?;
+    let (address, _) = text.split_once('/').expect("a range has a length");
+    assert!(range.contains(address.parse().expect("a range has an address")));
+    Some(())
+}
+
+#[test]
+fn changed_rules_keep_the_properties() {
+    crate::base::fuzz::try_changed_seeds(RULES, 600);
+}
