@@ -28,6 +28,8 @@ pub enum Refused {
     Batch(#[from] BatchFault),
     #[error("a batch begins at offset {found}, but {expected} or more was expected")]
     Offset { expected: Offset, found: Offset },
+    #[error("the batch at offset {0} has an impossible last offset")]
+    LastOffset(Offset),
     #[error("the leader epoch {} of the batch at offset {offset} is out of order", epoch.get())]
     Epoch { offset: Offset, epoch: LeaderEpoch },
 }
@@ -53,6 +55,10 @@ impl Wanted {
                 batch => batch?,
             };
             batch.verify_checksum()?;
+            // The next batch could repeat offsets otherwise, or have none left.
+            if header.last_offset_delta < 0 || header.last_offset() == Offset(i64::MAX) {
+                return Err(Refused::LastOffset(header.base_offset));
+            }
             rest = rest.get(batch.bytes().len()..).unwrap_or_default();
             let end = last.map_or(self.from, |it| it.next_offset());
             let continues = header.base_offset <= end

@@ -166,13 +166,16 @@ impl Observer {
         for batch in Batches::new(bytes) {
             let batch = batch.map_err(|_| ObserveError::Damaged)?;
             let header = batch.header();
+            // This comes first: with a wrong last offset, a new batch would be skipped as a known one.
+            if batch.verify_checksum().is_err() || header.last_offset_delta < 0 {
+                return Err(ObserveError::Damaged);
+            }
             if header.next_offset() <= self.next {
                 continue;
             }
             if header.next_offset() > committed {
                 break;
             }
-            batch.verify_checksum().map_err(|_| ObserveError::Damaged)?;
             self.replay.push(Batch::decode(&batch)?);
             (self.next, self.last_epoch) = (header.next_offset(), header.leader_epoch);
         }
@@ -280,6 +283,21 @@ mod tests {
             (partition.fetch_offset, partition.last_fetched_epoch),
             (2, 3)
         );
+    }
+
+    #[test]
+    fn a_batch_with_a_negative_last_offset_is_not_skipped() {
+        let mut bytes = [batch(0, feature("a", 1)), batch(1, feature("b", 1))].concat();
+        bytes[23] = 0x80;
+        for bytes in [crate::protocol::records::with_checksums(&bytes), bytes] {
+            let data = PartitionData {
+                high_watermark: 2,
+                records: Some(Records::Inline(&bytes)),
+                ..PartitionData::default()
+            };
+            let heard = take(&mut Observer::new(NodeId(1), "cluster"), data);
+            assert_eq!(heard, Err(ObserveError::Damaged));
+        }
     }
 
     #[test]

@@ -153,13 +153,25 @@ fn a_response_is_used_as_far_as_it_is_confirmed() {
         let found = match wanted(16).check(&file[..file.len() - cut]) {
             Ok(usable) => Ok(usable.len() / size()),
             Err(Refused::Batch(_)) => Err("batch"),
-            Err(Refused::Offset { .. }) => offset,
+            Err(Refused::Offset { .. } | Refused::LastOffset(_)) => offset,
             Err(Refused::Epoch { .. }) => epoch,
         };
         assert_eq!(found, expected, "{shape:?} {cut}");
     }
     assert!(wanted(5).check(&file(&[(4, 1)])).is_ok(), "the log start");
     assert!(wanted(5).check(&file(&[(3, 1)])).is_err());
+}
+
+#[test]
+fn a_batch_with_an_impossible_last_offset_is_refused() {
+    for (base, delta) in [(16, -1_i32), (16, i32::MIN), (i64::MAX - 1, 1)] {
+        let mut batch = file(&[(16, 1)]);
+        batch[..8].copy_from_slice(&base.to_be_bytes());
+        batch[23..27].copy_from_slice(&delta.to_be_bytes());
+        let batch = crate::protocol::records::with_checksums(&batch);
+        let refused = Err(Refused::LastOffset(Offset(base)));
+        assert_eq!(wanted(16).check(&batch), refused);
+    }
 }
 
 #[test]
