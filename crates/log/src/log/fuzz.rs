@@ -102,7 +102,7 @@ fn fuzz_searches(bytes: &[u8]) -> bool {
         end_position,
     };
     if let Ok(Some(record)) = find_record_at(&file, 0, &search, 1 << 16) {
-        assert!(record.timestamp >= TIME);
+        assert!(record.offset >= search.from_offset);
     }
     let mut segment = ActiveSegment::empty(Offset::ZERO, TIME).segment;
     segment.size_bytes = end_position;
