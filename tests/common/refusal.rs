@@ -49,6 +49,8 @@ pub fn start(home: &Path, flags: &[&str]) -> Output {
 
 /// Waits for a process that must end by itself. If it serves clients instead, it is killed and the test fails.
 pub fn finish(command: &mut Command) -> Output {
+    // The whole suite may run with it, and the broker would log that it has seen it.
+    command.env_remove("RINGLOG_IO");
     use std::process::Stdio;
     let mut child = command
         .stdin(Stdio::null())

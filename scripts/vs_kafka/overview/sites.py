@@ -17,6 +17,8 @@ from .rows import Row, topics
 CERTIFICATES = Path(__file__).resolve().parents[3] / "tests" / "certificates"
 # The files of a finished row must not be removed during the next one.
 SETTINGS = "log.segment.delete.delay.ms=0\n"
+# Ringlog without io_uring.
+EPOLL, ON_EPOLL = "epoll", "ringlog.io=epoll\n"
 CLUSTER_SETTINGS = f"{SETTINGS}auto.leader.rebalance.enable=false\nmin.insync.replicas=2\n"
 # On two cores a JVM has one optimizing compiler, which a full load starves for minutes. More of them only shorten the warm-up.
 # They must not end, because their CPU time is counted by thread.
@@ -92,18 +94,24 @@ class Kafka(brokers.Kafka):
 
 
 class Ringlog(brokers.Ringlog):
+    more_settings = ""
+
     def prepare(self) -> None:
         self.tls_address, = free_addresses(1)
-        (self.home / "server.properties").write_text(listeners(self.address, self.tls_address))
+        (self.home / "server.properties").write_text(listeners(self.address, self.tls_address) + self.more_settings)
 
     def command(self) -> list[object]:
         return serve_command(self.binary, "--data-dir", self.data, "--config", self.home / "server.properties",
                              "--log-level", "warn")
 
 
+class RinglogOnEpoll(Ringlog):
+    more_settings = ON_EPOLL
+
+
 @contextmanager
 def single(kind: str, folder: Path) -> Iterator[Site]:
-    with (Kafka if kind == "kafka" else Ringlog)(folder) as broker:
+    with {"kafka": Kafka, "ringlog": Ringlog, EPOLL: RinglogOnEpoll}[kind](folder) as broker:
         yield Site(broker.address, broker.tls_address, [broker])
 
 
@@ -129,7 +137,8 @@ class PlainCluster(Cluster):
 @contextmanager
 def cluster(kind: str, folder: Path, programs: Programs, size: int, cores: int) -> Iterator[Site]:
     with home_in(folder, kind) as home:
-        nodes = PlainCluster(str(home), programs.ringlog, [programs.jars], [kind] * size, 1, CLUSTER_SETTINGS, cores,
+        program, settings = ("ringlog", CLUSTER_SETTINGS + ON_EPOLL) if kind == EPOLL else (kind, CLUSTER_SETTINGS)
+        nodes = PlainCluster(str(home), programs.ringlog, [programs.jars], [program] * size, 1, settings, cores,
                              [*brokers.KAFKA_JVM, *COMPILERS])
         try:
             yield Site(nodes.address.split(",")[0], "", nodes.brokers, nodes.controllers)

@@ -9,9 +9,11 @@ from ..rounds import Run
 from ..summary import digits
 from .contest import COLD, KINDS
 from .rows import CPU, Row
+from .sites import EPOLL
 
 NOT_MEASURED, NOT_STEADY = "not measured", "Kafka not steady"
 COLUMNS = ("load", "figure", "Kafka", "Ringlog", "Ringlog / Kafka", "floor", "Ringlog / floor")
+EPOLL_COLUMNS = ("on epoll", "on epoll / Ringlog")
 
 
 @dataclass(frozen=True)
@@ -26,14 +28,16 @@ def document(facts: Sequence[str], rows: Sequence[Row], runs: Sequence[Run], not
     lines = ["# Ringlog beside Apache Kafka: overview", "", *(f"- {fact}" for fact in facts)]
     if any(run.busy and not run.discarded for run in runs):
         lines.append(f"- {markdown.BUSY} marks figures from a busy machine; results.json has the reasons")
-    lines += ["", markdown.line(COLUMNS), markdown.line(["---"] * 2 + ["--:"] * (len(COLUMNS) - 2))]
+    has_epoll = any(run.contestant == EPOLL for run in runs)
+    kinds, columns = ([*KINDS, EPOLL], [*COLUMNS, *EPOLL_COLUMNS]) if has_epoll else ([*KINDS], [*COLUMNS])
+    lines += ["", markdown.line(columns), markdown.line(["---"] * 2 + ["--:"] * (len(columns) - 2))]
     for row in rows:
         title = f"`{row.name}`: {row.what}"
         for figure in row.figures:
-            lines.append(line(title, figure, [cell(runs, row.name, kind, figure) for kind in KINDS]))
+            lines.append(line(title, figure, [cell(runs, row.name, kind, figure) for kind in kinds]))
             title = ""
         if row.base:
-            times = [divided(cell(runs, row.name, kind, CPU), cell(runs, row.base, kind, CPU)) for kind in KINDS]
+            times = [divided(cell(runs, row.name, kind, CPU), cell(runs, row.base, kind, CPU)) for kind in kinds]
             lines.append(line("", f"broker CPU, times that of `{row.base}`", times))
     if notes:
         lines += ["", "## Kafka's CPU time in the warm-up", "", *(f"- `{name}`: {note}" for name, note in notes.items())]
@@ -56,10 +60,11 @@ def divided(one: Cell | None, other: Cell | None) -> Cell | None:
 
 
 def line(title: str, figure: str, cells: Sequence[Cell | None]) -> str:
-    kafka, ringlog, floor = cells
+    kafka, ringlog, floor, *epoll = cells
+    more = [text(it) for one in epoll for it in (one, divided(one, ringlog))]
     ratio = divided(ringlog, kafka)
     return str(markdown.line([title, figure, text(kafka), text(ringlog), NOT_STEADY if ratio and ratio.is_cold else text(ratio),
-                              text(floor), text(divided(ringlog, floor))]))
+                              text(floor), text(divided(ringlog, floor)), *more]))
 
 
 def text(cell: Cell | None) -> str:
