@@ -82,8 +82,7 @@ impl Teller {
 impl Drop for Teller {
     fn drop(&mut self) {
         let no_executor = || {
-            let why =
-                "cannot create its executor: check the limits of locked memory and open files";
+            let why = "cannot create its executor: the log has the reason";
             Err(io::Error::other(why))
         };
         let result = self.result.take().unwrap_or_else(no_executor);

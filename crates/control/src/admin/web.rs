@@ -61,6 +61,9 @@ pub struct Pages {
     pub launch: Arc<Launch>,
 }
 
+/// tokio panics if it has no thread for blocking work and cannot start one, as at a limit of processes. So they stay.
+const BLOCKING_THREAD_KEPT: Duration = Duration::from_secs(u32::MAX as u64);
+
 /// The facts of the start that the cluster's state does not have.
 #[derive(Debug, Default)]
 pub struct Launch {
@@ -102,7 +105,9 @@ pub fn spawn(
     listener.set_nonblocking(true)?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
+        .thread_keep_alive(BLOCKING_THREAD_KEPT)
         .build()?;
+    drop(runtime.spawn_blocking(|| {}));
     let serve = async move {
         let console = console(pages.clone(), image);
         let served = match TcpListener::from_std(listener) {

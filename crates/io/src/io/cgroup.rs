@@ -31,6 +31,17 @@ pub(super) fn memory_bytes(root: &Path) -> Option<u64> {
     groups.flat_map(limits).flatten().min()
 }
 
+/// The threads that the process may still start. `None` if it has no limit.
+#[cfg(not(feature = "sim"))]
+pub(super) fn threads_left(root: &Path) -> Option<u64> {
+    let left = |group: PathBuf| {
+        let [max, used] =
+            ["pids.max", "pids.current"].map(|it| read(&group, it)?.parse::<u64>().ok());
+        Some(max?.saturating_sub(used?))
+    };
+    groups(root, "pids").into_iter().filter_map(left).min()
+}
+
 /// The folders of the groups whose limits hold for the process.
 fn groups(root: &Path, controller: &str) -> Vec<PathBuf> {
     let mount = root.join("sys/fs/cgroup");
@@ -45,9 +56,14 @@ fn groups(root: &Path, controller: &str) -> Vec<PathBuf> {
             }
             _ => continue,
         };
-        // The limits of parents hold, too. A container may see only its own group, in the place of the root.
-        let parents = Path::new(group.trim_start_matches('/')).ancestors();
-        folders.extend(parents.map(|group| mount.join(group)));
+        // A container may see only its own group in the place of the root, but the whole path here.
+        let parts = Vec::from_iter(group.split('/').filter(|it| !it.is_empty()));
+        let mut endings = (0..=parts.len()).map(|from| PathBuf::from_iter(&parts[from..]));
+        let own = endings
+            .find(|it| mount.join(it).is_dir())
+            .unwrap_or_default();
+        // The limits of parents hold, too.
+        folders.extend(own.ancestors().map(|group| mount.join(group)));
     }
     folders
 }
@@ -72,6 +88,7 @@ mod tests {
             fs::write(path, format!("{text}\n")).unwrap();
         };
         write("proc/self/cgroup", groups);
+        write("sys/fs/cgroup/a/b/cgroup.procs", "");
         for (file, text) in files {
             write(&format!("sys/fs/cgroup/{file}"), text);
         }
@@ -94,6 +111,7 @@ mod tests {
                 Some(7),
             ),
             (V2, &[("c/memory.max", "2000")], None),
+            (V1, &[("memory/a/memory.limit_in_bytes", "50")], Some(50)),
             ("0::/", &[("memory.max", "3000")], Some(3000)),
             (V1, &[("memory/memory.limit_in_bytes", "4000")], Some(4000)),
         ] {

@@ -97,7 +97,11 @@ where
         }
     };
     let thread = thread::Builder::new().name(name.to_owned());
-    thread.spawn(run).map(ShardThread)
+    // A caller that never joins learns only that its future was dropped.
+    let log = |error: &io::Error| tracing::error!(target: "ringlog::io::executor", %error, "cannot start a shard");
+    thread
+        .spawn(move || run().inspect_err(log))
+        .map(ShardThread)
 }
 
 /// Gives the current thread its reactor. Returns the executor if that is a ring.

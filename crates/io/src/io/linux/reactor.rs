@@ -11,7 +11,6 @@ use super::epoll::poller::Poller;
 use super::operation::{FileCall, Sink, Wait, WatchKey};
 use super::uring::ring::Ring;
 
-#[expect(clippy::large_enum_variant, reason = "a shard has one")]
 pub(super) enum Reactor {
     Ring(Ring),
     Epoll(Poller),

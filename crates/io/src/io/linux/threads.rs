@@ -4,12 +4,26 @@ use std::collections::VecDeque;
 use std::io;
 use std::mem::size_of;
 use std::os::unix::thread::JoinHandleExt;
-use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
+use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, Once, PoisonError};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
+use rlimit::Resource;
+
+use crate::io::cgroup;
+
 /// A thread without work ends after this time, unless it is the last one.
 const IDLE_MAX: Duration = Duration::from_secs(if cfg!(test) { 1 } else { 60 });
+
+/// The threads that the process may still start beside the first one of each kind. They only make work faster, so they get a
+/// quarter of its limit, and leave the rest for those that it cannot do without.
+static EXTRAS_LEFT: LazyLock<AtomicU64> = LazyLock::new(|| {
+    let of_user = Resource::NPROC.get().map_or(u64::MAX, |(soft, _)| soft);
+    let of_group = cgroup::threads_left(Path::new("/")).unwrap_or(u64::MAX);
+    AtomicU64::new(of_user.min(of_group) / 4)
+});
 
 pub(super) type Job = Box<dyn FnOnce() + Send>;
 
@@ -24,6 +38,8 @@ pub(super) struct Employer {
 impl Employer {
     /// Call this before the current thread is pinned.
     pub(super) fn new(name: &str) -> io::Result<Employer> {
+        // This reads files, which a running shard must not do.
+        LazyLock::force(&EXTRAS_LEFT);
         // SAFETY: all zeros are an empty set, into which the kernel writes at most its size.
         unsafe {
             let mut cores: libc::cpu_set_t = std::mem::zeroed();
@@ -67,6 +83,15 @@ struct Queue {
     is_closed: bool,
 }
 
+impl Queue {
+    fn lose_thread(&mut self) {
+        self.threads -= 1;
+        if self.threads > 0 {
+            EXTRAS_LEFT.fetch_add(1, Relaxed);
+        }
+    }
+}
+
 impl Threads {
     pub(super) fn run(&self, job: Job) {
         let mut queue = self.0.queue();
@@ -75,10 +100,16 @@ impl Threads {
             drop(queue);
             return idle.unpark();
         }
-        if queue.threads < self.0.max {
-            match self.start() {
-                Ok(()) => queue.threads += 1,
-                Err(error) => self.warn(&error),
+        let take_extra = || {
+            EXTRAS_LEFT
+                .fetch_update(Relaxed, Relaxed, |it| it.checked_sub(1))
+                .is_ok()
+        };
+        if queue.threads == 0 || queue.threads < self.0.max && take_extra() {
+            queue.threads += 1;
+            if let Err(error) = self.start() {
+                queue.lose_thread();
+                self.warn(&error);
             }
         }
         if queue.threads == 0 {
@@ -148,7 +179,7 @@ impl Shared {
             let is_last = queue.threads == 1;
             let idle = idle_since.get_or_insert_with(Instant::now).elapsed();
             if queue.is_closed || idle >= IDLE_MAX && !is_last {
-                queue.threads -= 1;
+                queue.lose_thread();
                 return None;
             }
             queue.idle.push(me.clone());

@@ -167,8 +167,8 @@ impl Call {
                     // SAFETY: the kernel reads memory that the caller of `queue` keeps.
                     let written =
                         result(unsafe { libc::pwritev2(fd, first, count, position, flags) });
-                    // Sandboxes such as gVisor may lack the call, or its flags. They have written nothing then.
-                    if ![-libc::ENOSYS, -libc::EOPNOTSUPP].contains(&written) {
+                    // A sandbox may lack or forbid the call, or its flags. It has written nothing then.
+                    if ![-libc::ENOSYS, -libc::EOPNOTSUPP, -libc::EPERM].contains(&written) {
                         return written;
                     }
                 }
