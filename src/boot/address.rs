@@ -1,9 +1,9 @@
 //! The addresses that the broker listens on, and those that it advertises to clients.
 
-use std::io;
-use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, ToSocketAddrs};
 use std::thread;
 use std::time::{Duration, Instant};
+use std::{fs, io};
 
 use thiserror::Error;
 
@@ -11,6 +11,7 @@ use crate::io::listener::{BoundListener, ListenOptions, bind_group, bind_group_f
 use crate::io::port_holder;
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::metadata::{Broker, Endpoint, PLAINTEXT};
+use crate::net::settings::Variables;
 
 /// How long the start retries an address that is in use.
 const TAKEN_PATIENCE: Duration = Duration::from_secs(1);
@@ -167,9 +168,21 @@ impl Addresses {
         bound.map_err(|why| AddressError::Bind(by_whom(why, address)))
     }
 
-    /// Binds the admin server's socket.
-    pub(crate) fn bind_admin(&self) -> Result<TcpListener, AddressError> {
-        patiently(|| TcpListener::bind(self.admin)).map_err(|why| {
+    /// Binds the admin server's socket. Also returns its address, with the actual port.
+    pub(crate) fn bind_admin(&self) -> Result<(TcpListener, SocketAddr), AddressError> {
+        // Probes come to a pod's first address, which may be of IPv6. A kernel without IPv6 lacks the file.
+        let v6_only = fs::read_to_string("/proc/sys/net/ipv6/bindv6only");
+        let has_both = !self.is_ipv4_only && v6_only.is_ok_and(|it| it.trim() == "0");
+        let mut addresses = vec![self.admin];
+        if has_both && self.admin.ip() == Ipv4Addr::UNSPECIFIED {
+            addresses.insert(0, (Ipv6Addr::UNSPECIFIED, self.admin.port()).into());
+        }
+        let bind = || {
+            let socket = TcpListener::bind(&addresses[..])?;
+            let address = SocketAddr::new(self.admin.ip(), socket.local_addr()?.port());
+            Ok((socket, address))
+        };
+        patiently(bind).map_err(|why| {
             let why = match why.kind() {
                 io::ErrorKind::AddrInUse => io::Error::new(why.kind(), "it is in use"),
                 _ => why,
@@ -184,16 +197,9 @@ impl Addresses {
 
 /// True if the options for Kafka's JVM have kept it off IPv6. A firewall may rely on that.
 fn java_prefers_ipv4() -> bool {
-    let options = [
-        "KAFKA_OPTS",
-        "KAFKA_JVM_PERFORMANCE_OPTS",
-        "KAFKA_JMX_OPTS",
-        "JAVA_TOOL_OPTIONS",
-    ];
-    let mut options = options
-        .into_iter()
-        .filter_map(|name| std::env::var(name).ok());
-    options.any(|it| it.contains("-Djava.net.preferIPv4Stack=true"))
+    let properties = Variables::of_process().java();
+    let value = properties.get("java.net.preferIPv4Stack");
+    value.is_some_and(|it| it.eq_ignore_ascii_case("true"))
 }
 
 /// This node, with the addresses for its clients.

@@ -21,7 +21,7 @@ pub(crate) mod users;
 
 use std::collections::BTreeSet;
 use std::io;
-use std::net::TcpListener;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -190,12 +190,9 @@ pub(crate) fn run_placed(
     let per_core = config.broker.advertise_per_core;
     let listeners = addresses.bind_kafka(shards, per_core, options)?;
     warn_of_open(&config.broker, &listeners);
-    let admin = addresses.bind_admin()?;
-    let exposed = admin.local_addr().map_err(AddressError::Bind)?;
-    let ready_line = ready_line(&listeners, &admin, shards).map_err(AddressError::Bind)?;
-    let ready_line = remark
-        .into_iter()
-        .fold(ready_line, |line, it| line + "\n" + &it);
+    let (admin, exposed) = addresses.bind_admin()?;
+    let mut ready_line = ready_line(&listeners, exposed, shards);
+    ready_line.extend(remark.map(|it| format!("\n{it}")));
     let broker = address::advertised(&config.broker, &listeners)?;
 
     let audit = audit::start(&config.broker).map_err(BootError::Audit)?;
@@ -429,19 +426,13 @@ fn log_recovered(recovered: &[Vec<RecoveredPartition>], began: Now) {
 }
 
 /// The line with the addresses of the broker.
-fn ready_line(
-    listeners: &[ListenerSockets],
-    admin: &TcpListener,
-    shards: usize,
-) -> io::Result<String> {
+fn ready_line(listeners: &[ListenerSockets], admin: SocketAddr, shards: usize) -> String {
     let kafka: Vec<String> = listeners
         .iter()
         .map(|listener| listener.address.to_string())
         .collect();
-    let (kafka, admin) = (kafka.join(","), admin.local_addr()?);
-    Ok(format!(
-        "ringlog ready kafka={kafka} admin={admin} shards={shards}"
-    ))
+    let kafka = kafka.join(",");
+    format!("ringlog ready kafka={kafka} admin={admin} shards={shards}")
 }
 
 /// Divides the sockets of all listeners between the shards.

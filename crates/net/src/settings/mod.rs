@@ -62,7 +62,8 @@ impl Variables {
         self.0.get(name).map(String::as_str)
     }
 
-    pub(crate) fn java(&self) -> SystemProperties {
+    /// The system properties that Kafka's JVM would have.
+    pub fn java(&self) -> SystemProperties {
         SystemProperties::of(|name| self.get(name))
     }
 }
