@@ -1,6 +1,7 @@
 //! Turns the command line, the environment and `server.properties` into typed settings.
 
 mod directories;
+mod memory;
 mod near_misses;
 
 use std::path::{Path, PathBuf};
@@ -27,6 +28,8 @@ pub(crate) struct Flags {
     pub environment: Environment,
     /// The whole environment, for `KAFKA_OPTS` and `config.providers`.
     pub variables: Variables,
+    /// The shards that divide the memory of this process. Without them, the defaults do not depend on the host.
+    pub shards: Option<usize>,
 }
 
 /// Settings that prevent a start.
@@ -73,6 +76,9 @@ fn resolve(
         return Err(ConfigError::Wrong(missed));
     }
     let moved = directories::find(&mut given).map_err(wrong)?;
+    if let Some(shards) = flags.shards {
+        memory::fit(&mut given, shards);
+    }
     let of_variables = flags.environment.warnings.clone();
     // An ignored variable may be the cause of an error.
     let parsed = settings::parse(file, &mut given, &flags.variables)

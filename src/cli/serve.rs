@@ -56,12 +56,14 @@ pub(super) fn settle_placed(args: ServeArgs) -> Result<(BootConfig, bool, Duties
         Some(text) => CoreChoice::parse(text)?,
         None => CoreChoice::All,
     };
+    let Placement { cores, is_pinned } = topology::place(&choice)?;
     let mut flags = config::Flags {
         config: args.config,
         data_dir: args.data_dir,
         listen: args.listen,
         advertise: args.advertise,
         variables: Variables::of_process(),
+        shards: Some(cores.len()),
         ..config::Flags::default()
     };
     let duties = images::adapt(environment::of_process(), &mut flags)?;
@@ -75,7 +77,6 @@ pub(super) fn settle_placed(args: ServeArgs) -> Result<(BootConfig, bool, Duties
         );
     }
     let (broker, warnings) = config::load(&flags)?;
-    let Placement { cores, is_pinned } = topology::place(&choice)?;
     let config = BootConfig {
         broker,
         warnings,

@@ -12,16 +12,19 @@ const JOURNAL_BYTES_DEFAULT: usize = 64 << 20;
 /// Each has its usual size, or less if memory is short.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Buffers {
+    /// The records of these requests need as much again until they are written.
     pub in_flight_bytes: usize,
     /// Once for ordinary requests, and once for large ones.
     pub arriving_bytes: usize,
-    /// Twice this much can be in memory.
-    pub unwritten_bytes: u64,
+    /// Unwritten records whose clients have left. Twice this much can be in memory.
+    pub abandoned_bytes: u64,
     pub tail_pool_bytes: usize,
-    /// The bound of the default of `ringlog.journal.bytes`.
-    pub journal_bytes: u64,
-    /// The bound of the default of `log.cleaner.dedupe.buffer.size`. A shard compacts one log at a time.
+    /// The others are settings. These are the highest defaults that fit.
+    pub journal_bytes: usize,
+    /// A shard compacts one log at a time.
     pub compaction_keys_bytes: usize,
+    /// A single request, or decompressed batch. It may exceed the budgets above, and is in memory two or three times.
+    pub message_bytes: usize,
 }
 
 impl Buffers {
@@ -33,22 +36,22 @@ impl Buffers {
 
     /// The buffers of a shard that has this much memory for everything.
     fn within(memory_bytes: u64) -> Buffers {
-        let all = memory_bytes.max(SHARD_MEMORY_BYTES_MIN) / 8 * BUFFER_MEMORY_EIGHTHS;
-        let all = usize::try_from(all).unwrap_or(usize::MAX);
+        let memory =
+            usize::try_from(memory_bytes.max(SHARD_MEMORY_BYTES_MIN)).unwrap_or(usize::MAX);
+        let all = memory / 8 * BUFFER_MEMORY_EIGHTHS;
         // Tails and journals are always in use, and the others fill only when something is stuck. So these two shrink last.
-        let (tail_pool_bytes, journal_bytes) = (
-            TAIL_POOL_BYTES_MAX.min(all / 6),
-            JOURNAL_BYTES_DEFAULT.min(all / 3),
-        );
-        // Of the rest: two parts in flight, twice one arriving, twice four unwritten, and two for keys.
+        let tail_pool_bytes = TAIL_POOL_BYTES_MAX.min(all / 6);
+        let journal_bytes = JOURNAL_BYTES_DEFAULT.min(all / 3);
+        // Of the rest: twice two parts in flight, twice one arriving, twice three abandoned, and two for keys.
         let part = (all - tail_pool_bytes - journal_bytes) / 14;
         Buffers {
             in_flight_bytes: SHARD_IN_FLIGHT_BYTES_MAX.min(2 * part),
             arriving_bytes: SHARD_ARRIVING_BYTES_MAX.min(part),
-            unwritten_bytes: SHARD_UNWRITTEN_BYTES_MAX.min(4 * part as u64),
+            abandoned_bytes: SHARD_UNWRITTEN_BYTES_MAX.min(3 * part as u64),
             tail_pool_bytes,
-            journal_bytes: (journal_bytes - journal_bytes % JOURNAL_FILE_BYTES as usize) as u64,
+            journal_bytes: journal_bytes - journal_bytes % JOURNAL_FILE_BYTES as usize,
             compaction_keys_bytes: 2 * part,
+            message_bytes: memory / 8,
         }
     }
 }
@@ -63,23 +66,23 @@ mod tests {
     fn all_budgets_together_fit_the_memory_of_a_shard() {
         for mib in [128, 200, 256, 1024, 4096, 1 << 20] {
             let (memory, it) = (mib << 20, Buffers::within(mib as u64 * (1 << 20)));
-            let requests = it.in_flight_bytes + 2 * it.arriving_bytes;
-            let records = (2 * it.unwritten_bytes + it.journal_bytes) as usize + it.tail_pool_bytes;
+            let requests = 2 * it.in_flight_bytes + 2 * it.arriving_bytes;
+            let records = 2 * it.abandoned_bytes as usize + it.journal_bytes + it.tail_pool_bytes;
             let all = requests + records + it.compaction_keys_bytes + memory / STATE_MEMORY_DIVISOR;
-            assert!(all <= memory / 8 * 7, "{mib} MiB: {it:?}");
-            // Clients that wait for their answers are never refused.
-            assert!(it.unwritten_bytes >= 2 * it.in_flight_bytes as u64);
+            assert!(all + it.message_bytes <= memory, "{mib} MiB: {it:?}");
         }
     }
 
     #[test]
-    fn a_shard_with_five_gib_has_the_full_sizes() {
-        let it = Buffers::within(5 << 30);
+    fn a_shard_with_seven_gib_has_the_full_sizes() {
+        let it = Buffers::within(7 << 30);
         assert_eq!(it.in_flight_bytes, SHARD_IN_FLIGHT_BYTES_MAX);
         assert_eq!(it.arriving_bytes, SHARD_ARRIVING_BYTES_MAX);
-        assert_eq!(it.unwritten_bytes, SHARD_UNWRITTEN_BYTES_MAX);
+        assert_eq!(it.abandoned_bytes, SHARD_UNWRITTEN_BYTES_MAX);
         assert_eq!(it.tail_pool_bytes, TAIL_POOL_BYTES_MAX);
-        let (defaults, _) = BrokerConfig::parse(&[]).unwrap();
-        assert_eq!(it.journal_bytes, defaults.journal_bytes());
+        assert_eq!(
+            it.journal_bytes as u64,
+            BrokerConfig::default().journal_bytes()
+        );
     }
 }

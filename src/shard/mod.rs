@@ -25,7 +25,7 @@ pub mod api;
 mod applying;
 mod audit;
 mod balance;
-mod buffers;
+pub(crate) mod buffers;
 pub mod calls;
 mod census;
 pub(crate) mod certificates;

@@ -263,6 +263,9 @@ pub struct ShardMetrics {
     /// Small pieces for which no journal had room.
     #[doc(hidden)]
     pub journal_misses: Cell,
+    /// The memory of the requests in flight. Other shards read it, and the page does not show it.
+    #[doc(hidden)]
+    pub in_flight_bytes: Cell,
     pub disk_write_time: Histogram,
     pub disk_sync_time: Histogram,
     /// Reads that needed a file.

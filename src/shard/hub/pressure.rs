@@ -87,6 +87,10 @@ impl Pressure {
         self.in_flight_bytes.get() < self.in_flight_bytes_max / 2
     }
 
+    pub(crate) fn in_flight_bytes(&self) -> usize {
+        self.in_flight_bytes.get()
+    }
+
     pub(crate) fn take(&self, bytes: usize) {
         self.in_flight_bytes.set(self.in_flight_bytes.get() + bytes);
     }

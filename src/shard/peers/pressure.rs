@@ -35,6 +35,8 @@ impl Held {
         of_peer.set(of_peer.get() + bytes - self.bytes);
         self.hub.pressure.take(bytes);
         self.hub.pressure.give_back(self.bytes);
+        let of_shard = self.hub.pressure.in_flight_bytes();
+        self.hub.metrics.in_flight_bytes.set(of_shard as u64);
         self.bytes = bytes;
     }
 }

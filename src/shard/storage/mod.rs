@@ -36,7 +36,7 @@ use crate::io::chunk::ChunkPool;
 use crate::io::disk::DiskRing;
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::TaskBell;
-use crate::limits::DISK_RING_ENTRIES;
+use crate::limits::{DISK_RING_ENTRIES, JOURNAL_FILE_BYTES};
 use crate::shard::buffers::Buffers;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
@@ -76,6 +76,7 @@ impl Storage {
             .map(|it| journal::Journal::new(start, it));
         let journals: Vec<_> = journals.collect();
         let journal_files = journal::Journal::files_max(start) * journals.len();
+        let journal_bytes = journal_files as u64 * u64::from(JOURNAL_FILE_BYTES);
         let buffers = Buffers::of_shard(start.shards);
         Rc::new(Storage {
             metrics,
@@ -95,7 +96,7 @@ impl Storage {
             leaving: Default::default(),
             epoch_files: Default::default(),
             recovery_points: Default::default(),
-            unwritten: unwritten::Unwritten::new(buffers.unwritten_bytes),
+            unwritten: unwritten::Unwritten::new(buffers.abandoned_bytes, journal_bytes),
             acks: Default::default(),
             watchers: Default::default(),
             unfit: RefCell::default(),
@@ -144,7 +145,10 @@ impl Storage {
 
     /// True if too many bytes are only in memory. The partition's next batch then waits until more is written.
     pub fn is_behind(&self, hosted: &Hosted) -> bool {
-        self.unwritten.is_behind(hosted.unwritten_bytes.get())
+        let shards = self.metrics.of_all_shards();
+        let in_flight = || shards.iter().map(|it| it.in_flight_bytes.get()).sum();
+        self.unwritten
+            .is_behind(hosted.unwritten_bytes.get(), in_flight)
     }
 
     /// Returns a segment's file. If it is not open, a blocking thread opens it.

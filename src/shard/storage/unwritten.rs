@@ -2,16 +2,24 @@
 
 use std::cell::Cell;
 
-/// The bytes that are not written yet, of all partitions of a shard.
+use crate::limits::SHARD_UNWRITTEN_BYTES_MAX;
+
+/// The bytes that are not in their segments yet, of all partitions of a shard.
 pub(super) struct Unwritten {
     bytes: Cell<u64>,
-    bytes_max: u64,
+    /// If memory is short: the limit for the records that no other budget counts, because their clients have left.
+    abandoned_bytes_max: u64,
+    /// Records in the journals stay in memory for a minute, however quick the disk is.
+    journal_bytes: u64,
 }
 
 impl Unwritten {
-    pub(super) fn new(bytes_max: u64) -> Unwritten {
-        let bytes = Cell::default();
-        Unwritten { bytes, bytes_max }
+    pub(super) fn new(abandoned_bytes_max: u64, journal_bytes: u64) -> Unwritten {
+        Unwritten {
+            bytes: Cell::default(),
+            abandoned_bytes_max,
+            journal_bytes,
+        }
     }
 
     /// Updates the number of bytes that a partition has only in memory.
@@ -20,27 +28,50 @@ impl Unwritten {
         self.bytes.set(others + now);
     }
 
-    /// True if the disks are so far behind that a partition with `own_bytes` in memory must refuse batches.
-    pub(super) fn is_behind(&self, own_bytes: u64) -> bool {
+    /// True if the disks are so far behind that a partition with `own_bytes` in memory must refuse batches. `in_flight` counts
+    /// the requests of all shards, since any of them may have records here.
+    pub(super) fn is_behind(&self, own_bytes: u64, in_flight: impl FnOnce() -> u64) -> bool {
+        let exceeds = |bytes: u64, max: u64| bytes > 2 * max || (bytes > max && own_bytes > 0);
         let all = self.bytes.get();
-        all > 2 * self.bytes_max || (all > self.bytes_max && own_bytes > 0)
+        if all <= self.abandoned_bytes_max {
+            return false;
+        }
+        let abandoned = all.saturating_sub(self.journal_bytes + in_flight());
+        exceeds(all, SHARD_UNWRITTEN_BYTES_MAX) || exceeds(abandoned, self.abandoned_bytes_max)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::limits::SHARD_UNWRITTEN_BYTES_MAX;
 
     #[test]
     fn disks_that_are_far_behind_get_nothing_more() {
-        let unwritten = Unwritten::new(SHARD_UNWRITTEN_BYTES_MAX);
+        let unwritten = Unwritten::new(SHARD_UNWRITTEN_BYTES_MAX, 64 << 20);
+        let is_behind = |own_bytes| unwritten.is_behind(own_bytes, || 1 << 30);
         unwritten.count(0, SHARD_UNWRITTEN_BYTES_MAX + 1);
-        assert!(unwritten.is_behind(1) && !unwritten.is_behind(0));
+        assert!(is_behind(1) && !is_behind(0));
         unwritten.count(0, SHARD_UNWRITTEN_BYTES_MAX);
-        assert!(unwritten.is_behind(0));
+        assert!(is_behind(0));
         unwritten.count(SHARD_UNWRITTEN_BYTES_MAX, 0);
         unwritten.count(1, 0);
-        assert!(!unwritten.is_behind(1));
+        assert!(!is_behind(1));
+    }
+
+    #[test]
+    fn a_small_budget_counts_neither_the_journal_nor_the_records_of_clients_that_wait() {
+        // The bytes in memory and in flight; then if a busy partition refuses, and if all do.
+        for (all, in_flight, expected) in [
+            (110, 0, [false, false]),
+            (111, 0, [true, false]),
+            (121, 0, [true, true]),
+            (1110, 1000, [false, false]),
+            (1111, 1000, [true, false]),
+        ] {
+            let unwritten = Unwritten::new(10, 100);
+            unwritten.count(0, all);
+            let found = [1, 0].map(|own_bytes| unwritten.is_behind(own_bytes, || in_flight));
+            assert_eq!(found, expected, "{all} {in_flight}");
+        }
     }
 }

@@ -114,6 +114,7 @@ fn epoll_needs_neither_io_uring_nor_the_calls_of_new_kernels() {
     for options in [
         Options::default().refusing(&IO_URING, KILL),
         Options::default().refusing(&newer, libc::ENOSYS),
+        Options::default().refusing(&newer, libc::EPERM),
     ] {
         keeps_records(&mut Broker::start(with_io(options, "epoll")));
     }

@@ -3,37 +3,54 @@
 use std::fs;
 use std::process::Command;
 
+use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
+use kafka_protocol::records::Compression;
 use serde_json::{Value, json};
 
 use super::{keeps_records, skips};
-use crate::common::broker::ringlog_binary;
+use crate::common::broker::{ringlog_binary, send_signal};
 use crate::common::mount::may_mount;
 use crate::common::refusal::finish;
-use crate::common::wire::batch;
-use crate::common::{Broker, Options, proc};
+use crate::common::wire::{Heard, batch, compressed_batch, produce_request, produce_to_all};
+use crate::common::{Broker, Options, PATIENCE, proc};
 
 fn allowed_cores() -> Vec<usize> {
     ringlog::io::executor::allowed_cores().expect("the cores")
 }
 
-/// The script stands in for the control groups, in a mount namespace of its own.
+/// A starter that stands in for control groups of both versions, in a mount namespace of its own.
+fn within(quota: &str, memory: &str) -> Vec<String> {
+    let script = format!(
+        r#"mount -t tmpfs none /sys/fs/cgroup && (cd /sys/fs/cgroup && mkdir cpu memory &&
+        echo {quota} 100000 | tee cpu.max > cpu/cpu.max && echo {memory} | tee memory.max > memory/memory.max) && exec "$@""#
+    );
+    ["unshare", "--mount", "sh", "-c", &script, "sh"]
+        .map(str::to_owned)
+        .into()
+}
+
 #[test]
 fn the_number_of_shards_follows_the_control_group() {
     if !may_mount("the_number_of_shards_follows_the_control_group") || allowed_cores().len() < 2 {
         return;
     }
-    let script = r#"mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup && mkdir cpu memory &&
-        echo "$1 100000" | tee cpu.max > cpu/cpu.max && echo "$2" | tee memory.max > memory/memory.max &&
-        cd "$3" && exec "$4" check --json --listen=127.0.0.1:0 --admin=127.0.0.1:0"#;
     for (quota, memory, shards) in [
         ("50000", "max", 1),
         ("150000", "max", 2),
         ("max", "100000000", 1),
     ] {
         let home = tempfile::tempdir().expect("a temporary directory");
-        let mut command = Command::new("unshare");
-        command.args(["--mount", "sh", "-c", &script, "sh", quota, memory]);
-        let output = finish(command.arg(home.path()).arg(ringlog_binary()));
+        let mut command = Command::new("env");
+        command
+            .args(within(quota, memory))
+            .arg(ringlog_binary())
+            .current_dir(home.path());
+        let output = finish(command.args([
+            "check",
+            "--json",
+            "--listen=127.0.0.1:0",
+            "--admin=127.0.0.1:0",
+        ]));
         let report: Value =
             serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
         assert_eq!(
@@ -42,6 +59,67 @@ fn the_number_of_shards_follows_the_control_group() {
             "{quota} {memory}"
         );
     }
+}
+
+fn with_little_memory(test: &str) -> Option<Broker> {
+    let mut options = Options::default().one_shard();
+    options.starter = within("max", &(128 << 20).to_string());
+    (!skips(test) && may_mount(test)).then(|| Broker::start(options))
+}
+
+#[test]
+fn with_little_memory_clients_that_wait_for_their_answers_are_never_refused() {
+    let Some(broker) = with_little_memory(
+        "with_little_memory_clients_that_wait_for_their_answers_are_never_refused",
+    ) else {
+        return;
+    };
+    let all_pass = |answer: ProduceResponse| {
+        answer.responses[0]
+            .partition_responses
+            .iter()
+            .all(|it| it.error_code == 0)
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("t", 100, &[]);
+    // Small batches fill the journal, whose records stay in memory.
+    let request = produce_to_all("t", 100, -1, batch(&[&[7; 4000]]));
+    assert!((0..100).all(|_| all_pass(connection.call(7, &request))));
+    assert!(broker.metric("ringlog_journal_written_bytes_total") > 8 << 20);
+
+    // Each connection may send a small request, whatever the others have in flight.
+    let mut crowd = Vec::from_iter((0..600).map(|_| broker.connect()));
+    let request = produce_request("t", 0, -1, batch(&[&[7; 60_000]]));
+    send_signal(broker.pid(), "STOP");
+    crowd.iter_mut().for_each(|it| it.send(7, &request));
+    send_signal(broker.pid(), "CONT");
+    assert!(
+        crowd
+            .iter_mut()
+            .all(|it| all_pass(it.answer::<ProduceRequest>(7, PATIENCE)))
+    );
+}
+
+#[test]
+fn with_little_memory_no_single_request_may_fill_it() {
+    let Some(broker) = with_little_memory("with_little_memory_no_single_request_may_fill_it")
+    else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1, &[]);
+    let mut produce = |mib: usize| {
+        connection
+            .produce(
+                "t",
+                0,
+                compressed_batch(&[&vec![0; mib << 20]], Compression::Gzip),
+            )
+            .0
+    };
+    assert_eq!([produce(15), produce(17)], [0, 87]);
+    connection.send_raw(&(17_u32 << 20).to_be_bytes());
+    assert_eq!(connection.hear(PATIENCE), Heard::Closed);
 }
 
 #[test]
@@ -90,6 +168,34 @@ fn a_broker_at_rest_has_started_no_threads_for_clients() {
     broker.connect().create_topic("t", 2, &[]);
     broker.connect().produce("t", 0, batch(&[b"first"]));
     assert!((0..2).any(|it| proc::threads(broker.pid(), &format!("shard-{it}-io")) > 0));
+}
+
+#[test]
+fn further_threads_take_only_a_quarter_of_the_limit() {
+    if skips("further_threads_take_only_a_quarter_of_the_limit") {
+        return;
+    }
+    // The kernel does not hold root to this limit, and counts all processes of another user. So only root can try a low one.
+    if !may_mount("further_threads_take_only_a_quarter_of_the_limit") {
+        return;
+    }
+    let options = Options::default()
+        .one_shard()
+        .set("ringlog.io", "epoll")
+        .set("ringlog.journal.bytes", 0);
+    let broker = Broker::start(options.started_by(&["prlimit", "--nproc=12"]));
+    let mut connection = broker.connect();
+    connection.create_topic("t", 100, &[]);
+    for _ in 0..3 {
+        connection.call(7, &produce_to_all("t", 100, -1, batch(&[b"small"])));
+    }
+    let threads =
+        ["io", "write", "sync"].map(|it| proc::threads(broker.pid(), &format!("shard-0-{it}")));
+    let kinds = threads.iter().filter(|it| **it > 0).count();
+    assert!(
+        threads[1] > 0 && threads.iter().sum::<usize>() <= kinds + 3,
+        "{threads:?}"
+    );
 }
 
 #[test]

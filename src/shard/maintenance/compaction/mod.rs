@@ -27,7 +27,6 @@ use crate::limits::{
     COMPACTION_TURN_POLL_MS,
 };
 use crate::log::compaction::{Compacted, CompactionRules, Dirt, SwapStep, swap_steps};
-use crate::shard::buffers::Buffers;
 use crate::shard::hosted::Compaction;
 use crate::shard::hosted::Hosted;
 use crate::shard::maintenance::Maintenance;
@@ -260,12 +259,8 @@ impl Maintenance {
 
     fn pass(&self, hosted: &Hosted, dirt: Dirt) -> Pass {
         let state = hosted.state.borrow();
-        let config = self.hub.config();
-        let mut keys_bytes = usize::try_from(config.log_cleaner_dedupe_buffer_size).unwrap_or(0);
-        if !config.is_given("log.cleaner.dedupe.buffer.size") {
-            let shards = self.hub.metrics.of_all_shards().len();
-            keys_bytes = keys_bytes.min(Buffers::of_shard(shards).compaction_keys_bytes);
-        }
+        let keys_bytes =
+            usize::try_from(self.hub.config().log_cleaner_dedupe_buffer_size).unwrap_or(0);
         Pass::new(Task {
             directory: hosted.directory().to_owned(),
             config: state.log().config().clone(),

@@ -33,7 +33,6 @@ use crate::limits::{JOURNAL_ENTRY_BYTES_MAX, JOURNAL_FILE_BYTES};
 use crate::node::log_dirs::LogDir;
 use crate::partition::Partition;
 use crate::protocol::ErrorCode;
-use crate::shard::buffers::Buffers;
 use crate::shard::calls::condition::Condition;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
@@ -82,12 +81,7 @@ pub(crate) struct Journal {
 impl Journal {
     /// The number of files of each of a shard's journals. It is 0 if the settings or the limit of open files allow none.
     pub(super) fn files_max(start: &ShardStart) -> usize {
-        let settings = start.image.settings();
-        let bytes = if settings.is_given("ringlog.journal.bytes") {
-            settings.journal_bytes()
-        } else {
-            Buffers::of_shard(start.shards).journal_bytes
-        };
+        let bytes = start.image.settings().journal_bytes();
         let directories = start.log_dirs.iter().count();
         let wanted = bytes.div_ceil(JOURNAL_FILE_BYTES.into()) as usize / directories;
         // One file takes entries while the other has its checkpoint.
