@@ -6,7 +6,7 @@ use std::path::Path;
 use super::jaas::JaasFile;
 use super::logins::JAAS;
 use super::providers::{self, Need};
-use super::{Variables, find_stores, read_text, written};
+use super::{Variables, find_stores, read_text, tls_options, written};
 use crate::metadata::config::java::SystemProperties;
 use crate::metadata::config::librdkafka::{self, Named};
 use crate::metadata::config::provider::SYSTEM_AUTHORITIES;
@@ -28,13 +28,14 @@ pub fn read(file: &Path, variables: &Variables) -> Result<(PeerSecurity, Vec<Str
         true => Need::Value,
         false => Need::Nothing,
     };
-    let warnings = providers::resolve(&mut given, variables, need).map_err(|all| all.join("\n"))?;
+    let mut warnings =
+        providers::resolve(&mut given, variables, need).map_err(|all| all.join("\n"))?;
     find_stores(&mut given);
     let named = given.into_iter().map(|it| (it.name, it.value)).collect();
-    Ok((
-        security(named, &variables.java()).map_err(failed)?,
-        warnings,
-    ))
+    let java = variables.java();
+    let security = security(named, &java).map_err(failed)?;
+    warnings.extend(tls_options::of_client(&security, &java));
+    Ok((security, warnings))
 }
 
 fn security(mut named: Named, java: &SystemProperties) -> Result<PeerSecurity, String> {

@@ -5,11 +5,13 @@
 //! | the file of `--command-config` | [`client`] |
 //! | login modules from `KAFKA_OPTS` | [`logins`], [`jaas`] |
 //! | values from `config.providers` | [`providers`] |
+//! | Java's options for TLS | [`tls_options`] |
 
 pub mod client;
 mod jaas;
 mod logins;
 mod providers;
+mod tls_options;
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -147,6 +149,7 @@ pub fn parse(
     let parsed = BrokerConfig::parse(&pairs);
     let (config, warnings) = parsed.map_err(|all| Vec::from_iter(all.into_iter().map(told)))?;
     java.check_urls(&config).map_err(|why| vec![why])?;
+    notes.extend(tls_options::of_broker(&config, &java).map_err(|why| vec![why])?);
     notes.extend(kerberos_notes(&java));
     Ok(Parsed {
         config,

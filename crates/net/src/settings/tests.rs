@@ -294,3 +294,46 @@ fn a_directory_of_authorities_is_read_as_by_openssl() {
         .unwrap_err();
     assert!(error.contains("openssl rehash"), "{error}");
 }
+
+#[test]
+fn javas_options_for_tls_stop_the_start_or_are_warned_of() {
+    const TLS: &str =
+        "listeners=PLAINTEXT://:1,SSL://:2\nssl.keystore.location=k\nssl.keystore.password=p\n";
+    let with = |check: &str| {
+        let options = format!(
+            "-Dcom.sun.net.ssl.checkRevocation={check} -Djdk.tls.namedGroups=x -Djava.security.properties=f"
+        );
+        Host::with(
+            &[("client", "security.protocol=SSL")],
+            &[("KAFKA_OPTS", &options)],
+        )
+    };
+    let (asking, other) = (with("TRUE"), with("false"));
+    for more in [
+        "ssl.client.auth=required",
+        "ssl.client.auth=requested",
+        "inter.broker.listener.name=SSL\nprocess.roles=broker\ncontroller.quorum.voters=2@localhost:3\n\
+         listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL",
+    ] {
+        let text = format!("{TLS}{more}");
+        let why = asking.broker(&text).unwrap_err();
+        assert!(
+            why.starts_with("-Dcom.sun.net.ssl.checkRevocation in KAFKA_OPTS asks"),
+            "{why}"
+        );
+        assert_eq!(other.broker(&text).unwrap().1.lines().count(), 2);
+    }
+    let warnings = asking.broker(TLS).unwrap().1;
+    for name in ["jdk.tls.namedGroups", "java.security.properties"] {
+        assert!(
+            warnings.contains(&format!("-D{name} in KAFKA_OPTS has no effect")),
+            "{warnings}"
+        );
+    }
+    assert_eq!(asking.broker("").unwrap().1, "");
+    let (_, warnings) = client::read(&asking.0.path().join("client"), &asking.1).unwrap();
+    assert!(
+        warnings.len() == 3 && warnings[0].contains("revoked"),
+        "{warnings:?}"
+    );
+}

@@ -63,6 +63,11 @@ impl SystemProperties {
         self.0.get(name).map(|(value, _)| value.as_str())
     }
 
+    #[doc(hidden)]
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str)
+    }
+
     /// A property for a message, such as `-Da.b in KAFKA_OPTS`.
     pub fn place(&self, name: &str) -> String {
         let source = self.0.get(name).map_or("KAFKA_OPTS", |(_, source)| source);

@@ -1,0 +1,71 @@
+//! The options that tighten TLS in Kafka's JVM. Ringlog applies none of them, and says so.
+
+use crate::metadata::config::java::SystemProperties;
+use crate::metadata::config::provider::{Endpoint, Location};
+use crate::metadata::config::{BrokerConfig, ClientCertificates, PeerSecurity};
+
+const REVOCATION: &str = "com.sun.net.ssl.checkRevocation";
+
+/// How the names of the other options begin.
+const IDLE: [&str; 3] = ["java.security.properties", "jdk.certpath.", "jdk.tls."];
+
+/// The warnings for a broker. Fails if it would accept a revoked certificate that Kafka refuses.
+pub(super) fn of_broker(
+    config: &BrokerConfig,
+    java: &SystemProperties,
+) -> Result<Vec<String>, String> {
+    let listeners = config.listeners.iter();
+    let (mut serves, mut verifies) = (false, false);
+    for security in listeners.filter_map(|it| config.security(&it.name)) {
+        let tls = security.tls.as_ref();
+        let tokens = security.logins.as_ref().and_then(|it| it.tokens.as_ref());
+        serves |= tls.is_some();
+        verifies |= tls.is_some_and(|it| it.client_certificates != ClientCertificates::Ignored);
+        verifies |= tokens.is_some_and(|it| is_https(&it.keys.endpoint));
+    }
+    verifies |= has_tls(&config.peers().brokers) || has_tls(&config.peers().controllers);
+    match revocation(java) {
+        Some(why) if verifies => Err(why),
+        _ if serves || verifies => Ok(idle(java)),
+        _ => Ok(Vec::new()),
+    }
+}
+
+/// The warnings for a command.
+pub(super) fn of_client(security: &PeerSecurity, java: &SystemProperties) -> Vec<String> {
+    match has_tls(security) {
+        true => revocation(java).into_iter().chain(idle(java)).collect(),
+        false => Vec::new(),
+    }
+}
+
+fn has_tls(security: &PeerSecurity) -> bool {
+    security.tls.is_some() || security.grant.iter().any(|it| is_https(&it.endpoint))
+}
+
+fn is_https(endpoint: &Endpoint) -> bool {
+    matches!(&endpoint.location, Location::Web(url) if url.to_ascii_lowercase().starts_with("https:"))
+}
+
+fn revocation(java: &SystemProperties) -> Option<String> {
+    java.get(REVOCATION)?.eq_ignore_ascii_case("true").then(|| {
+        format!(
+            "{} asks to refuse revoked certificates, which Ringlog cannot do: deny their users with ACLs or replace their \
+             authority, and remove the option",
+            java.place(REVOCATION)
+        )
+    })
+}
+
+fn idle(java: &SystemProperties) -> Vec<String> {
+    let names = java
+        .names()
+        .filter(|name| IDLE.iter().any(|it| name.starts_with(it)));
+    let warning = |name| {
+        format!(
+            "{} has no effect on TLS: limit it with ssl.enabled.protocols and ssl.cipher.suites",
+            java.place(name)
+        )
+    };
+    names.map(warning).collect()
+}
