@@ -33,6 +33,9 @@ pub(crate) const KEYSTORE_KEYS_MAX: usize = 256;
 /// The levels of nested values in a keystore, which are read by recursion. Real ones have a dozen.
 pub(crate) const KEYSTORE_DEPTH_MAX: usize = 32;
 
+/// The comparisons of names with name constraints in one chain of certificates. Real chains need a few hundred.
+pub(crate) const NAME_COMPARISONS_MAX: usize = 50_000;
+
 /// The certificates up to which the chain of a key is completed from its keystore. Java takes no longer chain from a peer.
 pub(crate) const CHAIN_CERTIFICATES_MAX: usize = 10;
 

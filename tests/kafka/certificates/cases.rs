@@ -30,6 +30,8 @@ pub const PEERS: &[(&str, &str, Verdict)] = &[
     ("ed25519.pem", "ca.crt", Ringlog),
     ("rsa1024.p12", "ca.crt", OnlyKafka("its key is RSA with 1024 bits")),
     ("sha1.pem", "ca.crt", OnlyKafka("such as SHA-1")),
+    ("pss.pem", "ca.crt", Both),
+    ("pss-long.pem", "ca.crt", OnlyKafka("rsa_pss_saltlen:32")),
     ("k256.pem", "ca.crt", Neither("EC with the curve 1.3.132.0.10")),
     ("mixed.pem", "ca.crt", Neither("mixed.pem: the private key must belong to the first certificate")),
     // X.509 version 1.
@@ -60,6 +62,24 @@ pub const PEERS: &[(&str, &str, Verdict)] = &[
     ("long-id.pem", "ca.crt", Both),
     ("mail-only.pem", "ca.crt", Neither("is for another purpose")),
     ("critical.pem", "ca.crt", Neither("unsupported critical extension")),
+    ("self-critical.pem", "self-critical.crt", Both),
+    ("reversed.pem", "reversed.crt", OnlyKafka("2090-01-01T00:00:00Z to 2020-01-01T00:00:00Z")),
+    // The use of a peer's key.
+    ("signs.pem", "ca.crt", Both),
+    ("encrypts.pem", "ca.crt", Neither("issue it with keyUsage=digitalSignature")),
+    ("certifies.pem", "ca.crt", Neither("issue it with keyUsage=digitalSignature")),
+    ("ns-mail.pem", "ca.crt", Neither("issue it with nsCertType=")),
+    ("self-certifies.pem", "self-certifies.crt", Both),
+    // The extensions of intermediate authorities.
+    ("by-for-any.pem", "ca.crt", Both),
+    ("by-for-servers.pem", "ca.crt", Both),
+    ("by-with-policy.pem", "ca.crt", Both),
+    ("by-endless.pem", "ca.crt", Both),
+    ("by-our-unit.pem", "ca.crt", Both),
+    ("by-our-unit.pem", "our-unit.crt", Both),
+    ("by-other-unit.pem", "ca.crt", Neither("may not sign its names")),
+    ("by-other-unit.pem", "other-unit.crt", OnlyKafka("may not sign its names")),
+    ("by-not-our-unit.pem", "ca.crt", Neither("may not sign its names")),
     // Encrypted PEM.
     ("SHA1-3DES.pem;key=secret", "ca.crt", Both),
     ("SHA1-RC2-40.pem;key=secret", "ca.crt", Both),
@@ -79,6 +99,8 @@ pub const PEERS: &[(&str, &str, Verdict)] = &[
     ("java8.p12", "trust.jks;type=PKCS12", Both),
     ("des3.p12", "trust.jks;password=", Both),
     ("sha384.p12", "open-trust.p12;password=", Both),
+    ("sha512-224.p12", "ca.crt", Both),
+    ("sha512-256.p12", "ca.crt", Both),
     ("no-mac.p12", "ca.crt", Both),
     ("chain.p12", "ca.crt", Both),
     ("two-keys.p12", "ca.crt", Both),
@@ -99,6 +121,21 @@ pub const PEERS: &[(&str, &str, Verdict)] = &[
     ("trust.jks", "ca.crt", Neither("trust.jks: it has no private key")),
     ("cut.p12", "ca.crt", Neither("cut.p12: it is no complete PKCS12 store")),
     ("missing.jks", "ca.crt", Neither("missing.jks: No such file")),
+];
+
+/// The same for certificates that name no broker.
+#[rustfmt::skip]
+pub const CLIENTS: &[(&str, &str, Verdict)] = &[
+    ("inside.pem", "ca.crt", Both),
+    ("outside.pem", "ca.crt", Neither("may not sign its names")),
+    ("outside.pem", "bound.crt", Both),
+    ("renamed.pem", "ca.crt", Both),
+    ("person.pem", "ca.crt", Both),
+    ("near.pem", "ca.crt", Both),
+    ("far.pem", "ca.crt", Neither("may not sign its names")),
+    ("our-mail.pem", "ca.crt", Both),
+    ("other-mail.pem", "ca.crt", Neither("may not sign its names")),
+    ("uri.pem", "ca.crt", OnlyKafka("such as URIs")),
 ];
 
 /// A broker's keystore, its further settings, those of a client that trusts `ca.crt`, and whether the client connects to `localhost`.

@@ -3,7 +3,7 @@
 # NAME.key is a key, NAME.crt its certificate, and NAME.pem both with their chain. The password is "secret" unless a line names another.
 set -euo pipefail
 
-readonly HOSTS=subjectAltName=DNS:localhost,IP:127.0.0.1 AUTHORITY=basicConstraints=critical,CA:TRUE NO_VERSION_1=77
+readonly HOSTS=subjectAltName=DNS:localhost,IP:127.0.0.1 AUTHORITY=basicConstraints=critical,CA:TRUE
 
 key() { # NAME KIND
     case $2 in
@@ -13,7 +13,8 @@ key() { # NAME KIND
     esac > "$1.key"
 }
 
-# `openssl ca` takes any dates. Without extensions, it writes version 1 before OpenSSL 3.2.
+# `openssl ca` takes any dates. Without extensions, it writes version 1 before OpenSSL 3.2. Since then, only `req -x509v1` does.
+has_x509v1=$(openssl req -help 2>&1 | grep -c -e -x509v1 || true)
 cat > ca.cnf << END
 [ca]
 default_ca = all
@@ -27,7 +28,7 @@ policy = any
 END
 : > index
 
-# NAME KIND ISSUER EXTENSION...; the variables cn, digest and dates change the defaults.
+# NAME KIND ISSUER EXTENSION...; the variables cn, digest, dates and signing change the defaults.
 issue() {
     local name=$1 issuer=$3 options=(-cert "$3.crt" -keyfile "$3.key")
     key "$name" "$2"
@@ -35,9 +36,15 @@ issue() {
     [[ $issuer == self ]] && options=(-selfsign -keyfile "$name.key")
     [[ $# -gt 0 ]] && printf '%s\n' "$@" > extensions && options+=(-extfile extensions)
     openssl req -new -key "$name.key" -subj "/O=Tests/CN=${cn:-$name}" -out request
-    # shellcheck disable=SC2086 # The dates are several words.
-    openssl ca -batch -notext -preserveDN -config ca.cnf -md "${digest:-sha256}" ${dates:--days 2} "${options[@]}" \
-        -in request -out "$name.crt" 2> log || { cat log >&2 && false; }
+    # shellcheck disable=SC2086 # The dates and the options for signing are several words.
+    if [[ $# == 0 && $has_x509v1 != 0 && -z ${dates:-} ]]; then
+        options=(-CA "$issuer.crt" -CAkey "$issuer.key")
+        [[ $issuer == self ]] && options=(-key "$name.key")
+        openssl req -x509 -x509v1 -config ca.cnf "-${digest:-sha256}" -days 2 "${options[@]}" -in request -out "$name.crt"
+    else
+        openssl ca -batch -notext -preserveDN -config ca.cnf -md "${digest:-sha256}" ${dates:--days 2} ${signing:-} "${options[@]}" \
+            -in request -out "$name.crt"
+    fi 2> log || { cat log >&2 && false; }
     cp "$name.crt" "$name.chain"
     [[ $issuer == self ]] || cat "$issuer.chain" >> "$name.chain"
     cat "$name.key" "$name.chain" > "$name.pem"
@@ -58,7 +65,7 @@ issue by-ca521-sha256 P-256 ca521 $HOSTS
 
 export cn=localhost
 issue v1 RSA-2048 ca
-[[ $(openssl x509 -in v1.crt -noout -text) == *"Version: 1 "* ]] || exit $NO_VERSION_1
+[[ $(openssl x509 -in v1.crt -noout -text) == *"Version: 1 "* ]] || { echo "OpenSSL has not written version 1" >&2 && false; }
 issue v1-ec P-256 ca
 dates="-startdate 20200101000000Z -enddate 20210101000000Z" issue v1-expired P-256 ca
 dates="-startdate 20900101000000Z -enddate 20910101000000Z" issue v1-early P-256 ca
@@ -91,6 +98,38 @@ issue mail-only P-256 ca extendedKeyUsage=emailProtection $HOSTS
 issue policy P-256 ca certificatePolicies=critical,1.2.3.4 $HOSTS
 issue critical P-256 ca 1.2.3.4=critical,ASN1:NULL $HOSTS
 issue long-id P-256 ca 2.25.329800735698586629295641978511506172918=ASN1:NULL $HOSTS
+issue encrypts RSA-2048 ca keyUsage=critical,keyEncipherment,dataEncipherment $HOSTS
+issue certifies P-256 ca keyUsage=keyCertSign $HOSTS
+issue signs P-256 ca keyUsage=digitalSignature nsCertType=client,server $HOSTS
+issue ns-mail P-256 ca nsCertType=email $HOSTS
+issue self-certifies P-256 self $AUTHORITY keyUsage=keyCertSign $HOSTS
+issue self-critical P-256 self 1.2.3.4=critical,ASN1:NULL $HOSTS
+dates="-startdate 20900101000000Z -enddate 20200101000000Z" issue reversed P-256 self $HOSTS
+signing="-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:32" issue pss P-256 ca $HOSTS
+signing="-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:max" issue pss-long P-256 ca $HOSTS
+
+middle() { # NAME EXTENSION...
+    issue "$1" P-256 ca $AUTHORITY "${@:2}"
+    under "$1"
+}
+middle for-any extendedKeyUsage=anyExtendedKeyUsage
+middle for-servers extendedKeyUsage=serverAuth
+middle with-policy certificatePolicies=critical,1.2.3.4
+middle our-unit 'nameConstraints=critical,permitted;dirName:unit' '[unit]' O=TESTS
+middle other-unit 'nameConstraints=critical,permitted;dirName:unit' '[unit]' O=Others
+middle not-our-unit 'nameConstraints=critical,excluded;dirName:unit' '[unit]' O=tests
+middle network 'nameConstraints=critical,permitted;IP:10.0.0.0/255.0.0.0,permitted;email:example.org,permitted;URI:.example.org'
+issue endless P-256 ca $AUTHORITY,pathlen:2147483647
+under endless
+cn=admin.example.org issue inside P-256 bound
+cn=admin.notexample.org issue outside P-256 bound
+cn=admin.other.org issue renamed P-256 bound subjectAltName=DNS:example.org
+cn="Jo Doe" issue person P-256 bound
+cn=10.1.2.3 issue near P-256 network
+cn=11.1.2.3 issue far P-256 network
+cn=jo/emailAddress=jo@other.org issue other-mail P-256 network
+issue our-mail P-256 network subjectAltName=email:jo@example.org
+issue uri P-256 network subjectAltName=URI:spiffe://a.example.org/jo
 
 encrypt() { # FILE OPTION...
     openssl pkcs8 -topk8 -provider legacy -provider default -in rsa.key -passout pass:secret "${@:2}" | cat - rsa.chain > "$1"
@@ -112,6 +151,8 @@ pack openssl3.p12 rsa
 pack openssl1.p12 v1 -legacy
 pack des3.p12 ec -keypbe PBE-SHA1-3DES -certpbe PBE-SHA1-3DES -macalg sha1
 pack sha384.p12 ec -keypbe aes-128-cbc -certpbe aes-256-cbc -macalg sha384
+pack sha512-224.p12 ec -macalg sha512-224
+pack sha512-256.p12 ec -macalg sha512-256
 pack no-mac.p12 ec -nomac
 pack chain.p12 by-middle -legacy
 pack p521.p12 p521

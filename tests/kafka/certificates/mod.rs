@@ -19,12 +19,9 @@ use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
 use crate::common::broker::{Kind, ringlog_binary};
 use crate::common::{Broker, Options, PATIENCE, deps, kafka};
-use cases::{PEERS, SETTINGS, Verdict};
+use cases::{CLIENTS, PEERS, SETTINGS, Verdict};
 
 const VERSIONS: [&str; 2] = ["enabled.protocols=TLSv1.2", "enabled.protocols=TLSv1.3"];
-
-/// An exit code of `make.sh`.
-const NO_VERSION_1: i32 = 77;
 
 type Settings = Vec<(String, String)>;
 
@@ -45,9 +42,6 @@ fn certificates_and_settings_work_as_with_kafka() {
         .current_dir(&home)
         .output()
         .expect("bash");
-    if made.status.code() == Some(NO_VERSION_1) {
-        return deps::skip(TEST, "OpenSSL before 3.2, which writes X.509 version 1");
-    }
     assert!(
         made.status.success(),
         "{}",
@@ -95,6 +89,18 @@ fn certificates_and_settings_work_as_with_kafka() {
                 );
             }
         }
+    }
+    for &(keystore, truststore, verdict) in CLIENTS {
+        check(
+            format!("the client {keystore} and {truststore}"),
+            &[
+                keys("ec.pem"),
+                trust(truststore),
+                ssl("client.auth=required"),
+            ],
+            &[keys(keystore), trust("ca.crt")],
+            verdict,
+        );
     }
     for &(keystore, server, client, verdict) in SETTINGS {
         let case = format!("{keystore} with {server}, and a client with {client}");

@@ -31,3 +31,11 @@ pub fn is_authority(certificate: &[u8]) -> bool {
     constraints.is_some_and(|it| it.is_authority == Some(true))
         && usage.is_none_or(|usage| usage.is_ok_and(|it| it.key_cert_sign()))
 }
+
+/// True if these basic constraints allow a depth above 255, which no chain has, and webpki cannot read.
+pub(super) fn has_endless_depth(constraints: &[u8]) -> bool {
+    let depth = BasicConstraints::from_der(constraints)
+        .ok()
+        .and_then(|it| it.depth_max);
+    depth.is_some_and(|it| it.as_bytes().len() > 1)
+}

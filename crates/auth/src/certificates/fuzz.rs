@@ -3,8 +3,9 @@
 use std::sync::LazyLock;
 
 use super::passwords::{Budget, Passwords};
+use super::restated::Restated;
 use super::x509::Certificate;
-use super::{Rules, alternative_names, ber, contents, is_authority, leaf, subject};
+use super::{Rules, alternative_names, ber, constraints, contents, is_authority, leaf, subject};
 
 static RULES: LazyLock<Rules> = LazyLock::new(|| {
     let rules = "RULE:^CN=(.*?),OU=(.*?),.*$/$1@$2/L,RULE:^O=(.*)$/$1/U,DEFAULT";
@@ -19,11 +20,17 @@ pub fn fuzz_certificate(bytes: &[u8]) {
         assert!(RULES.user(&subject).is_some(), "the last rule fits all");
     }
     leaf::names_host(bytes, "broker.example.org");
+    leaf::missing_usage(bytes, leaf::Role::Client);
+    constraints::allow(&[bytes; 3]);
     let Some(original) = Certificate::parse(bytes) else {
         return;
     };
     let _ = (original.names(), original.dates(), original.key_kind());
-    if let Some(restated) = leaf::restate(bytes, Some("broker.example.org")) {
+    let peer = Restated::peer(bytes, Some("broker.example.org"));
+    for restated in [peer, Restated::bare(bytes), Restated::signer(bytes)]
+        .into_iter()
+        .flatten()
+    {
         let new = Certificate::parse(&restated.certificate).expect("a certificate");
         assert_eq!(
             (new.subject(), new.issuer()),

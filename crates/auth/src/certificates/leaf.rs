@@ -1,85 +1,35 @@
 //! The certificate of a peer itself, of which Java accepts more than browsers do.
 
-use der::asn1::{AnyRef, ObjectIdentifier, OctetStringRef};
-use der::oid::db::rfc5280::{
-    ANY_EXTENDED_KEY_USAGE, ID_CE_BASIC_CONSTRAINTS, ID_CE_CERTIFICATE_POLICIES,
-    ID_CE_EXT_KEY_USAGE, ID_CE_SUBJECT_ALT_NAME,
-};
-use der::{Encode, Tag, TagNumber};
-use x509_cert::Version;
-use x509_cert::ext::pkix::{ExtendedKeyUsage, KeyUsage};
+use der::Decode;
+use der::asn1::{BitStringRef, ObjectIdentifier};
+use der::oid::db::rfc5280::ID_CE_KEY_USAGE;
 
-use super::subject::{alternative_names, common_name};
-use super::x509::{Certificate, Extension, inside, values};
+use super::subject::{DNS_NAME, IP_ADDRESS, alternative_names, common_name};
+use super::x509::Certificate;
 
-/// The tags of alternative names.
-const DNS_NAME: u8 = 0x82;
-const IP_ADDRESS: u8 = 0x87;
+/// The extension `nsCertType`.
+const NETSCAPE_TYPE: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.113730.1.1");
 
-const SUBJECT_ALT_NAME: &ObjectIdentifier = &ID_CE_SUBJECT_ALT_NAME;
-
-/// A certificate with the meaning that it has for Java, in a form that a verifier for browsers takes.
-pub struct Restated<'a> {
-    /// It has the signature of the original.
-    pub certificate: Vec<u8>,
-    /// The part of it that the signature seems to cover.
-    pub stated: Vec<u8>,
-    /// The part of the original that the signature does cover.
-    pub signed: &'a [u8],
+/// The side of a peer in a handshake.
+#[derive(Clone, Copy)]
+pub enum Role {
+    Client,
+    Server,
 }
 
-/// Writes a certificate again: as version 3, and without the extensions that Java passes over in that of a peer.
-///
-/// `host` is a name that the certificate is taken for, perhaps by its common name. It becomes an alternative name, so the name
-/// constraints of authorities apply to it.
-pub fn restate<'a>(original: &'a [u8], host: Option<&str>) -> Option<Restated<'a>> {
-    let certificate = Certificate::parse(original)?;
-    let usage = certificate.extension::<KeyUsage>();
-    let may_shake_hands = usage.is_none_or(|it| it.is_ok_and(|it| it.digital_signature()));
-    let purposes = certificate
-        .extension::<ExtendedKeyUsage>()
-        .and_then(Result::ok);
-    let has_any_purpose = purposes.is_some_and(|it| it.0.contains(&ANY_EXTENDED_KEY_USAGE));
-    let names = match host {
-        Some(host) => Some(with_host(&certificate, host).ok()?),
-        None => None,
+/// What a certificate lacks for this role, as OpenSSL names it. One without such an extension lacks nothing.
+pub fn missing_usage(certificate: &[u8], role: Role) -> Option<&'static str> {
+    let certificate = Certificate::parse(certificate)?;
+    let of_role = match role {
+        Role::Client => (NETSCAPE_TYPE, 0, "nsCertType=client"),
+        Role::Server => (NETSCAPE_TYPE, 1, "nsCertType=server"),
     };
-
-    let mut restated = certificate.clone();
-    let mut extensions = restated.signed.extensions.take().unwrap_or_default();
-    extensions.retain(|it| {
-        !(it.is(ID_CE_CERTIFICATE_POLICIES)
-            || it.is(ID_CE_BASIC_CONSTRAINTS) && may_shake_hands
-            || it.is(ID_CE_EXT_KEY_USAGE) && has_any_purpose
-            || it.is(ID_CE_SUBJECT_ALT_NAME) && names.is_some())
-    });
-    if let Some(names) = &names {
-        extensions.push(Extension {
-            id: SUBJECT_ALT_NAME.into(),
-            is_critical: None,
-            value: OctetStringRef::new(names).ok()?,
-        });
-    }
-    restated.signed.version = Some(Version::V3);
-    (restated.signed.issuer_id, restated.signed.subject_id) = (None, None);
-    restated.signed.extensions = (!extensions.is_empty()).then_some(extensions);
-    Some(Restated {
-        certificate: restated.to_der().ok()?,
-        stated: restated.signed.to_der().ok()?,
-        signed: values(inside(original)?).next()?,
+    let needed = [(ID_CE_KEY_USAGE, 0, "keyUsage=digitalSignature"), of_role];
+    needed.into_iter().find_map(|(id, bit, name)| {
+        let flags = BitStringRef::from_der(certificate.encoded_extension(id)?);
+        let is_set = flags.is_ok_and(|it| it.bits().nth(bit) == Some(true));
+        (!is_set).then_some(name)
     })
-}
-
-/// The encoded alternative names of a certificate, and one more.
-fn with_host(certificate: &Certificate<'_>, host: &str) -> der::Result<Vec<u8>> {
-    let tag = Tag::ContextSpecific {
-        constructed: false,
-        number: TagNumber(2),
-    };
-    let old = certificate.encoded_extension(ID_CE_SUBJECT_ALT_NAME);
-    let new = AnyRef::new(tag, host.as_bytes())?.to_der()?;
-    let all = [old.and_then(inside).unwrap_or_default(), &new].concat();
-    AnyRef::new(Tag::Sequence, &all)?.to_der()
 }
 
 /// The patterns of the hosts that a certificate is for. As in Java, the common name counts if no alternative name is a host.

@@ -5,11 +5,13 @@
 //! | the formats of stores | [`pem`], [`pkcs12`], [`jks`] |
 //! | how passwords protect them | [`passwords`], [`pbe`] |
 //! | the fields of a certificate | [`x509`] |
-//! | who may sign, and what Java accepts of a peer | [`authority`], [`leaf`] |
+//! | who may sign, and what Java accepts of a peer | [`authority`], [`constraints`], [`leaf`], [`restated`] |
 //! | the user of a certificate | [`subject`](mod@subject), [`rules`] |
 
 mod authority;
 mod ber;
+#[doc(hidden)]
+pub mod constraints;
 mod ec;
 pub mod fuzz;
 mod java_objects;
@@ -21,6 +23,8 @@ mod passwords;
 mod pbe;
 mod pem;
 mod pkcs12;
+#[doc(hidden)]
+pub mod restated;
 mod rules;
 mod store;
 mod subject;

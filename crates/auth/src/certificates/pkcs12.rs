@@ -15,7 +15,7 @@ use pkcs12::{
     SafeBag,
 };
 use sha1::Sha1;
-use sha2::{Digest, Sha224, Sha256, Sha384, Sha512};
+use sha2::{Digest, Sha224, Sha256, Sha384, Sha512, Sha512_224, Sha512_256};
 
 use super::key::{KeyFormat, PrivateKey};
 use super::passwords::{Passwords, readings};
@@ -27,6 +27,9 @@ use super::{ber, pbe};
 const LOCAL_ID: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.9.21");
 /// The attribute with which Java marks the entry of a trusted certificate.
 const TRUSTED: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.113894.746875.1.1");
+
+const ID_SHA_512_224: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.101.3.4.2.5");
+const ID_SHA_512_256: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.101.3.4.2.6");
 
 const MALFORMED: &str = "it is no complete PKCS12 store: copy it again, as a binary file";
 
@@ -128,6 +131,8 @@ fn check(mac: &MacData, contents: &[u8], passwords: &mut Passwords<'_>) -> Resul
         ID_SHA_256 => fits::<Sha256>,
         ID_SHA_384 => fits::<Sha384>,
         ID_SHA_512 => fits::<Sha512>,
+        ID_SHA_512_224 => fits::<Sha512_224>,
+        ID_SHA_512_256 => fits::<Sha512_256>,
         other => {
             return Err(format!(
                 "its checksum has the algorithm {other}, which Ringlog lacks: write it again with the defaults of keytool or openssl"

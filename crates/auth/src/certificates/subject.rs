@@ -1,12 +1,19 @@
 //! The name in a certificate, written as Java does (RFC 2253), because access control lists contain it.
 
 use der::asn1::{Any, ObjectIdentifier};
+use der::oid::db::rfc3280::EMAIL_ADDRESS;
 use der::oid::db::rfc4519::{C, CN, DC, L, O, OU, ST, STREET, UID};
 use der::oid::db::rfc5280::ID_CE_SUBJECT_ALT_NAME;
 use der::{Decode, Encode, Tag, Tagged};
 use x509_cert::attr::AttributeTypeAndValue;
 
 use super::x509::{Certificate, all_values, inside, values};
+
+/// The tags of alternative names.
+pub(super) const MAIL_ADDRESS: u8 = 0x81;
+pub(super) const DNS_NAME: u8 = 0x82;
+pub(super) const DIRECTORY_NAME: u8 = 0xa4;
+pub(super) const IP_ADDRESS: u8 = 0x87;
 
 /// The keywords of RFC 2253.
 const KEYWORDS: [(ObjectIdentifier, &str); 9] = [
@@ -47,6 +54,34 @@ impl Certificate<'_> {
 pub(super) fn common_name(certificate: &[u8]) -> Option<String> {
     let parts = parts(Certificate::parse(certificate)?.subject())?;
     text(&parts.iter().flatten().rfind(|it| it.oid == CN)?.value)
+}
+
+/// The attributes `emailAddress` of a name.
+pub(super) fn mail_addresses(name: &[u8]) -> Option<Vec<String>> {
+    let all = parts(name)?.into_iter().flatten();
+    all.filter(|it| it.oid == EMAIL_ADDRESS)
+        .map(|it| text(&it.value))
+        .collect()
+}
+
+/// The parts of a name, in a form in which case, runs of blanks and the type of a string make no difference.
+pub(super) fn comparable_parts(name: &[u8]) -> Option<Vec<Vec<String>>> {
+    let attribute = |AttributeTypeAndValue { oid, value }: &AttributeTypeAndValue| match text(value)
+    {
+        Some(text) => format!(
+            "{oid}={}",
+            Vec::from_iter(text.split_whitespace())
+                .join(" ")
+                .to_lowercase()
+        ),
+        None => format!("{oid}#{}", hex(value.value())),
+    };
+    let part = |attributes: &Vec<AttributeTypeAndValue>| {
+        let mut all: Vec<String> = attributes.iter().map(attribute).collect();
+        all.sort();
+        all
+    };
+    Some(parts(name)?.iter().map(part).collect())
 }
 
 fn shown_name(name: &[u8]) -> Option<String> {

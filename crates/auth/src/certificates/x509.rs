@@ -1,7 +1,7 @@
 //! The fields of a certificate (RFC 5280).
 //!
 //! They stay encoded until someone asks. So a flaw in one that nobody needs does no harm, and a certificate that is
-//! [written again](super::leaf) keeps the bytes of its names. `x509_cert::Certificate` allows neither.
+//! [written again](super::restated) keeps the bytes of its names. `x509_cert::Certificate` allows neither.
 
 use der::asn1::{AnyRef, BitStringRef, ObjectIdentifier, OctetStringRef, UintRef};
 use der::oid::AssociatedOid;

@@ -12,6 +12,9 @@ use crate::certificates::x509::Certificate;
 use crate::io::tls::faults::words;
 use crate::limits::DENIED_NAME_CHARS_MAX;
 
+/// How the encoded algorithm RSASSA-PSS begins. Its parameters follow.
+const PSS: &[u8] = b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x0a";
+
 pub(super) enum Cause<'a> {
     /// No path leads to an authority in the truststore with this name.
     Unknown {
@@ -22,6 +25,8 @@ pub(super) enum Cause<'a> {
         signer: String,
     },
     Chain(webpki::Error),
+    /// It lacks this flag.
+    Usage(&'static str),
     Host(&'a str),
     /// The signature of the handshake is wrong.
     Proof,
@@ -55,6 +60,7 @@ fn reason(der: &[u8], certificate: &Certificate<'_>, cause: Cause<'_>) -> String
             "{} has signed it, but is no authority: issue that one again with basicConstraints=CA:TRUE and keyUsage=keyCertSign",
             short(&signer)
         ),
+        Cause::Usage(flag) => format!("its key is for another use: issue it with {flag}"),
         Cause::Host(host) => {
             let addresses = addresses(der).into_iter().filter_map(address);
             let names: Vec<String> = hosts(der).into_iter().chain(addresses).collect();
@@ -86,19 +92,27 @@ fn of_chain(certificate: &Certificate<'_>, why: webpki::Error) -> String {
             )
         }
         RequiredEkuNotFoundContext(_) | EmptyEkuExtension => {
-            "it or one of its signers is for another purpose: issue it with extendedKeyUsage=serverAuth,clientAuth".to_owned()
+            "it is for another purpose: issue it with extendedKeyUsage=serverAuth,clientAuth".to_owned()
         }
-        CaUsedAsEndEntity => "its key may only sign certificates: issue another one for the peer".to_owned(),
         InvalidSignatureForPublicKey => {
             "a signature in its chain is wrong: check that the truststore has the authority's current certificate, and that \
              keys of RSA have at least 2048 bits"
+                .to_owned()
+        }
+        UnsupportedSignatureAlgorithmContext(it) if it.signature_algorithm_id.starts_with(PSS) => {
+            "a signature in its chain has parameters of PSS that Ringlog lacks: sign with SHA-256 and -sigopt \
+             rsa_pss_saltlen:32, or without PSS"
                 .to_owned()
         }
         UnsupportedSignatureAlgorithmContext(_) | UnsupportedSignatureAlgorithmForPublicKeyContext(_) => format!(
             "a signature in its chain has an algorithm that Ringlog lacks, such as SHA-1: sign with SHA-256 or SHA-384, and \
              a key of {KINDS_OF_KEYS}"
         ),
-        NameConstraintViolation => "its authority may not sign its names: issue it with other names".to_owned(),
+        NameConstraintViolation => {
+            "its authority may not sign its names, or has constraints on a kind that Ringlog cannot compare, such as URIs: \
+             issue it with another subject or other alternative names"
+                .to_owned()
+        }
         other => format!("its chain has the flaw \"{}\": issue it again", words(&other)),
     }
 }

@@ -1,10 +1,11 @@
 //! Decides whom a truststore lets in, by Java's rules: the owner of each certificate in it, and everyone whom one of its
 //! authorities has signed. rustls alone would take every certificate for an authority.
 //!
-//! webpki verifies the chains. It gets the peer's own certificate [as Java understands it](restate).
+//! webpki verifies the chains. It gets the certificates [as Java understands them](Restated).
 
 use std::collections::HashSet;
 use std::net::IpAddr;
+use std::ptr;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{verify_tls12_signature, verify_tls13_signature};
@@ -14,14 +15,15 @@ use rustls::pki_types::{
 };
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
-use webpki::{EndEntityCert, KeyUsage, anchor_from_trusted_cert};
+use webpki::{EndEntityCert, KeyUsage, VerifiedPath, anchor_from_trusted_cert};
 
 use super::refusal::{Cause, refusal};
 use super::secp521r1::verifiers;
 use super::stores::Trusted;
-use crate::certificates::is_authority;
-use crate::certificates::leaf::{Restated, addresses, names_host, restate};
+use crate::certificates::leaf::{Role, addresses, missing_usage, names_host};
+use crate::certificates::restated::Restated;
 use crate::certificates::x509::Certificate;
+use crate::certificates::{constraints, is_authority};
 use crate::limits::TRUSTED_SUBJECTS_BYTES_MAX;
 
 /// The certificates of a truststore.
@@ -34,18 +36,23 @@ pub(super) struct Trust {
     subjects: Vec<DistinguishedName>,
     /// Those that may sign.
     authorities: Vec<TrustAnchor<'static>>,
+    /// The certificate of each authority.
+    originals: Vec<Vec<u8>>,
 }
 
 impl Trust {
     pub(super) fn new(Trusted { name, entries }: Trusted) -> Result<Trust, String> {
-        let (mut subjects, mut authorities) = (Vec::new(), Vec::new());
+        let (mut subjects, mut authorities, mut originals) = (Vec::new(), Vec::new(), Vec::new());
         for (number, entry) in (1..).zip(&entries) {
-            let der = CertificateDer::from(&entry[..]);
+            let restated = Restated::signer(entry);
+            let der =
+                CertificateDer::from(&restated.as_ref().map_or(entry, |it| &it.certificate)[..]);
             let anchor = anchor_from_trusted_cert(&der)
                 .map_err(|_| format!("{name}: its certificate number {number} is malformed: remove it, or copy it again"))?;
             subjects.push(DistinguishedName::in_sequence(&anchor.subject));
             if is_authority(entry) {
                 authorities.push(anchor.to_owned());
+                originals.push(entry.clone());
             }
         }
         if subjects
@@ -61,6 +68,7 @@ impl Trust {
             entries: entries.into_iter().collect(),
             subjects,
             authorities,
+            originals,
         })
     }
 
@@ -69,54 +77,82 @@ impl Trust {
         &self,
         certificate: &[u8],
         signers: &[CertificateDer<'_>],
-        (usage, host): (KeyUsage, Option<&str>),
+        (role, host): (Role, Option<&str>),
         now: UnixTime,
     ) -> Result<(), Error> {
         use webpki::Error::*;
         let refuse = |cause| refusal(certificate, cause);
-        let restated = restate(certificate, host).ok_or_else(|| refuse(Cause::Chain(BadDer)))?;
-        let der = CertificateDer::from(&restated.certificate[..]);
-        let parsed = EndEntityCert::try_from(&der).map_err(|why| refuse(Cause::Chain(why)))?;
-        if self.entries.contains(certificate) {
+        let usage = match role {
+            Role::Client => KeyUsage::client_auth(),
+            Role::Server => KeyUsage::server_auth(),
+        };
+        let is_entry = self.entries.contains(certificate);
+        let own = match is_entry {
+            true => Restated::bare(certificate),
+            false => Restated::peer(certificate, host),
+        };
+        let chain = with_signers(own.ok_or_else(|| refuse(Cause::Chain(BadDer)))?, signers);
+        let ders: Vec<_> = chain
+            .iter()
+            .map(|it| CertificateDer::from(&it.certificate[..]))
+            .collect();
+        let parsed = EndEntityCert::try_from(&ders[0]).map_err(|why| refuse(Cause::Chain(why)))?;
+        if is_entry {
             // The dates come first in the search for a chain.
             return match parsed.verify_for_usage(&[], &[], &[], now, usage, None, None) {
-                Err(why @ (CertExpired { .. } | CertNotValidYet { .. })) => {
+                Err(why @ (CertExpired { .. } | CertNotValidYet { .. } | InvalidCertValidity)) => {
                     Err(refuse(Cause::Chain(why)))
                 }
                 _ => Ok(()),
             };
         }
-        // webpki does not look at the key usage of signers.
-        let able: Vec<_> = signers
-            .iter()
-            .filter(|it| is_authority(it))
-            .cloned()
-            .collect();
         let originals: Vec<_> = verifiers()
             .all
             .iter()
-            .map(|it| OfOriginal(*it, &restated))
+            .map(|it| OfOriginal(*it, &chain))
             .collect();
         let algorithms: Vec<_> = originals
             .iter()
             .map(|it| it as &dyn SignatureVerificationAlgorithm)
             .collect();
+        let check_names = |path: &VerifiedPath<'_>| match self.original_path(path, &chain) {
+            Some(path) if constraints::allow(&path) => Ok(()),
+            _ => Err(NameConstraintViolation),
+        };
         match parsed.verify_for_usage(
             &algorithms,
             &self.authorities,
-            &able,
+            &ders[1..],
             now,
             usage,
             None,
-            None,
+            Some(&check_names),
         ) {
-            Ok(_) => Ok(()),
-            // A root of version 1 in the peer's chain is of no use unless the truststore has it.
-            Err(UnknownIssuer | UnsupportedCertVersion) => {
-                Err(refuse(self.missing_link(certificate, signers)))
+            Ok(_) => {
+                missing_usage(certificate, role).map_or(Ok(()), |it| Err(refuse(Cause::Usage(it))))
             }
+            Err(UnknownIssuer) => Err(refuse(self.missing_link(certificate, signers))),
             Err(why) => Err(refuse(Cause::Chain(why))),
         }
+    }
+
+    /// The certificates of a path as their issuers wrote them, from the peer to the authority.
+    fn original_path<'a>(
+        &'a self,
+        path: &VerifiedPath<'_>,
+        chain: &[Restated<'a>],
+    ) -> Option<Vec<&'a [u8]>> {
+        let mut originals = vec![chain.first()?.original];
+        for signer in path.intermediate_certificates() {
+            let der = signer.der();
+            originals.push(chain.iter().find(|it| it.certificate == der[..])?.original);
+        }
+        let at = self
+            .authorities
+            .iter()
+            .position(|it| ptr::addr_eq(it, path.anchor()))?;
+        originals.push(&self.originals[at]);
+        Some(originals)
     }
 
     /// The reason why no path leads to an authority.
@@ -142,10 +178,20 @@ impl Trust {
     }
 }
 
-/// Verifies the signature of a restated certificate over the bytes that its issuer has signed, and all others as they are.
+/// A peer's certificate, and then those of its chain that may sign. webpki does not look at their key usage.
+fn with_signers<'a>(own: Restated<'a>, signers: &'a [CertificateDer<'_>]) -> Vec<Restated<'a>> {
+    let able = signers.iter().filter_map(|it| Restated::signer(it));
+    let mut chain: Vec<_> = [own].into_iter().chain(able).collect();
+    // Each statement must stand for one original. Otherwise, a copy without constraints could borrow the signature of the real one.
+    let mut seen = HashSet::new();
+    chain.retain(|it| seen.insert(it.stated.clone()));
+    chain
+}
+
+/// Verifies the signature of a restated certificate over the bytes that its issuer has signed.
 struct OfOriginal<'a>(
     &'static dyn SignatureVerificationAlgorithm,
-    &'a Restated<'a>,
+    &'a [Restated<'a>],
 );
 
 impl std::fmt::Debug for OfOriginal<'_> {
@@ -161,13 +207,9 @@ impl SignatureVerificationAlgorithm for OfOriginal<'_> {
         message: &[u8],
         signature: &[u8],
     ) -> Result<(), InvalidSignature> {
-        let OfOriginal(algorithm, restated) = self;
-        let signed = if message == restated.stated {
-            restated.signed
-        } else {
-            message
-        };
-        algorithm.verify_signature(key, signed, signature)
+        let OfOriginal(algorithm, chain) = self;
+        let restated = chain.iter().find(|it| it.stated == message);
+        algorithm.verify_signature(key, restated.ok_or(InvalidSignature)?.signed, signature)
     }
 
     fn public_key_alg_id(&self) -> AlgorithmIdentifier {
@@ -185,7 +227,7 @@ fn prove(
     verify: impl FnOnce(&CertificateDer<'_>) -> Result<HandshakeSignatureValid, Error>,
 ) -> Result<HandshakeSignatureValid, Error> {
     let unproven = || refusal(certificate, Cause::Proof);
-    let restated = restate(certificate, None).ok_or_else(unproven)?;
+    let restated = Restated::bare(certificate).ok_or_else(unproven)?;
     verify(&restated.certificate.into()).map_err(|why| match why {
         Error::InvalidCertificate(_) => unproven(),
         other => other,
@@ -246,7 +288,7 @@ impl ClientCertVerifier for Clients {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         self.trust
-            .check(certificate, signers, (KeyUsage::client_auth(), None), now)?;
+            .check(certificate, signers, (Role::Client, None), now)?;
         Ok(ClientCertVerified::assertion())
     }
 
@@ -291,7 +333,7 @@ impl ServerCertVerifier for Servers {
         };
         let name = name.filter(|_| self.checks_host && is_named);
         self.trust
-            .check(certificate, signers, (KeyUsage::server_auth(), name), now)?;
+            .check(certificate, signers, (Role::Server, name), now)?;
         if self.checks_host && !is_named {
             return Err(refusal(certificate, Cause::Host(&host)));
         }
