@@ -27,9 +27,11 @@ fn each_form_of_a_file_gives_the_same_records() {
     };
     let windows = "\u{feff}a:Zoë\r\n\r\na:José\r\n";
     let utf16: Vec<u8> = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    for bytes in [windows.as_bytes(), &utf16, "a:Zoë\ra:José".as_bytes()] {
+    for bytes in [windows.as_bytes(), &utf16] {
         assert_eq!(produce(bytes, "names -K :"), "0");
     }
+    let told = produce("a:Zoë\ra:José".as_bytes(), "names -K :");
+    assert!(told.contains("--encoding bytes keeps") && told.ends_with('0'));
     let latin1 = b"a:Zo\xeb\na:Jos\xe9\n";
     let told = produce(latin1, "names -K :");
     assert!(told.contains("line 1: byte 5 is not UTF-8"), "{told}");
@@ -46,7 +48,12 @@ fn each_form_of_a_file_gives_the_same_records() {
 
 #[test]
 fn the_json_of_consume_goes_back_in_whole() {
-    let broker = with_topics(&["from -p 3", "to -p 3", "narrow -p 1"]);
+    let broker = with_topics(&[
+        "from -p 3",
+        "to -p 3",
+        "narrow -p 1",
+        "strict message.timestamp.before.max.ms=60000",
+    ]);
     let value = r#"{"total": 10.10,"id":98765432109876543210987}"#;
     let lines = format!(
         r#"{{"key":"k","value":{value},"partition":1,"time":"2020-02-29T10:20:30.456Z"}}
@@ -54,7 +61,7 @@ fn the_json_of_consume_goes_back_in_whole() {
 {{"key":{{"base64":"/w=="}},"value":null,"partition":1,"headers":[[{{"base64":"/g=="}},"a"],["b",null]]}}
 "#
     );
-    let told = run(&broker, "produce from --json", &lines);
+    let told = run(&broker, "produce from --json --keep partition,time", &lines);
     assert!(told.contains("older than the topic's retention of 7 d"));
     let consume = |topic: &str| {
         let read = run(&broker, &format!("consume {topic} --json"), "");
@@ -67,15 +74,23 @@ fn the_json_of_consume_goes_back_in_whole() {
     assert_eq!(first["time"], "2020-02-29T10:20:30.456Z");
     assert!(printed.contains(r#"[[{"base64":"/g=="},"a"],["b",null]]"#));
 
-    let told = run(&broker, "produce to --json", &printed);
-    assert_eq!(told.matches("\"offset\" is left out").count(), 1, "{told}");
+    let told = run(&broker, "produce to --json --keep partition,time", &printed);
+    assert_eq!(told.matches("not used: offset.").count(), 1, "{told}");
     assert_eq!(consume("to"), printed);
 
-    let told = run(&broker, "produce narrow --json", &printed);
+    let told = run(
+        &broker,
+        "produce narrow --json --keep partition,time",
+        &printed,
+    );
     assert!(told.contains("lacks the partition") && told.ends_with('0'));
-    let anew = "produce narrow --json --ignore time,partition,offset";
-    assert_eq!(run(&broker, anew, &printed), "0");
+    let told = run(&broker, "produce narrow --json", &printed);
+    assert_eq!(told.matches("--keep partition,time").count(), 1, "{told}");
     let copies = consume("narrow");
     assert_eq!(copies.lines().count(), 4);
     assert_eq!(copies.matches("2020-02-29").count(), 1);
+
+    let told = run(&broker, "produce strict --json --keep time", &printed);
+    assert!(told.contains("Omit --keep time"), "{told}");
+    assert!(run(&broker, "produce strict --json", &printed).ends_with('0'));
 }

@@ -9,7 +9,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 
 use super::config::{Resource, describe_visible};
 use super::nodes::{Cluster, Topic};
@@ -18,7 +18,7 @@ use super::{CommandError, ServerArgs};
 use crate::base::{TimestampMs, text};
 use crate::io::terminal;
 use crate::limits::INPUT_NOTES_MAX;
-use crate::net::client::check_with;
+use crate::net::client::{ClientError, check_with};
 use crate::progress::Bar;
 use crate::protocol::messages::produce::{PartitionProduceData, TopicProduceData};
 use crate::protocol::messages::{ProduceRequest, ProduceResponse};
@@ -52,9 +52,16 @@ pub struct ProduceArgs {
     /// Write no record for an empty line. With --json or --key-separator, that is always so.
     #[arg(long)]
     skip_empty_lines: bool,
-    /// With --json, leave out these fields, such as time,partition.
+    /// With --json, use these fields of each line. By default, the key decides the partition, and records get the current time.
     #[arg(long, value_name = "FIELDS", value_delimiter = ',')]
-    ignore: Vec<String>,
+    keep: Vec<Kept>,
+}
+
+/// The fields that suit only a topic like the one that a record comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Kept {
+    Partition,
+    Time,
 }
 
 /// Each name with its value.
@@ -75,6 +82,22 @@ pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
     if args.key_separator.is_some() && args.server.json {
         terminal::note("--key-separator has no effect with --json: the field \"key\" has the key.");
     }
+    if !args.keep.is_empty() && !args.server.json {
+        terminal::note("--keep has no effect without --json.");
+    }
+    let keeps_time = args.server.json && args.keep.contains(&Kept::Time);
+    let with_cure = |error| match error {
+        CommandError::Client(ClientError::Refused { what, why })
+            if keeps_time && why.starts_with("INVALID_TIMESTAMP") =>
+        {
+            let why = format!(
+                "{}. Omit --keep time, or raise the topic's message.timestamp.before.max.ms or message.timestamp.after.max.ms",
+                why.trim_end_matches('.')
+            );
+            CommandError::Client(ClientError::Refused { what, why })
+        }
+        other => other,
+    };
     let mut cluster = args.server.connect()?;
     let topic = cluster.topic(&args.topic)?;
     if topic.partitions.is_empty()
@@ -93,11 +116,7 @@ pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
     let mut reading = Reading {
         args,
         partitions: topic.partitions.len() as u32,
-        kept_ms: args
-            .server
-            .json
-            .then(|| kept_ms(&mut cluster, &topic))
-            .flatten(),
+        kept_ms: keeps_time.then(|| kept_ms(&mut cluster, &topic)).flatten(),
         bar: Bar::new(source.map_or(0, |it| it.len())),
         number: 0,
         noted: BTreeSet::new(),
@@ -115,16 +134,22 @@ pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
             break;
         };
         reading.bar.show(input.read_bytes);
+        if let Some(guess) = input.take_guess().filter(|_| !args.server.json) {
+            reading.note(format!(
+                "{guess}. --encoding bytes keeps the bytes as they are"
+            ));
+        }
         if let Some(line) = reading.parse(text).map_err(failed)? {
             add(&mut batches, reading.partition(&line, written), &line);
         }
         // Lines from a person are sent at once, those of a file together.
         let bytes: usize = batches.values().map(BatchBuilder::len_bytes).sum();
         if !input.has_more() || bytes > BATCH_BYTES {
-            written += send(&mut cluster, &topic, std::mem::take(&mut batches))?;
+            written +=
+                send(&mut cluster, &topic, std::mem::take(&mut batches)).map_err(with_cure)?;
         }
     }
-    if written + send(&mut cluster, &topic, batches)? == 0 {
+    if written + send(&mut cluster, &topic, batches).map_err(with_cure)? == 0 {
         terminal::note("The input has no records.");
     }
     Ok(ExitCode::SUCCESS)
@@ -175,7 +200,17 @@ impl Reading<'_> {
     }
 
     fn parse_json(&mut self, text: &[u8]) -> Result<Line, String> {
-        let json::Parsed { line, left_out } = json::parse(text, &self.args.ignore)?;
+        let json::Parsed {
+            line,
+            left_out,
+            unused,
+        } = json::parse(text, &self.args.keep)?;
+        if !unused.is_empty() {
+            self.note(format!(
+                "not used: {}. Each record gets a new offset, and only --keep partition,time keeps its partition and its time",
+                unused.join(", ")
+            ));
+        }
         for (name, why) in left_out {
             self.note(format!("the field {name:?} is left out: {why}"));
         }
@@ -183,7 +218,7 @@ impl Reading<'_> {
             && now_ms().saturating_sub(time_ms) > kept_ms
         {
             self.note(format!(
-                "the record is older than the topic's retention of {}, and may be deleted soon. With --ignore time, records get the current time",
+                "the record is older than the topic's retention of {}, and may be deleted soon. Without --keep time, records get the current time",
                 text::duration(kept_ms)
             ));
         }
@@ -193,7 +228,7 @@ impl Reading<'_> {
     fn partition(&mut self, line: &Line, written: u64) -> i32 {
         let own = line.partition.filter(|it| (*it as u32) < self.partitions);
         if self.args.partition.is_none() && own != line.partition {
-            self.note("the topic lacks the partition of this line, so the key decides. With --ignore partition, it does for all lines".into());
+            self.note("the topic lacks the partition of this line, so the key decides. Without --keep partition, it does for all lines".into());
         }
         let chosen = self.args.partition.or(own);
         chosen.unwrap_or_else(|| match &line.key {

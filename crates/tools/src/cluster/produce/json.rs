@@ -8,7 +8,7 @@ use base64::prelude::BASE64_STANDARD;
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
-use super::{Headers, Line};
+use super::{Headers, Kept, Line};
 use crate::cluster::values::date_ms;
 
 /// The fields that `ringlog consume --json` prints.
@@ -16,32 +16,53 @@ const FIELDS: [&str; 6] = ["key", "value", "headers", "partition", "time", "offs
 
 const FORM: &str = r#"--json needs lines such as {"key":"k","value":"v"}"#;
 
+const PAIRS: &str = r#"give pairs such as [["name","value"]], or an object"#;
+
 /// A record, and the fields of its line that are not in it.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Parsed {
     pub line: Line,
     /// Each name, with the reason.
-    pub left_out: Vec<(String, &'static str)>,
+    pub left_out: Vec<(String, String)>,
+    /// The fields of `ringlog consume` that the record gets anew.
+    pub unused: Vec<&'static str>,
 }
 
-pub(super) fn parse(text: &[u8], ignored: &[String]) -> Result<Parsed, String> {
-    let Fields(mut fields) = serde_json::from_slice(text).map_err(not_an_object)?;
-    fields.retain(|(name, _)| !ignored.contains(name));
+pub(super) fn parse(text: &[u8], kept: &[Kept]) -> Result<Parsed, String> {
+    let Fields(fields) = serde_json::from_slice(text).map_err(not_an_object)?;
     // A record without a value deletes its key from a compacted topic, so the line must ask for that.
     if !fields.iter().any(|(name, _)| name == "value") {
         return Err(format!("{FORM}; omit --json to write the line as it is"));
     }
-    let (mut parsed, mut seen) = (Parsed::default(), Vec::new());
-    for (name, raw) in &fields {
-        if seen.contains(&name) {
-            return Err(format!("the field {name:?} is there twice: remove one"));
-        }
-        if FIELDS.contains(&name.as_str()) {
-            seen.push(name);
+    let last = FIELDS.map(|known| fields.iter().rposition(|(name, _)| name == known));
+    let is_anew = |name: &str| match name {
+        "partition" => !kept.contains(&Kept::Partition),
+        "time" => !kept.contains(&Kept::Time),
+        _ => name == "offset",
+    };
+    let mut parsed = Parsed::default();
+    for (at, (name, raw)) in fields.iter().enumerate() {
+        if let Some(known) = FIELDS.iter().position(|it| it == name) {
+            if last[known] != Some(at) {
+                let why = "it is there twice, and only the last one counts";
+                parsed.left_out.push((name.clone(), why.into()));
+                continue;
+            }
+            if is_anew(name) {
+                parsed.unused.push(FIELDS[known]);
+                continue;
+            }
         }
         let left_out = set(&mut parsed.line, name, raw);
         let left_out = left_out.map_err(|why| format!("the field {name:?}: {why}"))?;
-        let left_out = left_out.map(|why| (name.clone(), why));
+        // A record without its key or its headers would be wrong for good.
+        let is_meant = |(known, at): &(&&str, Option<usize>)| {
+            at.is_none() && strsim::osa_distance(&name.to_lowercase(), known) <= 1
+        };
+        let left_out = left_out.map(|why| match FIELDS[..3].iter().zip(last).find(is_meant) {
+            Some((meant, _)) => (name.clone(), format!("you may mean {meant:?}")),
+            None => (name.clone(), why.to_owned()),
+        });
         parsed.left_out.extend(left_out);
     }
     Ok(parsed)
@@ -52,8 +73,9 @@ fn set(line: &mut Line, name: &str, raw: &RawValue) -> Result<Option<&'static st
     match name {
         "key" => line.key = bytes_of(raw)?,
         "value" => line.value = bytes_of(raw)?,
+        "headers" | "partition" | "time" if raw.get() == "null" => {}
+        "headers" if !raw.get().starts_with(['[', '{']) => return Ok(Some(PAIRS)),
         "headers" => line.headers = headers(raw)?,
-        "partition" | "time" | "offset" if raw.get() == "null" => {}
         "partition" => match raw.get().parse() {
             Ok(index) => line.partition = Some(index),
             Err(_) => return Ok(Some("it is no number, so the key decides")),
@@ -62,16 +84,10 @@ fn set(line: &mut Line, name: &str, raw: &RawValue) -> Result<Option<&'static st
             Some(ms) => line.time_ms = Some(ms),
             None => return Ok(Some("it is no time such as 2026-12-24T18:00:00.123Z")),
         },
-        "offset" => return Ok(Some("the broker gives each record a new one")),
         _ => {
-            // A record without its key or its headers would be wrong for good.
-            let is_meant = |it: &&str| strsim::osa_distance(&name.to_lowercase(), it) <= 1;
-            return match FIELDS[..3].iter().copied().find(is_meant) {
-                Some(meant) => Err(format!("write {meant:?}, or give --ignore {name}")),
-                None => Ok(Some(
-                    "a record has only key, value, headers, partition and time",
-                )),
-            };
+            return Ok(Some(
+                "a record has only key, value, headers, partition and time",
+            ));
         }
     }
     Ok(None)
@@ -98,18 +114,17 @@ fn bytes_of(raw: &RawValue) -> Result<Option<Vec<u8>>, String> {
 
 /// Pairs, as `ringlog consume` prints them, or an object, as most people write them.
 fn headers(raw: &RawValue) -> Result<Headers, String> {
-    const WRONG: &str = r#"give pairs such as [["name","value"]], or an object"#;
     if let Ok(Fields(fields)) = serde_json::from_str(raw.get()) {
         let header = |(name, value): (String, _)| Ok((name.into(), bytes_of(value)?));
         return fields.into_iter().map(header).collect();
     }
-    let pairs: Option<Vec<Vec<&RawValue>>> = serde_json::from_str(raw.get()).map_err(|_| WRONG)?;
+    let pairs: Vec<Vec<&RawValue>> = serde_json::from_str(raw.get()).map_err(|_| PAIRS)?;
     let header = |pair: Vec<&RawValue>| match pair[..] {
-        [name] => Ok((bytes_of(name)?.ok_or(WRONG)?, None)),
-        [name, value] => Ok((bytes_of(name)?.ok_or(WRONG)?, bytes_of(value)?)),
-        _ => Err(WRONG.to_owned()),
+        [name] => Ok((bytes_of(name)?.ok_or(PAIRS)?, None)),
+        [name, value] => Ok((bytes_of(name)?.ok_or(PAIRS)?, bytes_of(value)?)),
+        _ => Err(PAIRS.to_owned()),
     };
-    pairs.into_iter().flatten().map(header).collect()
+    pairs.into_iter().map(header).collect()
 }
 
 /// A number is no time, because it may count seconds or milliseconds.
@@ -159,7 +174,7 @@ mod tests {
     use crate::base::testing::Random;
 
     fn line(text: &str) -> Result<Line, String> {
-        parse(text.as_bytes(), &[]).map(|it| it.line)
+        parse(text.as_bytes(), &[Kept::Partition, Kept::Time]).map(|it| it.line)
     }
 
     #[test]
@@ -189,20 +204,36 @@ mod tests {
             (r#""text""#, "a whole object"),
             ("{", "a whole object"),
             (r#"{"key":"k","price":1}"#, "omit --json"),
-            (r#"{"value":1,"value":2}"#, "twice"),
-            (r#"{"value":1,"Key":2}"#, r#"write "key""#),
-            (r#"{"value":1,"header":[]}"#, r#"write "headers""#),
-            (r#"{"value":1,"headers":"a=b"}"#, "give pairs"),
             (r#"{"value":1,"headers":[["a","b","c"]]}"#, "give pairs"),
             (r#"{"value":1}{"value":2}"#, "trailing characters"),
         ] {
             let told = line(wrong).unwrap_err();
             assert!(told.contains(cause), "{wrong}: {told}");
         }
-        let text = br#"{"value":1,"offset":7,"unit":"C","time":5,"partition":"a","Key":1}"#;
-        let left_out = parse(text, &["Key".into()]).unwrap().left_out;
-        let names: Vec<String> = left_out.into_iter().map(|it| it.0).collect();
-        assert_eq!(names, ["offset", "unit", "time", "partition"]);
+        for (field, cause) in [
+            (r#""value":2"#, "twice"),
+            (r#""Key":2"#, r#"mean "key""#),
+            (r#""header":[]"#, r#"mean "headers""#),
+            (r#""values":[2]"#, "has only"),
+            (r#""headers":"a=b""#, "give pairs"),
+            (r#""time":5"#, "no time"),
+            (r#""partition":"a""#, "no number"),
+        ] {
+            let text = format!(r#"{{{field},"value":1}}"#);
+            let parsed = parse(text.as_bytes(), &[Kept::Partition, Kept::Time]).unwrap();
+            assert_eq!(Ok(parsed.line), line(r#"{"value":1}"#));
+            assert!(parsed.left_out[0].1.contains(cause), "{field}");
+        }
+    }
+
+    #[test]
+    fn the_partition_and_the_time_count_only_if_they_are_kept() {
+        let text = br#"{"partition":2,"offset":7,"time":"1970-01-02T00:00:00Z","value":null}"#;
+        let parsed = parse(text, &[]).unwrap();
+        assert_eq!(parsed.line, Line::default());
+        assert_eq!(parsed.unused, ["partition", "offset", "time"]);
+        let Parsed { line, .. } = parse(text, &[Kept::Partition]).unwrap();
+        assert_eq!((line.partition, line.time_ms), (Some(2), None));
     }
 
     fn random_json(random: &mut Random, depth: usize) -> String {

@@ -61,6 +61,8 @@ pub(super) struct Lines<R> {
     start: usize,
     is_first: bool,
     has_ended: bool,
+    /// A guess that has changed bytes which are valid values as they are.
+    guess: Option<&'static str>,
     pub read_bytes: u64,
 }
 
@@ -74,6 +76,7 @@ impl<R: Read> Lines<R> {
             start: 0,
             is_first: true,
             has_ended: false,
+            guess: None,
             read_bytes: 0,
         }
     }
@@ -101,6 +104,11 @@ impl<R: Read> Lines<R> {
         Ok((!is_rest).then_some(line))
     }
 
+    /// Returns a guess once, after the first line.
+    pub(super) fn take_guess(&mut self) -> Option<&'static str> {
+        self.guess.take()
+    }
+
     /// True if the next line has arrived already.
     pub(super) fn has_more(&self) -> bool {
         self.find(self.line_end, 0).is_some()
@@ -118,12 +126,24 @@ impl<R: Read> Lines<R> {
         }
         if self.encoding.is_none() {
             self.encoding = Some(detect(&self.buffer)?);
+            let has_mark = matches!(self.buffer[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
+            if self.order().is_some() && !has_mark {
+                self.guess = Some("the input looks like UTF-16, and is converted to UTF-8");
+            }
         }
         let has_only_cr = self.find(b'\n', 0).is_none() && self.find(b'\r', 0).is_some();
         let is_binary = self.order().is_none()
             && (self.buffer.iter()).any(|byte| text::is_control(char::from(*byte)));
         if has_only_cr && self.is_text() && !is_binary {
             self.line_end = b'\r';
+            let width = self.unit(0).len();
+            if self
+                .find(b'\r', 0)
+                .is_some_and(|at| at + width < self.buffer.len())
+            {
+                self.guess
+                    .get_or_insert("the input has no line feed, so each CR ends a record");
+            }
         }
         Ok(())
     }
@@ -269,6 +289,21 @@ mod tests {
         check(b"a\rb\n", None, &[b"a\rb"]);
         let bytes = Some(Encoding::Bytes);
         check(b"\xff\xfe\r\n\x1a", bytes, &[b"\xff\xfe\r", b"\x1a"]);
+    }
+
+    #[test]
+    fn a_guess_that_changes_valid_values_is_told() {
+        for (bytes, is_told) in [
+            (&b"a\rb"[..], true),
+            (b"\0a\0\n", true),
+            (b"a\r", false),
+            (b"a\r\nb", false),
+            (b"\xfe\xff\0a\0\n", false),
+        ] {
+            let mut lines = Lines::new(bytes, None);
+            assert_eq!(lines.next().unwrap().unwrap(), b"a");
+            assert_eq!(lines.take_guess().is_some(), is_told, "{bytes:?}");
+        }
     }
 
     #[test]
