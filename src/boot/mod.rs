@@ -150,14 +150,14 @@ fn listen_options(broker: &BrokerConfig) -> ListenOptions {
 
 /// Runs the broker until it shuts down. The current thread becomes the control thread.
 pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> {
-    run_placed(config, true, None, console)
+    run_placed(config, true, &images::Duties::default(), console)
 }
 
 /// The same. Unless the shards are pinned, only the number of their cores counts. The remark follows the ready line.
 pub(crate) fn run_placed(
     config: BootConfig,
     is_pinned: bool,
-    remark: Option<String>,
+    duties: &images::Duties,
     console: ConsoleRoutes,
 ) -> Result<(), BootError> {
     for warning in &config.warnings {
@@ -192,6 +192,7 @@ pub(crate) fn run_placed(
     warn_of_open(&config.broker, &listeners);
     let (admin, exposed) = addresses.bind_admin()?;
     let mut ready_line = ready_line(&listeners, exposed, shards);
+    let remark = duties.ready_remark(&config.broker);
     ready_line.extend(remark.map(|it| format!("\n{it}")));
     let broker = address::advertised(&config.broker, &listeners)?;
 
@@ -208,6 +209,9 @@ pub(crate) fn run_placed(
         data_dirs: locked,
     } = loaded;
     summary::print(&image, &log_dirs, &recovered);
+    for warning in duties.stale_users(&image) {
+        tracing::warn!("{warning}");
+    }
     gate::announce(image.settings(), exposed);
     // Settings that were changed at run time may name other files.
     let certificates = certificates::reload(certificates, image.settings(), true);

@@ -25,9 +25,8 @@ pub(super) fn serve(args: ServeArgs, console: ConsoleRoutes) -> Result<ExitCode,
     let _flushed_at_the_end = start_logging(&args.log_level, args.log_format)?;
     end_at_panic();
     let (config, is_pinned, duties) = settle_placed(args)?;
-    let remark = duties.ready_remark(&config.broker);
     let served = duties.add_users(&config.broker);
-    let served = served.and_then(|()| boot::run_placed(config, is_pinned, remark, console));
+    let served = served.and_then(|()| boot::run_placed(config, is_pinned, &duties, console));
     if let Some(advice) = served.as_ref().err().and_then(images::advice) {
         tracing::error!("{advice}");
     }

@@ -2,13 +2,16 @@
 //!
 //! That image has the default password `bitnami` for three users. Everyone knows it, so Ringlog has none.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
 use super::draft::{DEFAULT, Draft, JAVA_OPTIONS, of_listener, read_named};
 use crate::metadata::config::SecurityProtocol;
 use crate::net::users::NewUser;
+use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 use crate::sasl::Secret;
+use crate::sasl::scram::Hash;
 
 const USERS: &str = "KAFKA_CLIENT_USERS";
 const PASSWORDS: &str = "KAFKA_CLIENT_PASSWORDS";
@@ -19,6 +22,9 @@ const CLIENT_AUTH: &str = "KAFKA_TLS_CLIENT_AUTH";
 const JAAS_OPTION: &str = "-Djava.security.auth.login.config";
 const MECHANISMS: &str = "sasl.enabled.mechanisms";
 const DEFAULT_MECHANISMS: &str = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512";
+
+/// A warning names this many users, and counts the others.
+const NAMED_USERS_MAX: usize = 10;
 
 /// The image copies the files of [`mounted_folder`] into this one. People also mount them here.
 pub(super) const OWN_FOLDER: &str = "/opt/bitnami/kafka/config";
@@ -52,6 +58,18 @@ const ALIASES: [(&str, &str); 4] = [
 /// True if the variables were written for this image.
 pub(super) fn is_meant(draft: &Draft) -> bool {
     draft.has_variable_with("KAFKA_CFG_") || draft.variable("ALLOW_PLAINTEXT_LISTENER").is_some()
+}
+
+/// Without a sign of this image, its variables may be those of an application, and must not let anybody in.
+pub(super) fn warn_of_unused(draft: &mut Draft) {
+    for variable in [USERS, PASSWORDS, STORE_TYPE, STORE_PASSWORD] {
+        if draft.variable(variable).is_some() {
+            draft.understand(variable);
+            draft.warn(format!(
+                "{variable} has no effect: outside of Ringlog's image, it counts only beside Bitnami's KAFKA_CFG_* variables"
+            ));
+        }
+    }
 }
 
 pub(super) fn mounted_folder(draft: &Draft) -> PathBuf {
@@ -288,6 +306,52 @@ pub(super) fn apply_users(draft: &mut Draft) -> Result<Vec<NewUser>, String> {
         acls: Vec::new(),
     };
     Ok(scram.into_iter().map(user).collect())
+}
+
+/// Compares the users of the variables with the credentials of the cluster.
+pub(super) fn stale_users(users: &[NewUser], stored: &[&UserScramCredentialRecord]) -> Vec<String> {
+    if users.is_empty() {
+        return Vec::new();
+    }
+    let differs = |user: &&NewUser| {
+        let mut own = stored.iter().filter(|it| it.name == user.name).peekable();
+        own.peek().is_none() || !own.all(|it| has_password(it, &user.password.0))
+    };
+    let changed = users.iter().filter(differs).map(|it| &*it.name);
+    let names = stored.iter().map(|it| &*it.name);
+    let others = names.filter(|name| users.iter().all(|it| it.name != *name));
+    let warning = |names: BTreeSet<&str>, what: &str| {
+        let first: Vec<&str> = names.iter().copied().take(NAMED_USERS_MAX).collect();
+        let more = match names.len() - first.len() {
+            0 => String::new(),
+            count => format!(" and {count} more"),
+        };
+        (!first.is_empty()).then(|| {
+            let first = first.join(", ");
+            format!("only a new cluster gets its users for SCRAM from variables such as {USERS}, so {first}{more} {what}")
+        })
+    };
+    let warnings = [
+        warning(
+            changed.collect(),
+            "cannot use the password of the variables with SCRAM: set it with `ringlog user add --password-file`",
+        ),
+        warning(
+            others.collect(),
+            "can log in although the variables do not say so: to end that, use `ringlog user remove`",
+        ),
+    ];
+    warnings.into_iter().flatten().collect()
+}
+
+fn has_password(stored: &UserScramCredentialRecord, password: &str) -> bool {
+    let mut hashes = [Hash::Sha256, Hash::Sha512].into_iter();
+    let hash = hashes.find(|it| it.code() == stored.mechanism);
+    let iterations = NonZeroU32::new(stored.iterations.unsigned_abs());
+    hash.zip(iterations).is_some_and(|(hash, iterations)| {
+        let salted = hash.salted_password(password, &stored.salt, iterations);
+        hash.credential(&stored.name, &stored.salt, stored.iterations, &salted) == *stored
+    })
 }
 
 fn clients(draft: &mut Draft) -> Result<Vec<Login>, String> {

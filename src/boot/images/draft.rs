@@ -17,6 +17,8 @@ pub(super) struct Draft {
     variables: BTreeMap<String, String>,
     /// The values in effect, from the file, the variables and the conventions.
     settings: BTreeMap<String, String>,
+    /// The values of the file alone.
+    written: BTreeMap<String, String>,
     derived: Vec<Variable>,
     /// The variables that are no settings, but have had their effect.
     understood: BTreeSet<String>,
@@ -28,6 +30,7 @@ impl Draft {
         Draft {
             variables: all.into_iter().collect(),
             settings: BTreeMap::new(),
+            written: BTreeMap::new(),
             derived: Vec::new(),
             understood: BTreeSet::new(),
             warnings: Vec::new(),
@@ -36,6 +39,12 @@ impl Draft {
 
     pub(super) fn is_in_image(&self) -> bool {
         self.variable(IMAGE_ROOT).is_some()
+    }
+
+    /// True with one of the variables that those images need, and that no other program has.
+    pub(super) fn is_for_apache_or_confluent(&self) -> bool {
+        let signs = ["KAFKA_PROCESS_ROLES", "KAFKA_ZOOKEEPER_CONNECT"];
+        signs.iter().any(|it| self.variable(it).is_some())
     }
 
     /// One of the fixed paths of the images.
@@ -77,7 +86,12 @@ impl Draft {
         let variables = self.environment().variables.into_iter();
         let variables = variables.filter(Variable::overrides);
         let variables = variables.map(|it| (it.setting, it.value));
-        self.settings = written.chain(variables).collect();
+        self.written = written.collect();
+        self.settings = self.written.clone().into_iter().chain(variables).collect();
+    }
+
+    pub(super) fn written(&self, name: &str) -> Option<String> {
+        self.written.get(name).cloned()
     }
 
     pub(super) fn setting(&self, name: &str) -> Option<&str> {

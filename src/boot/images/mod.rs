@@ -3,9 +3,10 @@
 //!
 //! | convention | where it counts | file |
 //! | --- | --- | --- |
-//! | `CLUSTER_ID`, listeners from the advertised ones, escapes in values | everywhere | this one |
-//! | `*_FILENAME` and `*_CREDENTIALS` | everywhere | [`secrets`] |
-//! | Bitnami's users, certificates and `*_FILE` | everywhere | [`bitnami`] |
+//! | `CLUSTER_ID`, escapes in values | everywhere | this one |
+//! | listeners from the advertised ones | in Ringlog's image, or with a sign of Apache's or Confluent's | this one |
+//! | `*_FILENAME` and `*_CREDENTIALS` | everywhere, but without such a sign they override nothing | [`secrets`] |
+//! | Bitnami's users, certificates and `*_FILE` | in Ringlog's image, or with a sign of Bitnami's | [`bitnami`] |
 //! | mounted settings, and the place of the data | in Ringlog's image | [`volumes`] |
 
 mod bitnami;
@@ -15,16 +16,20 @@ mod secrets;
 mod tests;
 mod volumes;
 
+use std::net::{ToSocketAddrs, UdpSocket};
+
 use super::config::{ConfigError, Flags};
 use super::data_dirs::DataPaths;
 use super::{BootError, users};
 use crate::log::files::META_PROPERTIES;
+use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, CLUSTER_ID, is_cluster_id, properties};
 use crate::net::users::NewUser;
 use draft::Draft;
 pub(crate) use volumes::advice;
 
-/// None of the three images starts with own settings unless it has one of these, and Ringlog needs none of them.
+/// None of the three images starts with own settings unless it has one of these, and Ringlog needs none of them. They count only
+/// in Ringlog's image: on a host, `CLUSTER_ID` may be for any program.
 const SIGNS: [&str; 7] = [
     "ALLOW_PLAINTEXT_LISTENER",
     "CLUSTER_ID",
@@ -56,7 +61,10 @@ pub(crate) fn adapt(all: Vec<(String, String)>, flags: &mut Flags) -> Result<Dut
 }
 
 fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
-    bitnami::complete_variables(draft)?;
+    let follows_bitnami = draft.is_in_image() || bitnami::is_meant(draft);
+    if follows_bitnami {
+        bitnami::complete_variables(draft)?;
+    }
     let has_sign = SIGNS.iter().any(|it| draft.variable(it).is_some());
     // Whoever names a file of settings has written it for Ringlog.
     let has_defaults = volumes::has_default_file(draft, flags);
@@ -80,6 +88,10 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
     }
     volumes::follow_copies(draft);
     secrets::apply(draft)?;
+    if !follows_bitnami {
+        bitnami::warn_of_unused(draft);
+        return Ok(Duties::default());
+    }
     bitnami::apply_certificates(draft)?;
     let users = bitnami::apply_users(draft)?;
     Ok(Duties { users, is_stand_in })
@@ -99,24 +111,49 @@ fn read_escapes(draft: &mut Draft, is_stand_in: bool) {
     }
 }
 
-/// Without `KAFKA_LISTENERS`, the images of Apache and Confluent listen on the advertised ports of all interfaces.
+/// Without `KAFKA_LISTENERS`, the images of Apache and Confluent listen on the advertised ports of all interfaces. A host has no
+/// container around it, so there a listener gets only the interface of its advertised address.
 fn derive_listeners(draft: &mut Draft, has_sign: bool, is_stand_in: bool) {
     const ADVERTISED: &str = "KAFKA_ADVERTISED_LISTENERS";
     let advertised = draft.variable(ADVERTISED).unwrap_or_default();
-    let on_all_interfaces = |listener: &str| {
+    let parts = advertised.split(',').map(|listener| {
         let (name, address) = listener.trim().split_once("://")?;
-        Some(format!("{name}://0.0.0.0:{}", address.rsplit_once(':')?.1))
+        Some((name, address.rsplit_once(':')?))
+    });
+    let parts: Vec<_> = parts.collect::<Option<_>>().unwrap_or_default();
+    let is_wanted = match draft.is_in_image() {
+        // For Ringlog's own default listener, another advertised port is that of a mapping.
+        true => has_sign || parts.iter().any(|(name, _)| *name != "PLAINTEXT"),
+        false => draft.is_for_apache_or_confluent(),
     };
-    let derived: Option<Vec<String>> = advertised.split(',').map(on_all_interfaces).collect();
-    // For Ringlog's own default listener, another advertised port is that of a mapping.
-    let is_for_others = |all: &Vec<String>| all.iter().any(|it| !it.starts_with("PLAINTEXT://"));
-    let derived = derived.filter(|_| !bitnami::is_meant(draft));
-    if let Some(derived) = derived.filter(|it| has_sign || is_for_others(it)) {
-        draft.fill(ADVERTISED, "listeners", derived.join(","));
+    if is_wanted && !bitnami::is_meant(draft) && draft.setting("listeners").is_none() {
+        let mut derived = Vec::new();
+        for (name, (mut host, port)) in parts {
+            if draft.is_in_image() {
+                host = "0.0.0.0";
+            } else if !is_of_this_host(host) {
+                draft.warn(format!(
+                    "{ADVERTISED} names no address of this host for {name}, so it listens only on 127.0.0.1: to change that, set KAFKA_LISTENERS"
+                ));
+                host = "127.0.0.1";
+            }
+            derived.push(format!("{name}://{host}:{port}"));
+        }
+        if !derived.is_empty() {
+            draft.set(ADVERTISED, "listeners", derived.join(","));
+        }
     }
     if is_stand_in {
         draft.fill(draft::DEFAULT, "listeners", "PLAINTEXT://:9092");
     }
+}
+
+/// True if a name or an address stands for single interfaces of this host.
+fn is_of_this_host(host: &str) -> bool {
+    let found = (host.trim_matches(['[', ']']), 0).to_socket_addrs();
+    let found: Vec<_> = found.into_iter().flatten().collect();
+    found.iter().all(|it| !it.ip().is_unspecified())
+        && found.iter().any(|it| UdpSocket::bind(it).is_ok())
 }
 
 fn name_cluster(draft: &mut Draft) {
@@ -146,6 +183,11 @@ impl Duties {
             );
         }
         Ok(())
+    }
+
+    /// Warnings for variables that have changed since the cluster was new, which an operator would expect to have an effect.
+    pub(crate) fn stale_users(&self, image: &ClusterImage) -> Vec<String> {
+        bitnami::stale_users(&self.users, &image.credentials().collect::<Vec<_>>())
     }
 
     /// A line to print after the ready line. The modules of Testcontainers wait for one of its parts.

@@ -25,6 +25,7 @@ const FILES: [(&str, &str); 5] = [
 pub(super) fn apply(draft: &mut Draft) -> Result<(), String> {
     let advertised = draft.variable("KAFKA_ADVERTISED_LISTENERS");
     let has_ssl_name = advertised.is_some_and(|it| it.contains("SSL://"));
+    let is_meant = draft.is_in_image() || draft.is_for_apache_or_confluent();
     let listeners = draft.listeners(SecurityProtocol::has_tls);
     let asks = |it: Option<&str>| it.is_some_and(|it| !it.eq_ignore_ascii_case("none"));
     let broker_asks = asks(draft.setting("ssl.client.auth"));
@@ -42,7 +43,7 @@ pub(super) fn apply(draft: &mut Draft) -> Result<(), String> {
             continue;
         }
         let is_of_keystore = !setting.starts_with("ssl.truststore.");
-        let overrides = has_ssl_name && (is_of_keystore || broker_asks);
+        let overrides = is_meant && has_ssl_name && (is_of_keystore || broker_asks);
         let mut all = listeners.iter();
         let is_missing = all.any(|it| draft.setting_for(it, setting).is_none());
         draft.understand(variable);

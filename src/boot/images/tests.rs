@@ -3,11 +3,13 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
-use super::{Duties, adapt};
+use super::{Duties, adapt, bitnami};
 use crate::base::testing::Random;
 use crate::boot::config::{self, Flags};
 use crate::boot::environment::IMAGE_ROOT;
+use crate::net::users::salted;
 use crate::sasl::jaas::Entry;
+use crate::sasl::scram::Hash;
 
 const KRAFT: &str = "KAFKA_PROCESS_ROLES=broker,controller";
 const OWN_FILE: &str = "etc/ringlog/server.properties";
@@ -180,6 +182,128 @@ fn no_cluster_begins_beside_old_data() {
     let start = container.start(&[KRAFT]).unwrap();
     assert_eq!(start.setting("log.dirs").unwrap(), "/var/lib/ringlog/data");
     assert!(start.warnings().contains("is not in use"));
+}
+
+#[test]
+fn only_a_stand_in_begins_in_the_volume_of_another_image() {
+    for volume in ["/tmp", "/tmp/kafka-logs", "/var/lib/kafka"] {
+        let container = Container::new().with_volume(volume);
+        let start = container.start(&[]).unwrap();
+        assert_eq!(start.setting("log.dirs"), None);
+        assert_eq!(start.warnings().contains("not in use"), volume != "/tmp");
+    }
+    let in_use = Container::new().with("var/lib/ringlog/old/meta.properties", "");
+    for container in [
+        Container::new().with_volume("/tmp"),
+        in_use.with_volume("/bitnami"),
+    ] {
+        let start = container.start(&[KRAFT]).unwrap();
+        assert_eq!(start.setting("log.dirs").unwrap(), "/var/lib/ringlog/data");
+        assert!(start.warnings().contains("is not in use"));
+    }
+}
+
+#[test]
+fn an_empty_directory_beside_old_data_is_named() {
+    let container = Container::new().with_volume("/bitnami");
+    let container = container.with("bitnami/kafka/data/meta.properties", "");
+    let roles = "KAFKA_CFG_PROCESS_ROLES=broker,controller";
+    let names_both = |told: String| told.contains("kafka/logs") && told.contains("kafka/data");
+    for name in ["KAFKA_LOG_DIRS", "KAFKA_CFG_LOG_DIRS", "RINGLOG_LOG_DIRS"] {
+        let start = container.start(&[roles, &format!("{name}=@/bitnami/kafka/logs")]);
+        assert!(names_both(start.unwrap().warnings()), "{name}");
+    }
+    let old = "KAFKA_LOG_DIRS=@/bitnami/kafka/data";
+    assert_eq!(container.start(&[roles, old]).unwrap().warnings(), "");
+    let overridden = [roles, old, "KAFKA_CFG_LOG_DIRS=@/bitnami/kafka/logs"];
+    assert!(names_both(container.refusal(&overridden)));
+    let single = [roles, "KAFKA_CFG_LOG_DIR=@/bitnami/kafka/logs"];
+    assert!(names_both(container.refusal(&single)));
+
+    let file = format!(
+        "log.dirs={}",
+        container.path("bitnami/kafka/data").display()
+    );
+    let container = container.with("bitnami/kafka/config/server.properties", &file);
+    let ignored = "KAFKA_LOG_DIRS=@/bitnami/kafka/logs";
+    assert!(names_both(container.refusal(&[ignored])));
+    let anew = [ignored, "RINGLOG_LOG_DIRS=@/bitnami/kafka/logs"];
+    assert!(container.start(&anew).is_ok());
+}
+
+/// A start of the plain binary.
+fn on_host(variables: &[&str]) -> Start {
+    let pairs = variables.iter().map(|it| it.split_once('=').unwrap());
+    let all = pairs.map(|(name, value)| (name.into(), value.into()));
+    let mut flags = Flags::default();
+    Start {
+        duties: adapt(all.collect(), &mut flags).unwrap(),
+        flags,
+        root: "(none)".into(),
+    }
+}
+
+#[test]
+fn a_host_listens_on_no_more_than_the_variables_name() {
+    let local = "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:1";
+    assert_eq!(on_host(&["CLUSTER_ID=a", local]).setting("listeners"), None);
+    let listeners = on_host(&[KRAFT, local]).setting("listeners");
+    assert_eq!(listeners.unwrap(), "PLAINTEXT://localhost:1");
+
+    let several = "KAFKA_ADVERTISED_LISTENERS=A://127.0.0.2:1,B://0.0.0.0:2,C://192.0.2.1:3";
+    assert_eq!(on_host(&[several]).setting("listeners"), None);
+    let start = on_host(&["KAFKA_ZOOKEEPER_CONNECT=z:1", several]);
+    let expected = "A://127.0.0.2:1,B://127.0.0.1:2,C://127.0.0.1:3";
+    assert_eq!(start.setting("listeners").unwrap(), expected);
+    assert!(start.warnings().contains("set KAFKA_LISTENERS"));
+}
+
+#[test]
+fn on_a_host_bitnamis_variables_need_a_sign() {
+    let sasl = "RINGLOG_LISTENERS=SASL_SSL://:1";
+    for stray in ["KAFKA_CLIENT_PASSWORDS=a", "KAFKA_CLIENT_USERS=a"] {
+        let start = on_host(&[sasl, stray, "KAFKA_TLS_SASL_SSL_CLIENT_AUTH=none"]);
+        assert!(start.duties.users.is_empty() && start.warnings().contains("no effect"));
+        assert_eq!(start.flags.environment.variables.len(), 1);
+    }
+    let start = on_host(&[sasl, "KAFKA_CLIENT_PASSWORDS=a", "KAFKA_CFG_NODE_ID=1"]);
+    assert_eq!(start.duties.users[0].name, "user");
+}
+
+#[test]
+fn users_that_differ_from_the_stored_ones_are_named() {
+    let stored = [("ann", "one"), ("bob", "two")].map(|(name, password)| {
+        let (salt, salted) = salted(Hash::Sha256, password);
+        Hash::Sha256.credential(name, &salt, crate::limits::SCRAM_ITERATIONS_MIN, &salted)
+    });
+    let told = |names: &str, passwords: &str| {
+        let start = on_host(&[
+            "KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:1",
+            &format!("KAFKA_CLIENT_USERS={names}"),
+            &format!("KAFKA_CLIENT_PASSWORDS={passwords}"),
+        ]);
+        bitnami::stale_users(&start.duties.users, &stored.each_ref()).join("\n")
+    };
+    assert_eq!(told("ann,bob", "one,two"), "");
+    let told = told("ann,cy", "hunter2,one");
+    assert!(told.contains("ann, cy cannot") && told.contains("bob can log in"));
+    assert!(told.contains("ringlog user") && !told.contains("hunter2"));
+}
+
+#[test]
+fn zookeepers_authorizer_is_refused_with_its_cure() {
+    let start = Container::new().start(&[
+        "KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181",
+        "KAFKA_AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer",
+    ]);
+    let told = config::load(&start.unwrap().flags)
+        .err()
+        .unwrap()
+        .to_string();
+    assert!(
+        told.contains("StandardAuthorizer: name that class"),
+        "{told}"
+    );
 }
 
 #[test]

@@ -79,20 +79,20 @@ pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), Str
     let others = OTHERS_DATA.map(|it| draft.path(it));
     let mounts = mounts(draft);
     let is_mounted = |path: &&PathBuf| mounts.iter().any(|it| path.starts_with(it));
-    let given = draft.setting("log.dirs").or(draft.setting("log.dir"));
-    if let Some(given) = given {
-        let first = PathBuf::from(given.split(',').next().unwrap_or_default().trim());
+    let own = draft.path(OWN_DATA);
+    // Ringlog's own file has `log.dirs`, which overrides `log.dir`.
+    let single = draft.setting("log.dir").filter(|_| is_stand_in);
+    if let Some(given) = draft.setting("log.dirs").or(single).map(directories) {
         let unused = others.iter().find(|it| has_data(it) || is_mounted(it));
-        if let Some(unused) = unused.filter(|_| !is_mounted(&&first)) {
+        if let Some(unused) = unused.filter(|_| !is_mounted(&&given[0])) {
             draft.warn(format!(
                 "log.dirs has {}, which is in no volume, so its data ends with the container: to keep it, set KAFKA_LOG_DIRS={}",
-                first.display(),
+                given[0].display(),
                 unused.display()
             ));
         }
-        return Ok(());
+        return check_beginning(draft, &given, is_stand_in);
     }
-    let own = draft.path(OWN_DATA);
     let named = named[1].as_ref().filter(|_| is_stand_in).map(PathBuf::from);
     let candidates: Vec<&PathBuf> = others.iter().chain(&named).collect();
     let mut filled: Vec<&PathBuf> = candidates
@@ -101,7 +101,15 @@ pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), Str
         .filter(|it| has_data(it))
         .collect();
     filled.dedup();
-    let volume = candidates.into_iter().find(is_mounted);
+    // People mount /tmp for scratch files, and do not keep it.
+    let scratch = draft.path("/tmp");
+    let is_in_volume = |path: &&PathBuf| {
+        mounts
+            .iter()
+            .any(|it| *it != scratch && path.starts_with(it))
+    };
+    let volume = candidates.into_iter().find(is_in_volume);
+    let in_own_volume = data_in_own_volume(draft);
     let chosen = match filled[..] {
         _ if has_data(&own) => {
             if let Some(unused) = filled.first().copied().or(volume) {
@@ -121,14 +129,89 @@ pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), Str
             ));
         }
         [only] => only,
-        // With `user:` in a Compose file, only the folders of the other images are open to the broker.
-        [] if is_stand_in && !is_ours(&own) => volume.unwrap_or(&others[0]),
-        [] => volume.unwrap_or(&own),
+        [] if is_stand_in && in_own_volume.is_none() => {
+            // With `user:` in a Compose file, only the folders of the other images are open to the broker.
+            volume.unwrap_or(if is_ours(&own) { &own } else { &others[0] })
+        }
+        [] => &own,
     };
+    if !has_data(chosen) {
+        let in_scratch = others.iter().find(is_mounted).filter(|_| is_stand_in);
+        let unused = in_own_volume.as_ref().or(volume).or(in_scratch);
+        if let Some(unused) = unused.filter(|it| *it != chosen) {
+            draft.warn(format!(
+                "the new cluster has its data in {}, and {1} is not in use: to change that, set KAFKA_LOG_DIRS={1}",
+                chosen.display(),
+                unused.display()
+            ));
+        }
+    }
     if is_stand_in || *chosen != own {
         draft.set(DEFAULT, "log.dirs", chosen.display().to_string());
     }
     Ok(())
+}
+
+fn directories(list: &str) -> Vec<PathBuf> {
+    list.split(',').map(|it| it.trim().into()).collect()
+}
+
+/// A setting may lead to an empty directory while a known one has data. That is a mistake if the old image has used the latter.
+fn check_beginning(draft: &mut Draft, given: &[PathBuf], is_stand_in: bool) -> Result<(), String> {
+    if given.iter().any(|it| has_data(it)) {
+        return Ok(());
+    }
+    let empty = given[0].display();
+    let mut old = old_images_directories(draft).into_iter();
+    if let Some(old) = old.find(|it| is_stand_in && has_data(it)) {
+        return Err(format!(
+            "the settings name {empty}, which is empty, but the old image has used {0}, which has data: set RINGLOG_LOG_DIRS={0}, \
+             or RINGLOG_LOG_DIRS={empty} for a new cluster",
+            old.display()
+        ));
+    }
+    let mut others = OTHERS_DATA.into_iter().map(|it| draft.path(it));
+    if let Some(unused) = others
+        .find(|it| has_data(it))
+        .or_else(|| data_in_own_volume(draft))
+    {
+        draft.warn(format!(
+            "a new cluster begins in {empty}, although {0} has data: to use that, set RINGLOG_LOG_DIRS={0}",
+            unused.display()
+        ));
+    }
+    Ok(())
+}
+
+/// Where the old image may have put the data. Each image reads fewer variables than Ringlog, or ranks them differently.
+fn old_images_directories(draft: &Draft) -> Vec<PathBuf> {
+    if draft.variable("RINGLOG_LOG_DIRS").is_some() {
+        return Vec::new();
+    }
+    let written = draft.written("log.dirs").or(draft.written("log.dir"));
+    // Bitnami's image ignores all variables beside a mounted file. Otherwise, it prefers these names to KAFKA_CFG_LOG_DIRS.
+    let named = draft
+        .variable("KAFKA_LOG_DIRS")
+        .or(draft.variable("KAFKA_LOGS_DIRS"));
+    let named = named.filter(|_| bitnami::find(draft, "server.properties").is_none());
+    if let Some(list) = named.or(written) {
+        return directories(&list);
+    }
+    // The other two ignore KAFKA_CFG_LOG_DIRS. The default of `log.dirs` overrides `log.dir`.
+    let has_bitnamis = draft.variable("KAFKA_CFG_LOG_DIRS").is_some();
+    let is_possible = |path: &&str| {
+        !has_bitnamis || draft.is_for_apache_or_confluent() && !path.starts_with("/bitnami")
+    };
+    let defaults = OTHERS_DATA.into_iter().filter(is_possible);
+    defaults.map(|it| draft.path(it)).collect()
+}
+
+/// The data in Ringlog's own volume, or in one of its folders.
+fn data_in_own_volume(draft: &Draft) -> Option<PathBuf> {
+    let volume = draft.path(OWN_DATA).parent()?.to_owned();
+    let folders = volume.read_dir().ok()?.flatten().map(|it| it.path());
+    let mut all = [volume].into_iter().chain(folders);
+    all.find(|it| it.join(META_PROPERTIES).exists())
 }
 
 /// A directory that the broker may not look into counts, so that no new cluster begins beside it.

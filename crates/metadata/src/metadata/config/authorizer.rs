@@ -46,7 +46,10 @@ pub(super) fn read(pairs: &[(&str, &str)]) -> Result<Option<Arc<Authorizer>>, Pr
             return Err((pair, message));
         }
         Some((pair, class)) if class != STANDARD => {
-            let message = format!("{CLASS} is {class}, but Ringlog has only {STANDARD}");
+            let message = format!(
+                "{CLASS} is {class}, but Ringlog has only {STANDARD}: name that class, and create the ACLs again with `ringlog user` or \
+                 kafka-acls.sh"
+            );
             return Err((pair, message));
         }
         Some(_) => {}
