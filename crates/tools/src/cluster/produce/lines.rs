@@ -1,7 +1,7 @@
 //! Cuts the input of `ringlog produce` into lines of UTF-8, while it arrives.
 //!
 //! A value may be any bytes, and a wrong guess would be stored for good. So this reader guesses less than
-//! [`text::decode`](crate::base::text::decode): it takes Latin-1 only when told so, and keeps a lone CR inside a line.
+//! [`text::decode`]: it takes Latin-1 only when told so, and keeps a lone CR inside a line.
 
 use std::io::{self, Read};
 
