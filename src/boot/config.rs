@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use thiserror::Error;
 
 use super::environment::Environment;
-use crate::metadata::config::{BrokerConfig, security_protocol, unknown_setting};
+use crate::metadata::config::{BrokerConfig, security_protocol};
 use crate::net::settings::{self, Given, Variables};
 
 /// The value of `--advertise` for one node per core. It can be given with or without an address.
@@ -67,8 +67,12 @@ fn resolve(
     check_addresses(flags)?;
     let wrong = |why| ConfigError::Wrong(vec![why]);
     let written = settings::written(file, text).map_err(wrong)?;
-    check_kind(file, &written).map_err(wrong)?;
+    settings::check_kind(file, &written).map_err(wrong)?;
     let mut given = with_environment(written, flags);
+    if flags.data_dir.is_some() {
+        // The flag replaces them, so their references need no values.
+        given.retain(|it| !settings::DIRECTORIES.contains(&it.name.as_str()));
+    }
     let provided = settings::provide(&mut given, &flags.variables).map_err(ConfigError::Wrong)?;
     let mut given = overlay(given, flags);
     let missed = near_misses::find(&given, &flags.environment.ignored);
@@ -104,21 +108,6 @@ fn resolve(
         ));
     }
     Ok((parsed.config, told))
-}
-
-/// Unknown names cause only warnings, so the wrong file would start a broker without any protection.
-fn check_kind(file: &Path, written: &[Given]) -> Result<(), String> {
-    // A short file may have only slips.
-    const SLIPS_MAX: usize = 2;
-    let lines = written.iter().filter(|it| !it.name.starts_with([';', '/']));
-    match lines.count() > SLIPS_MAX && written.iter().all(|it| unknown_setting(&it.name).is_some())
-    {
-        true => Err(format!(
-            "{} has no setting of a broker: give --config the path of a server.properties file",
-            file.display()
-        )),
-        false => Ok(()),
-    }
 }
 
 /// The warnings for settings that mean something else to Kafka, or whose absence does.
@@ -204,7 +193,6 @@ fn overlay(written: Vec<Given>, flags: &Flags) -> Vec<Given> {
         });
     };
     if let Some(directory) = &flags.data_dir {
-        replaced.extend(["log.dir", "log.dirs", "metadata.log.dir"]);
         flag("--data-dir", "log.dirs", directory.display().to_string());
     }
     if let Some(address) = &flags.listen {
@@ -340,7 +328,7 @@ mod tests {
 
     #[test]
     fn flags_go_before_the_file() {
-        let text = "log.dirs=/data,/more\nmetadata.log.dir=/meta\nlisteners=A://:1\nadvertised.listeners=A://box:11\n\
+        let text = "log.dirs=/data,${env:MORE}\nmetadata.log.dir=/meta\nlisteners=A://:1\nadvertised.listeners=A://box:11\n\
                     listener.security.protocol.map=A:PLAINTEXT,PLAINTEXT:PLAINTEXT";
         let mut flags = listen("127.0.0.1:0");
         flags.data_dir = Some("d".into());

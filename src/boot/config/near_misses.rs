@@ -1,84 +1,28 @@
-//! Finds names that ask for a protection, but are not its setting.
-//!
-//! These are variables, and names with the prefix of a listener. The parser of the settings finds other names in the file.
+//! Finds variables that ask for a protection, but are not its setting. The parser of the settings does so for the file.
 
 use super::Given;
 use crate::boot::environment::Variable;
-use crate::metadata::config::security_protocol;
-use crate::metadata::config::unknown::{PROTECTIONS, near_miss, resembles};
+use crate::metadata::config::near_misses::of_variable;
 
-const OF_LISTENER: &str = "listener.name.";
-
-/// The errors for such names. None is needed if the right setting asks for the protection, too.
+/// The errors for such variables. None is needed if the right setting asks for the protection, too.
 pub(super) fn find(given: &[Given], ignored: &[Variable]) -> Vec<String> {
-    let of_variable = |it: &Variable| {
-        let meant = match of_bitnamis_listener(&it.setting) {
-            Some(name) => meant_for_listener(given, &name, &it.value),
-            None => meant_for_all(given, &it.setting, &it.value),
-        };
-        Some(near_miss(&it.variable, &meant?))
+    let value = |name: &str| Some(given.iter().rfind(|it| it.name == name)?.value.as_str());
+    let error = |it: &Variable| {
+        let name = of_bitnamis_listener(&it.setting);
+        of_variable(
+            &it.variable,
+            name.as_ref().unwrap_or(&it.setting),
+            &it.value,
+            &value,
+        )
     };
-    let of_listener = |it: &Given| {
-        // The right name may ask in vain, because a later line replaces it.
-        let meant = meant_for_listener(given, &it.name, it.value.trim());
-        let meant = meant.filter(|meant| *meant != it.name)?;
-        Some(format!("{}: {}", it.place, near_miss(&it.name, &meant)))
-    };
-    let of_variables = ignored.iter().filter_map(of_variable);
-    of_variables
-        .chain(given.iter().filter_map(of_listener))
-        .collect()
-}
-
-fn value<'a>(given: &'a [Given], name: &str) -> &'a str {
-    let last = given.iter().rfind(|it| it.name == name);
-    last.map_or("", |it| it.value.trim())
+    ignored.iter().filter_map(error).collect()
 }
 
 /// The setting that Bitnami's image makes of `KAFKA_TLS_<LISTENER>_CLIENT_AUTH`.
 fn of_bitnamis_listener(name: &str) -> Option<String> {
     let listener = name.strip_prefix("tls.")?.strip_suffix(".client.auth")?;
-    Some(format!("{OF_LISTENER}{listener}.ssl.client.auth"))
-}
-
-/// The setting that is missing, if an unknown name asks for its protection.
-fn meant_for_all(given: &[Given], name: &str, text: &str) -> Option<String> {
-    // Other images have longer prefixes, and some say TLS.
-    let name = name.replace("tls", "ssl");
-    let (meant, _) = PROTECTIONS.into_iter().find(|(setting, asks)| {
-        let is_meant = resembles(&name, setting) || name.ends_with(&format!(".{setting}"));
-        is_meant && asks(text) && !asks(value(given, setting))
-    })?;
-    Some(meant.to_owned())
-}
-
-/// The same for a name that begins like the settings of one of the listeners.
-fn meant_for_listener(given: &[Given], name: &str, text: &str) -> Option<String> {
-    let dotted = |name: &str| name.to_ascii_lowercase().replace('_', ".");
-    let name = dotted(name);
-    let name = name.strip_prefix(OF_LISTENER)?;
-    let listeners = value(given, "listeners").split(',');
-    let listeners = listeners.filter_map(|it| Some(it.split_once("://")?.0.trim()));
-    let readings = listeners.filter_map(|listener| {
-        let rest = name.strip_prefix(&dotted(listener))?.strip_prefix('.')?;
-        let protection = PROTECTIONS.into_iter().find(|(setting, asks)| {
-            // With one more word, it is the setting of a listener such as EXTERNAL_2.
-            resembles(rest, setting) && !rest.ends_with(&format!(".{setting}")) && asks(text)
-        })?;
-        Some((listener, protection))
-    });
-    let (listener, (setting, asks)) = readings.max_by_key(|(listener, _)| listener.len())?;
-    if !setting.starts_with("principal.") && !setting.starts_with("ssl.") {
-        return (!asks(value(given, setting))).then(|| setting.to_owned());
-    }
-    let meant = format!("{OF_LISTENER}{}.{setting}", listener.to_ascii_lowercase());
-    let protocol = security_protocol(value(given, "listener.security.protocol.map"), listener);
-    let in_effect = match value(given, &meant) {
-        // With logins, only the listener's own `ssl.client.auth` counts.
-        "" if protocol.eq_ignore_ascii_case("SSL") => value(given, setting),
-        own => own,
-    };
-    (!asks(in_effect)).then_some(meant)
+    Some(format!("listener.name.{listener}.ssl.client.auth"))
 }
 
 #[cfg(test)]
@@ -109,6 +53,10 @@ mod tests {
             ("KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND", "cat /voters"),
             ("KAFKA_SERVER_AUTHORIZER_CLASS_NAME", STANDARD),
             ("KAFKA_SUPER_USER", "User:admin"),
+            ("KAFKA_SSL_ENABLED_PROTOCOL", "TLSv1.3"),
+            ("KAFKA_CONFIG_PROVIDER", "env"),
+            ("KAFKA_LISTENERS_NAME_SSL_SSL_CLIENT_AUTH", "required"),
+            ("KAFKA_LISTENER_NAME_SSL_SSL_CIPHER_SUITE", "A"),
             ("KAFKA_TLS_CLIENT_AUTH", "required"),
             ("KAFKA_TLS_SSL_CLIENT_AUTH", "required"),
             ("KAFKA_TLS_SASL_SSL_CLIENT_AUTH", "required"),

@@ -6,7 +6,7 @@ use std::path::Path;
 use super::jaas::JaasFile;
 use super::logins::JAAS;
 use super::providers::{self, Need};
-use super::{Variables, find_stores, read_text, tls_options, written};
+use super::{Given, Variables, find_stores, read_text, tls_options, value, written};
 use crate::metadata::config::java::SystemProperties;
 use crate::metadata::config::librdkafka::{self, Named};
 use crate::metadata::config::provider::SYSTEM_AUTHORITIES;
@@ -17,6 +17,7 @@ use crate::sasl::Mechanism;
 const PREFIXES: [&str; 5] = ["enable.ssl.", "https.", "sasl.", "security.", "ssl."];
 
 const TRUSTSTORES: [&str; 2] = ["ssl.truststore.location", "ssl.truststore.certificates"];
+const PROTOCOL: &str = "security.protocol";
 const MECHANISM: &str = "sasl.mechanism";
 
 /// How to log in and encrypt, and the warnings. Each error begins with the file's name.
@@ -30,6 +31,7 @@ pub fn read(file: &Path, variables: &Variables) -> Result<(PeerSecurity, Vec<Str
     };
     let mut warnings =
         providers::resolve(&mut given, variables, need).map_err(|all| all.join("\n"))?;
+    warnings.extend(unused_protection(&given));
     find_stores(&mut given);
     let named = given.into_iter().map(|it| (it.name, it.value)).collect();
     let java = variables.java();
@@ -38,9 +40,26 @@ pub fn read(file: &Path, variables: &Variables) -> Result<(PeerSecurity, Vec<Str
     Ok((security, warnings))
 }
 
+/// The warning for a file with settings for TLS or a login, whose protocol is forgotten or misspelled.
+fn unused_protection(given: &[Given]) -> Option<String> {
+    let asks = |it: &&Given| {
+        ["sasl.", "ssl."]
+            .iter()
+            .any(|start| it.name.starts_with(start))
+            && !it.value.trim().is_empty()
+    };
+    let Given { place, name, .. } = given.iter().find(asks)?;
+    value(given, PROTOCOL).is_none().then(|| {
+        format!(
+            "{place}: {} is set, but {PROTOCOL} is not, so the command neither encrypts nor logs in: set {PROTOCOL}",
+            name.escape_debug()
+        )
+    })
+}
+
 fn security(mut named: Named, java: &SystemProperties) -> Result<PeerSecurity, String> {
     librdkafka::translate(&mut named)?;
-    let protocol = text(&named, "security.protocol").and_then(SecurityProtocol::by_name);
+    let protocol = text(&named, PROTOCOL).and_then(SecurityProtocol::by_name);
     if protocol.is_some_and(SecurityProtocol::has_tls) {
         add_identity(&mut named)?;
         add_authorities(&mut named)?;

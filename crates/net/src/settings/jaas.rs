@@ -9,14 +9,21 @@ use crate::sasl::jaas::{Entry, File, KERBEROS_MODULE, OAUTH_MODULE, PLAIN_MODULE
 
 const PROPERTY: &str = "java.security.auth.login.config";
 
+/// The section for all listeners. That of one listener has its name and a dot before this.
+pub(super) const SERVER: &str = "KafkaServer";
+
 /// Files from the time of ZooKeeper have this module. No mechanism of Kafka asks it.
 const ZOOKEEPER_MODULE: &str = "org.apache.zookeeper.server.auth.DigestLoginModule";
 
-const MODULES: [&str; 5] = [
+const IBMS_KERBEROS_MODULE: &str = "com.ibm.security.auth.module.Krb5LoginModule";
+
+/// A class with the same name in another package may check more, such as a directory of users.
+pub(super) const MODULES: [&str; 6] = [
     PLAIN_MODULE,
     SCRAM_MODULE,
     OAUTH_MODULE,
     KERBEROS_MODULE,
+    IBMS_KERBEROS_MODULE,
     ZOOKEEPER_MODULE,
 ];
 
@@ -77,6 +84,27 @@ impl JaasFile<'_> {
         Ok(Some(Section { place, entries }))
     }
 
+    /// The warnings for sections that are named like a broker's, but are for none of these listeners in lower case.
+    pub(super) fn strays(&self, listeners: &[String]) -> Vec<String> {
+        let is_stray = |name: &&str| {
+            let listener = name
+                .strip_suffix(SERVER)
+                .and_then(|it| it.strip_suffix('.'));
+            name.to_ascii_lowercase().contains("kafkaserver")
+                && *name != SERVER
+                && !listeners.iter().any(|it| listener == Some(it.as_str()))
+        };
+        let told = |name: &str| {
+            format!(
+                "the section {} in {} is ignored, because it matches no listener: name it {SERVER}, or NAME.{SERVER} with \
+                 the listener's name in lower case",
+                name.escape_debug(),
+                self.path.display()
+            )
+        };
+        self.file.names().filter(is_stray).map(told).collect()
+    }
+
     /// The error if none of these sections exists.
     pub(super) fn lacks(&self, names: &[&str], setting: &str) -> String {
         let (path, names) = (self.path.display(), names.join(" or "));
@@ -87,7 +115,7 @@ impl JaasFile<'_> {
         let module = &entry.module;
         self.java.check_module(module)?;
         // It may refuse logins that Ringlog would accept.
-        if !MODULES.iter().any(|known| entry.is(known)) {
+        if !MODULES.contains(&module.as_str()) {
             return Err(format!(
                 "Ringlog cannot load the Java class {module}: use Kafka's own login modules"
             ));

@@ -4,9 +4,10 @@
 
 use std::collections::BTreeMap;
 
-use super::jaas::JaasFile;
+use super::jaas::{JaasFile, MODULES, SERVER};
 use super::{Given, value};
 use crate::metadata::config::java::SystemProperties;
+use crate::metadata::config::unknown::is_ignored;
 use crate::metadata::config::{SecurityProtocol, security_protocol};
 use crate::sasl::Mechanism;
 use crate::sasl::jaas::Entry;
@@ -26,11 +27,68 @@ struct Used {
 
 /// Adds the settings, and returns warnings.
 pub(super) fn add(given: &mut Vec<Given>, java: &SystemProperties) -> Result<Vec<String>, String> {
-    let mut warnings = Vec::new();
+    let mut warnings = foreign_modules(given);
     for (listener, used) in listeners(given) {
-        warnings.extend(add_modules(given, &listener, &used, java)?);
+        for warning in add_modules(given, &listener, &used, java)? {
+            if !warnings.contains(&warning) {
+                warnings.push(warning);
+            }
+        }
     }
     Ok(warnings)
+}
+
+/// The warnings for settings whose class is not Kafka's. Unlike in a file, only its last word counts there.
+fn foreign_modules(given: &[Given]) -> Vec<String> {
+    let settings = given
+        .iter()
+        .filter(|it| it.name.ends_with(JAAS) && !is_ignored(&it.name));
+    let last: BTreeMap<&str, &Given> = settings.map(|it| (&*it.name, it)).collect();
+    let told = |Given { place, name, value }: &Given| {
+        let module = Entry::parse(value).ok()?.module;
+        (!MODULES.contains(&module.as_str())).then(|| {
+            format!(
+                "{place}: {name} has the Java class {}, which Ringlog cannot load. Its own checks do not apply, and the \
+                 options count as for Kafka's login module: name that one",
+                module.escape_debug()
+            )
+        })
+    };
+    last.into_values().filter_map(told).collect()
+}
+
+/// The warnings for settings that seem to have the module of the setting `right`, which comes from a section instead.
+fn overruled(given: &[Given], listener: &str, right: &str, section: &str) -> Vec<String> {
+    let names = [JAAS, &of_listener(listener, JAAS), right].map(|it| it.replace('_', "."));
+    let is_overruled = |it: &&Given| {
+        names.contains(&it.name.to_ascii_lowercase().replace('_', "."))
+            && !it.value.trim().is_empty()
+    };
+    let told = |Given { place, name, .. }: &Given| {
+        format!(
+            "{place}: {name} is ignored, and {section} counts instead: name it {right}, or remove it"
+        )
+    };
+    given.iter().filter(is_overruled).map(told).collect()
+}
+
+/// The names of all listeners in lower case, with or without logins.
+fn listener_names(given: &[Given]) -> Vec<String> {
+    let lists = [
+        "listeners",
+        "controller.listener.names",
+        "inter.broker.listener.name",
+    ];
+    let all = lists
+        .into_iter()
+        .flat_map(|name| items(value(given, name).unwrap_or_default()));
+    let name = |it: String| {
+        it.split(':')
+            .next()
+            .unwrap_or_default()
+            .to_ascii_lowercase()
+    };
+    all.map(name).chain(listeners(given).into_keys()).collect()
 }
 
 /// Adds the login modules that the settings of a listener lack. A mechanism without one is not offered, and has a warning.
@@ -39,7 +97,7 @@ fn add_modules(
     listener: &str,
     used: &Used,
     java: &SystemProperties,
-) -> Result<Option<String>, String> {
+) -> Result<Vec<String>, String> {
     let mut missing = Vec::new();
     for mechanism in used.mechanisms() {
         let name = of_listener(
@@ -59,26 +117,33 @@ fn add_modules(
         }
     }
     if missing.is_empty() {
-        return Ok(None);
+        return Ok(Vec::new());
     }
     let Some(file) = JaasFile::open(java)? else {
-        return Ok(None);
+        return Ok(Vec::new());
     };
     // OAUTHBEARER works without a module.
     let is_required = |mechanism: &str| mechanism != Mechanism::OAuthBearer.name();
-    let names = [&*format!("{listener}.KafkaServer"), "KafkaServer"];
+    let mut warnings = file.strays(&listener_names(given));
+    let names = [&*format!("{listener}.{SERVER}"), SERVER];
     let Some(section) = file.section(&names)? else {
         let required = missing.iter().find(|(mechanism, _)| is_required(mechanism));
-        return required.map_or(Ok(None), |(_, name)| Err(file.lacks(&names, name)));
+        return required.map_or(Ok(warnings), |(_, name)| Err(file.lacks(&names, name)));
     };
     let (mut offered, mut idle) = (used.offered.clone(), Vec::new());
-    let mut push = |name, value| {
+    let push = |given: &mut Vec<Given>, name, value| {
         let place = section.place.clone();
         given.push(Given { place, name, value });
     };
     for (mechanism, name) in missing {
         match Mechanism::by_name(mechanism).and_then(|it| section.entry(it)) {
-            Some(entry) => push(name, entry.to_setting()),
+            Some(entry) => {
+                // The broker may need the same module for its clients and for itself.
+                if value(given, &name).is_none() {
+                    warnings.extend(overruled(given, listener, &name, &section.place));
+                    push(given, name, entry.to_setting());
+                }
+            }
             None if !is_required(mechanism) => {}
             None if offered.len() > 1 && !used.own.contains(mechanism) => {
                 offered.retain(|it| it != mechanism);
@@ -93,13 +158,14 @@ fn add_modules(
         }
     }
     if idle.is_empty() {
-        return Ok(None);
+        return Ok(warnings);
     }
-    push(of_listener(listener, ENABLED), offered.join(","));
+    push(given, of_listener(listener, ENABLED), offered.join(","));
     let (place, idle) = (&section.place, idle.join(" and "));
-    Ok(Some(format!(
+    warnings.push(format!(
         "{place} has no login module for {idle}, so the listener {listener} offers only the other mechanisms"
-    )))
+    ));
+    Ok(warnings)
 }
 
 impl Used {

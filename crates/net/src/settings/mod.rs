@@ -23,7 +23,7 @@ use crate::base::text::{self, Decoded};
 use crate::io::gssapi;
 use crate::metadata::config::java::SystemProperties;
 use crate::metadata::config::properties::{self, Property};
-use crate::metadata::config::unknown::{is_ignored, setting_def};
+use crate::metadata::config::unknown::{is_ignored, setting_def, unknown_setting};
 use crate::metadata::config::{BrokerConfig, ConfigProblem, ConfigWarning};
 use providers::Need;
 
@@ -100,6 +100,21 @@ pub fn written(file: &Path, text: &str) -> Result<Vec<Given>, String> {
         value,
     };
     Ok(written.into_iter().map(given).collect())
+}
+
+/// Unknown names cause only warnings, so the wrong file would start a broker without any protection.
+pub fn check_kind(file: &Path, written: &[Given]) -> Result<(), String> {
+    // A short file may have only slips.
+    const SLIPS_MAX: usize = 2;
+    let lines = written.iter().filter(|it| !it.name.starts_with([';', '/']));
+    match lines.count() > SLIPS_MAX && written.iter().all(|it| unknown_setting(&it.name).is_some())
+    {
+        true => Err(format!(
+            "{} has no setting of a broker: give --config the path of a server.properties file",
+            file.display()
+        )),
+        false => Ok(()),
+    }
 }
 
 /// The text of a setting without its blanks, unless it is empty.

@@ -26,7 +26,7 @@ pub(super) enum Need {
     Nothing,
     /// The provider must work. As in Kafka, a reference without a value stays as it is.
     Provider,
-    /// A reference without a value is an error, too.
+    /// A reference without a value is an error, too. So is one without a provider, unless nothing hints at providers.
     Value,
 }
 
@@ -69,10 +69,22 @@ pub(super) fn resolve(
         let resolved = references::replace(&it.value, |reference| {
             let called = reference.provider;
             let Some(provider) = providers.get(called) else {
-                if USUAL_NAMES.contains(&called) {
-                    warnings.push(format!(
-                        "{place}: {name} has ${{{called}:…}} as a literal text: add {called} to {PROVIDERS}"
-                    ));
+                let is_provider = USUAL_NAMES.contains(&called)
+                    || last.contains_key(&format!("{PROVIDERS}.{called}.class"));
+                // Any other name may be a part of a password.
+                let told = match is_provider {
+                    true => format!(
+                        "{place}: {name} has ${{{called}:…}}, but no such provider: add {called} to {PROVIDERS}"
+                    ),
+                    false => format!(
+                        "{place}: {name} has a reference ${{NAME:…}} whose provider is not in {PROVIDERS}: \
+                         correct the name, or add the provider"
+                    ),
+                };
+                if need == Need::Value && (is_provider || !providers.is_empty()) {
+                    errors.push(told);
+                } else if need == Need::Value || is_provider {
+                    warnings.push(format!("{told}. It counts as a literal text"));
                 }
                 return None;
             };
@@ -100,6 +112,8 @@ pub(super) fn resolve(
             PROVIDED_BYTES_MAX >> 20
         )]);
     }
+    warnings.dedup();
+    errors.dedup();
     match errors.is_empty() {
         true => Ok(warnings),
         false => Err(errors),

@@ -6,6 +6,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::metadata::config::{Logins, PeerSecurity, Place};
 use crate::sasl::Mechanism;
+use crate::sasl::jaas::{KERBEROS_MODULE, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE};
 
 const NAMED: &str = "-Djava.security.auth.login.config=@/jaas";
 const PLAIN: &str = "listeners=SASL_PLAINTEXT://:1\nsasl.enabled.mechanisms=PLAIN\n";
@@ -18,7 +19,8 @@ const PROVIDERS: &str = "config.providers=e,f, d,vault\n\
     config.providers.d.param.allowed.paths=@/open\n\
     config.providers.vault.class=com.example.Vault\n";
 
-/// A directory with files, and an environment. In all texts, `@/` stands for the directory.
+/// A directory with files, and an environment. In all texts, `@/` stands for the directory, and `@.` for the package
+/// of a login module.
 struct Host(TempDir, Variables);
 
 impl Host {
@@ -41,6 +43,10 @@ impl Host {
     }
 
     fn filled(&self, text: &str) -> String {
+        let modules = [PLAIN_MODULE, SCRAM_MODULE, OAUTH_MODULE, KERBEROS_MODULE];
+        let text = modules.iter().fold(text.to_owned(), |text, module| {
+            text.replace(&format!("@.{}", module.rsplit('.').next().unwrap()), module)
+        });
         text.replace("@/", &format!("{}/", self.0.path().display()))
     }
 
@@ -65,15 +71,15 @@ fn logins<'a>(config: &'a BrokerConfig, listener: &str) -> &'a Logins {
 
 #[test]
 fn a_setting_goes_before_the_listeners_section_and_that_before_the_general_one() {
-    let jaas = "KafkaServer { a.ScramLoginModule required user_x=no; a.PlainLoginModule required user_u=all;\n\
-                a.PlainLoginModule optional user_u=late user_v=\"${own}${/}\"; };\n\
-                two.KafkaServer { a.PlainLoginModule required user_u=two; };\n\
+    let jaas = "KafkaServer { @.ScramLoginModule required user_x=no; @.PlainLoginModule required user_u=all;\n\
+                @.PlainLoginModule optional user_u=late user_v=\"${own}${/}\"; };\n\
+                two.KafkaServer { @.PlainLoginModule required user_u=two; };\n\
                 Client { com.example.Other required password=\"${unset}\"; };";
     let options = "-Xmx1g -Down=v -Djava.security.auth.login.config==file://@/jaas";
     let host = Host::with(&[("jaas", jaas)], &[("KAFKA_OPTS", options)]);
     let text = "listeners=ONE://:1,TWO://:2,THREE://:3\nsasl.enabled.mechanisms=PLAIN\n\
                 listener.security.protocol.map=ONE:SASL_PLAINTEXT,TWO:SASL_PLAINTEXT,THREE:SASL_PLAINTEXT\n\
-                listener.name.three.plain.sasl.jaas.config=a.PlainLoginModule required user_u=three;";
+                listener.name.three.plain.sasl.jaas.config=@.PlainLoginModule required user_u=three;";
     let (config, warnings) = host.broker(text).unwrap();
     assert_eq!(warnings, "");
     // A change at run time parses the settings again.
@@ -86,9 +92,9 @@ fn a_setting_goes_before_the_listeners_section_and_that_before_the_general_one()
 #[test]
 fn the_file_has_the_brokers_own_logins() {
     let host = Host::with_jaas(
-        "KafkaServer { a.Krb5LoginModule required keyTab=\"file:/k\" principal=\"kafka/h\";\n\
-         a.OAuthBearerLoginModule required clientId=me clientSecret=s serviceName=kafka; };\n\
-         quorum.KafkaServer { a.ScramLoginModule required username=one password=p; a.PlainLoginModule required username=two; };",
+        "KafkaServer { @.Krb5LoginModule required keyTab=\"file:/k\" principal=\"kafka/h\";\n\
+         @.OAuthBearerLoginModule required clientId=me clientSecret=s serviceName=kafka; };\n\
+         quorum.KafkaServer { @.ScramLoginModule required username=one password=p; @.PlainLoginModule required username=two; };",
     );
     let text = "process.roles=broker\ncontroller.quorum.bootstrap.servers=c:1\ncontroller.listener.names=QUORUM\n\
                 listeners=IN://:1\ninter.broker.listener.name=IN\nsasl.mechanism.controller.protocol=SCRAM-SHA-512\n\
@@ -133,7 +139,7 @@ fn the_file_has_the_brokers_own_logins() {
 
 #[test]
 fn a_mechanism_without_a_module_is_not_offered() {
-    let host = Host::with_jaas("KafkaServer { a.PlainLoginModule required user_u=p; };");
+    let host = Host::with_jaas("KafkaServer { @.PlainLoginModule required user_u=p; };");
     let (config, warning) = host
         .broker(&format!("{PLAIN}sasl.enabled.mechanisms=GSSAPI,PLAIN,NTLM"))
         .unwrap();
@@ -165,11 +171,11 @@ fn a_wrong_jaas_file_stops_only_a_broker_that_needs_it() {
             "cannot load the Java class a.Ldap",
         ),
         (
-            Host::with_jaas("KafkaServer { a.Krb5LoginModule required; };"),
+            Host::with_jaas("KafkaServer { @.Krb5LoginModule required; };"),
             "no login module for PLAIN",
         ),
         (
-            Host::with_jaas("KafkaServer { a.PlainLoginModule required user_u=\"${hush}\"; };"),
+            Host::with_jaas("KafkaServer { @.PlainLoginModule required user_u=\"${hush}\"; };"),
             "option user_u",
         ),
     ] {
@@ -244,15 +250,117 @@ fn a_reference_without_a_value_is_never_a_password_or_a_directory() {
         let error = host.broker(&format!("{PROVIDERS}{line}")).unwrap_err();
         assert!(error.contains(part), "{error}");
     }
-    let (_, warning) = host.broker("ssl.key.password=${env:OUR_A}").unwrap();
-    assert!(warning.contains("add env to config.providers"), "{warning}");
+}
+
+#[test]
+fn a_reference_without_a_provider_is_never_a_password_or_a_directory() {
+    let host = with_secrets();
+    for name in [
+        "ssl.key.password",
+        "listener.name.a.plain.sasl.jaas.config",
+        "log.dirs",
+    ] {
+        for (providers, reference, part) in [
+            ("", "${env:OUR_A}", "add env to config.providers"),
+            ("config.providers.v.class=a.B\n", "${v:A}", "add v to"),
+            (PROVIDERS, "${hush:/run/s:pw}", "not in config.providers"),
+        ] {
+            let error = host
+                .broker(&format!("{providers}{name}=w/{reference}"))
+                .unwrap_err();
+            assert!(error.contains(part) && !error.contains("hush"), "{error}");
+        }
+    }
+    // Without a sign of providers, it may be the password.
+    for line in ["ssl.key.password=a${hush:b}", "broker.rack=${env:OUR_A}"] {
+        let (_, warning) = host.broker(line).unwrap();
+        assert!(
+            warning.contains("literal text") && !warning.contains("hush"),
+            "{warning}"
+        );
+    }
+}
+
+#[test]
+fn logins_that_do_not_count_have_a_warning() {
+    let section = |name: &str| format!("{name} {{ @.PlainLoginModule required user_u=file; }};");
+    let warnings = |other: &str, line: &str| {
+        let host = Host::with_jaas(&(section("KafkaServer") + &section(other)));
+        host.broker(&format!("{PLAIN}{line}")).unwrap().1
+    };
+    for name in [
+        "SASL_PLAINTEXT.KafkaServer",
+        "other.KafkaServer",
+        "sasl_plaintext.kafkaserver",
+    ] {
+        let told = warnings(name, "");
+        assert!(
+            told.starts_with(&format!("the section {name} in ")),
+            "{told}"
+        );
+    }
+    assert_eq!(
+        warnings(
+            "c.KafkaServer",
+            "controller.listener.names=C\nlistener.security.protocol.map=C:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT"
+        ),
+        ""
+    );
+    for prefix in [
+        "",
+        "listener.name.sasl_plaintext.",
+        "listener.name.SASL_PLAINTEXT.plain.",
+    ] {
+        let line = format!("{prefix}sasl.jaas.config=@.PlainLoginModule required user_u=hush;");
+        let told = warnings("KafkaClient", &line);
+        assert!(
+            told.starts_with(&format!("s:3: {prefix}sasl.jaas.config is ignored")),
+            "{told}"
+        );
+    }
+}
+
+#[test]
+fn a_module_of_another_package_is_not_kafkas() {
+    let entry = "com.acme.PlainLoginModule required user_u=p;";
+    let host = Host::with_jaas(&format!("KafkaServer {{ {entry} }};"));
+    let error = host.broker(PLAIN).unwrap_err();
+    assert!(
+        error.contains("cannot load the Java class com.acme."),
+        "{error}"
+    );
+    let setting = format!("{PLAIN}listener.name.sasl_plaintext.plain.sasl.jaas.config={entry}");
+    let (_, warning) = host.broker(&setting).unwrap();
+    assert!(
+        warning.contains("class com.acme.PlainLoginModule"),
+        "{warning}"
+    );
+}
+
+#[test]
+fn a_client_warns_of_a_login_without_a_protocol() {
+    for (text, count) in [
+        ("security.protocoll=SASL_SSL\nsasl.mechanism=PLAIN", 1),
+        ("ssl.ca.location=/ca", 1),
+        ("security.protocol=PLAINTEXT\nsasl.mechanism=PLAIN", 0),
+        ("client.id=a", 0),
+    ] {
+        let host = Host::with(&[("client", text)], &[]);
+        let (_, warnings) = client::read(&host.0.path().join("client"), &host.1).unwrap();
+        assert_eq!(warnings.len(), count, "{text}");
+        assert!(
+            warnings
+                .iter()
+                .all(|it| it.ends_with("set security.protocol"))
+        );
+    }
 }
 
 #[test]
 fn a_client_takes_its_login_from_the_file_only_if_its_settings_have_none() {
     let host = Host::with_jaas(
-        "KafkaServer { a.PlainLoginModule required username=server password=p; };\n\
-         KafkaClient { a.ScramLoginModule required username=file password=p; a.Krb5LoginModule required useTicketCache=true; };",
+        "KafkaServer { @.PlainLoginModule required username=server password=p; };\n\
+         KafkaClient { @.ScramLoginModule required username=file password=p; @.Krb5LoginModule required useTicketCache=true; };",
     );
     let account = |more: &str| {
         host.client(&format!("security.protocol=SASL_PLAINTEXT\n{more}"))

@@ -13,6 +13,7 @@ use super::table::{Cell, Table};
 use super::values::{self, setting};
 use super::{CommandError, ServerArgs};
 use crate::io::terminal;
+use crate::metadata::config::unknown::may_be_secret;
 use crate::metadata::config::unknown_setting;
 use crate::net::client::{ClientError, check_with};
 use crate::net::settings::{self, Given, Variables};
@@ -341,6 +342,7 @@ fn explain(file: &Path) -> Result<Table, CommandError> {
     let text = settings::read_text(file)
         .map_err(|error| CommandError::Usage(format!("cannot read {}: {error}", file.display())))?;
     let mut given = settings::written(file, &text.text).map_err(CommandError::Settings)?;
+    settings::check_kind(file, &given).map_err(CommandError::Settings)?;
     let (written, variables) = (given.len(), Variables::of_process());
     let refused = |errors: Vec<String>| CommandError::Settings(errors.join("\n"));
     let provided = settings::provide(&mut given, &variables).map_err(refused)?;
@@ -351,16 +353,18 @@ fn explain(file: &Path) -> Result<Table, CommandError> {
         .for_each(terminal::note);
     let given = &given[..written];
     let last: BTreeMap<&str, usize> = given.iter().map(|it| &*it.name).zip(0..).collect();
-    let row = |(index, Given { name, .. }): (usize, &Given)| {
+    let row = |(index, Given { place, name, value }): (usize, &Given)| {
         let warning = parsed.warnings.iter().find(|warning| warning.pair == index);
         let effect = match warning {
             None if last[&**name] != index => "none: a later line replaces it",
             None => "as in Kafka",
             Some(warning) => warning.instead.as_deref().unwrap_or("none"),
         };
-        // A line that is no setting may be a part of a secret.
-        let is_hidden = unknown_setting(name).is_some_and(|why| !why.contains(&**name));
-        let name = if is_hidden { &given[index].place } else { name };
+        let name = if may_be_secret(name, value) {
+            place
+        } else {
+            name
+        };
         vec![Cell::text(name), Cell::text(effect)]
     };
     Ok(Table {

@@ -26,6 +26,11 @@ impl File {
         (!entries.is_empty()).then_some(entries)
     }
 
+    /// The names of all sections.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str)
+    }
+
     fn read(words: &mut Words<'_>) -> Result<File, &'static str> {
         let mut sections = BTreeMap::new();
         while let Some(first) = words.next()? {

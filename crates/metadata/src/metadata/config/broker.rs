@@ -10,6 +10,7 @@ use super::def::{ConfigDef, ConfigProblem, Status, Value};
 use super::dynamic::DynamicConfigs;
 use super::guards;
 use super::listener::{self, Listener};
+use super::near_misses;
 use super::peers::{self, Peers};
 use super::security::OF_LISTENER;
 use super::security::{self, ListenerSecurity};
@@ -488,8 +489,13 @@ impl Given {
         let last: BTreeMap<&str, usize> = pairs.iter().map(|it| it.0).zip(0..).collect();
         let value = |name: &str| Some(pairs[*last.get(name)?].1);
         // As in Java, a later line replaces an earlier one before anything checks it.
-        for (pair, (name, text)) in pairs.iter().enumerate().filter(|it| last[it.1.0] == it.0) {
-            match (broker_config_def(name), unknown::judge(name, text, value)) {
+        for (pair, (name, text)) in pairs.iter().enumerate() {
+            if last[name] != pair && !near_misses::is_leader(name) {
+                continue;
+            }
+            let missed = near_misses::of_line(name, text, &value);
+            let told = missed.map(Err).or_else(|| unknown::judge(name, text));
+            match (broker_config_def(name), told) {
                 (Some(def), _) => given.known(pair, def, text),
                 (None, Some(Ok(warning))) => given.warn(pair, Some(warning)),
                 (None, Some(Err(why))) => given.problems.push(ConfigProblem::at(pair, why)),

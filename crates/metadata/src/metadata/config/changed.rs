@@ -8,6 +8,7 @@ use super::def::{ConfigDef, InvalidValue, Status};
 use super::dynamic::{DynamicConfigs, family};
 use super::guards;
 use super::security::{OF_LISTENER, without_prefixes};
+use super::unknown::is_ignored;
 
 /// Settings that Kafka can change at run time, but Ringlog reads only at the start.
 pub const READ_AT_START: [&str; 2] = ["listener.security.protocol.map", "listeners"];
@@ -35,6 +36,8 @@ impl BrokerConfig {
         }
         let mut texts = self.given.clone();
         let mut of_listeners = self.of_listeners.clone();
+        // Only the start judges unknown names, because it has all settings.
+        of_listeners.retain(|name, _| !is_ignored(name) || listener_limit_def(name).is_some());
         for (name, text) in dynamic.of_all.iter().chain(&dynamic.own) {
             if let Some(def) = broker_config_def(name).filter(|def| changes_here(def)) {
                 for replaced in family(def.name) {

@@ -31,6 +31,8 @@ mod kerberos;
 #[doc(hidden)]
 pub mod librdkafka;
 mod listener;
+#[doc(hidden)]
+pub mod near_misses;
 mod not_yet_table;
 mod oauth;
 mod peers;

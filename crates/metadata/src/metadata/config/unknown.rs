@@ -1,76 +1,24 @@
-//! Names that are no settings. Kafka ignores them, so they cause only a warning. A mistake in the name of a protection, or of one
-//! of Ringlog's own settings, stops the start.
+//! Names that are no settings. Kafka ignores them, so they cause only a warning. A mistake in the name of one of Ringlog's own
+//! settings stops the start, and so does a [near miss](super::near_misses) of a protection.
 
 use super::authorizer::OF_AUTHORIZER;
 use super::broker_table::run_time_config_def;
 use super::def::ConfigDef;
 use super::guards;
 use super::not_yet_table::{GONE, PREFIXES};
-use super::security::without_prefixes;
+use super::security::{OF_LISTENER, without_prefixes};
 use super::topic_table::synonyms;
 use super::values::all_defs;
-
-/// Says whether a value asks for the protection. It keeps similar names of other programs apart.
-pub type Asks = fn(&str) -> bool;
-
-/// The settings without which the broker would start, and protect less.
-pub const PROTECTIONS: [(&str, Asks); 14] = [
-    ("allow.everyone.if.no.acl.found", |it| {
-        !it.eq_ignore_ascii_case("true")
-    }),
-    ("alter.config.policy.class.name", is_plug_in),
-    ("authorizer.class.name", |it| it.contains('.')),
-    ("client.quota.callback.class", is_plug_in),
-    // Without its voters, each node would be a cluster of its own.
-    ("controller.quorum.voters", |it| !it.is_empty()),
-    ("create.topic.policy.class.name", is_plug_in),
-    ("listener.security.protocol.map", names_protection),
-    ("listeners", names_protection),
-    ("principal.builder.class", is_plug_in),
-    ("ringlog.admin.listener.name", |it| !it.is_empty()),
-    ("ringlog.audit.file", |it| it.contains('/')),
-    ("ssl.client.auth", |it| {
-        ["required", "true"]
-            .iter()
-            .any(|on| it.eq_ignore_ascii_case(on))
-    }),
-    ("ssl.engine.factory.class", is_plug_in),
-    ("super.users", |it| !it.is_empty()),
-];
-
-/// The settings that narrow a protection, or decide to which cluster the node belongs. Clients and vendors have similar names, so
-/// only a slip of [`SLIP_LETTERS_MAX`] counts as a mistake.
-const RESTRICTIONS: [&str; 16] = [
-    "connections.max.reauth.ms",
-    "controller.quorum.bootstrap.servers",
-    "inter.broker.listener.name",
-    "process.roles",
-    "remote.log.storage.system.enable",
-    "sasl.enabled.mechanisms",
-    "sasl.kerberos.principal.to.local.rules",
-    "sasl.oauthbearer.expected.audience",
-    "sasl.oauthbearer.expected.issuer",
-    "security.inter.broker.protocol",
-    "ssl.cipher.suites",
-    "ssl.enabled.protocols",
-    "ssl.keystore.location",
-    "ssl.principal.mapping.rules",
-    "ssl.truststore.certificates",
-    "ssl.truststore.location",
-];
-
-const SLIP_LETTERS_MAX: usize = 3;
+use crate::limits::LISTENER_NAME_WORDS_MAX;
 
 /// Longer names are lines of something else. A comparison takes time for each pair of letters.
-const NAME_BYTES_MAX: usize = 200;
+pub(super) const NAME_BYTES_MAX: usize = 200;
 
-fn is_plug_in(value: &str) -> bool {
-    value.contains('.') && !value.starts_with("org.apache.kafka.")
-}
+/// The letters in which a slip differs from a name.
+pub(super) const SLIP_LETTERS_MAX: usize = 3;
 
-fn names_protection(value: &str) -> bool {
-    value.contains("SSL") || value.contains("SASL")
-}
+const NO_SETTING: &str =
+    "This line is no setting: if it continues a value, end the line before it with a backslash";
 
 /// The setting that a name stands for, with or without the prefixes of a listener and a mechanism.
 pub fn setting_def(name: &str) -> Option<&'static ConfigDef> {
@@ -93,75 +41,66 @@ pub fn unknown_setting(name: &str) -> Option<String> {
         Some(near) => format!("Unknown setting {name}: did you mean {near}?"),
         None if is_comment(name) => "This line is no setting: begin a comment with #".to_owned(),
         // It may be a part of a private key or of a password, so the message does not repeat it.
-        None if !is_name(name) => {
-            "This line is no setting: if it continues a value, end the line before it with a backslash".to_owned()
-        }
+        None if !is_name(name) => NO_SETTING.to_owned(),
         None => format!("Unknown setting {name}"),
     })
 }
 
-/// The warning for a name that is no setting, or else the error. `value` returns the text of a setting, if it is given.
-pub(super) fn judge<'a>(
-    name: &str,
-    text: &str,
-    value: impl Fn(&str) -> Option<&'a str>,
-) -> Option<Result<String, String>> {
-    let unknown = unknown_setting(name)?;
+/// True if a line is no setting, and its name may be a part of a password or a key. No message repeats such a name.
+pub fn may_be_secret(name: &str, text: &str) -> bool {
+    unknown_setting(name).is_some_and(|why| !why.contains(name) || has_no_value(text))
+}
+
+/// Base64 ends with equals signs, and a login module with a quote and a semicolon.
+fn has_no_value(text: &str) -> bool {
+    text.chars()
+        .all(|it| it.is_whitespace() || "=\"';\\".contains(it))
+}
+
+/// The warning for a name that is no setting, or else the error.
+pub(super) fn judge(name: &str, text: &str) -> Option<Result<String, String>> {
+    let mut unknown = unknown_setting(name).or_else(|| misspelled_for_listener(name))?;
+    if has_no_value(text) && unknown.starts_with("Unknown") {
+        unknown = match unknown.rsplit_once(": ") {
+            Some((_, question)) if unknown.ends_with('?') && !name.starts_with(OF_LISTENER) => {
+                format!("This line is no setting: {question}")
+            }
+            _ => NO_SETTING.to_owned(),
+        };
+    }
     let dotted = name.to_ascii_lowercase().replace(['_', '-'], ".");
-    if dotted.starts_with("ringlog.") {
-        return Some(Err(unknown));
-    }
-    if is_comment(name) || name.len() > NAME_BYTES_MAX {
-        return Some(Ok(unknown));
-    }
-    Some(match missed_protection(&dotted, text.trim(), value) {
-        Some(meant) => Err(near_miss(name, meant)),
-        None if unknown.ends_with('?') => Ok(format!("{unknown} It is ignored, as in Kafka")),
-        None => Ok(format!("{unknown}. It is ignored, as in Kafka")),
+    Some(if dotted.starts_with("ringlog.") {
+        Err(unknown)
+    } else if is_comment(name) || name.len() > NAME_BYTES_MAX {
+        Ok(unknown)
+    } else if unknown.ends_with('?') {
+        Ok(format!("{unknown} It is ignored, as in Kafka"))
+    } else {
+        Ok(format!("{unknown}. It is ignored, as in Kafka"))
     })
 }
 
-/// The setting that is missing, if an unknown name asks for its protection.
-fn missed_protection<'a>(
-    name: &str,
-    text: &str,
-    value: impl Fn(&str) -> Option<&'a str>,
-) -> Option<&'static str> {
-    // Other prefixes belong to plug-ins, which have their own TLS and listeners.
-    let mut prefixes = ["kafka.cfg.", "kafka.", "broker.", "server."].into_iter();
-    let name = prefixes
-        .find_map(|it| name.strip_prefix(it))
-        .unwrap_or(name);
-    let name = name.replace("tls", "ssl");
-    let main = PROTECTIONS.into_iter().find(|(setting, asks)| {
-        resembles(&name, setting) && asks(text) && !value(setting).map(str::trim).is_some_and(asks)
+/// The message for a slip after the prefixes of a listener and a mechanism. Other names there may be for plug-ins.
+fn misspelled_for_listener(name: &str) -> Option<String> {
+    if !name.starts_with(OF_LISTENER) || name.len() > NAME_BYTES_MAX || !is_ignored(name) {
+        return None;
+    }
+    let dots = name
+        .match_indices('.')
+        .skip(2)
+        .take(LISTENER_NAME_WORDS_MAX + 1);
+    let readings = dots.flat_map(|(at, _)| {
+        let (prefixes, rest) = name.split_at(at + 1);
+        let known = all_defs().map(|def| def.name);
+        let alike = known.filter(move |it| it.len().abs_diff(rest.len()) <= SLIP_LETTERS_MAX);
+        alike.map(move |it| (strsim::damerau_levenshtein(it, rest), prefixes, it))
     });
-    let is_missed = |setting: &&str| {
-        strsim::damerau_levenshtein(&name, setting) <= SLIP_LETTERS_MAX
-            && !text.is_empty()
-            && value(setting).is_none()
-    };
-    let main = main.map(|(setting, _)| setting);
-    main.or_else(|| RESTRICTIONS.into_iter().find(is_missed))
+    let (distance, prefixes, near) = readings.min()?;
+    (distance <= SLIP_LETTERS_MAX)
+        .then(|| format!("Unknown setting {name}: did you mean {prefixes}{near}?"))
 }
 
-/// True if a name differs from a setting in a few letters, continues it, or lacks only the last of three or more words.
-pub fn resembles(name: &str, setting: &str) -> bool {
-    let [name, setting] = [name, setting].map(|it| it.trim_start_matches("ringlog."));
-    let shortened = setting.rsplit_once('.').map(|(start, _)| start);
-    strsim::damerau_levenshtein(name, setting) <= setting.len() / 4
-        || name.starts_with(setting)
-        || name.contains('.') && shortened == Some(name)
-}
-
-/// The error for a name that stands for a protection.
-pub fn near_miss(name: &str, meant: &str) -> String {
-    format!(
-        "{name} asks for a protection, but has no effect under this name: set {meant}, or remove it"
-    )
-}
-
-fn is_comment(name: &str) -> bool {
+pub(super) fn is_comment(name: &str) -> bool {
     [";", "//", "/*", "--"]
         .iter()
         .any(|it| name.starts_with(it))
@@ -233,6 +172,11 @@ mod tests {
             (";ssl.client.auth=required", "begin a comment with #"),
             ("//authorizer.class.name=a.B", "begin a comment with #"),
             ("=x", "no setting"),
+            ("num.partition", "no setting: did you mean num.partitions?"),
+            (
+                "listener.name.plaintext.plain.sasl.jass.config=x",
+                "mean listener.name.plaintext.plain.sasl.jaas.config?",
+            ),
         ] {
             let warning = told(lines).unwrap_or_else(|why| panic!("{lines}: {why}"));
             assert!(warning.contains(part), "{lines}: {warning}");
@@ -267,6 +211,8 @@ mod tests {
             "MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0w",
             "MIGHq7==",
             "MIGH.x\";",
+            "MIGH8.x",
+            "MIGH8.x==",
         ] {
             let warning = told(line).unwrap();
             assert!(
