@@ -1,5 +1,8 @@
 //! `ringlog produce`.
 
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 mod json;
 mod lines;
 
