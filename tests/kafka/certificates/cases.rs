@@ -135,6 +135,8 @@ pub const CLIENTS: &[(&str, &str, Verdict)] = &[
     ("far.pem", "ca.crt", Neither("may not sign its names")),
     ("our-mail.pem", "ca.crt", Both),
     ("other-mail.pem", "ca.crt", Neither("may not sign its names")),
+    ("other-mail.pem", "network.crt", Both),
+    ("by-padded.pem", "ca.crt", Both),
     ("uri.pem", "ca.crt", OnlyKafka("such as URIs")),
 ];
 
@@ -148,7 +150,7 @@ pub const SETTINGS: &[(&str, &str, &str, Verdict)] = &[
     ("name-and-other-host.pem", "", "", Neither("it names other, but has no subjectAltName localhost")),
     ("other-name.pem", "", "endpoint.identification.algorithm=HTTPS", Neither("it names other-name")),
     ("other-name.pem", "", "endpoint.identification.algorithm=", Both),
-    ("by-bound.pem", "", "", Neither("its authority may not sign its names")),
+    ("by-bound.pem", "", "", Neither("may not sign its names")),
     ("rsa.pem", "enabled.protocols=TLSv1.2,TLSv1.1,TLSv1", "", Both),
     ("rsa.pem", "enabled.protocols=TLSv1.2,TLSv1.1,TLSv1", "enabled.protocols=TLSv1.3", Neither("no version of TLS in common")),
     ("rsa.pem", "enabled.protocols=SSLv2Hello,SSLv3,TLSv1.2", "enabled.protocols=TLSv1,TLSv1.2", Both),

@@ -119,6 +119,8 @@ middle our-unit 'nameConstraints=critical,permitted;dirName:unit' '[unit]' O=TES
 middle other-unit 'nameConstraints=critical,permitted;dirName:unit' '[unit]' O=Others
 middle not-our-unit 'nameConstraints=critical,excluded;dirName:unit' '[unit]' O=tests
 middle network 'nameConstraints=critical,permitted;IP:10.0.0.0/255.0.0.0,permitted;email:example.org,permitted;URI:.example.org'
+issue padded P-256 ca $AUTHORITY 2.5.29.15=DER:03:05:00:06:00:00:00
+issue by-padded P-256 padded
 issue endless P-256 ca $AUTHORITY,pathlen:2147483647
 under endless
 cn=admin.example.org issue inside P-256 bound

@@ -1,11 +1,13 @@
 //! Which certificates may sign others.
 
 use der::asn1::UintRef;
-use der::oid::db::rfc5280::ID_CE_BASIC_CONSTRAINTS;
+use der::oid::db::rfc5280::{ID_CE_BASIC_CONSTRAINTS, ID_CE_KEY_USAGE};
 use der::{Decode, Sequence};
-use x509_cert::ext::pkix::KeyUsage;
 
 use super::x509::Certificate;
+
+/// A bit of the key usage.
+const KEY_CERT_SIGN: usize = 5;
 
 /// The type of `x509_cert` takes no depth above 255, and keytool writes 2147483647.
 #[derive(Sequence)]
@@ -27,9 +29,8 @@ pub fn is_authority(certificate: &[u8]) -> bool {
     }
     let constraints = certificate.encoded_extension(ID_CE_BASIC_CONSTRAINTS);
     let constraints = constraints.and_then(|it| BasicConstraints::from_der(it).ok());
-    let usage = certificate.extension::<KeyUsage>();
     constraints.is_some_and(|it| it.is_authority == Some(true))
-        && usage.is_none_or(|usage| usage.is_ok_and(|it| it.key_cert_sign()))
+        && certificate.flag(ID_CE_KEY_USAGE, KEY_CERT_SIGN) != Some(false)
 }
 
 /// True if these basic constraints allow a depth above 255, which no chain has, and webpki cannot read.

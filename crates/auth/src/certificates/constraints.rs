@@ -73,9 +73,9 @@ impl Name {
 pub fn allow(path: &[&[u8]]) -> bool {
     let mut budget = NAME_COMPARISONS_MAX;
     (1..path.len()).all(|at| {
-        // Java passes over the constraints of an entry, so the clients of such an authority may have any common name.
-        let with_common_names = at + 1 < path.len();
-        allows(path[at], &path[..at], with_common_names, &mut budget) == Some(true)
+        // Java passes over the constraints of an entry, so subjects below it may have any common name and mail address.
+        let with_implied = at + 1 < path.len();
+        allows(path[at], &path[..at], with_implied, &mut budget) == Some(true)
     })
 }
 
@@ -83,7 +83,7 @@ pub fn allow(path: &[&[u8]]) -> bool {
 fn allows(
     authority: &[u8],
     below: &[&[u8]],
-    with_common_names: bool,
+    with_implied: bool,
     budget: &mut usize,
 ) -> Option<bool> {
     let authority = Certificate::parse(authority)?;
@@ -108,8 +108,15 @@ fn allows(
         if at > 0 && certificate.subject() == certificate.issuer() {
             continue;
         }
-        let implied = implied_name(der).filter(|_| with_common_names);
-        for name in names(der, &certificate)?.into_iter().chain(implied) {
+        let mut names = names(der, &certificate)?;
+        if with_implied {
+            names.extend(
+                implied_mail(&certificate)?
+                    .into_iter()
+                    .chain(implied_name(der)),
+            );
+        }
+        for name in names {
             *budget = budget.checked_sub(permitted.len() + excluded.len())?;
             let is_permitted = permitted.iter().filter_map(|it| name.is_in(it)).max();
             if is_permitted == Some(false) || excluded.iter().any(|it| name.is_in(it) == Some(true))
@@ -121,7 +128,7 @@ fn allows(
     Some(true)
 }
 
-/// The names of the [own kinds](OWN_KINDS). A mail address in the subject counts if there are no alternative names.
+/// The names of the [own kinds](OWN_KINDS).
 fn names(der: &[u8], certificate: &Certificate<'_>) -> Option<Vec<Name>> {
     let own = alternative_names(der).into_iter();
     let own = own.filter(|it| OWN_KINDS.contains(&it.0));
@@ -132,14 +139,21 @@ fn names(der: &[u8], certificate: &Certificate<'_>) -> Option<Vec<Name>> {
     if !subject.is_empty() {
         names.push(Name::Directory(comparable_parts(subject)?));
     }
+    Some(names)
+}
+
+/// The mail addresses in the subject, if there are no alternative names.
+fn implied_mail(certificate: &Certificate<'_>) -> Option<Vec<Name>> {
     if certificate
         .encoded_extension(ID_CE_SUBJECT_ALT_NAME)
-        .is_none()
+        .is_some()
     {
-        let addresses = mail_addresses(subject)?.into_iter();
-        names.extend(addresses.map(|it| Name::Mail(it.to_ascii_lowercase())));
+        return Some(Vec::new());
     }
-    Some(names)
+    let addresses = mail_addresses(certificate.subject())?.into_iter();
+    Some(Vec::from_iter(
+        addresses.map(|it| Name::Mail(it.to_ascii_lowercase())),
+    ))
 }
 
 /// The common name, if it looks like an address or a host, and no alternative name is of that kind.

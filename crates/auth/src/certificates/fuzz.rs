@@ -44,6 +44,7 @@ pub fn fuzz_certificate(bytes: &[u8]) {
 }
 
 /// A keystore or a truststore in any format. Without a password, no checksum keeps a changed file from its readers.
+#[doc(hidden)]
 pub fn fuzz_keystore(bytes: &[u8]) {
     /// Enough for a small file, and little enough for many runs.
     const ITERATIONS: u32 = 100;

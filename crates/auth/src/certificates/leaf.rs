@@ -1,7 +1,6 @@
 //! The certificate of a peer itself, of which Java accepts more than browsers do.
 
-use der::Decode;
-use der::asn1::{BitStringRef, ObjectIdentifier};
+use der::asn1::ObjectIdentifier;
 use der::oid::db::rfc5280::ID_CE_KEY_USAGE;
 
 use super::subject::{DNS_NAME, IP_ADDRESS, alternative_names, common_name};
@@ -25,11 +24,9 @@ pub fn missing_usage(certificate: &[u8], role: Role) -> Option<&'static str> {
         Role::Server => (NETSCAPE_TYPE, 1, "nsCertType=server"),
     };
     let needed = [(ID_CE_KEY_USAGE, 0, "keyUsage=digitalSignature"), of_role];
-    needed.into_iter().find_map(|(id, bit, name)| {
-        let flags = BitStringRef::from_der(certificate.encoded_extension(id)?);
-        let is_set = flags.is_ok_and(|it| it.bits().nth(bit) == Some(true));
-        (!is_set).then_some(name)
-    })
+    let mut needed = needed.into_iter();
+    let missing = needed.find(|(id, bit, _)| certificate.flag(*id, *bit) == Some(false));
+    missing.map(|(.., name)| name)
 }
 
 /// The patterns of the hosts that a certificate is for. As in Java, the common name counts if no alternative name is a host.

@@ -41,9 +41,12 @@ pub(crate) use rules::expand;
 pub use store::Store;
 pub use subject::{alternative_names, subject};
 
+use crate::base::text::{self, NotText};
 use crate::limits::KEYSTORE_BYTES_MAX;
 use passwords::Passwords;
 use store::Contents;
+
+const PEM_START: &[u8] = b"-----BEGIN ";
 
 /// Reads a keystore. Its format shows in its first bytes, so a setting with another one does no harm. The password of the
 /// key is that of the store, unless it is given.
@@ -93,8 +96,15 @@ fn contents(bytes: &[u8], passwords: &mut Passwords<'_>) -> Result<Contents, Str
         ),
         // Text may begin with a 0, too, but not with a length after it.
         [0x30, 0x80..=0x84, ..] | [0x30, _, 0x02, ..] => pkcs12::read(bytes, passwords),
-        // Only the comments of PEM can have letters outside ASCII.
-        _ => pem::read(&String::from_utf8_lossy(bytes), passwords),
+        _ => match text::decode(bytes) {
+            Ok(read) => pem::read(&read.text, passwords),
+            // A bundle may be larger than other texts, and any bytes may stand between its sections.
+            Err(_) if bytes.windows(PEM_START.len()).any(|it| it == PEM_START) => {
+                pem::read(&String::from_utf8_lossy(bytes), passwords)
+            }
+            Err(NotText::Binary { .. } | NotText::TooLarge) => pem::read("", passwords),
+            Err(why) => Err(why.to_string()),
+        },
     }
 }
 

@@ -1,5 +1,7 @@
 //! The passwords of one store, and the work that they may still cause.
 
+use crate::base::readings::repaired;
+use crate::base::text::as_java_reads;
 use crate::limits::KEYSTORE_ITERATIONS_MAX;
 
 pub(super) struct Passwords<'a> {
@@ -80,10 +82,9 @@ pub(super) fn readings(password: &str) -> Vec<Reading> {
         all.push(reading(String::new(), false));
     }
     if !password.is_ascii() {
-        all.push(reading(password.bytes().map(char::from).collect(), true));
-        let bytes: Option<Vec<u8>> = password.chars().map(|it| it.try_into().ok()).collect();
-        let text = bytes.and_then(|it| String::from_utf8(it).ok());
-        all.extend(text.map(|text| reading(text, true)));
+        let others = [as_java_reads(password), repaired(password)].into_iter();
+        let others = others.filter(|it| it != password);
+        all.extend(others.map(|text| reading(text, true)));
     }
     all
 }

@@ -53,7 +53,7 @@ impl Certificate<'_> {
 /// The most specific common name of the subject.
 pub(super) fn common_name(certificate: &[u8]) -> Option<String> {
     let parts = parts(Certificate::parse(certificate)?.subject())?;
-    text(&parts.iter().flatten().rfind(|it| it.oid == CN)?.value)
+    text(&parts.iter().rev().flatten().find(|it| it.oid == CN)?.value)
 }
 
 /// The attributes `emailAddress` of a name.
@@ -70,7 +70,7 @@ pub(super) fn comparable_parts(name: &[u8]) -> Option<Vec<Vec<String>>> {
     {
         Some(text) => format!(
             "{oid}={}",
-            Vec::from_iter(text.split_whitespace())
+            Vec::from_iter(text.split_ascii_whitespace())
                 .join(" ")
                 .to_lowercase()
         ),

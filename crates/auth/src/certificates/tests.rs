@@ -21,6 +21,22 @@ const OLD: [&[u8]; 4] = [
 ];
 
 #[test]
+fn pem_may_be_saved_as_any_text() {
+    let text = format!("\u{feff}{}", str::from_utf8(BROKER).unwrap());
+    let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let clean = read(BROKER, "", None).unwrap().certificates;
+    for saved in [
+        &utf16,
+        text.replace('\n', "\r").as_bytes(),
+        &[b"\0\x01\n", BROKER].concat(),
+    ] {
+        assert_eq!(read(saved, "", None).unwrap().certificates, clean);
+    }
+    let cut = read(&utf16[..utf16.len() - 1], "", None).err().unwrap();
+    assert!(cut.contains("UTF-16"), "{cut}");
+}
+
+#[test]
 fn every_format_has_the_same_key_and_chain() {
     let plain = read(BROKER, "", None).unwrap();
     let authority = read(AUTHORITY, "", None).unwrap().certificates;

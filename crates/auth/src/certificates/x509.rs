@@ -123,6 +123,12 @@ impl<'a> Certificate<'a> {
         all.find(|it| it.is(id)).map(|it| it.value.as_bytes())
     }
 
+    /// A bit of an extension with flags, or `None` without the extension. The types of `x509_cert` refuse unused bytes at its end.
+    pub(super) fn flag(&self, id: ObjectIdentifier, bit: usize) -> Option<bool> {
+        let flags = BitStringRef::from_der(self.encoded_extension(id)?);
+        Some(flags.is_ok_and(|it| it.bits().nth(bit) == Some(true)))
+    }
+
     /// `None` if the certificate lacks this extension.
     pub(super) fn extension<T>(&self) -> Option<der::Result<T>>
     where

@@ -109,8 +109,8 @@ fn of_chain(certificate: &Certificate<'_>, why: webpki::Error) -> String {
              a key of {KINDS_OF_KEYS}"
         ),
         NameConstraintViolation => {
-            "its authority may not sign its names, or has constraints on a kind that Ringlog cannot compare, such as URIs: \
-             issue it with another subject or other alternative names"
+            "an authority may not sign its names or those of a signer below, or has constraints on a kind that Ringlog cannot \
+             compare, such as URIs: issue that certificate with another subject or other alternative names"
                 .to_owned()
         }
         other => format!("its chain has the flaw \"{}\": issue it again", words(&other)),
