@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use thiserror::Error;
 
 use super::environment::Environment;
-use crate::metadata::config::{BrokerConfig, security_protocol};
+use crate::metadata::config::{BrokerConfig, listener_names, security_protocol};
 use crate::net::settings::{self, Given, Variables};
 
 /// The value of `--advertise` for one node per core. It can be given with or without an address.
@@ -234,9 +234,7 @@ fn listener_name(written: &[Given], flags: &Flags) -> String {
         let mut controllers = controllers.split(',').map(str::trim);
         !controllers.any(|controller| controller.eq_ignore_ascii_case(name))
     };
-    let listeners = value("listeners").split(',');
-    let names = listeners.filter_map(|listener| Some(listener.split_once("://")?.0.trim()));
-    let mut names = names.filter(is_for_clients);
+    let mut names = listener_names(value("listeners")).filter(is_for_clients);
     let protocols = value("listener.security.protocol.map");
     let found = match flags.listen {
         Some(_) => names.find(|name| security_protocol(protocols, name) != "PLAINTEXT"),

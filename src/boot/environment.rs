@@ -1,16 +1,12 @@
 //! Settings from environment variables, with the names that the container images of Apache Kafka and Bitnami use.
 
-use std::ffi::OsString;
-use std::os::unix::ffi::OsStringExt;
-
-use crate::base::text;
 use crate::metadata::config::{broker_config_def, is_of_store, unknown_setting};
 
 /// A later prefix overrides an earlier one.
 const PREFIXES: [&str; 3] = ["KAFKA_", BITNAMI_PREFIX, OWN_PREFIX];
 
-const BITNAMI_PREFIX: &str = "KAFKA_CFG_";
-const OWN_PREFIX: &str = "RINGLOG_";
+pub(super) const BITNAMI_PREFIX: &str = "KAFKA_CFG_";
+pub(super) const OWN_PREFIX: &str = "RINGLOG_";
 
 /// A setting from a variable.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -37,18 +33,6 @@ pub(crate) struct Environment {
     pub ignored: Vec<Variable>,
     /// The variables that look like misspelled settings. Others, such as `KAFKA_HOME`, have other readers.
     pub warnings: Vec<String>,
-}
-
-/// The variables of this process. A file of variables may have been Latin-1, and a protection in it must not get lost.
-pub(crate) fn of_process() -> Vec<(String, String)> {
-    let all = std::env::vars_os().map(|(name, value)| {
-        let [name, value] = [name, value].map(|it| {
-            let latin1 = |it: OsString| it.into_vec().into_iter().map(char::from).collect();
-            it.into_string().unwrap_or_else(latin1)
-        });
-        (name.trim_start_matches(text::MARK).to_owned(), value)
-    });
-    all.collect()
 }
 
 impl Environment {

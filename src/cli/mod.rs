@@ -88,7 +88,7 @@ pub struct ServeArgs {
         env = "RINGLOG_ADMIN"
     )]
     admin: String,
-    /// The cores to use: a number (2) or a list (0,2-3) [default: all cores that the process may use].
+    /// The cores to use: a number (2) or a list (0,2-3) [default: all that the process may use, within its CPU quota and memory].
     #[arg(long, value_name = "N|LIST", env = "RINGLOG_CORES")]
     cores: Option<String>,
     /// A file with settings in the format of Kafka's server.properties.

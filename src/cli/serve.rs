@@ -11,7 +11,7 @@ use super::{CliError, LogFormat, ServeArgs};
 use crate::admin::web::ConsoleRoutes;
 use crate::base::text::{escaped, escaped_json};
 use crate::boot::images::{self, Duties};
-use crate::boot::{self, BootConfig, BootError, config, environment};
+use crate::boot::{self, BootConfig, BootError, config};
 use crate::io::loggers;
 use crate::io::memory;
 use crate::io::terminal::LogLines;
@@ -65,7 +65,8 @@ pub(super) fn settle_placed(args: ServeArgs) -> Result<(BootConfig, bool, Duties
         shards: Some(cores.len()),
         ..config::Flags::default()
     };
-    let duties = images::adapt(environment::of_process(), &mut flags)?;
+    let duties = images::adapt(flags.variables.to_vec(), &mut flags)?;
+    flags.variables.export();
     let variables = flags.environment.variables.iter();
     let mut variables: Vec<&str> = variables.map(|it| it.variable.as_str()).collect();
     variables.dedup();

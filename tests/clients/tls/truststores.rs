@@ -75,17 +75,24 @@ fn the_admin_port_verifies_its_clients() {
 #[test]
 fn the_environment_names_the_default_truststore() {
     let (pem, jks) = (store("root.pem"), store("entry.jks"));
-    for variable in [
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    fs::write(&file, format!("-Djavax.net.ssl.trustStore={jks}")).unwrap();
+    let path = file.path().display();
+    for variables in [
         format!("SSL_CERT_FILE={pem}"),
         format!("KAFKA_OPTS=-Djavax.net.ssl.trustStore={jks}"),
+        format!("KAFKA_OPTS=\"-Da=$(printf '\\374') -Djavax.net.ssl.trustStore={jks}\""),
+        format!("KAFKA_OPTS_FILE={path} ALLOW_PLAINTEXT_LISTENER=yes"),
     ] {
         let options = showing("chain.p12").set("ssl.client.auth", "required");
-        let broker = Broker::start_kind(Kind::Ringlog, options.started_by(&["env", &variable]));
+        let script = format!("exec env {variables} \"$@\"");
+        let options = options.started_by(&["sh", "-c", &script, "sh"]);
+        let broker = Broker::start_kind(Kind::Ringlog, options);
         broker.await_log(&["WARN", "ssl.client.auth has no truststore"]);
         assert_eq!(metrics(&broker, "by-root.pem"), "HTTP/1.0 200");
         assert!(
             metrics(&broker, "keytool.pem").contains("alert"),
-            "{variable}"
+            "{variables}"
         );
     }
 }

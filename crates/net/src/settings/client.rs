@@ -25,19 +25,32 @@ pub fn read(file: &Path, variables: &Variables) -> Result<(PeerSecurity, Vec<Str
     let failed = |why: String| format!("{}: {why}", file.display());
     let text = read_text(file).map_err(|why| failed(why.to_string()))?;
     let mut given = written(file, &librdkafka::as_properties(&text.text))?;
+    let unused = unused_protection(&given);
+    if !may_use_tls(&given) {
+        given.retain(|it| !it.name.starts_with("ssl."));
+    }
     let need = |name: &str| match PREFIXES.iter().any(|it| name.starts_with(it)) {
         true => Need::Value,
         false => Need::Nothing,
     };
     let mut warnings =
         providers::resolve(&mut given, variables, need).map_err(|all| all.join("\n"))?;
-    warnings.extend(unused_protection(&given));
+    warnings.extend(unused);
     find_stores(&mut given);
     let named = given.into_iter().map(|it| (it.name, it.value)).collect();
     let java = variables.java();
     let security = security(named, &java).map_err(failed)?;
     warnings.extend(tls_options::of_client(&security, &java));
     Ok((security, warnings))
+}
+
+/// False if neither the brokers nor an identity provider can need the settings `ssl.*`.
+fn may_use_tls(given: &[Given]) -> bool {
+    let is_plain = |name| SecurityProtocol::by_name(name).is_some_and(|it| !it.has_tls());
+    let has_provider = given
+        .iter()
+        .any(|it| it.name.starts_with("sasl.oauthbearer."));
+    has_provider || !value(given, PROTOCOL).is_none_or(is_plain)
 }
 
 /// The warning for a file with settings for TLS or a login, whose protocol is forgotten or misspelled.

@@ -8,7 +8,7 @@ use super::jaas::{JaasFile, MODULES, SERVER};
 use super::{Given, value};
 use crate::metadata::config::java::SystemProperties;
 use crate::metadata::config::unknown::is_ignored;
-use crate::metadata::config::{SecurityProtocol, security_protocol};
+use crate::metadata::config::{SecurityProtocol, listener_names, security_protocol};
 use crate::sasl::Mechanism;
 use crate::sasl::jaas::Entry;
 
@@ -73,7 +73,7 @@ fn overruled(given: &[Given], listener: &str, right: &str, section: &str) -> Vec
 }
 
 /// The names of all listeners in lower case, with or without logins.
-fn listener_names(given: &[Given]) -> Vec<String> {
+fn all_listeners(given: &[Given]) -> Vec<String> {
     let lists = [
         "listeners",
         "controller.listener.names",
@@ -124,7 +124,7 @@ fn add_modules(
     };
     // OAUTHBEARER works without a module.
     let is_required = |mechanism: &str| mechanism != Mechanism::OAuthBearer.name();
-    let mut warnings = file.strays(&listener_names(given));
+    let mut warnings = file.strays(&all_listeners(given));
     let names = [&*format!("{listener}.{SERVER}"), SERVER];
     let Some(section) = file.section(&names)? else {
         let required = missing.iter().find(|(mechanism, _)| is_required(mechanism));
@@ -178,9 +178,8 @@ impl Used {
 fn listeners(given: &[Given]) -> BTreeMap<String, Used> {
     let list = |name| items(&value(given, name).unwrap_or_default().to_ascii_lowercase());
     let controllers = list("controller.listener.names");
-    let own = list("listeners")
-        .into_iter()
-        .filter_map(|it| Some(it.split_once("://")?.0.to_owned()));
+    let own = listener_names(value(given, "listeners").unwrap_or_default());
+    let own = own.map(str::to_ascii_lowercase);
     let mut uses = Vec::from_iter(
         own.filter(|it| !controllers.contains(it))
             .map(|it| (it, ENABLED)),

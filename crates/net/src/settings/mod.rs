@@ -5,84 +5,38 @@
 //! | the file of `--command-config` | [`client`] |
 //! | login modules from `KAFKA_OPTS` | [`logins`], [`jaas`] |
 //! | values from `config.providers` | [`providers`] |
-//! | Java's options for TLS | [`tls_options`] |
+//! | Java's options for TLS and Kerberos | [`tls_options`], [`kerberos_options`] |
+//! | the environment | [`variables`] |
 
 pub mod client;
 mod jaas;
+mod kerberos_options;
 mod logins;
 mod providers;
 mod tls_options;
+mod variables;
 
-use std::collections::BTreeMap;
 use std::fs::File;
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{env, fmt, io};
 
 use crate::base::readings;
 use crate::base::text::{self, Decoded};
-use crate::io::gssapi;
-use crate::metadata::config::java::SystemProperties;
 use crate::metadata::config::properties::{self, Property};
 use crate::metadata::config::unknown::{is_ignored, setting_def, unknown_setting};
 use crate::metadata::config::{BrokerConfig, ConfigProblem, ConfigWarning};
+pub use kerberos_options::adopt_kerberos_file;
 use providers::Need;
+pub use variables::Variables;
 
 /// The settings that name data directories.
 pub const DIRECTORIES: [&str; 3] = ["log.dirs", "log.dir", "metadata.log.dir"];
-
-const KERBEROS_FILE: &str = "java.security.krb5.conf";
 
 /// A setting, and the place where it was given. It has no `Debug`, because it may be a password.
 pub struct Given {
     pub place: String,
     pub name: String,
     pub value: String,
-}
-
-/// The environment of a process. Its debug output hides the values.
-#[derive(Clone, PartialEq, Eq, Default)]
-pub struct Variables(BTreeMap<String, String>);
-
-impl Variables {
-    pub fn of_process() -> Variables {
-        let texts = env::vars_os()
-            .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-        let mut all: BTreeMap<String, String> = texts.collect();
-        // Only shells keep this variable right.
-        if let Ok(directory) = env::current_dir() {
-            all.insert("PWD".to_owned(), directory.display().to_string());
-        }
-        Variables(all)
-    }
-
-    /// Replaces a variable, as the start script of an image does.
-    pub fn set(&mut self, name: &str, value: String) {
-        self.0.insert(name.to_owned(), value);
-    }
-
-    fn get(&self, name: &str) -> Option<&str> {
-        self.0.get(name).map(String::as_str)
-    }
-
-    /// The system properties that Kafka's JVM would have.
-    pub fn java(&self) -> SystemProperties {
-        SystemProperties::of(|name| self.get(name))
-    }
-}
-
-impl fmt::Debug for Variables {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} variables", self.0.len())
-    }
-}
-
-/// Gives the Kerberos library the configuration that `KAFKA_OPTS` names for Java. Call this before the first thread starts.
-pub fn adopt_kerberos_file() {
-    if let Some(path) = Variables::of_process().java().get(KERBEROS_FILE)
-        && Path::new(path).is_file()
-    {
-        gssapi::set_default_configuration(path);
-    }
 }
 
 /// Reads a file in any encoding.
@@ -165,31 +119,12 @@ pub fn parse(
     let (config, warnings) = parsed.map_err(|all| Vec::from_iter(all.into_iter().map(told)))?;
     java.check_urls(&config).map_err(|why| vec![why])?;
     notes.extend(tls_options::of_broker(&config, &java).map_err(|why| vec![why])?);
-    notes.extend(kerberos_notes(&java));
+    notes.extend(kerberos_options::notes(&java));
     Ok(Parsed {
         config,
         warnings,
         notes,
     })
-}
-
-fn kerberos_notes(java: &SystemProperties) -> Vec<String> {
-    let missing = java
-        .get(KERBEROS_FILE)
-        .filter(|it| !Path::new(it).is_file());
-    let missing = missing.map(|path| {
-        let place = java.place(KERBEROS_FILE);
-        format!("{place} is ignored, because {path} is no file: correct the path")
-    });
-    let idle = ["java.security.krb5.realm", "java.security.krb5.kdc"].into_iter();
-    let idle = idle.filter(|name| java.get(name).is_some());
-    let idle = idle.map(|name| {
-        format!(
-            "{} has no effect: write it into krb5.conf",
-            java.place(name)
-        )
-    });
-    missing.into_iter().chain(idle).collect()
 }
 
 /// Corrects the paths of keystores and truststores that exist only in their other reading.

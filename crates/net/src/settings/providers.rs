@@ -76,6 +76,9 @@ pub(super) fn resolve(
                     true => format!(
                         "{place}: {name} has ${{{called}:…}}, but no such provider: add {called} to {PROVIDERS}"
                     ),
+                    false if called.is_empty() => format!(
+                        "{place}: {name} has ${{…}} without a provider: write the value, or ${{env:NAME}} with {PROVIDERS}"
+                    ),
                     false => format!(
                         "{place}: {name} has a reference ${{NAME:…}} whose provider is not in {PROVIDERS}: \
                          correct the name, or add the provider"

@@ -445,3 +445,24 @@ fn javas_options_for_tls_stop_the_start_or_are_warned_of() {
         "{warnings:?}"
     );
 }
+
+#[test]
+fn an_unfilled_template_is_no_password_in_silence() {
+    let host = Host::with(&[], &[]);
+    let (_, warnings) = host.broker("ssl.key.password=${PW}").unwrap();
+    assert!(warnings.contains("without a provider") && !warnings.contains("PW"));
+    let provided = "config.providers=env\nssl.key.password=${env.PW}";
+    let error = host.broker(provided).err().unwrap();
+    assert!(error.contains("without a provider"), "{error}");
+}
+
+#[test]
+fn a_client_without_tls_ignores_its_settings() {
+    let host = Host::with(&[], &[]);
+    for line in ["ssl.truststore.password=${env:X}", "ssl.crl.location=/x"] {
+        host.client(&format!("security.protocol=plaintext\n{line}"))
+            .unwrap();
+        host.client(&format!("security.protocol=ssl\n{line}"))
+            .unwrap_err();
+    }
+}

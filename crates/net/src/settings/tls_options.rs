@@ -1,7 +1,6 @@
 //! The options that tighten TLS in Kafka's JVM. Ringlog applies none of them, and says so.
 
 use crate::metadata::config::java::SystemProperties;
-use crate::metadata::config::provider::{Endpoint, Location};
 use crate::metadata::config::{BrokerConfig, ClientCertificates, PeerSecurity};
 
 const REVOCATION: &str = "com.sun.net.ssl.checkRevocation";
@@ -21,7 +20,7 @@ pub(super) fn of_broker(
         let tokens = security.logins.as_ref().and_then(|it| it.tokens.as_ref());
         serves |= tls.is_some();
         verifies |= tls.is_some_and(|it| it.client_certificates != ClientCertificates::Ignored);
-        verifies |= tokens.is_some_and(|it| is_https(&it.keys.endpoint));
+        verifies |= tokens.is_some_and(|it| it.keys.endpoint.location.is_encrypted());
     }
     verifies |= has_tls(&config.peers().brokers) || has_tls(&config.peers().controllers);
     match revocation(java) {
@@ -40,11 +39,11 @@ pub(super) fn of_client(security: &PeerSecurity, java: &SystemProperties) -> Vec
 }
 
 fn has_tls(security: &PeerSecurity) -> bool {
-    security.tls.is_some() || security.grant.iter().any(|it| is_https(&it.endpoint))
-}
-
-fn is_https(endpoint: &Endpoint) -> bool {
-    matches!(&endpoint.location, Location::Web(url) if url.to_ascii_lowercase().starts_with("https:"))
+    security.tls.is_some()
+        || security
+            .grant
+            .iter()
+            .any(|it| it.endpoint.location.is_encrypted())
 }
 
 fn revocation(java: &SystemProperties) -> Option<String> {

@@ -1,6 +1,5 @@
 //! Reads keystores and truststores. Each error names its file.
 
-use std::env;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
@@ -91,7 +90,8 @@ fn is_default(store: &Keystore) -> bool {
 
 /// The truststore where the settings name none: the one that Kafka's JVM would get, or else that of the operating system.
 fn default() -> Option<Keystore> {
-    let java = Variables::of_process().java();
+    let variables = Variables::of_process();
+    let java = variables.java();
     let store = |path: &str, password: &str| Keystore {
         place: Place::File(path.to_owned()),
         password: Secret(password.to_owned()),
@@ -107,10 +107,7 @@ fn default() -> Option<Keystore> {
     let usual = SYSTEM_FILES
         .into_iter()
         .find(|file| Path::new(file).exists());
-    Some(store(
-        env::var("SSL_CERT_FILE").ok().as_deref().or(usual)?,
-        "",
-    ))
+    Some(store(variables.get("SSL_CERT_FILE").or(usual)?, ""))
 }
 
 /// The settings with the PEM of a keystore, and of a truststore.

@@ -20,6 +20,7 @@ use crate::protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::sasl::Mechanism;
 use crate::sasl::http::{Authorization, Basic};
+use crate::sasl::jaas::Entry;
 use crate::visitor::Visitor;
 
 const PATIENCE: Duration = Duration::from_secs(BENCH_PATIENCE_S);
@@ -176,8 +177,7 @@ fn settings(
     if let Some(logins) = &security.logins {
         let basic = basic.ok_or("it can log in only with a password")?;
         let mechanism = mechanism(image, logins, basic).ok_or("no mechanism has your user")?;
-        let [user, password] = [&basic.user, &basic.password.0].map(|it| quoted(it));
-        let entry = format!("Console required username={user} password={password};");
+        let entry = jaas_entry(&basic.user, &basic.password.0);
         settings.push(("sasl.mechanism", mechanism.name().to_owned()));
         settings.push(("sasl.jaas.config", entry));
     }
@@ -204,9 +204,12 @@ fn mechanism(image: &ClusterImage, logins: &Logins, basic: &Basic) -> Option<Mec
     })
 }
 
-/// A value in `sasl.jaas.config`.
-fn quoted(text: &str) -> String {
-    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
+/// A value of `sasl.jaas.config`.
+fn jaas_entry(user: &str, password: &str) -> String {
+    let options = [("username", user), ("password", password)];
+    let options = options.map(|(name, value)| (name.to_owned(), value.to_owned()));
+    let (module, options) = ("Console".to_owned(), options.into());
+    Entry { module, options }.to_setting()
 }
 
 /// A value in a file of properties.
@@ -218,10 +221,10 @@ fn property(text: &str) -> String {
 #[test]
 fn any_password_arrives_unchanged() {
     let password = " a\"; b='\\n\nsecurity.protocol=PLAINTEXT é😀\\";
-    let entry = format!("Console required password={};", quoted(password));
+    let entry = jaas_entry("user", password);
     let file = crate::metadata::config::properties::parse(&format!("name={}\n", property(&entry)))
         .unwrap();
     assert_eq!(file.len(), 1);
-    let entry = crate::sasl::jaas::Entry::parse(&file[0].value).unwrap();
+    let entry = Entry::parse(&file[0].value).unwrap();
     assert_eq!(entry.options["password"], password);
 }

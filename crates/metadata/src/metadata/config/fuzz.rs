@@ -1,43 +1,76 @@
-//! The fuzz entry for files of settings.
+//! Fuzz entries of the files of settings, and of Java's options.
 
 use super::java::SystemProperties;
 use super::{BrokerConfig, client_security, librdkafka, properties, references};
+use crate::base::fuzz::{Parser, texts};
 
-/// No text causes a panic: as the file of a broker or of a client, or as `KAFKA_OPTS`.
-pub fn fuzz_settings(bytes: &[u8]) {
-    let text = &*String::from_utf8_lossy(bytes);
-    assert_eq!(references::replace(text, |_| None), text);
-    let expanded = SystemProperties::of(|_| Some(text)).expand(text);
-    assert!(text.contains("${") || expanded.as_deref() == Some(text));
+pub const SETTINGS: &[Parser] = &[
+    Parser {
+        entry: |bytes| fuzz_broker(&String::from_utf8_lossy(bytes)),
+        seeds: || {
+            texts(&[
+                "listeners=SASL_SSL://[::1]:1,\\\n  A://:2\nlistener.security.protocol.map=SASL_SSL:SASL_SSL,A:SSL\n\
+                 ssl.keystore.location=${dir:/a:b}\nsasl.enabled.mechanisms=PLAIN\nlistener.name.a.ssl.client.auth=none\n\
+                 listener.name.sasl_ssl.plain.sasl.jaas.config=a.PlainLoginModule required user_a=\"\\u00e9\";\n",
+                "# a\nprocess.roles=broker\nnode.id: 1\ncontroller.quorum.voters 2@c:1\ncontroller.listener.names=C\n\
+                 log.cleaner.min.cleanable.ratio=0.5d\nmax.connections.per.ip.overrides=::1:5\nexport KAFKA_HEAP=1\n",
+            ])
+        },
+    },
+    Parser {
+        entry: |bytes| fuzz_client(&String::from_utf8_lossy(bytes)),
+        seeds: || {
+            texts(&[
+                "security.protocol=sasl_ssl\nsasl.mechanisms=PLAIN\nsasl.username=a\nsasl.password=b\\:c\\\n\
+                 ssl.ca.location=/a\nssl.cipher.suites=ECDHE-RSA-AES128-GCM-SHA256:!aNULL\n",
+                "security.protocol=sasl_plaintext\nsasl.mechanisms=OAUTHBEARER\nsasl.oauthbearer.client.id=a\n\
+                 sasl.oauthbearer.client.secret=b\nsasl.oauthbearer.extensions=x=1\nsasl.oauthbearer.token.endpoint.url=http://i/t",
+            ])
+        },
+    },
+    Parser {
+        entry: |bytes| fuzz_references(&String::from_utf8_lossy(bytes)),
+        seeds: || texts(&["-Xmx1g -Da='b c' \"-Dd=e\" ${a}${/}${{f:g:h}}"]),
+    },
+];
 
-    let written = properties::parse(text).unwrap_or_default();
+/// A file is accepted, or has an error to show. Each warning belongs to one of its settings.
+fn fuzz_broker(text: &str) -> bool {
+    let Ok(written) = properties::parse(text) else {
+        return false;
+    };
     let pairs = Vec::from_iter(written.iter().map(|it| (&*it.name, &*it.value)));
-    match BrokerConfig::parse(&pairs) {
+    let parsed = BrokerConfig::parse(&pairs);
+    match &parsed {
         Ok((_, warnings)) => assert!(warnings.iter().all(|it| it.pair < pairs.len())),
         Err(problems) => assert!(!problems.is_empty()),
     }
+    parsed.is_ok()
+}
 
-    let written = properties::parse(&librdkafka::as_properties(text)).unwrap_or_default();
-    let mut named = written.into_iter().map(|it| (it.name, it.value)).collect();
-    if librdkafka::translate(&mut named).is_ok() {
-        let pairs = Vec::from_iter(named.iter().map(|it| (&**it.0, &**it.1)));
-        let _ = client_security(&pairs);
+/// A second translation adds nothing.
+fn fuzz_client(text: &str) -> bool {
+    let Ok(written) = properties::parse(&librdkafka::as_properties(text)) else {
+        return false;
+    };
+    let mut named: librdkafka::Named = written.into_iter().map(|it| (it.name, it.value)).collect();
+    if librdkafka::translate(&mut named).is_err() {
+        return false;
     }
+    let mut again = named.clone();
+    assert!(librdkafka::translate(&mut again).is_ok() && again == named);
+    client_security(&Vec::from_iter(named.iter().map(|it| (&**it.0, &**it.1)))).is_ok()
+}
+
+/// The text is each of Java's variables, and has references. Only those change.
+fn fuzz_references(text: &str) -> bool {
+    assert_eq!(references::replace(text, |_| None), text);
+    let expanded = SystemProperties::of(|_| Some(text)).expand(text);
+    assert!(text.contains("${") || expanded.as_deref() == Some(text));
+    expanded.is_some()
 }
 
 #[test]
-fn damaged_settings_do_no_harm() {
-    const FILE: &str = "listeners=SASL_SSL://[::1]:1,\\\n  A://:2\nlistener.security.protocol.map=SASL_SSL:SASL_SSL,A:SSL\n\
-        ssl.keystore.location=${dir:/a:b}\nsasl.enabled.mechanisms=PLAIN\nlog.cleaner.min.cleanable.ratio=0.5d\n\
-        listener.name.sasl_ssl.plain.sasl.jaas.config=a.PlainLoginModule required user_a=\"\\u00e9\";\n\
-        security.protocol=sasl_plaintext\nsasl.mechanisms=PLAIN\nsasl.username=a\nsasl.password= -Da='b c' ${a}\n";
-    const MARKS: &[u8] = b"\"'\\${}:=,.\n u\xc3";
-    let mut random = crate::base::testing::Random(1);
-    for _ in 0..200 {
-        let mut bytes = FILE.as_bytes().to_vec();
-        for _ in 0..random.below(5) {
-            bytes[random.below(FILE.len())] = MARKS[random.below(MARKS.len())];
-        }
-        fuzz_settings(&bytes);
-    }
+fn changed_settings_keep_the_properties() {
+    crate::base::fuzz::try_changed_seeds(SETTINGS, 400);
 }

@@ -122,6 +122,12 @@ pub(super) fn of_controller(texts: &[String], names: &[String]) -> Result<Listen
     Ok(found)
 }
 
+/// The names in a value of `listeners` that may have mistakes, which its parser reports later.
+pub fn listener_names(listeners: &str) -> impl Iterator<Item = &str> {
+    let all = listeners.split(',');
+    all.filter_map(|it| Some(it.split_once("://")?.0.trim()))
+}
+
 /// The security protocol that `map` (`NAME:PROTOCOL,…`) gives to a listener; a name without an entry is a protocol
 /// itself.
 pub fn security_protocol<'a>(map: &'a str, name: &'a str) -> &'a str {

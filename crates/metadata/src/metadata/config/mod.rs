@@ -19,7 +19,9 @@ mod def;
 mod describe;
 mod dynamic;
 mod encryption;
-mod fuzz;
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 mod group_settings;
 mod group_table;
 pub(super) mod guards;
@@ -69,12 +71,12 @@ pub use describe::{
     describe_client_metrics_config, describe_group_config, describe_topic_config,
 };
 pub use dynamic::DynamicConfigs;
-#[doc(hidden)]
-pub use fuzz::fuzz_settings;
 pub use group_settings::{ConsumerGroupSettings, StreamsGroupSettings};
 pub(super) use group_table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
 #[doc(hidden)]
 pub use identity::{CLUSTER_ID, is_cluster_id};
+#[doc(hidden)]
+pub use listener::listener_names;
 pub use listener::{Listener, security_protocol};
 pub use peers::{PeerSecurity, Peers};
 pub use security::{ListenerSecurity, Logins, SecurityProtocol};

@@ -1,8 +1,10 @@
 //! Finds lines and variables that ask for a protection, but are not its setting.
 
-use super::listener::security_protocol;
-use super::security::OF_LISTENER;
-use super::unknown::{NAME_BYTES_MAX, SLIP_LETTERS_MAX, is_comment, is_ignored, unknown_setting};
+use super::listener::{listener_names, security_protocol};
+use super::security::{OF_LISTENER, without_prefixes};
+use super::unknown::{
+    NAME_BYTES_MAX, SLIP_LETTERS_MAX, is_comment, is_ignored, setting_def, unknown_setting,
+};
 use crate::sasl::Mechanism;
 
 /// Says whether a value asks for the protection. It keeps similar names of other programs apart.
@@ -14,7 +16,7 @@ const PROTECTIONS: [(&str, Asks); 14] = [
         !it.eq_ignore_ascii_case("true")
     }),
     ("alter.config.policy.class.name", is_plug_in),
-    ("authorizer.class.name", |it| it.contains('.')),
+    (AUTHORIZER, |it| it.contains('.')),
     ("client.quota.callback.class", is_plug_in),
     // Without its voters, each node would be a cluster of its own.
     ("controller.quorum.voters", |it| !it.is_empty()),
@@ -62,6 +64,7 @@ fn names_protection(value: &str) -> bool {
     value.contains("SSL") || value.contains("SASL")
 }
 
+const AUTHORIZER: &str = "authorizer.class.name";
 const PROVIDERS: &str = "config.providers";
 
 /// The words before a setting in scripts, in YAML and in a Dockerfile. A properties file has them as the name.
@@ -100,6 +103,8 @@ pub(super) fn of_line(name: &str, text: &str, value: Values<'_>) -> Option<Strin
     }
     let (inner, text) = match is_leader(name) {
         true => text.trim().split_once(['=', ':', ' ', '\t'])?,
+        // A no-break space from a web page separates nothing in a properties file.
+        false if text.is_empty() => name.split_once(char::is_whitespace).unwrap_or((name, text)),
         false => (name, text),
     };
     let inner = inner.trim_matches(['"', '\'', '`', '{']);
@@ -129,6 +134,13 @@ pub fn of_variable(variable: &str, name: &str, text: &str, value: Values<'_>) ->
     Some(told(variable, &meant))
 }
 
+/// True if a setting with this text is one of the main protections.
+pub fn protects(name: &str, text: &str) -> bool {
+    let name = without_prefixes(name).unwrap_or(name);
+    let mut all = PROTECTIONS.iter();
+    all.any(|(setting, asks)| *setting == name && asks(text.trim()))
+}
+
 /// True for a setting that protects as long as it is not given.
 fn holds_by_default(setting: &str, value: Values<'_>) -> bool {
     value(setting).is_none()
@@ -148,9 +160,12 @@ fn find(name: &str, text: &str, value: Values<'_>) -> Option<String> {
     let name = prefixes
         .find_map(|it| name.strip_prefix(it))
         .unwrap_or(&name);
-    let of_listener = after_listener_prefix(name).and_then(|it| for_listener(it, text, value));
+    let of_listener = after_listener_prefix(name).and_then(|it| {
+        for_listener(it, text, value).or_else(|| for_misnamed_listener(it, text, value))
+    });
     of_listener
         .or_else(|| for_all(name, text, value))
+        .or_else(|| for_authorizer(name, text, value))
         .or_else(|| for_providers(name, text, value))
 }
 
@@ -192,7 +207,8 @@ fn candidates(name: &str, text: &str) -> Vec<(&'static str, Option<Asks>)> {
     let others = RESTRICTIONS
         .into_iter()
         .filter(|it| !text.is_empty() && is_slip(&name, it, SLIP_LETTERS_MAX))
-        .min_by_key(|it| strsim::damerau_levenshtein(&name, it));
+        .min_by_key(|it| strsim::damerau_levenshtein(&name, it))
+        .filter(|it| setting_def(it).is_none_or(|def| def.default != Some(text)));
     let all = main
         .map(|(it, asks)| (it, Some(asks)))
         .chain(others.map(|it| (it, None)));
@@ -209,6 +225,14 @@ fn for_all(name: &str, text: &str, value: Values<'_>) -> Option<String> {
     let mut all = candidates(name, text).into_iter();
     let (meant, _) = all.find(|(setting, asks)| is_missing(setting, *asks, value))?;
     Some(meant.to_owned())
+}
+
+/// One of Kafka's authorizers asks for access control under any name, and also alone on a line.
+fn for_authorizer(name: &str, text: &str, value: Values<'_>) -> Option<String> {
+    let class = if text.is_empty() { name } else { text }.to_ascii_lowercase();
+    let is_kafkas = class.ends_with("standardauthorizer") || class.ends_with("aclauthorizer");
+    let is_unset = value(AUTHORIZER).is_none_or(|it| it.trim().is_empty());
+    (is_kafkas && is_unset).then(|| AUTHORIZER.to_owned())
 }
 
 /// Without its providers, a reference would be the password.
@@ -229,10 +253,25 @@ fn after_listener_prefix(name: &str) -> Option<&str> {
     is_prefix.then(|| named.map_or(rest, |it| it.1))
 }
 
+/// People write a listener's protocol for its name, or get one letter wrong. Other names may be for other nodes.
+fn for_misnamed_listener(name: &str, text: &str, value: Values<'_>) -> Option<String> {
+    const SETTING: &str = ".ssl.client.auth";
+    let written = name.strip_suffix(SETTING)?;
+    let listeners = || listener_names(value("listeners").unwrap_or_default());
+    if listeners().any(|it| dotted(it) == written) || written.contains(char::is_numeric) {
+        return None;
+    }
+    let protocols = value("listener.security.protocol.map").unwrap_or_default();
+    let mut meant = listeners().filter(|it| {
+        let protocol = dotted(security_protocol(protocols, it));
+        protocol.ends_with("ssl") && (protocol == written || is_slip(written, &dotted(it), 1))
+    });
+    meant.find_map(|it| for_listener(&(dotted(it) + SETTING), text, value))
+}
+
 /// `name` begins with the name of a listener, unless that is forgotten.
 fn for_listener(name: &str, text: &str, value: Values<'_>) -> Option<String> {
-    let listeners = value("listeners").unwrap_or_default().split(',');
-    let listeners = listeners.filter_map(|it| Some(it.split_once("://")?.0.trim()));
+    let listeners = listener_names(value("listeners").unwrap_or_default());
     let readings = listeners.filter_map(|listener| {
         let rest = name.strip_prefix(&dotted(listener))?.strip_prefix('.')?;
         let of_mechanism = Mechanism::ALL.into_iter().find_map(|it| {
@@ -366,6 +405,7 @@ mod tests {
             "- 'KAFKA_CFG_SSL_CLIENT_AUTH=required'",
             "--override ssl.client.auth = required",
             "ssl.client.auht=required # mTLS",
+            "ssl.client.auth\u{a0}required",
         ] {
             let error = told(line).expect_err(line);
             assert!(
@@ -373,6 +413,34 @@ mod tests {
                 "{error}"
             );
             told(&format!("{line}\nssl.client.auth=required")).expect(line);
+        }
+    }
+
+    #[test]
+    fn the_protocol_or_a_slip_in_place_of_a_listener_stops_the_start() {
+        let listener = "listeners=EXT://:1\nlistener.security.protocol.map=EXT:SSL";
+        for name in ["ssl", "extt"] {
+            let lines = format!("{listener}\nlistener.name.{name}.ssl.client.auth=required");
+            let error = told(&lines).expect_err(name);
+            assert!(
+                error.contains("set listener.name.ext.ssl.client.auth,"),
+                "{error}"
+            );
+            told(&format!("{lines}\nssl.client.auth=required")).expect(name);
+        }
+    }
+
+    #[test]
+    fn an_authorizer_under_any_name_stops_the_start() {
+        let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+        for line in [
+            format!("authorizer.class.name=\n  {class}"),
+            format!("authorizer={class}"),
+            "authoriser.class.name=StandardAuthorizer".to_owned(),
+        ] {
+            let error = told(&line).expect_err(&line);
+            assert!(error.contains("set authorizer.class.name,"), "{error}");
+            told(&format!("{line}\nauthorizer.class.name={class}")).expect(&line);
         }
     }
 
@@ -392,6 +460,11 @@ mod tests {
             "export KAFKA_HEAP_OPTS=-Xmx1g",
             "- ssl.client.auth=none",
             "config.profiles=a",
+            "listener.name.SSL.ssl.enabled.protocols=TLSv1.2,TLSv1.3",
+            "listener.name.SSL.ssl.principal.mapping.rules=DEFAULT",
+            "listener.name.SASL_PLAINTEXT.connections.max.reauth.ms=0",
+            "security.inter.broker.protocols=PLAINTEXT",
+            "log4j.logger.kafka.security.authorizer.AclAuthorizer=DEBUG",
             "listeners=IN://:1,IN_SSL://:2\nlistener.security.protocol.map=IN:SSL,IN_SSL:SSL\nlistener.name.in.ssl.client.auth=required",
             "listener.name.ssl.ssl.keystore.type=PEM",
             "listener.name.other.ssl.enabled.protocols=TLSv1.3",

@@ -2,6 +2,7 @@
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Reference<'a> {
+    /// Empty for `${KEY}`, which a template has left unfilled.
     pub provider: &'a str,
     /// Empty if there is none.
     pub path: &'a str,
@@ -14,13 +15,12 @@ pub fn replace(text: &str, mut look_up: impl FnMut(Reference<'_>) -> Option<Stri
     while let Some((before, after)) = rest.split_once("${")
         && let Some((inner, after)) = after.split_once('}')
     {
-        let found = inner.split_once(':').and_then(|(provider, key)| {
-            let (path, key) = key.split_once(':').unwrap_or(("", key));
-            look_up(Reference {
-                provider,
-                path,
-                key,
-            })
+        let (provider, key) = inner.split_once(':').unwrap_or(("", inner));
+        let (path, key) = key.split_once(':').unwrap_or(("", key));
+        let found = look_up(Reference {
+            provider,
+            path,
+            key,
         });
         match found {
             Some(found) => replaced.extend([before, &found]),
