@@ -1,2 +1,2 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| ringlog::sasl::jaas::fuzz_jaas(bytes));
+ringlog_fuzz::target!(ringlog_auth::sasl::jaas::fuzz::MODULES);

@@ -1,2 +1,2 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| ringlog::metadata::config::fuzz_settings(bytes));
+ringlog_fuzz::target!(ringlog::metadata::config::fuzz::SETTINGS);

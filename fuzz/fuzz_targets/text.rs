@@ -1,2 +1,2 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| ringlog::base::text::fuzz_text(bytes));
+ringlog_fuzz::target!(ringlog_base::text::fuzz::TEXTS);

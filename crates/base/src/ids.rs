@@ -52,7 +52,7 @@ number!(
     GenerationId(i32)
 );
 number!(
-    /// A shard: one executor pinned to one core.
+    /// A shard: one thread with its executor, usually one for each core.
     ShardId(u16)
 );
 

@@ -1,14 +1,17 @@
 //! Text that a terminal or a log shows: numbers, and escapes. Clients choose names, and must neither control a terminal nor
 //! forge lines. [`read`] and [`decode`] go the other way: from the bytes that a person hands in, to text.
 
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 mod reading;
 
 use std::borrow::Cow;
 use std::fmt::Write;
 
 pub use reading::{
-    ByteOrder, Decoded, Encoding, MARK, NotText, as_java_reads, decode, fuzz_text, is_control,
-    kind_of_file, read, utf16_order,
+    ByteOrder, Decoded, Encoding, MARK, NotText, as_java_reads, decode, is_control, kind_of_file,
+    read, utf16_order,
 };
 
 /// True for a character that acts instead of being shown: C0, DEL and C1, the separators of lines and paragraphs, and

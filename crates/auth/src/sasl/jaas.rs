@@ -1,11 +1,14 @@
 //! The setting `sasl.jaas.config`: `org...PlainLoginModule required username="admin" user_alice="secret";`.
 
 mod file;
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
 
 use std::collections::BTreeMap;
 
 #[doc(hidden)]
-pub use file::{File, fuzz_jaas};
+pub use file::File;
 
 #[doc(hidden)]
 pub const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";

@@ -247,16 +247,6 @@ impl From<NotText> for io::Error {
     }
 }
 
-/// Any bytes give an error, or a clean text.
-pub fn fuzz_text(bytes: &[u8]) {
-    if let Ok(Decoded { text, encoding }) = decode(bytes) {
-        assert!(!text.contains(['\r', '\0']));
-        assert!(text.lines().all(|line| !line.starts_with(MARK)));
-        assert!(encoding != Encoding::Ascii || text.is_ascii());
-        assert!(encoding != Encoding::Utf8 || !text.is_ascii());
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::ByteOrder::{Big, Little};
@@ -327,16 +317,6 @@ mod tests {
             for bytes in [utf16(&saved, Little), utf16(&saved, Big), saved.into()] {
                 assert_eq!(decode(&bytes).map(|it| it.text).as_ref(), Ok(&text));
             }
-        }
-    }
-
-    #[test]
-    fn random_bytes_are_refused_or_clean() {
-        let mut random = Random(32);
-        let some = b"\0\0\0\r\na\xef\xbb\xbf\xff\xfe\xd8\xdc\x1a";
-        for _ in 0..20_000 {
-            let bytes = (0..random.below(12)).map(|_| some[random.below(some.len())]);
-            fuzz_text(&bytes.collect::<Vec<u8>>());
         }
     }
 }

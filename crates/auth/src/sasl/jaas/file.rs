@@ -57,19 +57,9 @@ impl File {
     }
 }
 
-/// Fuzz entry: no text causes a panic, and each entry reads the same after it is written as a setting.
-pub fn fuzz_jaas(bytes: &[u8]) {
-    let text = String::from_utf8_lossy(bytes);
-    let sections = File::parse(&text).map(|file| file.0).unwrap_or_default();
-    for entry in sections.into_values().flatten().chain(Entry::parse(&text)) {
-        assert!(Entry::parse(&entry.to_setting()) == Ok(entry));
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::testing::Random;
 
     const FILE: &str = r#"/* The users
         of all listeners. */
@@ -117,20 +107,6 @@ mod tests {
                 found == line && why.contains(part),
                 "{text}: {found}: {why}"
             );
-        }
-    }
-
-    #[test]
-    fn damaged_files_do_no_harm() {
-        const MARKS: &[u8] = b"\"'\\{};=/*#\n 7\xc3";
-        let mut random = Random(1);
-        for _ in 0..3000 {
-            let mut bytes = FILE.as_bytes().to_vec();
-            for _ in 0..random.below(4) {
-                bytes[random.below(FILE.len())] = MARKS[random.below(MARKS.len())];
-            }
-            fuzz_jaas(&bytes);
-            fuzz_jaas(&bytes[random.below(FILE.len())..]);
         }
     }
 }
