@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use crate::base::text;
 use crate::boot::environment::{Environment, IMAGE_ROOT, Variable};
-use crate::metadata::config::{SecurityProtocol, properties, security_protocol};
+use crate::metadata::config::{SecurityProtocol, listener_names, properties, security_protocol};
 
 /// The origin of a setting that no variable has caused.
 pub(super) const DEFAULT: &str = "(default)";
@@ -113,8 +113,7 @@ impl Draft {
     /// The names of the listeners with such a protocol.
     pub(super) fn listeners(&self, is_wanted: fn(SecurityProtocol) -> bool) -> Vec<String> {
         let value = |name| self.setting(name).unwrap_or_default();
-        let own = value("listeners").split(',');
-        let own = own.filter_map(|it| Some(it.split_once("://")?.0));
+        let own = listener_names(value("listeners"));
         // A broker without the role of a controller still connects to that listener.
         let all = own.chain(value("controller.listener.names").split(','));
         let names: BTreeSet<String> = all.map(|it| it.trim().to_ascii_uppercase()).collect();
@@ -162,7 +161,7 @@ impl Draft {
         environment
     }
 
-    fn environment(&self) -> Environment {
+    pub(super) fn environment(&self) -> Environment {
         Environment::of(self.variables.clone().into_iter().collect())
     }
 }

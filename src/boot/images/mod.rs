@@ -10,6 +10,7 @@
 //! | mounted settings, and the place of the data | in Ringlog's image | [`volumes`] |
 
 mod bitnami;
+mod conflicts;
 mod draft;
 mod secrets;
 #[cfg(test)]
@@ -70,6 +71,9 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
     let has_defaults = volumes::has_default_file(draft, flags);
     let mounted = volumes::mounted_settings(draft).filter(|_| has_defaults);
     let is_stand_in = has_defaults && (has_sign || mounted.is_some());
+    if has_defaults {
+        volumes::warn_of_unread_settings(draft, mounted.as_deref());
+    }
     if is_stand_in {
         flags.config = mounted;
         bitnami::check_scripts(draft)?;
@@ -81,6 +85,7 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
             .as_deref()
             .filter(|_| is_stand_in || !has_defaults),
     );
+    conflicts::check(draft, is_stand_in)?;
     derive_listeners(draft, has_sign, is_stand_in);
     name_cluster(draft);
     if has_defaults && flags.data_dir.is_none() {
@@ -121,12 +126,25 @@ fn derive_listeners(draft: &mut Draft, has_sign: bool, is_stand_in: bool) {
         Some((name, address.rsplit_once(':')?))
     });
     let parts: Vec<_> = parts.collect::<Option<_>>().unwrap_or_default();
-    let is_wanted = match draft.is_in_image() {
-        // For Ringlog's own default listener, another advertised port is that of a mapping.
-        true => has_sign || parts.iter().any(|(name, _)| *name != "PLAINTEXT"),
-        false => draft.is_for_apache_or_confluent(),
+    // For the default listener of Ringlog or Bitnami, another advertised port is that of a mapping.
+    let needs_more = parts.iter().any(|(name, _)| *name != "PLAINTEXT");
+    let is_wanted = match (bitnami::is_meant(draft), draft.is_in_image()) {
+        (true, _) => draft.is_for_apache_or_confluent() && needs_more,
+        (false, true) => has_sign || needs_more,
+        (false, false) => draft.is_for_apache_or_confluent(),
     };
-    if is_wanted && !bitnami::is_meant(draft) && draft.setting("listeners").is_none() {
+    let lacks_listeners = draft.setting("listeners").is_none();
+    if lacks_listeners
+        && !is_wanted
+        && draft.is_for_apache_or_confluent()
+        && let [(_, (_, port))] = parts[..]
+        && port != "9092"
+    {
+        draft.warn(format!(
+            "{ADVERTISED} has the port {port}, but beside Bitnami's variables, the broker listens on 9092: to change that, set KAFKA_LISTENERS"
+        ));
+    }
+    if lacks_listeners && is_wanted {
         let mut derived = Vec::new();
         for (name, (mut host, port)) in parts {
             if draft.is_in_image() {

@@ -396,6 +396,9 @@ fn bitnamis_certificates_ask_for_those_of_clients() {
         "requested"
     );
     assert_eq!(start.flags.environment.ignored, []);
+
+    let container = container.with("bitnami/kafka/config/server.properties", "");
+    assert_eq!(container.setting(&[tls], "ssl.client.auth"), None);
 }
 
 #[test]
@@ -455,4 +458,107 @@ fn a_mounted_jaas_file_has_the_users() {
         let logins = config.security("SASL_PLAINTEXT").unwrap().logins.clone();
         assert!(logins.unwrap().passwords.0.contains_key("ann"));
     }
+}
+
+#[test]
+fn a_file_of_settings_is_read_or_named() {
+    let container = Container::new().with("etc/kafka/docker/server.properties", "log.dirs=/a");
+    let start = container.start(&[]).unwrap();
+    assert_eq!(
+        start.flags.config,
+        Some(container.path("etc/kafka/docker/server.properties"))
+    );
+    assert_eq!(start.warnings(), "");
+    let start = container.start(&[KRAFT]).unwrap();
+    assert!(
+        start.flags.config.is_none()
+            && start
+                .warnings()
+                .contains("docker/server.properties is not read")
+    );
+
+    let container = Container::new().with("opt/bitnami/kafka/conf/server.properties", "");
+    assert!(
+        container
+            .start(&[])
+            .unwrap()
+            .warnings()
+            .contains("set RINGLOG_CONFIG=")
+    );
+}
+
+#[test]
+fn a_variable_of_another_image_removes_no_protection() {
+    let [apaches, bitnamis, own] = ["KAFKA", "KAFKA_CFG", "RINGLOG"]
+        .map(|prefix| move |value| format!("{prefix}_ALLOW_EVERYONE_IF_NO_ACL_FOUND={value}"));
+    let (container, open) = (Container::new(), bitnamis(true));
+    assert!(
+        container
+            .refusal(&[&apaches(false), &open])
+            .contains("different values")
+    );
+    assert!(
+        container
+            .start(&[&apaches(false), &open, &own(true)])
+            .is_ok()
+    );
+    assert!(
+        container
+            .start(&[&apaches(false), &bitnamis(false)])
+            .is_ok()
+    );
+    assert!(container.start(&[&apaches(true), &bitnamis(false)]).is_ok());
+
+    let file = "allow.everyone.if.no.acl.found=false";
+    let container = container.with("bitnami/kafka/config/server.properties", file);
+    assert!(
+        container
+            .refusal(&[&open])
+            .contains("the mounted server.properties")
+    );
+}
+
+#[test]
+fn a_stray_variable_of_bitnamis_loses_no_listener() {
+    let start = |advertised: &str| {
+        let advertised = format!("KAFKA_ADVERTISED_LISTENERS={advertised}");
+        let start = Container::new().start(&[KRAFT, "ALLOW_PLAINTEXT_LISTENER=yes", &advertised]);
+        start.unwrap()
+    };
+    let listeners = start("PLAINTEXT://a:1,HOST://b:2").setting("listeners");
+    assert_eq!(listeners.unwrap(), "PLAINTEXT://0.0.0.0:1,HOST://0.0.0.0:2");
+    assert!(
+        start("PLAINTEXT://a:1")
+            .warnings()
+            .contains("listens on 9092")
+    );
+    assert_eq!(start("PLAINTEXT://a:9092").warnings(), "");
+}
+
+#[test]
+fn the_folder_of_log_messages_gets_no_data() {
+    let roles = "KAFKA_CFG_PROCESS_ROLES=broker,controller";
+    let chosen = |container: Container, folder: &str, sign: &str| {
+        let named = format!("KAFKA_LOG_DIR=@{folder}");
+        container
+            .with_volume(folder)
+            .setting(&[sign, &named], "log.dirs")
+            .unwrap()
+    };
+    assert_eq!(chosen(Container::new(), "/data", KRAFT), "/data");
+    for (container, folder, sign) in [
+        (Container::new(), "/data", roles),
+        (Container::new(), "/var/log/kafka", KRAFT),
+        (Container::new().with("data/server.log", ""), "/data", KRAFT),
+    ] {
+        assert_eq!(chosen(container, folder, sign), "/var/lib/ringlog/data");
+    }
+}
+
+#[test]
+fn an_upgrade_does_not_leave_the_data_of_an_earlier_release() {
+    let container = Container::new().with("var/lib/ringlog/data/meta.properties", "");
+    let told = container.refusal(&["KAFKA_CFG_LOG_DIRS=@/new"]);
+    assert!(told.contains("ringlog/data, which has data"), "{told}");
+    assert!(container.start(&["KAFKA_LOG_DIRS=@/new"]).is_ok());
 }

@@ -18,6 +18,22 @@ const DEFAULT_FILE: &str = include_str!("../../../packaging/container/server.pro
 /// Apache's image copies the files of the first folder into the second one.
 const APACHES_FOLDERS: [&str; 2] = ["/mnt/shared/config", "/opt/kafka/config"];
 
+/// Apache's image reads this file if it has neither a mounted one nor a variable with a setting.
+const APACHES_DEFAULTS: &str = "/etc/kafka/docker";
+
+/// The further folders into which people mount a server.properties. Whether the old image has read it depends on its version
+/// and its command.
+const OTHER_FOLDERS: [&str; 6] = [
+    "/etc/kafka",
+    "/etc/kafka/kraft",
+    "/opt/bitnami/kafka/conf",
+    "/opt/bitnami/kafka/config/kraft",
+    "/opt/kafka/config",
+    "/opt/kafka/config/kraft",
+];
+
+const SETTINGS: &str = "server.properties";
+
 const OWN_DATA: &str = "/var/lib/ringlog/data";
 
 /// The data of Confluent's image, of Bitnami's, and of Apache's with and without own settings.
@@ -36,9 +52,27 @@ pub(super) fn has_default_file(draft: &Draft, flags: &Flags) -> bool {
 }
 
 pub(super) fn mounted_settings(draft: &Draft) -> Option<PathBuf> {
-    let apaches = draft.path(APACHES_FOLDERS[0]).join("server.properties");
-    let apaches = apaches.is_file().then_some(apaches);
-    apaches.or_else(|| bitnami::find(draft, "server.properties"))
+    let mut variables = draft.environment().variables.into_iter();
+    let has_variables = variables.any(|it| it.variable.starts_with("KAFKA_"));
+    let found = settings_in(draft, APACHES_FOLDERS[0]);
+    let found = found.or_else(|| bitnami::find(draft, SETTINGS));
+    found.or_else(|| settings_in(draft, APACHES_DEFAULTS).filter(|_| !has_variables))
+}
+
+fn settings_in(draft: &Draft, folder: &str) -> Option<PathBuf> {
+    Some(draft.path(folder).join(SETTINGS)).filter(|it| it.is_file())
+}
+
+/// Such a file may have the logins, and the place of the data.
+pub(super) fn warn_of_unread_settings(draft: &mut Draft, read: Option<&Path>) {
+    for folder in OTHER_FOLDERS.into_iter().chain([APACHES_DEFAULTS]) {
+        if let Some(file) = settings_in(draft, folder).filter(|it| Some(&**it) != read) {
+            let file = file.display();
+            draft.warn(format!(
+                "{file} is not read, so its logins and its log.dirs have no effect: to use it, set RINGLOG_CONFIG={file}"
+            ));
+        }
+    }
 }
 
 /// The other images copy mounted files, and settings name the copies. Here, they lead to the mounted files.
@@ -86,7 +120,7 @@ pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), Str
         let unused = others.iter().find(|it| has_data(it) || is_mounted(it));
         if let Some(unused) = unused.filter(|_| !is_mounted(&&given[0])) {
             draft.warn(format!(
-                "log.dirs has {}, which is in no volume, so its data ends with the container: to keep it, set KAFKA_LOG_DIRS={}",
+                "log.dirs has {}, which is in no volume, so its data ends with the container: to keep it, set RINGLOG_LOG_DIRS={}",
                 given[0].display(),
                 unused.display()
             ));
@@ -94,7 +128,11 @@ pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), Str
         return check_beginning(draft, &given, is_stand_in);
     }
     let named = named[1].as_ref().filter(|_| is_stand_in).map(PathBuf::from);
-    let candidates: Vec<&PathBuf> = others.iter().chain(&named).collect();
+    let named = named.filter(|it| has_data(it) || !is_for_messages(draft, it));
+    let mut candidates: Vec<&PathBuf> = others.iter().chain(&named).collect();
+    if bitnami::is_meant(draft) {
+        candidates.sort_by_key(|it| !it.starts_with(draft.path("/bitnami")));
+    }
     let mut filled: Vec<&PathBuf> = candidates
         .iter()
         .copied()
@@ -152,6 +190,14 @@ pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), Str
     Ok(())
 }
 
+/// True if the folder in `KAFKA_LOG_DIR`, which has no data, is that of the log messages.
+fn is_for_messages(draft: &Draft, folder: &Path) -> bool {
+    let mut files = folder.read_dir().into_iter().flatten().flatten();
+    bitnami::is_meant(draft)
+        || folder.starts_with(draft.path("/var/log"))
+        || files.any(|it| it.file_name() != "lost+found")
+}
+
 fn directories(list: &str) -> Vec<PathBuf> {
     list.split(',').map(|it| it.trim().into()).collect()
 }
@@ -162,8 +208,10 @@ fn check_beginning(draft: &mut Draft, given: &[PathBuf], is_stand_in: bool) -> R
         return Ok(());
     }
     let empty = given[0].display();
-    let mut old = old_images_directories(draft).into_iter();
-    if let Some(old) = old.find(|it| is_stand_in && has_data(it)) {
+    let old = old_images_directories(draft)
+        .into_iter()
+        .filter(|_| is_stand_in);
+    if let Some(old) = old.chain(earlier_directory(draft)).find(|it| has_data(it)) {
         return Err(format!(
             "the settings name {empty}, which is empty, but the old image has used {0}, which has data: set RINGLOG_LOG_DIRS={0}, \
              or RINGLOG_LOG_DIRS={empty} for a new cluster",
@@ -183,6 +231,13 @@ fn check_beginning(draft: &mut Draft, given: &[PathBuf], is_stand_in: bool) -> R
     Ok(())
 }
 
+/// Earlier images of Ringlog read only these variables, and otherwise use their own volume.
+fn earlier_directory(draft: &Draft) -> Option<PathBuf> {
+    let mut names = ["RINGLOG_LOG_DIRS", "KAFKA_LOG_DIRS"].into_iter();
+    let is_unnamed = names.all(|it| draft.variable(it).is_none());
+    is_unnamed.then(|| draft.path(OWN_DATA))
+}
+
 /// Where the old image may have put the data. Each image reads fewer variables than Ringlog, or ranks them differently.
 fn old_images_directories(draft: &Draft) -> Vec<PathBuf> {
     if draft.variable("RINGLOG_LOG_DIRS").is_some() {
@@ -193,7 +248,7 @@ fn old_images_directories(draft: &Draft) -> Vec<PathBuf> {
     let named = draft
         .variable("KAFKA_LOG_DIRS")
         .or(draft.variable("KAFKA_LOGS_DIRS"));
-    let named = named.filter(|_| bitnami::find(draft, "server.properties").is_none());
+    let named = named.filter(|_| bitnami::find(draft, SETTINGS).is_none());
     if let Some(list) = named.or(written) {
         return directories(&list);
     }

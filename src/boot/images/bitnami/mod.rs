@@ -1,0 +1,129 @@
+//! The variables of Bitnami's image that are no settings. As there, a setting that a person gives overrides what they cause.
+
+mod certificates;
+mod users;
+
+use std::path::{Path, PathBuf};
+
+use super::draft::{Draft, JAVA_OPTIONS, read_named};
+pub(super) use certificates::apply_certificates;
+pub(super) use users::{apply_users, stale_users};
+
+const USERS: &str = "KAFKA_CLIENT_USERS";
+const PASSWORDS: &str = "KAFKA_CLIENT_PASSWORDS";
+const STORE_PASSWORD: &str = "KAFKA_CERTIFICATE_PASSWORD";
+const STORE_TYPE: &str = "KAFKA_TLS_TYPE";
+const TRUSTSTORE: &str = "KAFKA_TLS_TRUSTSTORE_FILE";
+const CLIENT_AUTH: &str = "KAFKA_TLS_CLIENT_AUTH";
+const JAAS_OPTION: &str = "-Djava.security.auth.login.config";
+
+/// The image copies the files of [`mounted_folder`] into this one. People also mount them here.
+pub(super) const OWN_FOLDER: &str = "/opt/bitnami/kafka/config";
+
+/// For each of these, `NAME_FILE` names a file with the value.
+const WITH_FILES: [&str; 14] = [
+    USERS,
+    PASSWORDS,
+    STORE_PASSWORD,
+    STORE_TYPE,
+    TRUSTSTORE,
+    CLIENT_AUTH,
+    JAVA_OPTIONS,
+    "KAFKA_CFG_SASL_ENABLED_MECHANISMS",
+    "KAFKA_CONTROLLER_PASSWORD",
+    "KAFKA_CONTROLLER_USER",
+    "KAFKA_INTER_BROKER_PASSWORD",
+    "KAFKA_INTER_BROKER_USER",
+    "KAFKA_KRAFT_CLUSTER_ID",
+    "KAFKA_MOUNTED_CONF_DIR",
+];
+
+/// Older names, with the present ones.
+const ALIASES: [(&str, &str); 4] = [
+    ("KAFKA_BROKER_PASSWORD", PASSWORDS),
+    ("KAFKA_BROKER_USER", USERS),
+    ("KAFKA_MAX_MESSAGE_BYTES", "KAFKA_MESSAGE_MAX_BYTES"),
+    ("KAFKA_SEGMENT_BYTES", "KAFKA_LOG_SEGMENT_BYTES"),
+];
+
+/// True if the variables were written for this image.
+pub(super) fn is_meant(draft: &Draft) -> bool {
+    draft.has_variable_with("KAFKA_CFG_") || draft.variable("ALLOW_PLAINTEXT_LISTENER").is_some()
+}
+
+/// Without a sign of this image, its variables may be those of an application, and must not let anybody in.
+pub(super) fn warn_of_unused(draft: &mut Draft) {
+    for variable in [USERS, PASSWORDS, STORE_TYPE, STORE_PASSWORD] {
+        if draft.variable(variable).is_some() {
+            draft.understand(variable);
+            draft.warn(format!(
+                "{variable} has no effect: outside of Ringlog's image, it counts only beside Bitnami's KAFKA_CFG_* variables"
+            ));
+        }
+    }
+}
+
+pub(super) fn mounted_folder(draft: &Draft) -> PathBuf {
+    let named = draft.variable("KAFKA_MOUNTED_CONF_DIR");
+    named.map_or_else(|| draft.path("/bitnami/kafka/config"), PathBuf::from)
+}
+
+/// Beside this file, the image ignores its variables for settings.
+pub(super) fn has_mounted_file(draft: &Draft) -> bool {
+    mounted_folder(draft).join("server.properties").is_file()
+}
+
+/// A file in one of the two folders of settings.
+pub(super) fn find(draft: &Draft, name: &str) -> Option<PathBuf> {
+    let folders = [mounted_folder(draft), draft.path(OWN_FOLDER)];
+    let paths = folders.map(|folder| folder.join(name));
+    paths.into_iter().find(|it| it.is_file())
+}
+
+/// Resolves `*_FILE` and older names, and names a mounted JAAS file in `KAFKA_OPTS`.
+pub(super) fn complete_variables(draft: &mut Draft) -> Result<(), String> {
+    for name in WITH_FILES {
+        let of_file = format!("{name}_FILE");
+        if let Some(path) = draft.variable(&of_file) {
+            let value = read_named(&of_file, Path::new(&path))?;
+            draft.set_variable(&of_file, name, value);
+        }
+    }
+    for (old, name) in ALIASES {
+        // Applications have variables of these names, too.
+        let value = draft.variable(old).filter(|_| draft.is_in_image());
+        if let Some(value) = value.filter(|_| is_meant(draft))
+            && draft.variable(name).is_none()
+        {
+            draft.set_variable(old, name, value);
+        }
+    }
+    let options = draft.variable(JAVA_OPTIONS).unwrap_or_default();
+    if let Some(file) = find(draft, "kafka_jaas.conf")
+        && draft.is_in_image()
+        && !options.contains(JAAS_OPTION)
+    {
+        let options = format!("{options} {JAAS_OPTION}={}", file.display());
+        draft.set_variable(JAVA_OPTIONS, JAVA_OPTIONS, options);
+    }
+    Ok(())
+}
+
+/// Ringlog runs no commands from variables, and no scripts before its start.
+pub(super) fn check_scripts(draft: &mut Draft) -> Result<(), String> {
+    for variable in ["KAFKA_NODE_ID_COMMAND", "KAFKA_BROKER_ID_COMMAND"] {
+        if draft.variable(variable).is_some() {
+            return Err(format!(
+                "{variable}: Ringlog does not run this command: set KAFKA_CFG_NODE_ID instead"
+            ));
+        }
+    }
+    let scripts = draft.path("/docker-entrypoint-initdb.d");
+    if scripts.read_dir().is_ok_and(|mut it| it.next().is_some()) {
+        let scripts = scripts.display();
+        draft.warn(format!(
+            "Ringlog does not run the scripts in {scripts}: run them in a container of their own"
+        ));
+    }
+    Ok(())
+}
