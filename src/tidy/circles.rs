@@ -88,7 +88,8 @@ fn imports<'a>(files: &[&'a Source]) -> BTreeMap<&'a str, BTreeSet<&'a str>> {
     };
     let ours = files.iter().copied().filter(|file| !is_folder(file));
     // `io` re-exports the modules of its back end, so each has two paths.
-    let short = |path: Vec<String>| Vec::from_iter(path.into_iter().filter(|it| it != "uring"));
+    let is_back_end = |part: &String| ["linux", "uring"].contains(&part.as_str());
+    let short = |path: Vec<String>| Vec::from_iter(path.into_iter().filter(|it| !is_back_end(it)));
     let modules: BTreeMap<Vec<String>, &Source> =
         ours.map(|file| (short(file.module_path()), file)).collect();
     let imported = |file: &&Source| {

@@ -155,6 +155,17 @@ pub fn fill_inodes(data_dir: &Path) {
     assert!((0..100_000).any(|n| create(n).is_err()), "it is not full");
 }
 
+/// A starter that stands in for control groups of both versions, in a mount namespace of its own.
+pub fn in_control_group(quota: &str, memory: &str) -> Vec<String> {
+    let script = format!(
+        r#"mount -t tmpfs none /sys/fs/cgroup && (cd /sys/fs/cgroup && mkdir cpu memory &&
+        echo {quota} 100000 | tee cpu.max > cpu/cpu.max && echo {memory} | tee memory.max > memory/memory.max) && exec "$@""#
+    );
+    ["unshare", "--mount", "sh", "-c", &script, "sh"]
+        .map(str::to_owned)
+        .into()
+}
+
 /// True if the test may have a mount namespace of its own. Otherwise it is reported as skipped.
 pub fn may_mount(test: &str) -> bool {
     let tried = run("unshare", ["--mount", "--uts", "true"].map(OsStr::new));

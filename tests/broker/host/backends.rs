@@ -95,7 +95,7 @@ fn a_demand_for_io_uring_is_met_or_refused_with_the_remedy() {
         );
         assert_nothing_created(home.path());
     }
-    if ringlog::io::ring::check().is_ok() {
+    if ringlog::io::backend::choose(None).is_ok_and(|it| it.refusal.is_none()) {
         let broker = Broker::start(with_io(Options::default(), "auto"));
         assert_eq!(backends(&broker), [r#"{backend="io_uring"} 1"#]);
     }

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::process::Command;
+use std::time::Duration;
 
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
 use kafka_protocol::records::Compression;
@@ -9,24 +10,13 @@ use serde_json::{Value, json};
 
 use super::{keeps_records, skips};
 use crate::common::broker::{ringlog_binary, send_signal};
-use crate::common::mount::may_mount;
+use crate::common::mount::{in_control_group, may_mount};
 use crate::common::refusal::finish;
 use crate::common::wire::{Heard, batch, compressed_batch, produce_request, produce_to_all};
 use crate::common::{Broker, Options, PATIENCE, proc};
 
 fn allowed_cores() -> Vec<usize> {
     ringlog::io::executor::allowed_cores().expect("the cores")
-}
-
-/// A starter that stands in for control groups of both versions, in a mount namespace of its own.
-fn within(quota: &str, memory: &str) -> Vec<String> {
-    let script = format!(
-        r#"mount -t tmpfs none /sys/fs/cgroup && (cd /sys/fs/cgroup && mkdir cpu memory &&
-        echo {quota} 100000 | tee cpu.max > cpu/cpu.max && echo {memory} | tee memory.max > memory/memory.max) && exec "$@""#
-    );
-    ["unshare", "--mount", "sh", "-c", &script, "sh"]
-        .map(str::to_owned)
-        .into()
 }
 
 #[test]
@@ -42,7 +32,7 @@ fn the_number_of_shards_follows_the_control_group() {
         let home = tempfile::tempdir().expect("a temporary directory");
         let mut command = Command::new("env");
         command
-            .args(within(quota, memory))
+            .args(in_control_group(quota, memory))
             .arg(ringlog_binary())
             .current_dir(home.path());
         let output = finish(command.args([
@@ -61,9 +51,14 @@ fn the_number_of_shards_follows_the_control_group() {
     }
 }
 
+fn all_pass(answer: ProduceResponse) -> bool {
+    let mut partitions = answer.responses[0].partition_responses.iter();
+    partitions.all(|it| it.error_code == 0)
+}
+
 fn with_little_memory(test: &str) -> Option<Broker> {
     let mut options = Options::default().one_shard();
-    options.starter = within("max", &(128 << 20).to_string());
+    options.starter = in_control_group("max", &(128 << 20).to_string());
     (!skips(test) && may_mount(test)).then(|| Broker::start(options))
 }
 
@@ -73,12 +68,6 @@ fn with_little_memory_clients_that_wait_for_their_answers_are_never_refused() {
         "with_little_memory_clients_that_wait_for_their_answers_are_never_refused",
     ) else {
         return;
-    };
-    let all_pass = |answer: ProduceResponse| {
-        answer.responses[0]
-            .partition_responses
-            .iter()
-            .all(|it| it.error_code == 0)
     };
     let mut connection = broker.connect();
     connection.create_topic("t", 100, &[]);
@@ -179,23 +168,65 @@ fn further_threads_take_only_a_quarter_of_the_limit() {
     if !may_mount("further_threads_take_only_a_quarter_of_the_limit") {
         return;
     }
-    let options = Options::default()
-        .one_shard()
-        .set("ringlog.io", "epoll")
-        .set("ringlog.journal.bytes", 0);
-    let broker = Broker::start(options.started_by(&["prlimit", "--nproc=12"]));
-    let mut connection = broker.connect();
-    connection.create_topic("t", 100, &[]);
-    for _ in 0..3 {
-        connection.call(7, &produce_to_all("t", 100, -1, batch(&[b"small"])));
+    let extras = |limit: &str| {
+        let options = Options::default()
+            .one_shard()
+            .set("ringlog.io", "epoll")
+            .set("ringlog.journal.bytes", 0);
+        let broker = Broker::start(options.started_by(&["prlimit", limit]));
+        let mut connection = broker.connect();
+        connection.create_topic("t", 100, &[]);
+        for _ in 0..3 {
+            connection.call(7, &produce_to_all("t", 100, -1, batch(&[b"small"])));
+        }
+        let threads = |kind| proc::threads(broker.pid(), &format!("shard-0-{kind}"));
+        let extras = ["io", "write", "sync"].map(|it| threads(it).saturating_sub(1));
+        extras.iter().sum::<usize>()
+    };
+    assert!(extras("--nproc=12") <= 3);
+    assert!(extras("--nproc=1000") > 3);
+}
+
+#[test]
+fn writes_outlast_a_time_without_threads() {
+    if skips("writes_outlast_a_time_without_threads")
+        || !may_mount("writes_outlast_a_time_without_threads")
+    {
+        return;
     }
-    let threads =
-        ["io", "write", "sync"].map(|it| proc::threads(broker.pid(), &format!("shard-0-{it}")));
-    let kinds = threads.iter().filter(|it| **it > 0).count();
-    assert!(
-        threads[1] > 0 && threads.iter().sum::<usize>() <= kinds + 3,
-        "{threads:?}"
-    );
+    // The limit does not hold for root. The capability lets another user write to the test's directory.
+    let starter = [
+        "setpriv",
+        "--reuid=65534",
+        "--inh-caps=+dac_override",
+        "--ambient-caps=+dac_override",
+    ];
+    let broker = Broker::start(Options::default().one_shard().started_by(&starter));
+    let limit = |soft: &str| {
+        let mut command = Command::new("setpriv");
+        command.args([
+            "--reuid=65534",
+            "prlimit",
+            "--pid",
+            &broker.pid().to_string(),
+            soft,
+        ]);
+        assert!(finish(&mut command).status.success());
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("t", 20, &[]);
+    limit("--nproc=1:");
+    // The ring needs a worker only for the sync after a write that is not durable by itself.
+    let mut request = produce_to_all("t", 20, 1, batch(&[&[7; 140_000]]));
+    connection.send(7, &request);
+    request.acks = -1;
+    connection.send(7, &request);
+    broker.await_log(&["cannot start a thread"]);
+    // The kernel tries several times before it gives up.
+    std::thread::sleep(Duration::from_millis(1500));
+    limit("--nproc=1000:");
+    assert!((0..2).all(|_| all_pass(connection.answer::<ProduceRequest>(7, PATIENCE))));
+    assert_eq!(connection.produce("t", 0, batch(&[b"next"])), (0, 2));
 }
 
 #[test]

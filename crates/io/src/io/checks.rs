@@ -93,10 +93,7 @@ mod tests {
             panic!("no host has so many descriptors");
         };
         assert!(have == nofile && least > nofile);
-    }
-
-    #[test]
-    fn what_faults_is_what_refuses() {
-        assert_eq!(host(1).is_ok(), host_faults(1).is_empty());
+        let faults = host_faults(usize::MAX / 1000);
+        assert!(matches!(faults[..], [HostError::Nofile { .. }]));
     }
 }

@@ -37,7 +37,9 @@ thread_local! {
     static TURN_WANTED: Cell<bool> = const { Cell::new(false) };
 }
 
-pub use task::{Detached, Task};
+#[doc(hidden)]
+pub use task::Detached;
+pub use task::Task;
 
 /// The cores this process may run on, ascending.
 pub fn allowed_cores() -> io::Result<Vec<usize>> {

@@ -109,7 +109,7 @@ impl Threads {
             queue.threads += 1;
             if let Err(error) = self.start() {
                 queue.lose_thread();
-                self.warn(&error);
+                warn_of_limit(&self.0.name, &error);
             }
         }
         if queue.threads == 0 {
@@ -132,17 +132,18 @@ impl Threads {
         };
         Ok(())
     }
+}
 
-    fn warn(&self, error: &io::Error) {
-        static WARNED: Once = Once::new();
-        WARNED.call_once(|| {
-            tracing::warn!(
-                target: "ringlog::io::executor", %error, thread = self.0.name,
-                "cannot start a thread, so requests may wait longer: raise the limit of processes (ulimit -u, TasksMax= in \
-                 systemd, --pids-limit in docker)"
-            );
-        });
-    }
+/// Logs only the first thread that cannot start.
+pub(super) fn warn_of_limit(thread: &str, error: &io::Error) {
+    static WARNED: Once = Once::new();
+    WARNED.call_once(|| {
+        tracing::warn!(
+            target: "ringlog::io::executor", %error, thread,
+            "cannot start a thread, so requests may wait longer: raise the limit of processes (ulimit -u, TasksMax= in \
+             systemd, --pids-limit in docker)"
+        );
+    });
 }
 
 impl Drop for Threads {

@@ -16,6 +16,7 @@ use io_uring::types::{Fd, FsyncFlags, SubmitArgs, Timespec};
 use io_uring::{EnterFlags, IoUring, Probe, cqueue, opcode, squeue};
 
 use crate::io::linux::operation::{FileCall, FileCallKind, Sink, Wait, WatchKey};
+use crate::io::linux::threads::warn_of_limit;
 
 /// The size of the submission queue.
 const SUBMISSIONS: u32 = 256;
@@ -23,6 +24,8 @@ const SUBMISSIONS: u32 = 256;
 const COMPLETIONS: u32 = 4096;
 /// Marks an operation whose result is ignored.
 const UNWATCHED: u64 = u64::MAX;
+/// The length of a [`Kind::Pause`].
+static PAUSE: Timespec = Timespec::new().nsec(10_000_000);
 
 /// See the [module](self).
 pub(in crate::io::linux) struct Ring(RefCell<State>);
@@ -41,7 +44,15 @@ struct State {
 struct Receiver {
     sink: Rc<dyn Sink>,
     token: usize,
-    is_file_call: bool,
+    kind: Kind,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Watch,
+    FileCall,
+    /// The wait before a file call is made again.
+    Pause,
 }
 
 /// Checks that this process may use io_uring as shards do, by creating a small ring.
@@ -88,7 +99,7 @@ impl Ring {
         let receiver = Receiver {
             sink,
             token: 0,
-            is_file_call: false,
+            kind: Kind::Watch,
         };
         WatchKey(self.0.borrow_mut().queue_for(entry, receiver))
     }
@@ -114,7 +125,7 @@ impl Ring {
             Receiver {
                 sink,
                 token,
-                is_file_call: true,
+                kind: Kind::FileCall,
             },
         );
     }
@@ -136,9 +147,24 @@ impl Ring {
         loop {
             let entry = state.uring.completion().next()?;
             let more = cqueue::more(entry.flags());
-            if let Some(Receiver { sink, token, .. }) = state.sink_of(entry.user_data(), more) {
-                return Some((sink, token, entry.result(), more));
-            }
+            let Some(receiver) = state.sink_of(entry.user_data(), more) else {
+                continue;
+            };
+            let result = match (receiver.kind, entry.result()) {
+                // The kernel could not start a worker for it. An error would take a partition offline until the next start.
+                (Kind::FileCall, result) if result == -libc::ECANCELED => {
+                    warn_of_limit("io_uring", &io::Error::from_raw_os_error(libc::EAGAIN));
+                    let kind = Kind::Pause;
+                    state.queue_for(
+                        opcode::Timeout::new(&raw const PAUSE).build(),
+                        Receiver { kind, ..receiver },
+                    );
+                    continue;
+                }
+                (Kind::Pause, _) => -libc::EAGAIN,
+                (_, result) => result,
+            };
+            return Some((receiver.sink, receiver.token, result, more));
         }
     }
 }
@@ -255,7 +281,7 @@ impl State {
         }
         let taken = sink.take()?;
         self.free.push(slot);
-        self.file_calls -= usize::from(taken.is_file_call);
+        self.file_calls -= usize::from(taken.kind == Kind::FileCall);
         Some(taken)
     }
 }
