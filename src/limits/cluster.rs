@@ -39,7 +39,7 @@ pub(crate) const FOLLOWER_IDLE_MS_MAX: i64 = 2_000;
 /// The least that a push counts in the window. That bounds the number of those that wait.
 pub(crate) const STREAM_PUSH_BYTES_MIN: usize = 2 << 10;
 
-/// The pushed bytes that may wait for a follower's disk. The stream then stands still.
+/// The pushed bytes that may wait for a follower's disk, unless memory is short. The stream then stands still.
 pub(crate) const STREAM_WINDOW_BYTES: usize = 8 << 20;
 
 /// A leader reads no reports while this much waits for its follower's socket. One push is mostly far smaller.

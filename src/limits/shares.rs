@@ -40,6 +40,9 @@ pub const DEAD_LETTER_READ_BYTES_MAX: usize = 1 << 20;
 pub(crate) const DEAD_LETTER_KEPT_BYTES_MAX: usize = 64 << 20;
 pub(crate) const DEAD_LETTER_KEPT_MS: u64 = 5_000;
 
+/// How long a batch of dead letters may keep another one from its start.
+pub(crate) const DEAD_LETTER_TURN_MS: u64 = 500;
+
 /// The search for a writer's last batch of dead letters. It begins at the first record that is as young as that batch, so it
 /// is long only if the batch was deleted, or if another writer's clock is far ahead.
 pub const DEAD_LETTER_SEARCH_BYTES_MAX: usize = 256 << 20;

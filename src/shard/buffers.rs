@@ -19,6 +19,10 @@ pub(crate) struct Buffers {
     /// Unwritten records whose clients have left. Twice this much can be in memory.
     pub abandoned_bytes: u64,
     pub tail_pool_bytes: usize,
+    /// A follower's records in one answer or stream, and those that are late for one disk. They count as abandoned.
+    pub copied_bytes: usize,
+    /// Once for the dead letters in the making, and once for the records that are kept for further ones.
+    pub dead_letter_bytes: usize,
     /// The others are settings. These are the highest defaults that fit.
     pub journal_bytes: usize,
     /// A shard compacts one log at a time.
@@ -42,13 +46,15 @@ impl Buffers {
         // Tails and journals are always in use, and the others fill only when something is stuck. So these two shrink last.
         let tail_pool_bytes = TAIL_POOL_BYTES_MAX.min(all / 6);
         let journal_bytes = JOURNAL_BYTES_DEFAULT.min(all / 3);
-        // Of the rest: twice two parts in flight, twice one arriving, twice three abandoned, and two for keys.
-        let part = (all - tail_pool_bytes - journal_bytes) / 14;
+        // Of the rest: twice two parts in flight, twice one arriving, twice three abandoned, and two each for keys and letters.
+        let part = (all - tail_pool_bytes - journal_bytes) / 16;
         Buffers {
             in_flight_bytes: SHARD_IN_FLIGHT_BYTES_MAX.min(2 * part),
             arriving_bytes: SHARD_ARRIVING_BYTES_MAX.min(part),
             abandoned_bytes: SHARD_UNWRITTEN_BYTES_MAX.min(3 * part as u64),
             tail_pool_bytes,
+            copied_bytes: part.min(SHARD_UNWRITTEN_BYTES_MAX as usize / 3),
+            dead_letter_bytes: part,
             journal_bytes: journal_bytes - journal_bytes % JOURNAL_FILE_BYTES as usize,
             compaction_keys_bytes: 2 * part,
             message_bytes: memory / 8,
@@ -68,14 +74,15 @@ mod tests {
             let (memory, it) = (mib << 20, Buffers::within(mib as u64 * (1 << 20)));
             let requests = 2 * it.in_flight_bytes + 2 * it.arriving_bytes;
             let records = 2 * it.abandoned_bytes as usize + it.journal_bytes + it.tail_pool_bytes;
-            let all = requests + records + it.compaction_keys_bytes + memory / STATE_MEMORY_DIVISOR;
+            let work = it.compaction_keys_bytes + 2 * it.dead_letter_bytes;
+            let all = requests + records + work + memory / STATE_MEMORY_DIVISOR;
             assert!(all + it.message_bytes <= memory, "{mib} MiB: {it:?}");
         }
     }
 
     #[test]
-    fn a_shard_with_seven_gib_has_the_full_sizes() {
-        let it = Buffers::within(7 << 30);
+    fn a_shard_with_eight_gib_has_the_full_sizes() {
+        let it = Buffers::within(8 << 30);
         assert_eq!(it.in_flight_bytes, SHARD_IN_FLIGHT_BYTES_MAX);
         assert_eq!(it.arriving_bytes, SHARD_ARRIVING_BYTES_MAX);
         assert_eq!(it.abandoned_bytes, SHARD_UNWRITTEN_BYTES_MAX);

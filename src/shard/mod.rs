@@ -7,7 +7,7 @@
 //! | --- | --- |
 //! | [`buffers`] | the sizes of its memory for requests and records |
 //! | [`hosted`] | one replica: its state machine, and its newest records in memory |
-//! | [`storage`] | open files, the ring and the syncs |
+//! | [`storage`] | open files, writes and syncs |
 //! | [`partitions`] | the cluster's state and the hosted replicas; appends and reads |
 //! | [`hub`] | the ways to other cores, to the control thread and to other brokers |
 //! | [`maintenance`] | compactions, scrubs, and moves between data directories |

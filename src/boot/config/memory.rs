@@ -19,6 +19,7 @@ pub(super) fn fit(given: &mut Vec<Given>, shards: usize) {
             "log.cleaner.dedupe.buffer.size",
             buffers.compaction_keys_bytes,
         ),
+        ("replica.fetch.response.max.bytes", buffers.copied_bytes),
         ("socket.request.max.bytes", message_bytes),
         ("ringlog.batch.decompressed.max.bytes", message_bytes),
         // One such response may have the state of all shards.

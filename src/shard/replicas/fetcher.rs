@@ -15,7 +15,7 @@ use crate::base::{
 };
 use crate::io::clock;
 use crate::io::executor::yield_to_io;
-use crate::io::timer::sleep;
+use crate::io::timer::{in_time, sleep};
 use crate::kraft::follower_fetch_version;
 use crate::limits::{
     ASIDE_CHECK_MS, COPIED_BYTES_PER_TURN, COPIED_PARTITIONS_PER_TURN, FOLLOWER_IDLE_MS_MAX,
@@ -27,11 +27,12 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, ReplicaState};
 use crate::quota::Copies;
 use crate::replication::last_epoch;
-use crate::shard::calls::link::{Link, within};
+use crate::shard::calls::link::Link;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 use crate::shard::replicas::Replication;
+use crate::shard::replicas::late::{Late, Unwritten};
 use crate::shard::replicas::offsets::{EARLIEST, leaders_offsets};
 use crate::shard::replicas::session::Session;
 use crate::shard::replicas::stream::seats::{Returned, Seat, Streams};
@@ -49,6 +50,7 @@ pub(super) struct Leader {
     is_lost: Cell<bool>,
     /// The time of the next look at the partitions that cannot be copied for lack of space.
     stalled_due: Cell<MonoMs>,
+    late: Rc<Late>,
 }
 
 /// A partition that is copied.
@@ -87,6 +89,7 @@ impl Replication {
                 returned: Rc::default(),
                 is_lost: Cell::new(false),
                 stalled_due: Cell::default(),
+                late: self.late.clone(),
             });
             spawn(leader.clone().run(self.clone()));
             leader
@@ -171,13 +174,17 @@ impl Leader {
         let (now, me) = (clock::now().mono, partitions.config().node_id);
         // They are about to go offline. A fetch until then could bring them back into the ISR.
         let failed = partitions.abandoned_directories();
+        let slow = self.late.full_directories();
         let is_ready = |it: &Followed| {
             let state = it.hosted.state.borrow();
             let is_ready = it.not_before <= now
                 && (state.may_fetch() || it.seat.is_some() && state.may_copy())
                 && state.leader_epoch() == it.epoch
                 && !it.hosted.health.is_resting.get()
-                && (failed.is_empty() || !failed.contains(&it.hosted.log_dir().id));
+                && (failed.is_empty() || !failed.contains(&it.hosted.log_dir().id))
+                && (slow.is_empty()
+                    || it.seat.is_some()
+                    || !slow.contains(&it.hosted.log_dir().id));
             drop(state);
             if is_ready && partitions.is_held_up(&it.hosted, Copies::FromLeaders, me) {
                 it.hosted.continue_whole_copy();
@@ -207,6 +214,9 @@ impl Leader {
             // Only these rest, or lose records, without an answer of the leader.
             ids.extend(replication.watched.borrow().keys());
             ids.extend(partitions.storage.unfit.borrow().keys());
+            if !slow.is_empty() {
+                ids.extend(ready.all.keys());
+            }
             ids.sort_unstable();
             ids.dedup();
         }
@@ -336,7 +346,11 @@ impl Leader {
                 ready.last_served = Some(id);
             }
             match asked.take_in(partitions, data).await {
-                Ok(receiver) => unsafe_yet.extend(receiver),
+                Ok(receiver) => unsafe_yet.extend(receiver.map(|safe| Unwritten {
+                    safe,
+                    directory: asked.hosted.log_dir().id,
+                    bytes: len,
+                })),
                 Err((ErrorCode::OffsetOutOfRange, _)) => out_of_range.push(asked),
                 Err((error, why)) => self.pause(asked, error, why),
             }
@@ -356,12 +370,15 @@ impl Leader {
         }
         // A slow disk delays only its own partitions: others are fetched again.
         let all_safe = async {
-            for receiver in unsafe_yet {
-                receiver.await;
+            while let Some(records) = unsafe_yet.last_mut() {
+                (&mut records.safe).await;
+                unsafe_yet.pop();
             }
-            Ok(())
         };
-        let _ = within(FOLLOWER_SAFE_MS_MAX, all_safe).await;
+        in_time(FOLLOWER_SAFE_MS_MAX, all_safe).await;
+        for records in unsafe_yet.into_iter().filter(|it| it.bytes > 0) {
+            self.late.add(records);
+        }
         for asked in out_of_range {
             if !asked.find_place(partitions, link).await? {
                 self.pause(asked, ErrorCode::OffsetOutOfRange, None);

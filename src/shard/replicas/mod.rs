@@ -3,6 +3,7 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | how a follower copies records from its leader | [`fetcher`], [`copy`] |
+//! | what it does while its disk is slow | [`late`] |
 //! | how it gets them from Ringlog while it is in sync | [`stream`] |
 //! | how a leader changes the ISR | [`isr`] |
 //! | where the logs of a leader begin and end | [`offsets`] |
@@ -16,6 +17,7 @@ pub(super) mod aside;
 pub(super) mod copy;
 mod fetcher;
 mod isr;
+mod late;
 mod offsets;
 mod repair;
 pub(crate) mod session;
@@ -45,6 +47,7 @@ pub(super) struct Replication {
     watched: RefCell<BTreeMap<TopicPartition, Rc<Hosted>>>,
     /// Limits the repairs that read at once.
     repairs: Semaphore,
+    late: Rc<late::Late>,
 }
 
 impl Replication {
@@ -55,6 +58,7 @@ impl Replication {
             leaders: RefCell::default(),
             watched: RefCell::default(),
             repairs: Semaphore::new(REPAIRS_MAX),
+            late: late::Late::new(hub.partitions.storage.buffers.copied_bytes),
         })
     }
 

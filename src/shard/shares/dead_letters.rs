@@ -79,7 +79,8 @@ pub(crate) async fn write_all(shares: Rc<Shares>, served: Rc<Served>, mut outbox
         if waiting.is_empty() {
             break;
         }
-        let (done, counter) = match write_some(&shares, &served, &mut outbox, &waiting).await {
+        let written = write_some(&shares, &served, &mut outbox, &waiting);
+        let (done, counter) = match shares.turns.take(written).await {
             Ok(done) => (done, &shares.hub.metrics.dead_letters),
             Err(Failure::Lasting(last, why)) if may_drop(&shares, &served, &waiting) => {
                 tracing::warn!(

@@ -9,6 +9,7 @@
 //! | acknowledgements, and members that leave | [`acknowledge`] |
 //! | the dead-letter topic | [`dead_letters`] |
 //! | reads of the records that get letters | [`originals`] |
+//! | the memory for letters | [`turns`] |
 //! | how each letter is written once | [`outbox`] |
 //! | records that nobody acknowledges in time | [`expiry`] |
 //! | the same for consumer groups | [`overdue`] |
@@ -26,6 +27,7 @@ pub(crate) mod outbox;
 pub(crate) mod overdue;
 mod pieces;
 pub(crate) mod served;
+mod turns;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,6 +58,7 @@ pub struct Shares {
     /// The version of the last image that was searched for such groups.
     expiring_as_of: Cell<Option<i64>>,
     kept: originals::Kept,
+    turns: turns::Turns,
 }
 
 /// The settings of a share group.
@@ -67,13 +70,15 @@ pub struct Settings {
 
 impl Shares {
     pub fn new(hub: &Rc<Hub>) -> Rc<Shares> {
+        let for_letters = hub.partitions.storage.buffers.dead_letter_bytes;
         Rc::new(Shares {
             hub: hub.clone(),
             served: RefCell::default(),
             settings: RefCell::default(),
             expiring: RefCell::default(),
             expiring_as_of: Cell::default(),
-            kept: Default::default(),
+            kept: originals::Kept::within(for_letters),
+            turns: turns::Turns::within(for_letters),
         })
     }
 

@@ -28,11 +28,11 @@ type Reader = (Arc<str>, TopicPartition, LeaderEpoch, u32);
 type Parts = VecDeque<(Span, Bytes)>;
 
 /// The records that are left of large batches.
-#[derive(Default)]
 pub(super) struct Kept {
     /// The flag is true if the parts were used since the last sweep.
     parts: RefCell<BTreeMap<Reader, (Parts, bool)>>,
     is_swept: Cell<bool>,
+    bytes_max: usize,
 }
 
 /// Batches of the log, beginning with the one that has an offset. Their records may lack headers and times.
@@ -53,8 +53,9 @@ pub(super) async fn read(
     if !BatchView::first(&log).is_ok_and(|batch| is_opened_again(&batch, from, has_copies)) {
         return Ok(log);
     }
-    let whole = log.clone();
-    let parts = blocking::open(move || Ok(cut(&whole, from).unwrap_or_default())).await?;
+    let (whole, bytes_max) = (log.clone(), kept.bytes_max);
+    let parts =
+        blocking::open(move || Ok(cut(&whole, from, bytes_max).unwrap_or_default())).await?;
     let Some((_, first)) = parts.front().cloned() else {
         return Ok(log);
     };
@@ -74,13 +75,13 @@ fn is_opened_again(batch: &BatchView<'_>, from: Offset, has_copies: bool) -> boo
 }
 
 /// The first batch's records from an offset on, as far as a shard keeps them. `None` if it is small or cannot be read.
-fn cut(log: &[u8], from: Offset) -> Option<Parts> {
+fn cut(log: &[u8], from: Offset, bytes_max: usize) -> Option<Parts> {
     let batch = BatchView::first(log).ok()?;
     let inflated = batch.inflate_stored().ok();
     let inflated = inflated.filter(|it| it.len() > DEAD_LETTER_READ_BYTES_MAX)?;
     let (header, mut records) = (batch.header(), batch.records(&inflated).flatten());
     let (mut parts, mut next) = (Parts::new(), from);
-    while bytes_of(&parts) < DEAD_LETTER_KEPT_BYTES_MAX {
+    while bytes_of(&parts) < bytes_max {
         let first = next;
         let part = BatchBuilder::new().base_offset(first);
         // The part has the fate of the batch's transaction.
@@ -111,6 +112,14 @@ fn bytes_of(parts: &Parts) -> usize {
 }
 
 impl Kept {
+    pub(super) fn within(memory_bytes: usize) -> Kept {
+        Kept {
+            parts: RefCell::default(),
+            is_swept: Cell::default(),
+            bytes_max: DEAD_LETTER_KEPT_BYTES_MAX.min(memory_bytes),
+        }
+    }
+
     /// The part with an offset. Forgets the earlier ones.
     fn get(&self, reader: &Reader, from: Offset) -> Option<Bytes> {
         let mut all = self.parts.borrow_mut();
@@ -125,7 +134,7 @@ impl Kept {
     fn put(&self, reader: Reader, parts: Parts) {
         let mut all = self.parts.borrow_mut();
         all.insert(reader, (parts, true));
-        while all.values().map(|it| bytes_of(&it.0)).sum::<usize>() > DEAD_LETTER_KEPT_BYTES_MAX
+        while all.values().map(|it| bytes_of(&it.0)).sum::<usize>() > self.bytes_max
             && let Some((parts, _)) = all.values_mut().max_by_key(|it| bytes_of(&it.0))
         {
             parts.pop_back();
@@ -162,7 +171,7 @@ mod tests {
                 &[],
             );
         }
-        let (log, kept, mut openings) = (batch.build().unwrap(), Kept::default(), 0);
+        let (log, kept, mut openings) = (batch.build().unwrap(), Kept::within(usize::MAX), 0);
         let (topic, partition) = (TopicId::ZERO, PartitionIndex(0));
         for (offset, group) in offsets.flat_map(|at| groups.iter().map(move |it| (at, *it))) {
             let reader = (
@@ -174,7 +183,7 @@ mod tests {
             let from = Offset(offset.into());
             let part = kept.get(&reader, from).unwrap_or_else(|| {
                 openings += 1;
-                kept.put(reader.clone(), cut(&log, from).unwrap());
+                kept.put(reader.clone(), cut(&log, from, kept.bytes_max).unwrap());
                 kept.get(&reader, from).unwrap()
             });
             let part = BatchView::first(&part).unwrap();

@@ -183,32 +183,47 @@ impl Watched {
         let (Some(hosted), Some(to)) = (hosted, to) else {
             return Ok(());
         };
-        let mut progress = Progress::resume(self.progress, self.committed);
+        let progress = Progress::resume(self.progress, self.committed);
         let Some(old) = old_span(shares, &hosted, progress.end, after_ms).await else {
             return Ok(());
         };
-        let found = self.catch_up(shares, &hosted, &to).await?;
+        let written = self.write(shares, &key.group, &hosted, &to, old, progress);
+        shares.turns.take(written).await
+    }
+
+    /// Finds the letters that the old records have already, or else writes the next ones.
+    async fn write(
+        &mut self,
+        shares: &Rc<Shares>,
+        group: &Arc<str>,
+        hosted: &Rc<Hosted>,
+        to: &Destination,
+        old: Span,
+        mut progress: Progress,
+    ) -> io::Result<()> {
+        let found = self.catch_up(shares, hosted, to).await?;
         let mut end = found.last.next();
         if end > progress.end {
             // The stored progress may be lost, and the group reset. It must not skip the records before these letters then.
             let before = Span::new(old.first, found.first.plus(-1));
-            if old.first < found.first
-                && !has_no_records(shares, &hosted, &key.group, before, &to).await
-            {
+            if old.first < found.first && !has_no_records(shares, hosted, group, before, to).await {
                 progress.first = found.first;
             }
         } else {
-            let (batch, next) = letters(shares, &hosted, &key.group, old, &to).await?;
+            let (batch, next) = letters(shares, hosted, group, old, to).await?;
             let count = batch.record_count() as u64;
             let sent = match batch.is_empty() {
                 true => Sent::Written,
-                false => self.outbox.send(&shares.hub, &to, batch).await?,
+                false => self.outbox.send(&shares.hub, to, batch).await?,
             };
             end = match sent {
                 Sent::Written => next,
-                Sent::InDoubt => self.catch_up(shares, &hosted, &to).await?.last.next(),
+                Sent::InDoubt => self.catch_up(shares, hosted, to).await?.last.next(),
                 Sent::Failed(error) => {
-                    return Err(io::Error::other(dead_letters::refusal(error, &topic.name)));
+                    return Err(io::Error::other(dead_letters::refusal(
+                        error,
+                        &to.topic.name,
+                    )));
                 }
             };
             shares.hub.metrics.dead_letters.add(count);

@@ -1,4 +1,4 @@
-//! Carries out the effects of a shard's partitions. It owns their open files, the memory of their tails, the ring and the rounds
+//! Carries out the effects of a shard's partitions. It owns their open files, the memory of their tails, the writes and the rounds
 //! of syncs, and answers those who wait for them. It knows nothing of the cluster.
 //!
 //! | to see | look at |
@@ -61,6 +61,7 @@ pub struct Storage {
     epoch_files: epochs::EpochFiles,
     recovery_points: recovery_points::RecoveryPoints,
     unwritten: unwritten::Unwritten,
+    pub(crate) buffers: Buffers,
     pub acks: acks::WaitingProduces,
     pub watchers: watchers::Watchers,
     /// The replicas with a full disk or damaged records, until replication takes them.
@@ -97,6 +98,7 @@ impl Storage {
             epoch_files: Default::default(),
             recovery_points: Default::default(),
             unwritten: unwritten::Unwritten::new(buffers.abandoned_bytes, journal_bytes),
+            buffers,
             acks: Default::default(),
             watchers: Default::default(),
             unfit: RefCell::default(),

@@ -249,7 +249,7 @@ fn wait_for_isr(cluster: &Cluster, topic: &str, size: usize) {
     );
 }
 
-fn append(cluster: &Cluster, topic: &str, index: i32, acks: i16, batch: Bytes) {
+pub fn append(cluster: &Cluster, topic: &str, index: i32, acks: i16, batch: Bytes) {
     let request = produce_request(topic, index, acks, batch);
     // A broker may show a new partition before it has opened it.
     let error = wait_for("the leader", LIMIT, || {
@@ -274,7 +274,7 @@ fn patient(request: FetchRequest, min_bytes: i32) -> FetchRequest {
     request.with_max_wait_ms(600_000)
 }
 
-fn value(bytes: usize) -> Bytes {
+pub fn value(bytes: usize) -> Bytes {
     batch(&[&vec![0; bytes]])
 }
 

@@ -5,6 +5,7 @@ mod audit;
 mod disks;
 mod followers;
 mod kerberos;
+mod memory;
 mod oauth;
 mod old_certificates;
 mod repairs;

@@ -68,6 +68,7 @@ struct Taker {
     /// The pushes that wait for the disk, each with its bytes.
     waiting: Vec<(Number, Safe, usize)>,
     waiting_bytes: usize,
+    window_bytes: usize,
     /// Runs while those fill the window.
     patience: Option<Sleep>,
     /// Runs from the last roll call.
@@ -103,6 +104,8 @@ impl Intake {
                     duplex: link.into_duplex(),
                     waiting: Vec::new(),
                     waiting_bytes: 0,
+                    window_bytes: STREAM_WINDOW_BYTES
+                        .min(self.partitions.storage.buffers.copied_bytes),
                     patience: None,
                     silence: sleep(Duration::from_millis(PEER_RESPONSE_MS_MAX)),
                 };
@@ -246,10 +249,10 @@ impl Taker {
         }
         let had_room = self.take_in(cx)?;
         self.report_safe(cx);
-        if self.waiting_bytes >= STREAM_WINDOW_BYTES {
+        if self.waiting_bytes >= self.window_bytes {
             self.lose_patience(cx);
         }
-        if self.waiting_bytes < STREAM_WINDOW_BYTES {
+        if self.waiting_bytes < self.window_bytes {
             self.patience = None;
             if !had_room {
                 give_way(cx);
@@ -267,7 +270,7 @@ impl Taker {
     /// Takes the pushes of one turn, which share a block of the journal. False if it has stopped before the socket was empty.
     fn take_in(&mut self, cx: &mut Context<'_>) -> io::Result<bool> {
         let (mut count, mut bytes) = (0, 0);
-        while self.waiting_bytes < STREAM_WINDOW_BYTES
+        while self.waiting_bytes < self.window_bytes
             && count < COPIED_PARTITIONS_PER_TURN
             && bytes < COPIED_BYTES_PER_TURN
         {
