@@ -77,14 +77,16 @@ pub(super) fn resolve(
                         "{place}: {name} has ${{{called}:…}}, but no such provider: add {called} to {PROVIDERS}"
                     ),
                     false if called.is_empty() => format!(
-                        "{place}: {name} has ${{…}} without a provider: write the value, or ${{env:NAME}} with {PROVIDERS}"
+                        "{place}: {name} has ${{…}} without a provider, as an unfilled template has"
                     ),
                     false => format!(
                         "{place}: {name} has a reference ${{NAME:…}} whose provider is not in {PROVIDERS}: \
                          correct the name, or add the provider"
                     ),
                 };
-                if need == Need::Value && (is_provider || !providers.is_empty()) {
+                if need == Need::Value
+                    && (is_provider || !providers.is_empty() && !called.is_empty())
+                {
                     errors.push(told);
                 } else if need == Need::Value || is_provider {
                     warnings.push(format!("{told}. It counts as a literal text"));

@@ -449,11 +449,13 @@ fn javas_options_for_tls_stop_the_start_or_are_warned_of() {
 #[test]
 fn an_unfilled_template_is_no_password_in_silence() {
     let host = Host::with(&[], &[]);
-    let (_, warnings) = host.broker("ssl.key.password=${PW}").unwrap();
-    assert!(warnings.contains("without a provider") && !warnings.contains("PW"));
-    let provided = "config.providers=env\nssl.key.password=${env.PW}";
-    let error = host.broker(provided).err().unwrap();
-    assert!(error.contains("without a provider"), "{error}");
+    for text in [
+        "ssl.key.password=${PW}",
+        "config.providers=env\nssl.key.password=${env.PW}",
+    ] {
+        let (_, warnings) = host.broker(text).unwrap();
+        assert!(warnings.contains("without a provider") && !warnings.contains("PW"));
+    }
 }
 
 #[test]

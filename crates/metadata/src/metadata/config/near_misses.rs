@@ -199,7 +199,7 @@ fn resembles(name: &str, setting: &str) -> bool {
 }
 
 /// The settings for which a name with this text may ask. Only those of [`PROTECTIONS`] know which values protect.
-fn candidates(name: &str, text: &str) -> Vec<(&'static str, Option<Asks>)> {
+fn candidates(name: &str, text: &str, value: Values<'_>) -> Vec<(&'static str, Option<Asks>)> {
     let name = name.replace("tls", "ssl");
     let main = PROTECTIONS
         .into_iter()
@@ -208,7 +208,9 @@ fn candidates(name: &str, text: &str) -> Vec<(&'static str, Option<Asks>)> {
         .into_iter()
         .filter(|it| !text.is_empty() && is_slip(&name, it, SLIP_LETTERS_MAX))
         .min_by_key(|it| strsim::damerau_levenshtein(&name, it))
-        .filter(|it| setting_def(it).is_none_or(|def| def.default != Some(text)));
+        .filter(|it| {
+            value(it).is_some() || setting_def(it).is_none_or(|def| def.default != Some(text))
+        });
     let all = main
         .map(|(it, asks)| (it, Some(asks)))
         .chain(others.map(|it| (it, None)));
@@ -222,7 +224,7 @@ fn is_missing(setting: &str, asks: Option<Asks>, value: Values<'_>) -> bool {
 }
 
 fn for_all(name: &str, text: &str, value: Values<'_>) -> Option<String> {
-    let mut all = candidates(name, text).into_iter();
+    let mut all = candidates(name, text, value).into_iter();
     let (meant, _) = all.find(|(setting, asks)| is_missing(setting, *asks, value))?;
     Some(meant.to_owned())
 }
@@ -282,7 +284,7 @@ fn for_listener(name: &str, text: &str, value: Values<'_>) -> Option<String> {
         // People do not repeat the word in `listener.name.ssl.ssl.client.auth`.
         let mut all = ["", "ssl.", "sasl."]
             .into_iter()
-            .flat_map(|it| candidates(&format!("{it}{rest}"), text));
+            .flat_map(|it| candidates(&format!("{it}{rest}"), text, value));
         let found = all.find(|(setting, _)| *setting == rest || is_ignored(rest))?;
         Some((listener, mechanism, rest, found))
     });
@@ -377,6 +379,10 @@ mod tests {
                 "ssl.ssl.truststore.location",
             ),
             (
+                "ssl.enabled.protocols=TLSv1.3\nlistener.name.ssl.ssl.enabled.protocol=TLSv1.2,TLSv1.3",
+                "ssl.ssl.enabled.protocols",
+            ),
+            (
                 "listener.name.sasl_plaintext.connections.max.reauth=1",
                 "sasl_plaintext.connections.max.reauth.ms",
             ),
@@ -390,7 +396,7 @@ mod tests {
                 error.contains(&format!("set listener.name.{meant},")),
                 "{error}"
             );
-            let value = line.split_once('=').unwrap().1;
+            let value = line.rsplit_once('=').unwrap().1;
             told(&format!("{line}\nlistener.name.{meant}={value}")).expect(line);
         }
     }
