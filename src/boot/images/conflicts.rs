@@ -1,36 +1,69 @@
 //! Each image reads only some of the variables that Ringlog reads. So a variable that has had no effect for years must not
 //! remove a protection now.
 
+use std::collections::BTreeMap;
+
 use super::bitnami;
 use super::draft::Draft;
-use crate::boot::environment::{BITNAMI_PREFIX, OWN_PREFIX};
+use crate::boot::environment::{BITNAMI_PREFIX, OWN_PREFIX, Variable};
 use crate::metadata::config::near_misses::protects;
+use crate::metadata::config::{listener_names, security_protocol};
 
-/// Fails if a `KAFKA_CFG_*` variable overrides a protection in a `KAFKA_*` variable, or in the file that Bitnami's image prefers.
+const AUTHORIZER: &str = "authorizer.class.name";
+const ALLOWS_EVERYONE: &str = "allow.everyone.if.no.acl.found";
+const PROTOCOLS: &str = "listener.security.protocol.map";
+
+/// Fails if a variable overrides a protection that the old image may have applied in spite of it. Bitnami's reads no variables
+/// beside its mounted file, and the others read no `KAFKA_CFG_*`.
 pub(super) fn check(draft: &Draft, is_stand_in: bool) -> Result<(), String> {
-    let all = draft.environment().variables;
+    let mut all = draft.environment().variables;
+    all.retain(Variable::overrides);
+    let winners: BTreeMap<&str, &Variable> = all.iter().map(|it| (&*it.setting, it)).collect();
     let has_file = is_stand_in && bitnami::has_mounted_file(draft);
-    let bitnamis = all
-        .iter()
-        .filter(|it| it.variable.starts_with(BITNAMI_PREFIX));
-    for winner in bitnamis.filter(|it| it.overrides()) {
-        let mut rivals = all
+    let is_bitnamis = |it: &Variable| it.variable.starts_with(BITNAMI_PREFIX);
+    let of_others = |name: &str| {
+        let found = all
             .iter()
-            .filter(|it| it.setting == winner.setting && *it != winner);
-        if rivals.clone().any(|it| it.variable.starts_with(OWN_PREFIX)) {
+            .find(|it| it.setting == name && !is_bitnamis(it))?;
+        // Whoever names the authorizer in both forms has written all of its settings for Bitnami's image.
+        let is_repeated =
+            name == AUTHORIZER && is_bitnamis(winners[name]) && winners[name].value == found.value;
+        (!is_repeated).then(|| found.value.clone())
+    };
+    for winner in winners
+        .values()
+        .filter(|it| !it.variable.starts_with(OWN_PREFIX))
+    {
+        let place = if has_file && removes(draft, winner, |name| draft.written(name)) {
+            "the mounted server.properties"
+        } else if is_bitnamis(winner) && removes(draft, winner, of_others) {
+            "the KAFKA_* variables"
+        } else {
             continue;
-        }
-        let of_variable = rivals.next().map(|it| (&*it.variable, it.value.clone()));
-        let of_file = draft.written(&winner.setting).filter(|_| has_file);
-        let of_file = of_file.map(|value| ("the mounted server.properties", value));
-        for (place, value) in of_variable.into_iter().chain(of_file) {
-            if value.trim() != winner.value && protects(&winner.setting, &value) {
-                return Err(format!(
-                    "{} and {place} give {} different values, and the old image has used only one: remove the other",
-                    winner.variable, winner.setting
-                ));
-            }
-        }
+        };
+        return Err(format!(
+            "{} changes {} against {place}, and the old image has used only one of them: remove the other",
+            winner.variable, winner.setting
+        ));
     }
     Ok(())
+}
+
+/// True if a variable changes a protection that these other settings give.
+fn removes(draft: &Draft, winner: &Variable, other: impl Fn(&str) -> Option<String>) -> bool {
+    let (name, new) = (&*winner.setting, &*winner.value);
+    let has_authorizer = other(AUTHORIZER).is_some_and(|it| protects(AUTHORIZER, &it));
+    let default = (name == ALLOWS_EVERYONE && has_authorizer).then(|| "false".to_owned());
+    let Some(old) = other(name).or(default) else {
+        return false;
+    };
+    if name == PROTOCOLS {
+        // Most maps also have entries that no listener uses.
+        let mut listeners = listener_names(draft.setting("listeners").unwrap_or_default());
+        return listeners.any(|listener| {
+            let [old, new] = [&old, new].map(|map| security_protocol(map, listener));
+            protects(name, old) && !old.eq_ignore_ascii_case(new)
+        });
+    }
+    protects(name, &old) && !old.trim().eq_ignore_ascii_case(new)
 }

@@ -483,7 +483,7 @@ fn a_file_of_settings_is_read_or_named() {
             .start(&[])
             .unwrap()
             .warnings()
-            .contains("set RINGLOG_CONFIG=")
+            .contains("mount it as /mnt/shared/config/server.properties")
     );
 }
 
@@ -495,7 +495,7 @@ fn a_variable_of_another_image_removes_no_protection() {
     assert!(
         container
             .refusal(&[&apaches(false), &open])
-            .contains("different values")
+            .contains("against the KAFKA_* variables")
     );
     assert!(
         container
@@ -509,13 +509,34 @@ fn a_variable_of_another_image_removes_no_protection() {
     );
     assert!(container.start(&[&apaches(true), &bitnamis(false)]).is_ok());
 
-    let file = "allow.everyone.if.no.acl.found=false";
-    let container = container.with("bitnami/kafka/config/server.properties", file);
+    let authorizer = "KAFKA_AUTHORIZER_CLASS_NAME=a.B";
+    assert!(container.start(&[authorizer, &open]).is_err());
     assert!(
         container
-            .refusal(&[&open])
-            .contains("the mounted server.properties")
+            .start(&[authorizer, "KAFKA_CFG_AUTHORIZER_CLASS_NAME=a.B", &open])
+            .is_ok()
     );
+
+    let maps = [
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=A:PLAINTEXT,B:SSL",
+        "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=A:PLAINTEXT,B:PLAINTEXT",
+    ];
+    let with = |listeners| container.start(&[maps[0], maps[1], listeners]).is_ok();
+    assert!(with("KAFKA_CFG_LISTENERS=A://:1") && !with("KAFKA_CFG_LISTENERS=B://:1"));
+
+    for file in [
+        "allow.everyone.if.no.acl.found=false",
+        "authorizer.class.name=a.B",
+    ] {
+        let container = Container::new().with("bitnami/kafka/config/server.properties", file);
+        for open in [&open, &apaches(true)] {
+            assert!(
+                container
+                    .refusal(&[open])
+                    .contains("the mounted server.properties")
+            );
+        }
+    }
 }
 
 #[test]
@@ -538,20 +559,20 @@ fn a_stray_variable_of_bitnamis_loses_no_listener() {
 #[test]
 fn the_folder_of_log_messages_gets_no_data() {
     let roles = "KAFKA_CFG_PROCESS_ROLES=broker,controller";
-    let chosen = |container: Container, folder: &str, sign: &str| {
+    let start = |file: &str, folder: &str, sign: &str| {
+        let container = Container::new().with(file, "").with_volume(folder);
         let named = format!("KAFKA_LOG_DIR=@{folder}");
-        container
-            .with_volume(folder)
-            .setting(&[sign, &named], "log.dirs")
-            .unwrap()
+        container.start(&[sign, &named]).unwrap()
     };
-    assert_eq!(chosen(Container::new(), "/data", KRAFT), "/data");
-    for (container, folder, sign) in [
-        (Container::new(), "/data", roles),
-        (Container::new(), "/var/log/kafka", KRAFT),
-        (Container::new().with("data/server.log", ""), "/data", KRAFT),
+    let taken = start("data/.gitkeep", "/data", KRAFT).setting("log.dirs");
+    assert_eq!(taken.unwrap(), "/data");
+    for start in [
+        start("data/.gitkeep", "/data", roles),
+        start("data/.gitkeep", "/var/log/kafka", KRAFT),
+        start("data/server.log", "/data", KRAFT),
     ] {
-        assert_eq!(chosen(container, folder, sign), "/var/lib/ringlog/data");
+        assert_eq!(start.setting("log.dirs").unwrap(), "/var/lib/ringlog/data");
+        assert!(start.warnings().contains("is not in use"));
     }
 }
 

@@ -69,7 +69,8 @@ pub(super) fn warn_of_unread_settings(draft: &mut Draft, read: Option<&Path>) {
         if let Some(file) = settings_in(draft, folder).filter(|it| Some(&**it) != read) {
             let file = file.display();
             draft.warn(format!(
-                "{file} is not read, so its logins and its log.dirs have no effect: to use it, set RINGLOG_CONFIG={file}"
+                "{file} is not read, so its logins and its log.dirs have no effect: to use it, mount it as {}/{SETTINGS}",
+ APACHES_FOLDERS[0]
             ));
         }
     }
@@ -128,7 +129,8 @@ pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), Str
         return check_beginning(draft, &given, is_stand_in);
     }
     let named = named[1].as_ref().filter(|_| is_stand_in).map(PathBuf::from);
-    let named = named.filter(|it| has_data(it) || !is_for_messages(draft, it));
+    let (messages, named): (Vec<_>, Vec<_>) =
+        named.into_iter().partition(|it| is_for_messages(draft, it));
     let mut candidates: Vec<&PathBuf> = others.iter().chain(&named).collect();
     if bitnami::is_meant(draft) {
         candidates.sort_by_key(|it| !it.starts_with(draft.path("/bitnami")));
@@ -176,6 +178,7 @@ pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), Str
     if !has_data(chosen) {
         let in_scratch = others.iter().find(is_mounted).filter(|_| is_stand_in);
         let unused = in_own_volume.as_ref().or(volume).or(in_scratch);
+        let unused = unused.or(messages.iter().find(is_mounted));
         if let Some(unused) = unused.filter(|it| *it != chosen) {
             draft.warn(format!(
                 "the new cluster has its data in {}, and {1} is not in use: to change that, set KAFKA_LOG_DIRS={1}",
@@ -190,12 +193,14 @@ pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), Str
     Ok(())
 }
 
-/// True if the folder in `KAFKA_LOG_DIR`, which has no data, is that of the log messages.
+/// True if the folder in `KAFKA_LOG_DIR` is that of the log messages, as it is for Bitnami's image.
 fn is_for_messages(draft: &Draft, folder: &Path) -> bool {
     let mut files = folder.read_dir().into_iter().flatten().flatten();
-    bitnami::is_meant(draft)
-        || folder.starts_with(draft.path("/var/log"))
-        || files.any(|it| it.file_name() != "lost+found")
+    let mut usual = ["/var/log", "/opt/bitnami"].into_iter();
+    !has_data(folder)
+        && (bitnami::is_meant(draft) && !draft.is_for_apache_or_confluent()
+            || usual.any(|it| folder.starts_with(draft.path(it)))
+            || files.any(|it| it.path().extension().is_some_and(|end| end == "log")))
 }
 
 fn directories(list: &str) -> Vec<PathBuf> {
