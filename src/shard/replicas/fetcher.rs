@@ -32,7 +32,7 @@ use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 use crate::shard::replicas::Replication;
-use crate::shard::replicas::late::{Late, Unwritten};
+use crate::shard::replicas::late::Copied;
 use crate::shard::replicas::offsets::{EARLIEST, leaders_offsets};
 use crate::shard::replicas::session::Session;
 use crate::shard::replicas::stream::seats::{Returned, Seat, Streams};
@@ -50,7 +50,6 @@ pub(super) struct Leader {
     is_lost: Cell<bool>,
     /// The time of the next look at the partitions that cannot be copied for lack of space.
     stalled_due: Cell<MonoMs>,
-    late: Rc<Late>,
 }
 
 /// A partition that is copied.
@@ -86,10 +85,9 @@ impl Replication {
                 node: leader,
                 followed: RefCell::default(),
                 unsettled: RefCell::default(),
-                returned: Rc::default(),
+                returned: Returned::new(&self.late),
                 is_lost: Cell::new(false),
                 stalled_due: Cell::default(),
-                late: self.late.clone(),
             });
             spawn(leader.clone().run(self.clone()));
             leader
@@ -172,19 +170,16 @@ impl Leader {
     fn refresh(&self, replication: &Replication, ready: &mut Ready, streams: &mut Streams) {
         let partitions = &replication.partitions;
         let (now, me) = (clock::now().mono, partitions.config().node_id);
-        // They are about to go offline. A fetch until then could bring them back into the ISR.
-        let failed = partitions.abandoned_directories();
-        let slow = self.late.full_directories();
+        // Abandoned ones are about to go offline. A fetch until then could bring their partitions back into the ISR.
+        let mut closed = partitions.abandoned_directories();
+        closed.extend(self.returned.late.full_directories());
         let is_ready = |it: &Followed| {
             let state = it.hosted.state.borrow();
             let is_ready = it.not_before <= now
                 && (state.may_fetch() || it.seat.is_some() && state.may_copy())
                 && state.leader_epoch() == it.epoch
                 && !it.hosted.health.is_resting.get()
-                && (failed.is_empty() || !failed.contains(&it.hosted.log_dir().id))
-                && (slow.is_empty()
-                    || it.seat.is_some()
-                    || !slow.contains(&it.hosted.log_dir().id));
+                && (closed.is_empty() || !closed.contains(&it.hosted.log_dir().id));
             drop(state);
             if is_ready && partitions.is_held_up(&it.hosted, Copies::FromLeaders, me) {
                 it.hosted.continue_whole_copy();
@@ -207,16 +202,13 @@ impl Leader {
                 ids.push(id);
             }
         }
-        if !failed.is_empty() || is_survey_due {
+        if !closed.is_empty() || is_survey_due {
             ready.begin_survey(now);
             ids = followed.keys().copied().collect();
         } else {
             // Only these rest, or lose records, without an answer of the leader.
             ids.extend(replication.watched.borrow().keys());
             ids.extend(partitions.storage.unfit.borrow().keys());
-            if !slow.is_empty() {
-                ids.extend(ready.all.keys());
-            }
             ids.sort_unstable();
             ids.dedup();
         }
@@ -346,9 +338,9 @@ impl Leader {
                 ready.last_served = Some(id);
             }
             match asked.take_in(partitions, data).await {
-                Ok(receiver) => unsafe_yet.extend(receiver.map(|safe| Unwritten {
+                Ok(receiver) => unsafe_yet.extend(receiver.map(|safe| Copied {
                     safe,
-                    directory: asked.hosted.log_dir().id,
+                    hosted: asked.hosted.clone(),
                     bytes: len,
                 })),
                 Err((ErrorCode::OffsetOutOfRange, _)) => out_of_range.push(asked),
@@ -376,8 +368,8 @@ impl Leader {
             }
         };
         in_time(FOLLOWER_SAFE_MS_MAX, all_safe).await;
-        for records in unsafe_yet.into_iter().filter(|it| it.bytes > 0) {
-            self.late.add(records);
+        for records in &unsafe_yet {
+            self.returned.late.add(records);
         }
         for asked in out_of_range {
             if !asked.find_place(partitions, link).await? {

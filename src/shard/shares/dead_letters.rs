@@ -80,7 +80,7 @@ pub(crate) async fn write_all(shares: Rc<Shares>, served: Rc<Served>, mut outbox
             break;
         }
         let written = write_some(&shares, &served, &mut outbox, &waiting);
-        let (done, counter) = match shares.turns.take(written).await {
+        let (done, counter) = match shares.turns.take(&served.key.group, written).await {
             Ok(done) => (done, &shares.hub.metrics.dead_letters),
             Err(Failure::Lasting(last, why)) if may_drop(&shares, &served, &waiting) => {
                 tracing::warn!(

@@ -188,7 +188,7 @@ impl Watched {
             return Ok(());
         };
         let written = self.write(shares, &key.group, &hosted, &to, old, progress);
-        shares.turns.take(written).await
+        shares.turns.take(&key.group, written).await
     }
 
     /// Finds the letters that the old records have already, or else writes the next ones.

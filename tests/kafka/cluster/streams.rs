@@ -29,7 +29,7 @@ impl Cluster {
         Page::read(address.parse().expect("an address"))
     }
 
-    fn total(&self, brokers: &[i32], metric: &str) -> u64 {
+    pub(super) fn total(&self, brokers: &[i32], metric: &str) -> u64 {
         let of = |broker: &i32| self.metrics(*broker).total(metric);
         brokers.iter().map(of).sum()
     }

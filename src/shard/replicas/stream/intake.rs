@@ -25,13 +25,24 @@ use crate::shard::calls::link::Link;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
-use crate::shard::replicas::copy::Safe;
+use crate::shard::replicas::late::{Copied, Late};
 
 /// The partitions whose seats have ended, for the fetcher. Some come with the leader's core that owns them.
-#[derive(Default)]
 pub(crate) struct Returned {
     pub(super) list: RefCell<Vec<(TopicPartition, Option<ShardId>)>>,
     pub bell: TaskBell,
+    /// Their records that the disk has not taken yet.
+    pub(in crate::shard::replicas) late: Rc<Late>,
+}
+
+impl Returned {
+    pub(in crate::shard::replicas) fn new(late: &Rc<Late>) -> Rc<Returned> {
+        Rc::new(Returned {
+            list: RefCell::default(),
+            bell: TaskBell::default(),
+            late: late.clone(),
+        })
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -65,8 +76,8 @@ struct Seat {
 struct Taker {
     intake: Rc<Intake>,
     duplex: Duplex,
-    /// The pushes that wait for the disk, each with its bytes.
-    waiting: Vec<(Number, Safe, usize)>,
+    /// The pushes that wait for the disk.
+    waiting: Vec<(Number, Copied)>,
     waiting_bytes: usize,
     window_bytes: usize,
     /// Runs while those fill the window.
@@ -216,7 +227,7 @@ impl Intake {
     }
 
     /// Appends pushed batches. `None` if the log does not end where the leader expects it afterwards. A fetch then finds the cause.
-    fn append(&self, number: Number, offsets: Offsets, records: &[u8]) -> Option<Safe> {
+    fn append(&self, number: Number, offsets: Offsets, records: &[u8]) -> Option<Copied> {
         let hosted = {
             let mut seats = self.seats.borrow_mut();
             let seat = seats.get_mut(&number).filter(|seat| seat.is_valid())?;
@@ -228,7 +239,12 @@ impl Intake {
         let fetched = hosted.check_fetched(records, offsets.high_watermark, offsets.log_start);
         let safe = hosted.copy_from_leader(partitions, &fetched.ok()?).ok()?;
         let end = hosted.state.borrow().log().log_end_offset();
-        (end == offsets.sent_end).then_some(safe)
+        let bytes = records.len().max(STREAM_PUSH_BYTES_MIN);
+        (end == offsets.sent_end).then_some(Copied {
+            safe,
+            hosted,
+            bytes,
+        })
     }
 }
 
@@ -291,12 +307,11 @@ impl Taker {
         let intake = &self.intake;
         match push {
             Push::Records(number, offsets, records) => {
-                let Some(safe) = intake.append(number, offsets, records) else {
+                let Some(copied) = intake.append(number, offsets, records) else {
                     return intake.give_back(number, None);
                 };
-                let bytes = records.len().max(STREAM_PUSH_BYTES_MIN);
-                self.waiting.push((number, safe, bytes));
-                self.waiting_bytes += bytes;
+                self.waiting_bytes += copied.bytes;
+                self.waiting.push((number, copied));
             }
             Push::Dropped(number, owner) => intake.give_back(number, owner),
             Push::RollCall => {
@@ -311,14 +326,15 @@ impl Taker {
     }
 
     fn report_safe(&mut self, cx: &mut Context<'_>) {
-        self.waiting.retain_mut(|(number, safe, bytes)| {
-            match Pin::new(safe).poll(cx) {
+        self.waiting.retain_mut(|(number, copied)| {
+            match Pin::new(&mut copied.safe).poll(cx) {
                 Poll::Pending if self.intake.has(*number) => return true,
-                Poll::Pending => {} // A hung disk must not keep the window from the other partitions.
+                // A hung disk must not keep the window from the other partitions.
+                Poll::Pending => self.intake.returned.late.add(copied),
                 Poll::Ready(Some(Ok(()))) => self.intake.report(*number, false),
                 Poll::Ready(_) => self.intake.give_back(*number, None),
             }
-            self.waiting_bytes -= *bytes;
+            self.waiting_bytes -= copied.bytes;
             false
         });
     }
@@ -328,7 +344,8 @@ impl Taker {
         let wait = || sleep(Duration::from_millis(FOLLOWER_SAFE_MS_MAX));
         let patience = self.patience.get_or_insert_with(wait);
         if Pin::new(patience).poll(cx).is_ready() {
-            for (number, ..) in self.waiting.drain(..) {
+            for (number, copied) in self.waiting.drain(..) {
+                self.intake.returned.late.add(&copied);
                 self.intake.give_back(number, None);
             }
             self.waiting_bytes = 0;
