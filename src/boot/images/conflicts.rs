@@ -7,7 +7,7 @@ use super::bitnami;
 use super::draft::Draft;
 use crate::boot::environment::{BITNAMI_PREFIX, OWN_PREFIX, Variable};
 use crate::metadata::config::near_misses::protects;
-use crate::metadata::config::{listener_names, security_protocol};
+use crate::metadata::config::{SecurityProtocol, listener_names, security_protocol};
 
 const AUTHORIZER: &str = "authorizer.class.name";
 const ALLOWS_EVERYONE: &str = "allow.everyone.if.no.acl.found";
@@ -21,19 +21,17 @@ pub(super) fn check(draft: &Draft, is_stand_in: bool) -> Result<(), String> {
     let winners: BTreeMap<&str, &Variable> = all.iter().map(|it| (&*it.setting, it)).collect();
     let has_file = is_stand_in && bitnami::has_mounted_file(draft);
     let is_bitnamis = |it: &Variable| it.variable.starts_with(BITNAMI_PREFIX);
+    let is_own = |it: &Variable| it.variable.starts_with(OWN_PREFIX);
     let of_others = |name: &str| {
         let found = all
             .iter()
-            .find(|it| it.setting == name && !is_bitnamis(it))?;
+            .find(|it| it.setting == name && !is_bitnamis(it) && !is_own(it))?;
         // Whoever names the authorizer in both forms has written all of its settings for Bitnami's image.
         let is_repeated =
             name == AUTHORIZER && is_bitnamis(winners[name]) && winners[name].value == found.value;
         (!is_repeated).then(|| found.value.clone())
     };
-    for winner in winners
-        .values()
-        .filter(|it| !it.variable.starts_with(OWN_PREFIX))
-    {
+    for winner in winners.values().filter(|it| !is_own(it)) {
         let place = if has_file && removes(draft, winner, |name| draft.written(name)) {
             "the mounted server.properties"
         } else if is_bitnamis(winner) && removes(draft, winner, of_others) {
@@ -59,10 +57,17 @@ fn removes(draft: &Draft, winner: &Variable, other: impl Fn(&str) -> Option<Stri
     };
     if name == PROTOCOLS {
         // Most maps also have entries that no listener uses.
-        let mut listeners = listener_names(draft.setting("listeners").unwrap_or_default());
-        return listeners.any(|listener| {
-            let [old, new] = [&old, new].map(|map| security_protocol(map, listener));
-            protects(name, old) && !old.eq_ignore_ascii_case(new)
+        let setting = |name| draft.setting(name).unwrap_or_default();
+        let named = ["listeners", "advertised.listeners"].map(setting);
+        let named = named.into_iter().flat_map(listener_names);
+        let default = setting("listeners").is_empty().then_some("PLAINTEXT");
+        let controllers = setting("controller.listener.names")
+            .split(',')
+            .map(str::trim);
+        return named.chain(default).chain(controllers).any(|listener| {
+            let [old, new] =
+                [&old, new].map(|map| SecurityProtocol::by_name(security_protocol(map, listener)));
+            old != new && old.is_some_and(|it| it.has_tls() || it.has_logins())
         });
     }
     protects(name, &old) && !old.trim().eq_ignore_ascii_case(new)
