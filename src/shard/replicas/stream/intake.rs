@@ -349,6 +349,8 @@ impl Taker {
                 self.intake.give_back(number, None);
             }
             self.waiting_bytes = 0;
+            // The fetcher ends the other seats if too much is late.
+            self.intake.returned.bell.ring();
         }
     }
 }
