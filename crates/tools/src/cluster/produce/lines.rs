@@ -116,20 +116,15 @@ impl<R: Read> Lines<R> {
 
     /// Reads the first line, and finds the encoding and the kind of line ends.
     fn begin(&mut self) -> Result<(), LineError> {
-        let mut searched = 0;
-        while !self.has_ended
-            && searched < INPUT_WITHOUT_LINE_FEED_BYTES_MAX
-            && !self.buffer[searched..].contains(&b'\n')
-        {
-            searched = self.buffer.len();
-            self.fill()?;
-        }
+        self.fill_first_line()?;
         if self.encoding.is_none() {
             self.encoding = Some(detect(&self.buffer)?);
             let has_mark = matches!(self.buffer[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
             if self.order().is_some() && !has_mark {
                 self.guess = Some("the input looks like UTF-16, and is converted to UTF-8");
             }
+            // In UTF-16, the byte of a line feed may be half of one, or of another letter.
+            self.fill_first_line()?;
         }
         let has_only_cr = self.find(b'\n', 0).is_none() && self.find(b'\r', 0).is_some();
         let is_binary = self.order().is_none()
@@ -144,6 +139,18 @@ impl<R: Read> Lines<R> {
                 self.guess
                     .get_or_insert("the input has no line feed, so each CR ends a record");
             }
+        }
+        Ok(())
+    }
+
+    fn fill_first_line(&mut self) -> io::Result<()> {
+        let (mut searched, width) = (0, self.unit(0).len());
+        while !self.has_ended
+            && searched < INPUT_WITHOUT_LINE_FEED_BYTES_MAX
+            && self.find(b'\n', searched).is_none()
+        {
+            searched = self.buffer.len() - self.buffer.len() % width;
+            self.fill()?;
         }
         Ok(())
     }
@@ -271,6 +278,16 @@ mod tests {
             Some(Encoding::Latin1),
             &["ü€Ÿ".as_bytes()],
         );
+    }
+
+    #[test]
+    fn a_pipe_may_end_a_piece_anywhere_in_utf16() {
+        let text = format!("{MARK}上\r\nb\r\n");
+        let bytes = Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+        for at in 0..bytes.len() {
+            let lines = all(bytes[..at].chain(&bytes[at..]), None);
+            assert_eq!(lines.unwrap(), ["上".as_bytes(), b"b"], "{at}");
+        }
     }
 
     #[test]
