@@ -164,6 +164,8 @@ class Trial:
         for name in ALL_TOPICS:
             cluster.create(NewTopic(name, PARTITIONS, size, config=settings))
         wait_for("the replicas", HEAL_LIMIT, cluster.is_complete)
+        # librdkafka leaves a topic out of its subscription for five minutes if the broker that it asks does not know it yet.
+        wait_for("the topics at every broker", HEAL_LIMIT, lambda: cluster.all_know(ALL_TOPICS))
         self.writers = [PatientWriter(cluster.address, name, **settings) for name, settings in TOPICS.items()]
         self.group, self.reader = Group(cluster, "group", list(TOPICS)), Reader(cluster.address)
         self.transactions = Transactions(cluster.address)

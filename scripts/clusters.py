@@ -12,7 +12,7 @@ from kafka.errors import KafkaError
 
 import lab
 from lab import HEAL_LIMIT
-from stalls import explain
+from stalls import explain, view_of
 from trials import PARTITIONS, Writer, quick, wait_for
 
 
@@ -58,6 +58,11 @@ class Cluster(lab.Cluster):
         except KafkaException:
             return {}
         return {(name, number): partition for name, topic in topics.items() for number, partition in topic.partitions.items()}
+
+    def all_know(self, topics):
+        """True if the metadata of each broker has these topics."""
+        time.sleep(0.1)
+        return all({topic for topic, _ in view_of(broker) or ()} >= set(topics) for broker in self.brokers)
 
     def is_complete(self):
         """True if all replicas are in sync."""
