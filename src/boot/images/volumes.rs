@@ -70,7 +70,7 @@ pub(super) fn warn_of_unread_settings(draft: &mut Draft, read: Option<&Path>) {
             let file = file.display();
             draft.warn(format!(
                 "{file} is not read, so its logins and its log.dirs have no effect: to use it, mount it as {}/{SETTINGS}",
- APACHES_FOLDERS[0]
+                APACHES_FOLDERS[0]
             ));
         }
     }
