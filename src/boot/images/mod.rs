@@ -7,11 +7,13 @@
 //! | listeners from the advertised ones | in Ringlog's image, or with a sign of Apache's or Confluent's | this one |
 //! | `*_FILENAME` and `*_CREDENTIALS` | everywhere, but without such a sign they override nothing | [`secrets`] |
 //! | Bitnami's users, certificates and `*_FILE` | in Ringlog's image, or with a sign of Bitnami's | [`bitnami`] |
-//! | mounted settings, and the place of the data | in Ringlog's image | [`volumes`] |
+//! | mounted settings | in Ringlog's image | [`mounted`] |
+//! | the place of the data | in Ringlog's image | [`volumes`] |
 
 mod bitnami;
 mod conflicts;
 mod draft;
+mod mounted;
 mod secrets;
 #[cfg(test)]
 mod tests;
@@ -68,14 +70,14 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
     }
     let has_sign = SIGNS.iter().any(|it| draft.variable(it).is_some());
     // Whoever names a file of settings has written it for Ringlog.
-    let has_defaults = volumes::has_default_file(draft, flags);
-    let mounted = volumes::mounted_settings(draft).filter(|_| has_defaults);
-    let is_stand_in = has_defaults && (has_sign || mounted.is_some());
+    let has_defaults = mounted::has_default_file(draft, flags);
+    let file = mounted::settings(draft).filter(|_| has_defaults);
+    let is_stand_in = has_defaults && (has_sign || file.is_some());
     if has_defaults {
-        volumes::warn_of_unread_settings(draft, mounted.as_deref());
+        mounted::warn_of_unread_settings(draft, file.as_deref());
     }
     if is_stand_in {
-        flags.config = mounted;
+        flags.config = file;
         bitnami::check_scripts(draft)?;
     }
     read_escapes(draft, is_stand_in);
@@ -91,7 +93,7 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
     if has_defaults && flags.data_dir.is_none() {
         volumes::place_data(draft, is_stand_in)?;
     }
-    volumes::follow_copies(draft);
+    mounted::follow_copies(draft);
     secrets::apply(draft)?;
     if !follows_bitnami {
         bitnami::warn_of_unused(draft);

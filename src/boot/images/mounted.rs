@@ -1,0 +1,89 @@
+//! The files of settings and secrets that people mount into the other images.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::bitnami;
+use super::draft::{DEFAULT, Draft, JAVA_OPTIONS};
+use crate::boot::config::Flags;
+
+const DEFAULT_FILE: &str = include_str!("../../../packaging/container/server.properties");
+
+/// Apache's image copies the files of the first folder into the second one.
+const APACHES_FOLDERS: [&str; 2] = ["/mnt/shared/config", "/opt/kafka/config"];
+
+/// Apache's image reads this file if it has neither a mounted one nor a variable with a setting.
+const APACHES_DEFAULTS: &str = "/etc/kafka/docker";
+
+/// The further folders into which people mount a server.properties. Whether the old image has read it depends on its version
+/// and its command.
+const OTHER_FOLDERS: [&str; 6] = [
+    "/etc/kafka",
+    "/etc/kafka/kraft",
+    "/opt/bitnami/kafka/conf",
+    "/opt/bitnami/kafka/config/kraft",
+    "/opt/kafka/config",
+    "/opt/kafka/config/kraft",
+];
+
+pub(super) const SETTINGS: &str = "server.properties";
+
+/// True in Ringlog's image, unless a person has replaced its file of settings.
+pub(super) fn has_default_file(draft: &Draft, flags: &Flags) -> bool {
+    let is_default = |path: &Path| fs::read(path).is_ok_and(|it| it == DEFAULT_FILE.as_bytes());
+    let file = flags.config.as_deref().filter(|it| it.is_file());
+    draft.is_in_image() && file.is_some_and(is_default)
+}
+
+pub(super) fn settings(draft: &Draft) -> Option<PathBuf> {
+    let mut variables = draft.environment().variables.into_iter();
+    let has_variables = variables.any(|it| it.variable.starts_with("KAFKA_"));
+    let found = settings_in(draft, APACHES_FOLDERS[0]);
+    let found = found.or_else(|| bitnami::find(draft, SETTINGS));
+    found.or_else(|| settings_in(draft, APACHES_DEFAULTS).filter(|_| !has_variables))
+}
+
+fn settings_in(draft: &Draft, folder: &str) -> Option<PathBuf> {
+    Some(draft.path(folder).join(SETTINGS)).filter(|it| it.is_file())
+}
+
+/// Such a file may have the logins, and the place of the data.
+pub(super) fn warn_of_unread_settings(draft: &mut Draft, read: Option<&Path>) {
+    for folder in OTHER_FOLDERS.into_iter().chain([APACHES_DEFAULTS]) {
+        if let Some(file) = settings_in(draft, folder).filter(|it| Some(&**it) != read) {
+            let file = file.display();
+            draft.warn(format!(
+                "{file} is not read, so its logins and its log.dirs have no effect: to use it, mount it as {}/{SETTINGS}",
+                APACHES_FOLDERS[0]
+            ));
+        }
+    }
+}
+
+/// The other images copy mounted files, and settings name the copies. Here, they lead to the mounted files.
+pub(super) fn follow_copies(draft: &mut Draft) {
+    let folders = [
+        (APACHES_FOLDERS[1], draft.path(APACHES_FOLDERS[0])),
+        (bitnami::OWN_FOLDER, bitnami::mounted_folder(draft)),
+    ];
+    let mounted = |copy: &str| {
+        let mut originals = folders.iter().filter_map(|(copies, mounted)| {
+            Some(mounted.join(Path::new(copy).strip_prefix(copies).ok()?))
+        });
+        let original = originals.find(|it| it.is_file() && !Path::new(copy).exists());
+        original.map(|it| it.display().to_string())
+    };
+    let settings = draft.settings();
+    let moved = settings.filter_map(|(name, value)| Some((name.to_owned(), mounted(value)?)));
+    for (name, path) in moved.collect::<Vec<_>>() {
+        draft.set(DEFAULT, &name, path);
+    }
+    if let Some(options) = draft.variable(JAVA_OPTIONS) {
+        let follow = |option: &str| match option.split_once('=') {
+            Some((name, copy)) if let Some(path) = mounted(copy) => format!("{name}={path}"),
+            _ => option.to_owned(),
+        };
+        let options: Vec<String> = options.split(' ').map(follow).collect();
+        draft.set_variable(JAVA_OPTIONS, JAVA_OPTIONS, options.join(" "));
+    }
+}
