@@ -25,29 +25,48 @@ const OTHERS_DATA: [&str; 4] = [
 
 /// Without a setting, the data stays where it is. A new cluster goes into the volume that a person has mounted for it.
 pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), String> {
-    // The first is Bitnami's older name. The second is `log.dir` for Apache's image, but the folder of log messages for others.
-    let named = ["KAFKA_LOGS_DIRS", "KAFKA_LOG_DIR"].map(|it| draft.variable(it));
-    if let Some(old) = named[0].as_ref().filter(|_| is_stand_in) {
+    // This is Bitnami's older name.
+    if let Some(old) = draft.variable("KAFKA_LOGS_DIRS").filter(|_| is_stand_in) {
         draft.fill("KAFKA_LOGS_DIRS", "log.dirs", old);
     }
+    // Ringlog's own file has `log.dirs`, which overrides `log.dir`.
+    let single = draft.setting("log.dir").filter(|_| is_stand_in);
+    if let Some(given) = draft.setting("log.dirs").or(single).map(directories) {
+        warn_if_in_no_volume(draft, &given[0]);
+        return check_beginning(draft, &given, is_stand_in);
+    }
+    let chosen = choose(draft, is_stand_in)?;
+    if is_stand_in || chosen != draft.path(OWN_DATA) {
+        draft.set(DEFAULT, "log.dirs", chosen.display().to_string());
+    }
+    Ok(())
+}
+
+fn warn_if_in_no_volume(draft: &mut Draft, given: &Path) {
+    let mounts = mounts(draft);
+    let is_mounted = |path: &Path| mounts.iter().any(|it| path.starts_with(it));
+    let others = OTHERS_DATA.map(|it| draft.path(it));
+    let unused = others.iter().find(|it| has_data(it) || is_mounted(it));
+    if let Some(unused) = unused.filter(|_| !is_mounted(given)) {
+        draft.warn(format!(
+            "log.dirs has {}, which is in no volume, so its data ends with the container: to keep it, set RINGLOG_LOG_DIRS={}",
+            given.display(),
+            unused.display()
+        ));
+    }
+}
+
+/// The directory for a broker whose settings name none.
+fn choose(draft: &mut Draft, is_stand_in: bool) -> Result<PathBuf, String> {
     let others = OTHERS_DATA.map(|it| draft.path(it));
     let mounts = mounts(draft);
     let is_mounted = |path: &&PathBuf| mounts.iter().any(|it| path.starts_with(it));
     let own = draft.path(OWN_DATA);
-    // Ringlog's own file has `log.dirs`, which overrides `log.dir`.
-    let single = draft.setting("log.dir").filter(|_| is_stand_in);
-    if let Some(given) = draft.setting("log.dirs").or(single).map(directories) {
-        let unused = others.iter().find(|it| has_data(it) || is_mounted(it));
-        if let Some(unused) = unused.filter(|_| !is_mounted(&&given[0])) {
-            draft.warn(format!(
-                "log.dirs has {}, which is in no volume, so its data ends with the container: to keep it, set RINGLOG_LOG_DIRS={}",
-                given[0].display(),
-                unused.display()
-            ));
-        }
-        return check_beginning(draft, &given, is_stand_in);
-    }
-    let named = named[1].as_ref().filter(|_| is_stand_in).map(PathBuf::from);
+    // This is `log.dir` for Apache's image, but the folder of log messages for others.
+    let named = draft
+        .variable("KAFKA_LOG_DIR")
+        .filter(|_| is_stand_in)
+        .map(PathBuf::from);
     let (messages, named): (Vec<_>, Vec<_>) =
         named.into_iter().partition(|it| is_for_messages(draft, it));
     let mut candidates: Vec<&PathBuf> = others.iter().chain(&named).collect();
@@ -106,10 +125,7 @@ pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), Str
             ));
         }
     }
-    if is_stand_in || *chosen != own {
-        draft.set(DEFAULT, "log.dirs", chosen.display().to_string());
-    }
-    Ok(())
+    Ok(chosen.clone())
 }
 
 /// True if the folder in `KAFKA_LOG_DIR` is that of the log messages, as it is for Bitnami's image.
