@@ -11,6 +11,8 @@ pub mod gss;
 mod ids;
 pub mod limits;
 mod log_limit;
+#[doc(hidden)]
+pub mod mounts;
 mod read_at;
 #[doc(hidden)]
 pub mod readings;

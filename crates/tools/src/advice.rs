@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
+use crate::base::mounts::Mount;
 use setting::{Setting, chosen};
 use steps::{Kind, STEPS, Step};
 
@@ -221,7 +222,7 @@ impl<'a> Site<'a> {
     /// The findings that no step can fix.
     pub fn unfixable(&self) -> Vec<Finding> {
         let host = self.host;
-        let mut findings: Vec<_> = self.mounts.iter().flat_map(Mount::judge).collect();
+        let mut findings: Vec<_> = self.mounts.iter().flat_map(judge_mount).collect();
         let interface = self.interface.iter().map(|name| ("class/net", name));
         let devices = interface.chain(self.disks.iter().map(|name| ("block", name)));
         findings.extend(devices.filter_map(|(folder, name)| self.distance(folder, name)));
@@ -304,69 +305,33 @@ fn raised(now: &str, least: &[u64]) -> Option<String> {
     low.then(|| raised.join(" "))
 }
 
-/// A mounted file system, from a line of mountinfo.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-struct Mount {
-    device: String,
-    point: String,
-    kind: String,
-    options: Vec<String>,
-}
-
-impl Mount {
-    /// The file system of an absolute path.
-    fn of(mountinfo: &str, path: &Path) -> Option<Mount> {
-        let mounts = mountinfo.lines().filter_map(Mount::parse);
-        let above = mounts.filter(|mount| path.starts_with(&mount.point));
-        // If two are mounted at the same place, the later one hides the earlier.
-        above.max_by_key(|mount| mount.point.len())
+/// The findings that need another file system, or a new mount.
+fn judge_mount(mount: &Mount) -> Vec<Finding> {
+    let finding = |is: String, should_be: &str, costs| Finding {
+        cost: Cost::High,
+        is: format!("{} is {is}", mount.point),
+        should_be: should_be.to_owned(),
+        costs,
+        fixed_by: None,
+    };
+    let mut findings = Vec::new();
+    if !matches!(mount.kind.as_str(), "ext4" | "xfs") {
+        let costs = "direct writes are impossible or slow";
+        findings.push(finding(mount.kind.clone(), "ext4 or xfs", costs));
     }
-
-    fn parse(line: &str) -> Option<Mount> {
-        let (left, right) = line.split_once(" - ")?;
-        let left: Vec<&str> = left.split(' ').collect();
-        let right: Vec<&str> = right.split(' ').collect();
-        let options = left.get(5)?.split(',').chain(right.get(2)?.split(','));
-        Some(Mount {
-            device: (*left.get(2)?).to_owned(),
-            point: left.get(4)?.replace("\\040", " "),
-            kind: (*right.first()?).to_owned(),
-            options: options.map(str::to_owned).collect(),
-        })
-    }
-
-    fn has(&self, option: &str) -> bool {
-        self.options.iter().any(|had| had == option)
-    }
-
-    /// The findings that need another file system, or a new mount.
-    fn judge(&self) -> Vec<Finding> {
-        let finding = |is: String, should_be: &str, costs| Finding {
-            cost: Cost::High,
-            is: format!("{} is {is}", self.point),
-            should_be: should_be.to_owned(),
-            costs,
-            fixed_by: None,
-        };
-        let mut findings = Vec::new();
-        if !matches!(self.kind.as_str(), "ext4" | "xfs") {
-            let costs = "direct writes are impossible or slow";
-            findings.push(finding(self.kind.clone(), "ext4 or xfs", costs));
+    for (option, better, costs) in [
+        (
+            "nobarrier",
+            "barrier",
+            "a power cut loses acknowledged records",
+        ),
+        ("data=journal", "data=ordered", "all data is written twice"),
+    ] {
+        if mount.has(option) {
+            findings.push(finding(format!("mounted with {option}"), better, costs));
         }
-        for (option, better, costs) in [
-            (
-                "nobarrier",
-                "barrier",
-                "a power cut loses acknowledged records",
-            ),
-            ("data=journal", "data=ordered", "all data is written twice"),
-        ] {
-            if self.has(option) {
-                findings.push(finding(format!("mounted with {option}"), better, costs));
-            }
-        }
-        findings
     }
+    findings
 }
 
 #[cfg(test)]

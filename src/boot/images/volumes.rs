@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use super::bitnami;
 use super::draft::{DEFAULT, Draft};
 use super::mounted::SETTINGS;
+use crate::base::mounts::Mount;
 use crate::boot::BootError;
 use crate::boot::data_dir::DataDirError;
 use crate::boot::environment::IMAGE_ROOT;
@@ -224,12 +225,9 @@ fn is_ours(directory: &Path) -> bool {
 /// The mount points, except for the root, and for /tmp in memory, as read-only containers have it.
 fn mounts(draft: &Draft) -> Vec<PathBuf> {
     let table = fs::read_to_string(draft.path("/proc/self/mountinfo")).unwrap_or_default();
-    let point = |line: &str| {
-        let point = line.split(' ').nth(4)?;
-        let is_scratch = point == "/tmp" && line.contains(" - tmpfs ");
-        (point != "/" && !is_scratch).then(|| draft.path(&point.replace("\\040", " ")))
-    };
-    table.lines().filter_map(point).collect()
+    let is_scratch = |it: &Mount| it.point == "/tmp" && it.kind == "tmpfs";
+    let volumes = Mount::all(&table).filter(|it| it.point != "/" && !is_scratch(it));
+    volumes.map(|it| draft.path(&it.point)).collect()
 }
 
 /// The cure for a volume that belongs to the user of another image.

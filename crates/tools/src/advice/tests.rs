@@ -24,23 +24,6 @@ fn values_are_compared_as_the_kernel_shows_them() {
 }
 
 #[test]
-fn a_directory_is_on_the_nearest_mount_above_it() {
-    let mounts = "29 1 259:1 / / rw,relatime shared:1 - ext4 /dev/vda1 rw,discard\n\
-                  41 29 8:3 / /srv/my\\040data rw,noatime - xfs /dev/sda3 rw\n\
-                  42 29 0:9 / /srv rw,noatime - tmpfs none rw";
-    for (path, point, kind) in [
-        ("/srv/my data/logs", "/srv/my data", "xfs"),
-        ("/srv/my data", "/srv/my data", "xfs"),
-        ("/srv/my database", "/srv", "tmpfs"),
-        ("/srvx", "/", "ext4"),
-    ] {
-        let mount = Mount::of(mounts, Path::new(path)).unwrap();
-        assert_eq!((mount.point.as_str(), mount.kind.as_str()), (point, kind));
-    }
-    assert_eq!(Mount::of("", Path::new("/")), None);
-}
-
-#[test]
 fn file_systems_are_judged() {
     for (line, expected) in [
         ("1 1 8:1 / / rw,noatime - xfs /dev/a rw", &[][..]),
